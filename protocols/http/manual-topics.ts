@@ -8,7 +8,7 @@ export const manualTopics = {
   damage: 'storage#damage',
   discovery: 'configuration#discovery',
   sendingPair: 'topologies#a-pair-that-sends-by-remote-write',
-  keptSamples: 'history#deletions-after-a-restore',
+  keptSamples: 'deleting#deletions-after-a-restore',
   users: 'http-api#tls-and-users',
   features: 'web#what-to-switch-on',
   savedDocuments: 'self-service#where-they-are-stored',

@@ -1,7 +1,6 @@
 // The web application: the navigation, and one page at a time. The code of each page is loaded when it is first opened.
 import { render, type ComponentType } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { manualTopics } from '../../protocols/http/manual-topics.ts'
 import type { Page } from '../../protocols/http/pages.ts'
 import { followOldLink, go, isTrial, serves, useAddress } from './navigation/address.ts'
 import { caller, isTenant, may } from './server/caller.ts'
@@ -102,7 +101,7 @@ function App() {
         <Notices path={serves === 'alertmanager' ? 'api/promhive/notices' : 'api/v1/notifications'} />
         <WrongClock />
         {isTrial && (
-          <Notice kind="info" manual={manualTopics.trial}>
+          <Notice kind="info" manual="trial">
             This is a <a href="trial">trial</a>. It notifies nobody, and keeps nothing when it ends.
           </Notice>
         )}

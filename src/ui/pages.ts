@@ -6,8 +6,16 @@ import { isTrial, serves } from './navigation/address.ts'
 export const pages =
   serves === 'alertmanager' ? pagesOfAlertmanager : { ...(isTrial && pagesOfTrial), ...pagesOfPrometheus }
 
+declare global {
+  interface ImportMeta {
+    /** The build replaces this call by a function for each matching file, which loads that file. */
+    glob<Module>(pattern: string): Readonly<Record<string, () => Promise<Module>>>
+  }
+}
+
+const loaders = import.meta.glob<Readonly<{ default: ComponentType }>>('./pages/*.tsx')
+
 export async function loadPage(name: string): Promise<ComponentType> {
-  const file = pages[name]!.file ?? name
-  // the build makes a file of its own of each page
-  return ((await import(`./pages/${file}.tsx`)) as Readonly<{ default: ComponentType }>).default
+  const load = loaders[`./pages/${pages[name]!.file ?? name}.tsx`]!
+  return (await load()).default
 }

@@ -95,17 +95,6 @@ export function shortNumber(value: number, digits = 4): string {
   return `${Number((value / 1000 ** power).toPrecision(digits))}${prefixes[power]!}`
 }
 
-/**
- * Rounds unformatted floats in an annotation, because `{{ $value }}` prints 93.33333333333333.
- * They are recognized by using all digits of a float.
- * Other numbers may be versions, timestamps or identifiers, and stay as they are.
- */
-export const shortened = (text: string): string =>
-  text.replace(/(?<![\w./-])-?(\d+)\.\d{10,}(?![\w.]|-\d)/g, (number, whole: string) => {
-    const isFloat = number.replace(/^[-0.]+|\./g, '').length >= 16 && String(Number(number)) === number
-    return isFloat ? String(Number(Number(number).toPrecision(Math.max(4, whole.length)))) : number
-  })
-
 /** Labels of an axis, with as many digits as are needed to distinguish them. */
 export function tickTexts(ticks: readonly number[]): string[] {
   let texts: string[] = []
@@ -204,21 +193,6 @@ export function timeText(ms: number): string {
 /** `12,345`. */
 export const countText = (count: number): string => String(count).replace(/\B(?=(\d{3})+$)/g, ',')
 
-/** Reads a time in the form in which it is shown, or `03:02` for a time of today; null if it is invalid. */
-export function readTime(text: string): number | null {
-  const trimmed = text.trim().replace('T', ' ')
-  const full = /^\d\d:/.test(trimmed) ? `${timeText(nowMs()).slice(0, 10)} ${trimmed}` : trimmed
-  if (!/^\d{4}-\d\d-\d\d( \d\d:\d\d(:\d\d)?)?$/.test(full)) return null
-  const utc = (shown: string): number => Date.parse(`${shown.replace(' ', 'T')}${shown.length === 10 ? 'T00:00' : ''}Z`)
-  const wanted = utc(full)
-  if (Number.isNaN(wanted)) return null
-  // `Date.parse` reads 30 February as a day in March
-  if (new Date(utc(full.slice(0, 10))).getUTCDate() !== Number(full.slice(8, 10))) return null
-  // The second step corrects the result if the clocks change between both times
-  const first = 2 * wanted - utc(timeText(wanted))
-  return first + wanted - utc(timeText(first))
-}
-
 /** `03:02`, with the date if it is not today. */
 export function clockText(time: string | number, now = nowMs()): string {
   const [day, clock] = timeText(typeof time === 'number' ? time : Date.parse(time)).split(' ') as [string, string]
@@ -237,17 +211,6 @@ export const alertLink = (labels: LabelSet): string => `alert?${new URLSearchPar
  */
 export const storyLink = (source: string, labels: LabelSet): string =>
   source.includes('#') ? source : `${source}#/${alertLink(labels)}`
-
-export function bytesText(bytes: number): string {
-  const units = ['B', 'KB', 'MB', 'GB', 'TB', 'PB']
-  let value = bytes
-  let unit = 0
-  while (value >= 1000 && unit < units.length - 1) {
-    value = value / 1000
-    unit = unit + 1
-  }
-  return `${value < 10 && unit > 0 ? value.toFixed(1) : Math.round(value)} ${units[unit]!}`
-}
 
 export const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)
 

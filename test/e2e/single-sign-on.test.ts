@@ -84,7 +84,7 @@ describe.skipIf(missingPrograms('chromium') !== '').each(shapes)('%s', { timeout
     expect(pages.map((names) => names.map((name) => name.trim()))).toEqual([
       ['Alerts', 'Incidents', 'Notifications', 'Silences', 'Rules', 'Backtest'],
       ['Targets', 'Discovery'],
-      ['Storage', 'Alertmanagers'],
+      ['Storage', 'Alertmanagers', 'Manual'],
     ])
 
     // the session outlasts a restart, and is valid on another node and at the Alertmanager's own address

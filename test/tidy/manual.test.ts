@@ -70,7 +70,7 @@ it('the build of the image gets every file of the manual', () => {
 const search = await searchOf(sectionsOf(pages))
 
 it.each([
-  { name: 'a question', query: 'how do I delete series?', page: 'storage' },
+  { name: 'a question', query: 'how do I delete series?', page: 'deleting' },
   { name: 'a symptom', query: 'NATS is down', page: 'runbook' },
   { name: 'the beginning of a word', query: 'pushgat', page: 'pushgateway' },
   { name: 'a typo', query: 'opentelemtry', page: 'opentelemetry' },

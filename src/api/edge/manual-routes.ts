@@ -19,7 +19,9 @@ export function manualRoutes(
       // The same link gives a browser the application, and curl the text
       handler: async (request) => {
         const name = request.form.first('page') || contentsPage
-        const response = request.header('accept').includes('text/html')
+        // Without a build, the application's placeholder says how to make one
+        const showsApplication = assets === null || request.header('accept').includes('text/html')
+        const response = showsApplication
           ? await application(request)
           : await manualFile(assets, `pages/${name.replace(/\.md$/, '')}.md`)
         return { ...response, headers: { ...response.headers, Vary: 'Accept' } }
@@ -41,8 +43,6 @@ export function manualRoutes(
 }
 
 async function manualFile(assets: AssetsBackend | null, path: string, encodings = ''): Promise<ApiResponse> {
-  if (assets === null) return plainError(404, 'The manual is not built: npm run build makes it.')
-
   const file = await applicationFile(assets, `manual/${path}`, encodings)
   if (file.status !== 200) return plainError(404, 'The manual of this version has no such page.')
 

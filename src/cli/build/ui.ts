@@ -4,7 +4,7 @@ import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { rolldown } from 'rolldown'
-import { viteDynamicImportVarsPlugin, viteImportGlobPlugin } from 'rolldown/experimental'
+import { viteImportGlobPlugin } from 'rolldown/experimental'
 import { writeManual } from './manual/write.ts'
 import { componentStyles, globalStyles, hashedName } from './styles.ts'
 
@@ -18,7 +18,7 @@ export async function buildUi(sources: string, target: string): Promise<void> {
     input: join(sources, 'ui/main.tsx'),
     platform: 'browser',
     // pages are loaded by their names
-    plugins: [viteDynamicImportVarsPlugin(), viteImportGlobPlugin(), componentStyles()],
+    plugins: [viteImportGlobPlugin(), componentStyles()],
     logLevel: 'warn',
     // Of the icon library's thousands of files, only those in use are read
     experimental: { lazyBarrel: true },

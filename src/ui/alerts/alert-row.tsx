@@ -9,10 +9,11 @@ import { List } from '../design/list.tsx'
 import { State, type StateKind } from '../design/state.tsx'
 import { acknowledgementOfAlert, quietText, type Known } from '../parts/decisions.tsx'
 import { nowMs } from '../server/clock.ts'
-import { capitalized, roughly, shortened, timeText, type LabelSet } from '../text.ts'
+import { capitalized, roughly, timeText, type LabelSet } from '../text.ts'
 import styles from './alert-row.module.css'
 import { summaryTextOf, type Fate, type SentAlert } from './alerts-of-alertmanager.ts'
 import { isUsualSeverity, levelOf } from './severity.ts'
+import { shortened } from './annotation-text.ts'
 
 /** @param isFlush without a frame, for a list within a card. */
 export const AlertList = ({

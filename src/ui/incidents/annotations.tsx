@@ -2,10 +2,11 @@
 import { Fragment } from 'preact'
 import { Long } from '../design/labels.tsx'
 import { WebLink } from '../design/web-link.tsx'
-import { shortened, webLink, type LabelSet } from '../text.ts'
+import { webLink, type LabelSet } from '../text.ts'
 import { splitAtLinks } from './links-in-text.ts'
 import { classes } from '../design/classes.ts'
 import styles from './incident-annotations.module.css'
+import { shortened } from '../alerts/annotation-text.ts'
 
 const sentences = ['summary', 'description']
 

@@ -7,10 +7,11 @@ import { Labels } from '../design/labels.tsx'
 import { List } from '../design/list.tsx'
 import { State } from '../design/state.tsx'
 import { largest, smallest } from '../graphs/extremes.ts'
-import { clockText, shortened } from '../text.ts'
+import { clockText } from '../text.ts'
 import styles from './incident-rows.module.css'
 import { activeFirst, exactClock, incidentLink, lengthOf, stateOf, type Range } from './incident-text.ts'
 import { nowMs } from '../server/clock.ts'
+import { shortened } from '../alerts/annotation-text.ts'
 
 type Props = Readonly<{
   incidents: readonly ListedIncident[]

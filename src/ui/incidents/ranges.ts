@@ -1,8 +1,9 @@
 // Time ranges of the pages of incidents.
 import { nightHours } from '../../../protocols/http/incidents.ts'
-import { readTime, timeText } from '../text.ts'
+import { timeText } from '../text.ts'
 import type { Range } from './incident-text.ts'
 import type { TimeRange } from '../time/range.ts'
+import { readTime } from '../time/read-time.ts'
 
 export const rangeParameters = ({ startMs, endMs }: Range) => ({
   from: new Date(startMs).toISOString(),

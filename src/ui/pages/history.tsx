@@ -11,8 +11,9 @@ import { PageHeader } from '../design/page-header.tsx'
 import { State } from '../design/state.tsx'
 import { largest, smallest } from '../graphs/extremes.ts'
 import { KeyFigure, KeyFigures } from '../parts/key-figures.tsx'
-import { agoText, bytesText, clockText, countText, durationText, timeText } from '../text.ts'
+import { agoText, clockText, countText, durationText, timeText } from '../text.ts'
 import styles from './storage/bucket-history.module.css'
+import { bytesText } from '../parts/bytes-text.ts'
 
 /** The numbers of gaps that are listed, and that are drawn. */
 const gapsMax = 5

@@ -12,7 +12,7 @@ import { classes } from '../design/classes.ts'
 import { Icon } from '../design/icon.tsx'
 import { PageHeader } from '../design/page-header.tsx'
 import { Long } from '../design/labels.tsx'
-import { bytesText, clockText, countText, roughly } from '../text.ts'
+import { clockText, countText, roughly } from '../text.ts'
 import { CountList, selectorOf } from './storage/cardinality-lists.tsx'
 import { DropRule, isUnused, MetricUses, UseMark } from './explore/metric-use.tsx'
 import { ScopeLink, type Scope } from '../parts/scope-link.tsx'
@@ -21,6 +21,7 @@ import { KeyFigure, KeyFigures } from '../parts/key-figures.tsx'
 import { ShareBar } from '../parts/share-bar.tsx'
 import { isTenant } from '../server/caller.ts'
 import styles from './storage/cardinality.module.css'
+import { bytesText } from '../parts/bytes-text.ts'
 
 const windows = [
   ['10m', '10 minutes'],

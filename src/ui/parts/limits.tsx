@@ -2,7 +2,7 @@
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import type { LimitsResponse, LimitUse, TenantLimitsResponse } from '../../../protocols/http/limit-responses.ts'
 import { useApi } from '../server/load.ts'
-import { agoText, bytesText, countText, durationText, quoted } from '../text.ts'
+import { agoText, countText, durationText, quoted } from '../text.ts'
 import { Table } from '../design/table.tsx'
 import { Long } from '../design/labels.tsx'
 import { State } from '../design/state.tsx'
@@ -10,6 +10,7 @@ import { Notice } from '../design/notice.tsx'
 import styles from './limits.module.css'
 import { ScopeLink } from './scope-link.tsx'
 import { Usage } from './share-bar.tsx'
+import { bytesText } from './bytes-text.ts'
 
 const useLimits = (): LimitsResponse | undefined =>
   useApi<LimitsResponse>('api/promhive/limits', {}, 5_000).answer?.data

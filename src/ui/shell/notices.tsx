@@ -1,6 +1,6 @@
 // Messages about the server: its own notices, the progress of its start, and that it cannot be reached.
 import { useEffect } from 'preact/hooks'
-import { manualTopics, type ManualTopic } from '../../../protocols/http/manual-topics.ts'
+import type { ManualTopic } from '../../../protocols/http/manual-topics.ts'
 import { useApi, useApiState } from '../server/load.ts'
 import { unreachable } from '../server/api.ts'
 import { late } from '../server/loader.ts'
@@ -11,6 +11,9 @@ import styles from './notices.module.css'
 
 type ServerNotice = Readonly<{ text: string; active: boolean; details?: readonly string[]; manual?: ManualTopic }>
 type Replay = Readonly<{ min: number; max: number; current: number }>
+
+/** Written out, so that the first load of every page does not include all topics. */
+const reloadFailed: ManualTopic = 'runbook-server#a-reload-has-failed'
 
 export function Notices({ path }: Readonly<{ path: string }>) {
   const { answer, problem: cause } = useApiState<readonly ServerNotice[]>(path, {}, 5_000)
@@ -26,7 +29,7 @@ export function Notices({ path }: Readonly<{ path: string }>) {
         notices.map(({ text, details, manual }) => (
           <Notice key={text} manual={manual}>
             {text}
-            {manual === manualTopics.reloadFailed && ' The previous configuration stays in use.'}
+            {manual === reloadFailed && ' The previous configuration stays in use.'}
             {details !== undefined && <pre>{details.join('\n')}</pre>}
           </Notice>
         ))}

@@ -1,7 +1,8 @@
 // The names of time ranges, and how their ends are typed.
-import { readTime, timeText } from '../text.ts'
+import { timeText } from '../text.ts'
 import type { TimeRange } from './range.ts'
 import { timeOf } from './times.ts'
+import { readTime } from './read-time.ts'
 
 const unitNames: Readonly<Record<string, string>> = {
   s: 'second',

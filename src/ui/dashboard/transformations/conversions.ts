@@ -1,10 +1,11 @@
 // Transformations that convert each cell of a column.
-import { capitalized, readTime } from '../../text.ts'
+import { capitalized } from '../../text.ts'
 import { dateText } from '../../time/date-format.ts'
 import { isNamed, nameOf, type Field } from '../frames.ts'
 import type { Cell } from '../reduce.ts'
 import { eachField, isTime, type Transform } from './columns.ts'
 import { number, records, text, type Options } from './options.ts'
+import { readTime } from '../../time/read-time.ts'
 
 const converted = (field: Field, kind: Field['kind'], convert: (value: number | string) => Cell): Field => ({
   ...field,

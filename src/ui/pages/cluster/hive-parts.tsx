@@ -7,9 +7,10 @@ import { State } from '../../design/state.tsx'
 import { Table } from '../../design/table.tsx'
 import { useChoices } from '../../navigation/address.ts'
 import { ShareBar } from '../../parts/share-bar.tsx'
-import { bytesText, countText, roughly } from '../../text.ts'
+import { countText, roughly } from '../../text.ts'
 import { isDown, lagText, type ShardHealth } from './hive-health.ts'
 import styles from './hive.module.css'
+import { bytesText } from '../../parts/bytes-text.ts'
 
 type Props = Readonly<{ status: ClusterStatus; replicas: readonly ReplicaStatus[] }>
 

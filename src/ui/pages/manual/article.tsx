@@ -77,10 +77,13 @@ function Block(block: ManualBlock) {
           block.text
         )}
       </pre>
-      <CopyButton text={block.text} label="Copy" />
+      <CopyButton text={language === 'console' ? commandsOf(block.text) : block.text} label="Copy" />
     </div>
   )
 }
+
+/** The commands of a terminal session with their continued lines, but without prompts and output. */
+const commandsOf = (session: string): string => session.match(/(?<=^\$ )(.*[\\|]\n)*.*/gm)?.join('\n') ?? session
 
 /** A column on wide screens, and folded above the text on others. */
 function Outline({ sections }: Readonly<{ sections: readonly ManualHeading[] }>) {

@@ -2,8 +2,9 @@
 import type { PlanNode, QueryPlan, Transfer } from '../../../../protocols/http/query-plan.ts'
 import { useApi } from '../../server/load.ts'
 import { State } from '../../design/state.tsx'
-import { bytesText, countText } from '../../text.ts'
+import { countText } from '../../text.ts'
 import styles from './query-tree.module.css'
+import { bytesText } from '../../parts/bytes-text.ts'
 
 export function WhereItRuns({ expr, timeMs }: { expr: string; timeMs: number | null }) {
   const time = timeMs === null ? {} : { time: String(timeMs / 1000) }

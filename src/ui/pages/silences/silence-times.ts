@@ -1,5 +1,6 @@
 // The start and duration of a silence in its form. Fields that the user has not changed keep the stored times exactly.
-import { readDuration, readTime, timeText } from '../../text.ts'
+import { readDuration, timeText } from '../../text.ts'
+import { readTime } from '../../time/read-time.ts'
 
 export type SilenceTimes = Readonly<{ startsAt: string; endsAt: string }>
 

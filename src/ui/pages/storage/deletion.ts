@@ -1,7 +1,8 @@
 // Reads the form for deleting samples.
 import type { Parameters } from '../../server/api.ts'
 import { nowMs } from '../../server/clock.ts'
-import { readTime, timeText } from '../../text.ts'
+import { timeText } from '../../text.ts'
+import { readTime } from '../../time/read-time.ts'
 
 /** The parameters of a deletion and what it deletes in words, or what is wrong. */
 export function deletionOf(
