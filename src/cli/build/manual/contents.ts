@@ -15,7 +15,9 @@ export const pageNameOf = (path: string): string =>
     .replace(/(\/README)?\.md$/, '')
     .toLowerCase()
 
-const capitalized = (text: string): string => text.replace(/^[a-z](?!\S*-)/, (letter) => letter.toUpperCase())
+/** Commands, and names such as kube-prometheus-stack, stay as they are typed. */
+const capitalized = (text: string): string =>
+  /^(promhive |\S+-)/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1)
 
 const readmeEntry: ManualEntry = { name: 'readme', title: 'About Promhive', about: 'what it is, and how mature' }
 
