@@ -5,15 +5,20 @@ import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import { seededRng } from '../../src/base/rng.ts'
+import { releases } from '../support/releases.ts'
 import { tierOf } from '../support/runner/tiers.ts'
 import { root } from '../tidy/source.ts'
+import { changedFiles } from './changes.ts'
 import { instrument, type Mutant } from './mutants.ts'
 import { findReached, tryMutants, type Test } from './processes.ts'
-import { guardKinds, mutatedFiles, scoreMin, testFiles } from './scope.ts'
+import { guardKinds, mutatedFiles, productFiles, scoreMin, testFiles } from './scope.ts'
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
   options: {
+    changed: { type: 'boolean', default: false },
+    since: { type: 'string' },
+    list: { type: 'boolean', default: false },
     tests: { type: 'string', multiple: true },
     except: { type: 'string', multiple: true, default: [] },
     'only-sample': { type: 'boolean', default: false },
@@ -31,6 +36,16 @@ const jobs = [...Array(Number(options.jobs)).keys()]
 const read = (path) => readFileSync(join(root, path), 'utf8')
 const find = (patterns) => [...new Set(globSync(patterns, { cwd: root }))].sort()
 const isGuard = ({ kind }) => guardKinds.includes(kind)
+
+/** The files to mutate. */
+function selectedPaths(): string[] {
+  const since = options.since ?? (options.changed ? releases.at(-1) : undefined)
+  const scope = since === undefined ? mutatedFiles : productFiles
+  const excepted = find(options.except)
+  const paths = find(positionals.length > 0 ? positionals : scope).filter((path) => !excepted.includes(path))
+
+  return since === undefined ? paths : changedFiles(root, since).filter((path) => paths.includes(path))
+}
 
 /** Draws the mutants, and rewrites the files with them. */
 function draw(paths: readonly string[], size: number) {
@@ -104,8 +119,16 @@ function report(mutants, caught, reaching): boolean {
   return scoreOf(sampled) >= scoreMin && !survivors.some(isGuard)
 }
 
-const excepted = find(options.except)
-const paths = find(positionals.length > 0 ? positionals : mutatedFiles).filter((path) => !excepted.includes(path))
+const paths = selectedPaths()
+if (paths.length === 0) {
+  console.error('no files to mutate')
+  process.exit(1)
+}
+if (options.list) {
+  console.log(paths.join('\n'))
+  process.exit(0)
+}
+
 const { total, mutants, program } = draw(paths, Number(options.sample ?? Infinity))
 const files = find(options.tests ?? testFiles).filter(
   (file) => ['quick', 'system'].includes(tierOf(file)) && loadsAny(file, paths),

@@ -33,6 +33,11 @@ const decidingFiles = [
 
 export const mutatedFiles = [...syncingFiles, ...alertFolders.map((folder) => `${folder}/*.ts`), ...decidingFiles]
 
+/** A run on changed files is not limited to that scope, because a new feature often has a new folder. */
+export const productFiles = sourceFiles()
+  .map(({ path }) => path)
+  .filter((path) => /^(actors|cluster|protocols|src)\/.*\.ts$/.test(path) && !disks.test(path))
+
 /** Short tests that run the code in their own process. */
 export const testFiles = ['test/unit/**/*.test.ts', 'test/sim/*.quick.test.ts']
 
