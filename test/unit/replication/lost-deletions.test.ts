@@ -1,6 +1,7 @@
 // A shard whose log was lost gets the deletions of that time again, from the ledgers of the other shards.
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { PromhiveError } from '../../../src/base/errors.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
 import { afterPromises } from '../../../src/ports/node/turn.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { descendsFrom, repeatLostDeletions } from '../../../src/replication/replicas/lost-deletions.ts'
@@ -50,4 +51,33 @@ it('does not hide a bug', async () => {
 it('repeats deletions for a shard and for its later children, and not while it splits', () => {
   expect([0, 1, 2, 3].filter(descendsFrom(1, { modulusOf: () => 2 }))).toEqual([1, 3])
   expect(() => descendsFrom(1, { modulusOf: () => null })).toThrow('splitting')
+})
+
+it.each([
+  { name: 'is complete if new samples are later', oldestMs: 21, deleted: [10, 19, 20] },
+  { name: 'spares a new sample at its end', oldestMs: 20, deleted: [10, 19] },
+  { name: 'ends before the oldest new sample', oldestMs: 11, deleted: [10] },
+  { name: 'deletes nothing if a new sample is at its start', oldestMs: 10, deleted: [] },
+  { name: 'is unchanged for a shard that will ignore it', oldestMs: 10, isApplied: true, deleted: [10, 19, 20] },
+])('the repeat of a deletion from 10 to 20 $name', async ({ oldestMs, isApplied = false, deleted }) => {
+  const clock = simulatedClock(nowMs, afterPromises)
+  const range = { startMs: 10, endMs: 20 }
+  const deletion = { ...range, matchers: [], request: { ...range, id: ulidFrom(nowMs, 'a') } }
+  const otherShard = { ledger: [deletion] }
+  const ownShard = { ledger: [], since: { oldestMs, ledger: isApplied ? [deletion] : [] } }
+  const requestAll = vi.fn().mockResolvedValue([otherShard, ownShard])
+  const appendDeletion = vi.fn()
+  const workers = { modulusOf: () => 2, requestOwner: async () => ({ toMs: nowMs }) }
+  const deps = { workers, holders: { requestAll }, appender: { appendDeletion }, clock, logger: silentLogger }
+
+  const firstOffset = 1_000
+  await Promise.all([repeatLostDeletions(deps, 0, firstOffset, () => true), clock.advance(hourMs)])
+
+  const [{ startMs, endMs, request }] = appendDeletion.mock.lastCall
+  expect([9, 10, 19, 20, 21].filter((timeMs) => startMs <= timeMs && timeMs <= endMs)).toEqual(deleted)
+  expect(request).toEqual(deletion.request)
+
+  // The first record of the new log counts as new too
+  const questions = requestAll.mock.calls.map(([, question]) => question)
+  expect(questions).toContainEqual({ since: { shard: 0, offset: firstOffset - 1 } })
 })

@@ -46,3 +46,10 @@ it('a missing sample counts for the lookback and at most two minutes more', () =
   )
   expect(times).toEqual([420_000, 420_000, 495_000])
 })
+
+it('a rule with several incomplete inputs depends on the one that stays so longest', () => {
+  const entries = [100, 300, 200].map((untilMs) => new RuleRecords().write(addressOf(), null, record, untilMs))
+  const rule = { query: 'slo:30d', options: { kind: 'alert', name: 'A', labels: [] } }
+
+  expect(incompleteInput(rule, { labels: [] }, entries, {})).toMatchObject({ untilMs: 300 })
+})
