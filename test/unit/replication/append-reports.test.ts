@@ -6,7 +6,7 @@ import { AppendReports } from '../../../src/replication/reading/append-reports.t
 
 /** A peer that responds after `natsMs` and `httpMs`. Its report is the name of the route that was used. */
 async function start(given) {
-  const peer = { natsMs: 10, httpMs: 20, isAlive: true, ...given }
+  const peer = { number: 2, natsMs: 10, httpMs: 20, isAlive: true, ...given }
   const clock = simulatedClock()
   await clock.advance(60_000)
 
@@ -16,13 +16,13 @@ async function start(given) {
     return response
   }
 
-  const reports = new AppendReports(2, {
+  const reports = new AppendReports(peer.number, {
     clock,
     bus: { request: (_subject, _message, deadlineMs) => respond({ body: 'nats' }, peer.natsMs, deadlineMs) },
     requestByHttp: (_node, deadlineMs) => respond('http', peer.httpMs, deadlineMs),
     membership: {
       isPartitioned: peer.isPartitioned,
-      isAlive: () => peer.isAlive,
+      isAlive: (node) => node === peer.number && peer.isAlive,
       isTakenOver: () => peer.isTakenOver,
       slowPartOf: () => peer.slowPart,
     },

@@ -75,6 +75,7 @@ it.each([
 
   const [{ startMs, endMs, request }] = appendDeletion.mock.lastCall
   expect([9, 10, 19, 20, 21].filter((timeMs) => startMs <= timeMs && timeMs <= endMs)).toEqual(deleted)
+  expect(startMs).toBeLessThanOrEqual(endMs)
   expect(request).toEqual(deletion.request)
 
   // The first record of the new log counts as new too
