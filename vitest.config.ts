@@ -47,6 +47,8 @@ export default defineConfig({
     // A poll returns as soon as it succeeds, so a long deadline costs nothing, and the default of a second fails on a
     // busy machine
     expect: { poll: { timeout: 30_000 } },
+    // By default, the `$name` of a row is cut after 40 characters
+    taskTitleValueFormatTruncate: 120,
     pool: 'forks',
     // Node loads all files itself, as in production, so tests cannot import JSX. Vite would make each use of an import
     // a call of a getter

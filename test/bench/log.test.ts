@@ -14,11 +14,11 @@ const root = mkdtempSync(join(process.env['BENCH_DIR'] ?? tmpdir(), 'promhive-be
 afterAll(() => rmSync(root, { recursive: true }))
 
 it.each([
-  // bytes a record, records, publishers with one append each under way
-  [200, large ? 400_000 : 2_000, 64],
-  [16 << 10, large ? 60_000 : 200, 8],
-  [256 << 10, large ? 4_000 : 20, 8],
-])('records of %i bytes', async (bytes, records, publishers) => {
+  // Each publisher has one append under way
+  { bytes: 200, records: large ? 400_000 : 2_000, publishers: 64 },
+  { bytes: 16 << 10, records: large ? 60_000 : 200, publishers: 8 },
+  { bytes: 256 << 10, records: large ? 4_000 : 20, publishers: 8 },
+])('records of $bytes bytes', async ({ bytes, records, publishers }) => {
   const directory = join(root, String(bytes))
   const open = () => openEmbeddedLog({ disk: nodeDisk(), directory, pause: nextTurn })
   const log = await open()

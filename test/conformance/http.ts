@@ -212,12 +212,12 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
     })
 
     it.each([
-      [301, 'POST', 'GET '],
-      [302, 'POST', 'GET '],
-      [303, 'PUT', 'GET '],
-      [307, 'POST', 'POST body'],
-      [308, 'PUT', 'PUT body'],
-    ] as const)('follows a %i of a %s as Go does', async (status, method, expected) => {
+      { status: 301, method: 'POST', expected: 'GET ' },
+      { status: 302, method: 'POST', expected: 'GET ' },
+      { status: 303, method: 'PUT', expected: 'GET ' },
+      { status: 307, method: 'POST', expected: 'POST body' },
+      { status: 308, method: 'PUT', expected: 'PUT body' },
+    ] as const)('follows a $status of a $method as Go does', async ({ status, method, expected }) => {
       const handler = (seen: Seen): Reply =>
         seen.path === '/metrics' ? { status, headers: { location: '/moved' } } : { body: `${seen.method} ${seen.body}` }
       expect(text(await ask(handler, { method, body: Buffer.from('body') }))).toBe(expected)

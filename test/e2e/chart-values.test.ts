@@ -181,14 +181,28 @@ describe.skipIf(helmMissing)('NATS', () => {
   })
 
   it.each([
-    [
-      { hive: { nats: { persistentVolume: { size: '2.5G' } } }, server: { extraArgs: { 'cluster.shards': 64 } } },
-      2e9,
-      15_625_000,
-    ],
-    [{ hive: { nats: { maxFile: '1Ti', logSize: '1Gi' } } }, 2 ** 40, 2 ** 30],
-    [{ hive: { nats: { urls: 'nats://127.0.0.1:1' } } }, NaN, 0],
-  ])('has room for the logs of all shards: %j', (values, maxFile, logSize) => {
+    {
+      name: 'by the size of the volume',
+      values: {
+        hive: { nats: { persistentVolume: { size: '2.5G' } } },
+        server: { extraArgs: { 'cluster.shards': 64 } },
+      },
+      maxFile: 2e9,
+      logSize: 15_625_000,
+    },
+    {
+      name: 'with explicit sizes',
+      values: { hive: { nats: { maxFile: '1Ti', logSize: '1Gi' } } },
+      maxFile: 2 ** 40,
+      logSize: 2 ** 30,
+    },
+    {
+      name: 'on external servers',
+      values: { hive: { nats: { urls: 'nats://127.0.0.1:1' } } },
+      maxFile: NaN,
+      logSize: 0,
+    },
+  ])('has room for the logs of all shards $name', ({ values, maxFile, logSize }) => {
     const objects = renderSmall(mergeValues(hive, values))
     expect(Number(/max_file: (\d+)\n/.exec(named(objects, 'ConfigMap', 'promhive-nats')?.data['nats.conf'])?.[1])).toBe(
       maxFile,

@@ -317,10 +317,14 @@ describe.skipIf(missing !== '')(
     })
 
     it.each([
-      [{ decimals: 21 }, 'more than 20'],
-      [{ style: 'constructor' }, 'one of lines, area, bars, points'],
-      [{ thresholds: Array(1001).fill({ color: 'red', value: 1 }) }, 'more than 1000 items'],
-    ])('refuses a setting that is out of range: %#', async (change, reason) => {
+      { name: 'too many decimals', change: { decimals: 21 }, reason: 'more than 20' },
+      { name: 'an unknown style', change: { style: 'constructor' }, reason: 'one of lines, area, bars, points' },
+      {
+        name: 'too many thresholds',
+        change: { thresholds: Array(1001).fill({ color: 'red', value: 1 }) },
+        reason: 'more than 1000 items',
+      },
+    ])('refuses $name', async ({ change, reason }) => {
       const body = JSON.stringify({ text: '', edits: [{ kind: 'panel', path: 'panels/0', ...change }] })
       const headers = { 'Content-Type': 'application/json' }
       const response = await fetch(`${server.url}/api/promhive/dashboard/draft`, { method: 'POST', headers, body })

@@ -146,18 +146,42 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
   })
 
   it.each([
-    ['shop', 'name: g\nrules:\n- alert: A\n  expr: sum(', 400, 'group:4:'],
-    ['shop', 'groups: []', 400, 'a single group'],
-    ['shop', '', 400, 'a single group'],
-    ['shop', groupOf('g', 0), 400, 'no rules'],
-    ['shop', groupOf('..', 1), 400, 'must not be'],
-    ['shop', groupOf('g', 1, { labels: { tenant_id: 'bank' } }), 400, 'can only write tenant_id="shop"'],
-    ['shop', groupOf('g', 1, { source_tenants: ['bank'] }), 400, 'source_tenants'],
-    ['small', groupOf('g', 1, { interval: '59s' }), 400, 'at least 1m'],
-    ['small', groupOf('g', 3), 400, 'would have 3 rules'],
-    ['both', groupOf('g', 1), 400, 'X-Scope-OrgID'],
-    ['reader', groupOf('g', 1), 403, 'configure'],
-  ])('refuses group %#', async (token, text, status, message) => {
+    {
+      name: 'an invalid expression',
+      token: 'shop',
+      text: 'name: g\nrules:\n- alert: A\n  expr: sum(',
+      status: 400,
+      message: 'group:4:',
+    },
+    { name: 'a whole rule file', token: 'shop', text: 'groups: []', status: 400, message: 'a single group' },
+    { name: 'an empty text', token: 'shop', text: '', status: 400, message: 'a single group' },
+    { name: 'a group without rules', token: 'shop', text: groupOf('g', 0), status: 400, message: 'no rules' },
+    { name: 'a name that is a path', token: 'shop', text: groupOf('..', 1), status: 400, message: 'must not be' },
+    {
+      name: "another tenant's label",
+      token: 'shop',
+      text: groupOf('g', 1, { labels: { tenant_id: 'bank' } }),
+      status: 400,
+      message: 'can only write tenant_id="shop"',
+    },
+    {
+      name: "another tenant's samples",
+      token: 'shop',
+      text: groupOf('g', 1, { source_tenants: ['bank'] }),
+      status: 400,
+      message: 'source_tenants',
+    },
+    {
+      name: 'too short an interval',
+      token: 'small',
+      text: groupOf('g', 1, { interval: '59s' }),
+      status: 400,
+      message: 'at least 1m',
+    },
+    { name: 'too many rules', token: 'small', text: groupOf('g', 3), status: 400, message: 'would have 3 rules' },
+    { name: 'an ambiguous tenant', token: 'both', text: groupOf('g', 1), status: 400, message: 'X-Scope-OrgID' },
+    { name: 'a reader', token: 'reader', text: groupOf('g', 1), status: 403, message: 'configure' },
+  ])('refuses $name', async ({ token, text, status, message }) => {
     expect(await ruler(token, 'POST', '/n', text)).toEqual(refusal(status, message))
   })
 

@@ -178,13 +178,13 @@ it('a flood whose series end at once is refused after ten to twenty times the me
 })
 
 it.each([
-  [1, 1000, 400],
-  [2, 1000, 204],
-  [1, 240_000, 400],
-  [2, 240_000, 204],
+  { samples: 1, intervalMs: 1000, status: 400 },
+  { samples: 2, intervalMs: 1000, status: 204 },
+  { samples: 1, intervalMs: 240_000, status: 400 },
+  { samples: 2, intervalMs: 240_000, status: 204 },
 ])(
-  'when series end after %i samples %i ms apart, their successors get %i, and room later',
-  async (samples, intervalMs, status) => {
+  'when series end after $samples samples $intervalMs ms apart, their successors get $status, and room later',
+  async ({ samples, intervalMs, status }) => {
     const world = worldOf({ shards: 1 })
     const sender = new Sender(world, await world.open())
     for (let i = 0; i <= samples; i++) {

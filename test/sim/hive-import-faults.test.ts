@@ -38,10 +38,10 @@ function downgrade(disk) {
 }
 
 it.each([
-  [1, 4, 'running'],
-  [4, 2, 'running'],
-  [2, 2, 'stopped'],
-])('blocks of %i shards are divided into %i, if they are put into a %s node', async (from, to, state) => {
+  { from: 1, to: 4, state: 'running' },
+  { from: 4, to: 2, state: 'running' },
+  { from: 2, to: 2, state: 'stopped' },
+])('blocks of $from shards are divided into $to, if they are put into a $state node', async ({ from, to, state }) => {
   const old = await hiveOf('a', { shards: from }, 2)
   await old.write(3)
   await old.delete('3')

@@ -11,11 +11,11 @@ import { taskItem } from '../../cluster/placement/work-owner.ts'
 import { NodeMembership } from '../../actors/membership/node-membership.ts'
 
 it.each([
-  ['shuts down', 3_000, 2_000],
-  ['crashes', 3_000, 2_000],
-  ['shuts down', 1_200, 100],
-  ['shuts down', 8_000, 2_000],
-])('the stand-in for a node that %s for %i ms makes up for all of that time', async (how, downMs, openingMs) => {
+  { name: 'a shutdown', how: 'shuts down', downMs: 3_000, openingMs: 2_000 },
+  { name: 'a crash', how: 'crashes', downMs: 3_000, openingMs: 2_000 },
+  { name: 'a quick restart', how: 'shuts down', downMs: 1_200, openingMs: 100 },
+  { name: 'a long shutdown', how: 'shuts down', downMs: 8_000, openingMs: 2_000 },
+])('the stand-in makes up for all the time of $name', async ({ how, downMs, openingMs }) => {
   const rng = seededRng(1)
   const clock = simulatedClock(1.7e12)
   const nats = simulatedNats(clock, rng.fork())

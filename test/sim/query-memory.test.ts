@@ -115,12 +115,12 @@ describe.each(variants([3, 1]))('%i workers', (workers) => {
   })
 
   it.each([
-    ['load', 11_000],
-    ['sum by (n) (load)', 11_000],
-    ['topk(1, load)', 11_000],
-    ['max_over_time(load[1m:10ms] offset -1m)', 1],
-    [`label_join(load, "long", "${'-'.repeat(10_000)}", "n", "n", "n")`, 1],
-  ])('large query %# is refused with its size and advice', async (query, steps) => {
+    { name: 'a selector', query: 'load', steps: 11_000 },
+    { name: 'a sum', query: 'sum by (n) (load)', steps: 11_000 },
+    { name: 'a topk', query: 'topk(1, load)', steps: 11_000 },
+    { name: 'a subquery', query: 'max_over_time(load[1m:10ms] offset -1m)', steps: 1 },
+    { name: 'long labels', query: `label_join(load, "long", "${'-'.repeat(10_000)}", "n", "n", "n")`, steps: 1 },
+  ])('refuses a large query with its size and advice: $name', async ({ query, steps }) => {
     await expect(world.run(range(query, steps))).rejects.toMatchObject({
       code: 'QUERY_LIMIT',
       message: expect.stringMatching(

@@ -26,18 +26,39 @@ for (const [name, text] of Object.entries({
 }
 
 it.each([
-  ['client_auth_type: RequireAnyClientCert', true, true],
-  ['client_auth_type: RequireAnyClientCert', false, false],
-  [
-    'client_auth_type: RequireAndVerifyClientCert, client_ca_file: ca, client_allowed_sans: [promhive.test]',
-    true,
-    true,
-  ],
-  ['client_auth_type: RequireAndVerifyClientCert, client_ca_file: ca, client_allowed_sans: [other.test]', true, false],
-  ['client_auth_type: VerifyClientCertIfGiven, client_ca_file: ca', false, true],
-])('%s, a certificate is shown: %s, it is a peer: %s', async (asked, shows, expected) => {
+  {
+    name: 'accepted with any certificate',
+    asked: 'client_auth_type: RequireAnyClientCert',
+    showsCertificate: true,
+    isPeer: true,
+  },
+  {
+    name: 'refused without a required certificate',
+    asked: 'client_auth_type: RequireAnyClientCert',
+    showsCertificate: false,
+    isPeer: false,
+  },
+  {
+    name: 'accepted with an allowed name',
+    asked: 'client_auth_type: RequireAndVerifyClientCert, client_ca_file: ca, client_allowed_sans: [promhive.test]',
+    showsCertificate: true,
+    isPeer: true,
+  },
+  {
+    name: 'refused with another name',
+    asked: 'client_auth_type: RequireAndVerifyClientCert, client_ca_file: ca, client_allowed_sans: [other.test]',
+    showsCertificate: true,
+    isPeer: false,
+  },
+  {
+    name: 'accepted without an optional certificate',
+    asked: 'client_auth_type: VerifyClientCertIfGiven, client_ca_file: ca',
+    showsCertificate: false,
+    isPeer: true,
+  },
+])('a peer is $name', async ({ asked, showsCertificate, isPeer }) => {
   const path = join(directory, 'tls.yml')
-  const own = shows ? ', cert_file: cert, key_file: key' : ''
+  const own = showsCertificate ? ', cert_file: cert, key_file: key' : ''
   writeFileSync(
     path,
     `tls_server_config: { cert_file: server, key_file: serverKey, ${asked} }\ntls_client_config: { ca_file: ca${own} }`,
@@ -54,5 +75,5 @@ it.each([
   const said = await stream.read().then(String, () => null)
   stream.close()
   await listener.close()
-  expect([isTaken, said === 'hello']).toEqual([expected, expected])
+  expect([isTaken, said === 'hello']).toEqual([isPeer, isPeer])
 })

@@ -148,11 +148,11 @@ it.each(['post', 'replace'])('a long request pauses, and does not undo a %s in i
 })
 
 it.each([
-  [ended, ended, 0],
-  [ended, {}, 1],
-  [{}, ended, 1],
-  [{}, {}, 1],
-])("routes another node's version unless both are resolved: %#", async (before, next, routed) => {
+  { name: 'is not routed if both are resolved', before: ended, next: ended, routed: 0 },
+  { name: 'is routed if it fires again', before: ended, next: {}, routed: 1 },
+  { name: 'is routed if it resolves', before: {}, next: ended, routed: 1 },
+  { name: 'is routed if both fire', before: {}, next: {}, routed: 1 },
+])("another node's version $name", async ({ before, next, routed }) => {
   const own = start({ alertsPerNameMax: 1 })
   const other = start()
   own.manager.post([posted('A', before), posted('B')])
@@ -176,18 +176,21 @@ it('notifies nobody before the start delay, and loses no alert in a step of the 
 })
 
 it.each([
-  [undefined, 1],
-  [durable, 2],
-])('sweeps resolved alerts when they may go, but groups keep them until they have notified: %#', async (make, size) => {
-  const durability = make?.()
-  const { manager, clock } = start({ startDelayMs: 60_000 }, { durability })
-  manager.post([posted('A'), posted('B', { endsAt: momentOf(startMs + 15_000) })])
-  await clock.advance(20_000)
-  manager.apply(plain)
-  expect([manager.store.size, manager.retained().length]).toEqual([size, 2])
-  await Promise.all([manager.stop(), clock.advance(20_000)])
-  if (durability) expect(durability.onSwept).toHaveBeenCalledTimes(2)
-})
+  { name: 'in memory', make: undefined, size: 1 },
+  { name: 'with durable alerts', make: durable, size: 2 },
+])(
+  'sweeps resolved alerts when they may go, but groups keep them until they have notified: $name',
+  async ({ make, size }) => {
+    const durability = make?.()
+    const { manager, clock } = start({ startDelayMs: 60_000 }, { durability })
+    manager.post([posted('A'), posted('B', { endsAt: momentOf(startMs + 15_000) })])
+    await clock.advance(20_000)
+    manager.apply(plain)
+    expect([manager.store.size, manager.retained().length]).toEqual([size, 2])
+    await Promise.all([manager.stop(), clock.advance(20_000)])
+    if (durability) expect(durability.onSwept).toHaveBeenCalledTimes(2)
+  },
+)
 
 it('shows what suppresses an alert, also after a reload and a sweep, until all alerts are discarded', async () => {
   const { manager, clock, stored } = start()

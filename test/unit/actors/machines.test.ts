@@ -38,13 +38,30 @@ async function walk(machine, input, path, { clock, done }) {
 }
 
 it.each([
-  // alerts that are queued, whether the queue is drained, path, calls
-  [0, true, 'idle work idle stop stopped', 'drop'],
-  [1, true, 'sending done idle', 'send'],
-  [2, true, 'sending done sending done idle', 'send send'],
-  [2, true, 'sending stop sending done drainingBatch done stopped', 'send send drop'],
-  [2, false, 'sending stop sending done stopped', 'send drop'],
-])('an Alertmanager with %i batches, drained: %s: %s', async (batches, drain, path, calls) => {
+  { name: 'stays idle without alerts', batches: 0, drain: true, path: 'idle work idle stop stopped', calls: 'drop' },
+  { name: 'sends a batch', batches: 1, drain: true, path: 'sending done idle', calls: 'send' },
+  {
+    name: 'sends batches in turn',
+    batches: 2,
+    drain: true,
+    path: 'sending done sending done idle',
+    calls: 'send send',
+  },
+  {
+    name: 'drains its queue at a stop',
+    batches: 2,
+    drain: true,
+    path: 'sending stop sending done drainingBatch done stopped',
+    calls: 'send send drop',
+  },
+  {
+    name: 'drops its queue without draining',
+    batches: 2,
+    drain: false,
+    path: 'sending stop sending done stopped',
+    calls: 'send drop',
+  },
+])('an Alertmanager $name', async ({ batches, drain, path, calls }) => {
   const world = rig()
   const work = {
     hasAlerts: () => batches > 0,
@@ -56,12 +73,21 @@ it.each([
 })
 
 it.each([
-  // when groups are due, path, calls
-  [[], 'idle changed idle stop leaving done stopped', 'drain'],
-  [[1000], 'waiting 999 waiting 1 idle', 'flush'],
-  [[1000, 3000], 'waiting 1000 waiting changed waiting 2000 idle', 'flush flush'],
-  [[1000], 'waiting stop leaving stop leaving 1000 leaving done stopped', 'drain'],
-])('a route with groups due at %j: %s', async (due, path, calls) => {
+  { name: 'stays idle without groups', due: [], path: 'idle changed idle stop leaving done stopped', calls: 'drain' },
+  { name: 'flushes a group when it is due', due: [1000], path: 'waiting 999 waiting 1 idle', calls: 'flush' },
+  {
+    name: 'flushes groups in turn',
+    due: [1000, 3000],
+    path: 'waiting 1000 waiting changed waiting 2000 idle',
+    calls: 'flush flush',
+  },
+  {
+    name: 'flushes nothing while it leaves',
+    due: [1000],
+    path: 'waiting stop leaving stop leaving 1000 leaving done stopped',
+    calls: 'drain',
+  },
+])('a route $name', async ({ due, path, calls }) => {
   const world = rig()
   const startMs = world.clock.nowMs()
   const work = {
@@ -129,10 +155,14 @@ it('a rule group of another node begins behind the last slot that was written', 
 })
 
 it.each([
-  // whether it was started again, path, calls
-  [false, 'scraping sync scraping reload scraping dissolve dissolving sync dissolving', 'sync reload dissolve'],
-  [true, 'scraping sync scraping', 'recover sync'],
-])('a scrape pool, started again: %s: %s', async (isRestart, path, calls) => {
+  {
+    name: 'ignores a sync while it dissolves',
+    isRestart: false,
+    path: 'scraping sync scraping reload scraping dissolve dissolving sync dissolving',
+    calls: 'sync reload dissolve',
+  },
+  { name: 'recovers after a restart', isRestart: true, path: 'scraping sync scraping', calls: 'recover sync' },
+])('a scrape pool $name', async ({ isRestart, path, calls }) => {
   const world = rig()
   const pool = Object.fromEntries(
     ['sync', 'reload', 'dissolve', 'recover'].map((name) => [name, () => world.call(name)]),
@@ -142,13 +172,32 @@ it.each([
 })
 
 it.each([
-  // whether it has a log to replay, path, calls
-  [true, 'replaying windowPassed replaying caughtUp ready close closed', 'last'],
-  [false, 'ready logGrew snapshotting snapshotEnded ready 60000 snapshotting', 'snapshot end snapshot'],
-  [false, 'ready logGrew snapshotting windowPassed cutting cutEnded snapshotting', 'snapshot end cut snapshot'],
-  [false, 'ready windowPassed cutting close closed', 'cut last'],
-  [false, 'ready abandon abandoned', ''],
-])('a shard that replays: %s: %s', async (isReplaying, path, calls) => {
+  {
+    name: 'does not cut during a replay',
+    isReplaying: true,
+    path: 'replaying windowPassed replaying caughtUp ready close closed',
+    calls: 'last',
+  },
+  {
+    name: 'takes snapshots by size and by time',
+    isReplaying: false,
+    path: 'ready logGrew snapshotting snapshotEnded ready 60000 snapshotting',
+    calls: 'snapshot end snapshot',
+  },
+  {
+    name: 'interrupts a snapshot for a cut',
+    isReplaying: false,
+    path: 'ready logGrew snapshotting windowPassed cutting cutEnded snapshotting',
+    calls: 'snapshot end cut snapshot',
+  },
+  {
+    name: 'takes a last snapshot if closed during a cut',
+    isReplaying: false,
+    path: 'ready windowPassed cutting close closed',
+    calls: 'cut last',
+  },
+  { name: 'takes no snapshot if abandoned', isReplaying: false, path: 'ready abandon abandoned', calls: '' },
+])('a shard $name', async ({ isReplaying, path, calls }) => {
   const world = rig()
   const input = {
     nowMs: () => world.clock.nowMs(),

@@ -339,17 +339,36 @@ describe('the acknowledged incident', () => {
   }
 
   it.each([
-    // at 1000, after an acknowledgement at 200: the recorded start, the alert's start and end; whether it is muted and
-    // the silence expired
-    [100, 100, 2_000, true, false],
-    [100, 90, 2_000, true, false],
-    [100, 150, 2_000, false, false],
-    [100, 300, 2_000, false, true],
-    [100, 100, 900, true, true],
-    [100, 10, 50, true, false],
-    [1_500, 1_500, 2_000, true, false],
-    [1_500, 900, 900, true, true],
-  ])('since %d, and an alert from %d to %d', (sinceMs, startMs, endMs, isMuted, isExpired) => {
+    { name: 'mutes its alert', sinceMs: 100, startMs: 100, endMs: 2_000, isMuted: true, isExpired: false },
+    { name: 'mutes an earlier start', sinceMs: 100, startMs: 90, endMs: 2_000, isMuted: true, isExpired: false },
+    { name: 'does not mute a later start', sinceMs: 100, startMs: 150, endMs: 2_000, isMuted: false, isExpired: false },
+    {
+      name: 'expires if the alert fires again',
+      sinceMs: 100,
+      startMs: 300,
+      endMs: 2_000,
+      isMuted: false,
+      isExpired: true,
+    },
+    { name: 'expires if the alert ends', sinceMs: 100, startMs: 100, endMs: 900, isMuted: true, isExpired: true },
+    { name: "outlasts an earlier alert's end", sinceMs: 100, startMs: 10, endMs: 50, isMuted: true, isExpired: false },
+    {
+      name: 'mutes a start in the future',
+      sinceMs: 1_500,
+      startMs: 1_500,
+      endMs: 2_000,
+      isMuted: true,
+      isExpired: false,
+    },
+    {
+      name: 'expires if a future alert ends',
+      sinceMs: 1_500,
+      startMs: 900,
+      endMs: 900,
+      isMuted: true,
+      isExpired: true,
+    },
+  ])('at 1000, an acknowledgement from 200 $name', ({ sinceMs, startMs, endMs, isMuted, isExpired }) => {
     const found = silencesOf(alertOf(startMs, endMs), { matching: () => [silenceOf(sinceMs)] }, 1_000)
     expect(found).toMatchObject({ ids: isMuted ? ['s'] : [], isAcknowledged: isMuted, ended: isExpired ? ['s'] : [] })
   })

@@ -127,22 +127,22 @@ describe('versions', () => {
   })
 
   it.each([
-    [{}, {}, false],
-    [{ version: 151 }, { end: 150 }, true],
-    [{ end: 150 }, {}, true],
-    [{}, { end: 150 }, false],
-    [{ version: 149, end: 150 }, {}, false],
-  ])('%j is newer than %j: %s', (alert, known, expected) => {
-    expect(isNewer(alertOf(alert), alertOf(known))).toBe(expected)
+    { name: 'an equal alert is not newer', alert: {}, known: {}, isNew: false },
+    { name: 'a higher version is newer', alert: { version: 151 }, known: { end: 150 }, isNew: true },
+    { name: 'within a version, an end is newer', alert: { end: 150 }, known: {}, isNew: true },
+    { name: 'within a version, firing is not newer', alert: {}, known: { end: 150 }, isNew: false },
+    { name: 'an end of a lower version is not newer', alert: { version: 149, end: 150 }, known: {}, isNew: false },
+  ])('$name', ({ alert, known, isNew }) => {
+    expect(isNewer(alertOf(alert), alertOf(known))).toBe(isNew)
   })
 
   it.each([
-    [{}, true],
-    [{ end: 201 }, false],
-    [{ version: 200 }, true],
-    [{ version: 201 }, false],
-  ])('%j may be forgotten at 200: %s', (alert, expected) => {
-    expect(maySweep(alertOf(alert), 200)).toBe(expected)
+    { name: 'an ended alert may be forgotten', alert: {}, mayForget: true },
+    { name: 'a firing alert is kept', alert: { end: 201 }, mayForget: false },
+    { name: 'a current version may be forgotten', alert: { version: 200 }, mayForget: true },
+    { name: 'a version from the future is kept', alert: { version: 201 }, mayForget: false },
+  ])('at 200, $name', ({ alert, mayForget }) => {
+    expect(maySweep(alertOf(alert), 200)).toBe(mayForget)
   })
 })
 
@@ -159,16 +159,46 @@ describe('steps of the clock', () => {
   })
 
   it.each([
-    [{}, 1000, [100, 1200]],
-    [{}, -1000, [100, 200]],
-    [{}, -2 * hour, [200 - hour, 200 - hour]],
-    [{ end: 9 * hour }, 1000, [100, 9 * hour]],
-    [{ end: 2 * hour }, 2 * hour, [100, 3 * hour + 160]],
-    [{ endsByTimeout: true }, -1000, [-800, -800]],
-    [seen(150), -1000, [-800, -800]],
-    [{ end: 155 }, -1000, [-845, -845]],
-    [{ updatedAtMs: 200 }, -1000, [-800, -800]],
-  ])('%j keeps its state after a step of %i ms', (given, stepMs, [start, end]) => {
+    { name: 'a step ahead moves the end', given: {}, stepMs: 1000, expected: { start: 100, end: 1200 } },
+    { name: "a step back keeps the sender's end", given: {}, stepMs: -1000, expected: { start: 100, end: 200 } },
+    {
+      name: 'a long step back extends it by an hour at most',
+      given: {},
+      stepMs: -2 * hour,
+      expected: { start: 200 - hour, end: 200 - hour },
+    },
+    { name: 'a distant end stays', given: { end: 9 * hour }, stepMs: 1000, expected: { start: 100, end: 9 * hour } },
+    {
+      name: 'a long step ahead extends it to an hour from now',
+      given: { end: 2 * hour },
+      stepMs: 2 * hour,
+      expected: { start: 100, end: 3 * hour + 160 },
+    },
+    {
+      name: 'an end by timeout moves with the clock',
+      given: { endsByTimeout: true },
+      stepMs: -1000,
+      expected: { start: -800, end: -800 },
+    },
+    {
+      name: "an own rule's end moves with the clock",
+      given: seen(150),
+      stepMs: -1000,
+      expected: { start: -800, end: -800 },
+    },
+    {
+      name: 'an expired alert stays resolved',
+      given: { end: 155 },
+      stepMs: -1000,
+      expected: { start: -845, end: -845 },
+    },
+    {
+      name: 'a resolved alert stays resolved',
+      given: { updatedAtMs: 200 },
+      stepMs: -1000,
+      expected: { start: -800, end: -800 },
+    },
+  ])('an alert keeps its state: $name', ({ given, stepMs, expected: { start, end } }) => {
     const alert = alertOf(given)
     const moved = {
       updatedAtMs: alert.updatedAtMs + stepMs,
@@ -221,10 +251,10 @@ describe('limits of the store', () => {
   })
 
   it.each([
-    ['', 199, 0],
-    ['', 200, 2],
-    ['team', 199, 2],
-  ])('limits firing alerts by name and the label %j, at %i', (label, nowMs, count) => {
+    { name: 'is shared without tenants', label: '', nowMs: 199, count: 0 },
+    { name: 'counts only firing alerts', label: '', nowMs: 200, count: 2 },
+    { name: 'is separate for each tenant', label: 'team', nowMs: 199, count: 2 },
+  ])('the limit of alerts by name $name', ({ label, nowMs, count }) => {
     const store = new AlertStore({ perNameMax: 2 })
     store.setTenantLabel(label)
     expect([fill(store), fill(store, { team: 'b', end: hour }, nowMs)]).toEqual([2, count])

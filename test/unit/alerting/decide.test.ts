@@ -26,28 +26,105 @@ const unsure = (firing, resolved) => ({
 const later = atMs + 5
 
 it.each([
-  // the log, the alerts now, what differs; the decision
-  [null, [1], {}, 'send: first notification'],
-  [null, [-1], {}, 'settled'],
-  [[1], [1], {}, 'settled'],
-  [[1], [1, 2], {}, 'send: new alerts added'],
+  { name: 'sends the first alert', entry: null, alerts: [1], differences: {}, expected: 'send: first notification' },
+  {
+    name: 'does not resolve an alert that was never sent',
+    entry: null,
+    alerts: [-1],
+    differences: {},
+    expected: 'settled',
+  },
+  { name: 'does not repeat an alert', entry: [1], alerts: [1], differences: {}, expected: 'settled' },
+  { name: 'sends a new alert', entry: [1], alerts: [1, 2], differences: {}, expected: 'send: new alerts added' },
   // eight alerts or more are compared through a set
-  [[1, 2, 3, 4, 5, 6, 7, 8], [1, 2, 3, 4, 5, 6, 7, 8], {}, 'settled'],
-  [[1, 2, 3, 4, 5, 6, 7, 8], [1, 2, 3, 4, 5, 6, 7, 9], {}, 'send: new alerts added'],
-  [[1, 9], [-1, -2, -3, -4, -5, -6, -7, -8, 9], {}, 'send: some alerts resolved'],
-  [[1, 2], [1, -2], {}, 'send: some alerts resolved'],
-  [[1, 2], [1, -2], { sendResolved: false }, 'settled'],
-  [[1], [-1], {}, 'send: all alerts resolved'],
-  [[1], [-1], { sendResolved: false }, 'record: all alerts resolved'],
-  [[1], [1], { repeatIntervalMs: 10 }, 'send: repeat interval elapsed'],
+  {
+    name: 'does not repeat many alerts',
+    entry: [1, 2, 3, 4, 5, 6, 7, 8],
+    alerts: [1, 2, 3, 4, 5, 6, 7, 8],
+    differences: {},
+    expected: 'settled',
+  },
+  {
+    name: 'finds a new alert among many',
+    entry: [1, 2, 3, 4, 5, 6, 7, 8],
+    alerts: [1, 2, 3, 4, 5, 6, 7, 9],
+    differences: {},
+    expected: 'send: new alerts added',
+  },
+  {
+    name: 'finds a resolved alert among many',
+    entry: [1, 9],
+    alerts: [-1, -2, -3, -4, -5, -6, -7, -8, 9],
+    differences: {},
+    expected: 'send: some alerts resolved',
+  },
+  {
+    name: 'sends a partial resolution',
+    entry: [1, 2],
+    alerts: [1, -2],
+    differences: {},
+    expected: 'send: some alerts resolved',
+  },
+  {
+    name: 'skips it without send_resolved',
+    entry: [1, 2],
+    alerts: [1, -2],
+    differences: { sendResolved: false },
+    expected: 'settled',
+  },
+  { name: 'sends a full resolution', entry: [1], alerts: [-1], differences: {}, expected: 'send: all alerts resolved' },
+  {
+    name: 'only records it without send_resolved',
+    entry: [1],
+    alerts: [-1],
+    differences: { sendResolved: false },
+    expected: 'record: all alerts resolved',
+  },
+  {
+    name: 'repeats after the interval',
+    entry: [1],
+    alerts: [1],
+    differences: { repeatIntervalMs: 10 },
+    expected: 'send: repeat interval elapsed',
+  },
   // the answer to a notification of alert 2 was lost
-  [[1], [1, -2], { unsure: unsure([2], []) }, 'send: some alerts resolved'],
-  [null, [-2], { unsure: unsure([2], []) }, 'send: all alerts resolved'],
-  [null, [-3], { unsure: unsure([2], []) }, 'settled'],
+  {
+    name: 'resolves an alert that may have been sent',
+    entry: [1],
+    alerts: [1, -2],
+    differences: { unsure: unsure([2], []) },
+    expected: 'send: some alerts resolved',
+  },
+  {
+    name: 'also does so without a log entry',
+    entry: null,
+    alerts: [-2],
+    differences: { unsure: unsure([2], []) },
+    expected: 'send: all alerts resolved',
+  },
+  {
+    name: 'resolves no other alert',
+    entry: null,
+    alerts: [-3],
+    differences: { unsure: unsure([2], []) },
+    expected: 'settled',
+  },
   // the answer to the resolution of alert 2 was lost
-  [[1, 2], [1, 2], { unsure: unsure([1], [2]) }, 'send: new alerts added'],
-  [[1, 2], [1], { unsure: unsure([1], [2]) }, 'settled'],
-])('log %j, alerts %j, %o: %s', (entry, alerts, differences, expected) => {
+  {
+    name: 'sends an alert that may have been resolved',
+    entry: [1, 2],
+    alerts: [1, 2],
+    differences: { unsure: unsure([1], [2]) },
+    expected: 'send: new alerts added',
+  },
+  {
+    name: 'does not repeat the other alerts',
+    entry: [1, 2],
+    alerts: [1],
+    differences: { unsure: unsure([1], [2]) },
+    expected: 'settled',
+  },
+])('$name', ({ entry, alerts, differences, expected }) => {
   const now = snapshot(alerts)
   const view = {
     first: now,
@@ -61,14 +138,47 @@ it.each([
 })
 
 it.each([
-  // another peer has notified since the first look: what it told, the alerts at the first look and now, attempts; the
-  // decision
-  [[1], [1], [1], 0, 'settled by another peer'],
-  [[1], [1], [1, 2], 0, 'earlier by another peer'],
-  [[1], [1, 2], [1, 2], 0, 'send: new alerts added'],
-  [[1], [1, 2], [1, 2], 1, 'failed by another peer'],
-  [[1], [-1], [-1], 0, 'failed by another peer'],
-])('another peer told %j, first %j, now %j, %i attempts: %s', (entry, first, now, attempts, expected) => {
+  {
+    name: 'the same alerts are settled',
+    entry: [1],
+    first: [1],
+    now: [1],
+    attempts: 0,
+    expected: 'settled by another peer',
+  },
+  {
+    name: 'an alert that came later waits',
+    entry: [1],
+    first: [1],
+    now: [1, 2],
+    attempts: 0,
+    expected: 'earlier by another peer',
+  },
+  {
+    name: 'an alert that it lacked is sent',
+    entry: [1],
+    first: [1, 2],
+    now: [1, 2],
+    attempts: 0,
+    expected: 'send: new alerts added',
+  },
+  {
+    name: 'a failed attempt is not repeated',
+    entry: [1],
+    first: [1, 2],
+    now: [1, 2],
+    attempts: 1,
+    expected: 'failed by another peer',
+  },
+  {
+    name: 'an earlier resolution is not sent',
+    entry: [1],
+    first: [-1],
+    now: [-1],
+    attempts: 0,
+    expected: 'failed by another peer',
+  },
+])("after another peer's notification, $name", ({ entry, first, now, attempts, expected }) => {
   const view = {
     first: snapshot(first),
     snapshot: snapshot(now, later),

@@ -481,19 +481,16 @@ describe('mail', () => {
 })
 
 it.each([
-  [1, 'sent', 'first notification, as plain text'],
-  [2, 'failed', ''],
-])(
-  'after %d refusals, only those who may see all alerts get the error in the decision "%s"',
-  async (length, kind, shown) => {
-    const rig = await serviceRig('googlechat')
-    rig.next.push(...Array.from({ length }, () => ({ status: 400, text: 'invalid text: zebra' })))
-    await rig.fire({ team: 'shop' }, {}, 0)
-    await rig.fire({ team: 'bank', customer: 'zebra' }, {}, 5)
-    const seenBy = (teams: string): string[] =>
-      [...scopedDecisions(rig.allDecisions(), new Scope([{ name: 'team', kind: '=~', value: teams }]))].flatMap(
-        ([, decisions]) => decisions.flatMap((decision) => (decision.kind === kind ? decision.why : [])),
-      )
-    expect([seenBy('shop'), seenBy('shop|bank')]).toEqual([[shown], [expect.stringContaining('zebra')]])
-  },
-)
+  { name: 'a notification sent as plain text', refusals: 1, kind: 'sent', shown: 'first notification, as plain text' },
+  { name: 'a failed notification', refusals: 2, kind: 'failed', shown: '' },
+])('only those who may see all alerts get the error of $name', async ({ refusals, kind, shown }) => {
+  const rig = await serviceRig('googlechat')
+  rig.next.push(...Array.from({ length: refusals }, () => ({ status: 400, text: 'invalid text: zebra' })))
+  await rig.fire({ team: 'shop' }, {}, 0)
+  await rig.fire({ team: 'bank', customer: 'zebra' }, {}, 5)
+  const seenBy = (teams: string): string[] =>
+    [...scopedDecisions(rig.allDecisions(), new Scope([{ name: 'team', kind: '=~', value: teams }]))].flatMap(
+      ([, decisions]) => decisions.flatMap((decision) => (decision.kind === kind ? decision.why : [])),
+    )
+  expect([seenBy('shop'), seenBy('shop|bank')]).toEqual([[shown], [expect.stringContaining('zebra')]])
+})

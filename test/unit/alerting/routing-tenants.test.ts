@@ -19,11 +19,39 @@ const { config } = parseAlertmanagerConfig(
 )
 
 it.each([
-  [null, 'team', true, 'job,team job job job,team all', 0],
-  ['', 'team', false, 'job job job job all', 2],
-  ['a', 'team', true, 'job job job job all', 0],
-  [null, '', true, 'job job job job all', 0],
-])('routes of %j with the label %j, separated: %s, group by %s', (owner, label, separatesGroups, groupings, mixing) => {
+  {
+    name: 'shared routes also group by tenant',
+    owner: null,
+    label: 'team',
+    separatesGroups: true,
+    groupings: 'job,team job job job,team all',
+    mixing: 0,
+  },
+  {
+    name: 'routes mix tenants unless separated',
+    owner: '',
+    label: 'team',
+    separatesGroups: false,
+    groupings: 'job job job job all',
+    mixing: 2,
+  },
+  {
+    name: "a tenant's routes need no separation",
+    owner: 'a',
+    label: 'team',
+    separatesGroups: true,
+    groupings: 'job job job job all',
+    mixing: 0,
+  },
+  {
+    name: 'nothing changes without tenants',
+    owner: null,
+    label: '',
+    separatesGroups: true,
+    groupings: 'job job job job all',
+    mixing: 0,
+  },
+])('$name', ({ owner, label, separatesGroups, groupings, mixing }) => {
   const { tree } = effectiveRouting(config, owner, { label, separatesGroups })
   expect(Array.from(tree.all(), ({ groupBy }) => (groupBy === 'all' ? groupBy : [...groupBy].join())).join(' ')).toBe(
     groupings,

@@ -23,14 +23,19 @@ it.each([matching('=', '('), matching('!=', ''), matching('=~', 'a+'), { endsAtM
 )
 
 it.each([
-  [5_000, { startsAtMs: 5_000 }, true],
-  [5_000, { startsAtMs: 4_999 }, false],
-  [15_000, { startsAtMs: 10_000, endsAtMs: 15_000 }, true],
-  [15_000, { startsAtMs: 11_000 }, false],
-  [15_000, { endsAtMs: 14_999 }, false],
-  [15_000, matching('=', 'b'), false],
-  [25_000, { endsAtMs: 30_000 }, false],
-])('at %i, %j keeps the id: %s', (nowMs, change, expected) => {
+  { name: 'a pending silence may start now', nowMs: 5_000, change: { startsAtMs: 5_000 }, keepsId: true },
+  { name: 'a pending silence may not start in the past', nowMs: 5_000, change: { startsAtMs: 4_999 }, keepsId: false },
+  {
+    name: 'an active silence may end now',
+    nowMs: 15_000,
+    change: { startsAtMs: 10_000, endsAtMs: 15_000 },
+    keepsId: true,
+  },
+  { name: 'another start needs a new id', nowMs: 15_000, change: { startsAtMs: 11_000 }, keepsId: false },
+  { name: 'an end in the past needs a new id', nowMs: 15_000, change: { endsAtMs: 14_999 }, keepsId: false },
+  { name: 'other matchers need a new id', nowMs: 15_000, change: matching('=', 'b'), keepsId: false },
+  { name: 'an expired silence needs a new id', nowMs: 25_000, change: { endsAtMs: 30_000 }, keepsId: false },
+])('$name', ({ nowMs, change, keepsId }) => {
   const draft = { ...silence, ...change }
-  expect(mayChangeInPlace(silence, draft, draft.startsAtMs, nowMs)).toBe(expected)
+  expect(mayChangeInPlace(silence, draft, draft.startsAtMs, nowMs)).toBe(keepsId)
 })

@@ -48,28 +48,31 @@ function start(options = {}) {
 }
 
 it.each([
-  [['a="1"'], true, 1],
-  [['a="9"'], false, 0],
-  [['b=~"1|2"'], true, 1],
-  [['a=~"1|2",b="9"'], false, 0],
-  [['b="9",a=~"1|2"'], false, 0],
-  [['a="1",b="9"'], false, 1],
-  [['a!="9"'], true, 1],
-  [['a!=""'], true, 1],
-  [['c=""'], true, 1],
-  [['a=~"9.*"'], false, 1],
-  [['a="1"', 'b="2"', 'a="9"'], true, 2],
-  [[''], false, 0],
-])('the index for %j matches a=1, b=2: %s, after %i tests for each silence', (sets, matches, tests) => {
-  const index = new SilenceIndex()
-  const tested = vi.fn()
-  const found = () => [...index.matching(['a', '1', 'b', '2'], tested)].sort()
-  for (const name of ['x', 'y', 'z', 'x']) index.put({ id: name, matcherSets: sets.map(matchersOf) })
-  index.remove('y')
-  expect([found(), index.size]).toEqual([matches ? ['x', 'z'] : [], 2])
-  for (const name of ['x', 'z']) index.remove(name)
-  expect([found(), tested.mock.calls]).toEqual([[], [[2 * tests], [0]]])
-})
+  { sets: ['a="1"'], matches: true, tests: 1 },
+  { sets: ['a="9"'], matches: false, tests: 0 },
+  { sets: ['b=~"1|2"'], matches: true, tests: 1 },
+  { sets: ['a=~"1|2",b="9"'], matches: false, tests: 0 },
+  { sets: ['b="9",a=~"1|2"'], matches: false, tests: 0 },
+  { sets: ['a="1",b="9"'], matches: false, tests: 1 },
+  { sets: ['a!="9"'], matches: true, tests: 1 },
+  { sets: ['a!=""'], matches: true, tests: 1 },
+  { sets: ['c=""'], matches: true, tests: 1 },
+  { sets: ['a=~"9.*"'], matches: false, tests: 1 },
+  { sets: ['a="1"', 'b="2"', 'a="9"'], matches: true, tests: 2 },
+  { sets: [''], matches: false, tests: 0 },
+])(
+  'the index for $sets matches a=1, b=2: $matches, after $tests tests for each silence',
+  ({ sets, matches, tests }) => {
+    const index = new SilenceIndex()
+    const tested = vi.fn()
+    const found = () => [...index.matching(['a', '1', 'b', '2'], tested)].sort()
+    for (const name of ['x', 'y', 'z', 'x']) index.put({ id: name, matcherSets: sets.map(matchersOf) })
+    index.remove('y')
+    expect([found(), index.size]).toEqual([matches ? ['x', 'z'] : [], 2])
+    for (const name of ['x', 'z']) index.remove(name)
+    expect([found(), tested.mock.calls]).toEqual([[], [[2 * tests], [0]]])
+  },
+)
 
 it('an alert is tested against few of 3,000 acknowledgements with its name', () => {
   const index = new SilenceIndex()
@@ -147,12 +150,12 @@ it('counts the silences of each tenant until their retention is over', async () 
 })
 
 it.each([
-  [{ updated: 1 }, true, 'new', 1],
-  [{ updated: 1 }, false, 'new', 0],
-  [{ updated: 0 }, true, '', 0],
-  [{ updated: -1 }, true, '', 0],
-  [{ updated: 1, end: -2 }, true, '', 0],
-])("takes and passes on only a peer's newer version: %j", async (fields, passesOn, comment, sent) => {
+  { name: 'taken and passed on if newer', fields: { updated: 1 }, passesOn: true, comment: 'new', sent: 1 },
+  { name: 'only taken if it is not to be passed on', fields: { updated: 1 }, passesOn: false, comment: 'new', sent: 0 },
+  { name: 'ignored if equally old', fields: { updated: 0 }, passesOn: true, comment: '', sent: 0 },
+  { name: 'ignored if older', fields: { updated: -1 }, passesOn: true, comment: '', sent: 0 },
+  { name: 'ignored after its retention', fields: { updated: 1, end: -2 }, passesOn: true, comment: '', sent: 0 },
+])("a peer's version is $name", async ({ fields, passesOn, comment, sent }) => {
   const { store, receive, lines, metrics } = start()
   receive()
   receive({ ...fields, comment: 'new' }, passesOn)

@@ -224,33 +224,80 @@ describe('saved configurations', () => {
   const routes = (count) =>
     receiving({}, { route: { receiver: 'r', routes: Array.from({ length: count - 1 }, () => ({})) } })
   it.each([
-    [
-      receiving(hook('http://internal.test/secret')),
-      /:11:6: receivers\[0\].webhook_configs\[0\].url: the destination http:..internal.test is not/,
-    ],
-    [receiving({ pagerduty_configs: [{ routing_key: 'k' }] }), /events.pagerduty.com is not allowed/],
-    [receiving(mailing('internal.test:25')), /smtp:..internal.test:25 is not allowed/],
-    [withHttp({ proxy_url: 'http://internal.test' }), /proxy_url: the destination/],
-    [withHttp({ oauth2: { client_id: 'a', token_url: 'http://internal.test' } }), /token_url: the destination/],
-    [
-      withHttp({ oauth2: { client_id: 'a', token_url: 'http://hooks.test', proxy_from_environment: true } }),
-      /cannot use the environment/,
-    ],
-    [
-      receiving(hook('http://hooks.test'), { global: { http_config: { proxy_from_environment: true } } }),
-      /cannot use the environment/,
-    ],
-    [withHttp({ proxy_url: 'http://hooks.test', proxy_connect_header: { 'a\nb': ['c'] } }), /invalid name of a header/],
-    [withHttp({ bearer_token_file: 'a' }), /cannot name files/],
-    [withHttp({ tls_config: { ca_file: 'a' } }), /cannot name files/],
-    [withHttp({ http_headers: { A: { files: ['a'] } } }), /cannot name files/],
-    [receiving({}, { global: { smtp_auth_password_file: 'a' } }), /cannot name files/],
-    [receiving({}, { templates: ['../*'] }), /only the templates in template_files/],
-    [receiving({ sns_configs: [{ topic_arn: 'a', sigv4: { region: 'r' } }] }), /login to AWS/],
-    [receiving({}, { tracing: { endpoint: 'internal.test:1' } }), /concerns the whole Alertmanager/],
-    [receiving({}, { route: { receiver: 'r', group_interval: '999ms' } }), /shortest interval/],
-    [routes(201), /201 routes exceed/],
-  ])('are refused with the cause: case %#', async (config, message) => {
+    {
+      name: 'a forbidden webhook',
+      config: receiving(hook('http://internal.test/secret')),
+      message: /:11:6: receivers\[0\].webhook_configs\[0\].url: the destination http:..internal.test is not/,
+    },
+    {
+      name: 'a forbidden default URL',
+      config: receiving({ pagerduty_configs: [{ routing_key: 'k' }] }),
+      message: /events.pagerduty.com is not allowed/,
+    },
+    {
+      name: 'a forbidden mail server',
+      config: receiving(mailing('internal.test:25')),
+      message: /smtp:..internal.test:25 is not allowed/,
+    },
+    {
+      name: 'a forbidden proxy',
+      config: withHttp({ proxy_url: 'http://internal.test' }),
+      message: /proxy_url: the destination/,
+    },
+    {
+      name: 'a forbidden token URL',
+      config: withHttp({ oauth2: { client_id: 'a', token_url: 'http://internal.test' } }),
+      message: /token_url: the destination/,
+    },
+    {
+      name: 'a proxy from the environment for tokens',
+      config: withHttp({ oauth2: { client_id: 'a', token_url: 'http://hooks.test', proxy_from_environment: true } }),
+      message: /cannot use the environment/,
+    },
+    {
+      name: 'a global proxy from the environment',
+      config: receiving(hook('http://hooks.test'), { global: { http_config: { proxy_from_environment: true } } }),
+      message: /cannot use the environment/,
+    },
+    {
+      name: 'a line break in a header',
+      config: withHttp({ proxy_url: 'http://hooks.test', proxy_connect_header: { 'a\nb': ['c'] } }),
+      message: /invalid name of a header/,
+    },
+    { name: 'a token file', config: withHttp({ bearer_token_file: 'a' }), message: /cannot name files/ },
+    { name: 'a CA file', config: withHttp({ tls_config: { ca_file: 'a' } }), message: /cannot name files/ },
+    {
+      name: 'a header file',
+      config: withHttp({ http_headers: { A: { files: ['a'] } } }),
+      message: /cannot name files/,
+    },
+    {
+      name: 'a password file',
+      config: receiving({}, { global: { smtp_auth_password_file: 'a' } }),
+      message: /cannot name files/,
+    },
+    {
+      name: 'a path of templates',
+      config: receiving({}, { templates: ['../*'] }),
+      message: /only the templates in template_files/,
+    },
+    {
+      name: "the server's AWS login",
+      config: receiving({ sns_configs: [{ topic_arn: 'a', sigv4: { region: 'r' } }] }),
+      message: /login to AWS/,
+    },
+    {
+      name: 'tracing',
+      config: receiving({}, { tracing: { endpoint: 'internal.test:1' } }),
+      message: /concerns the whole Alertmanager/,
+    },
+    {
+      name: 'too short an interval',
+      config: receiving({}, { route: { receiver: 'r', group_interval: '999ms' } }),
+      message: /shortest interval/,
+    },
+    { name: 'too many routes', config: routes(201), message: /201 routes exceed/ },
+  ])('are refused with the cause: $name', async ({ config, message }) => {
     const { save, saved } = await open()
     await expect(save('shop', config)).rejects.toThrow(message)
     expect(saved.get('shop')).toBeNull()
@@ -264,12 +311,32 @@ describe('saved configurations', () => {
   })
 
   it.each([
-    [hook('http://hooks.test/?hooks.test'), ['hooks.test/', 'hooks.test/moved'], 0],
-    [hook('http://hooks.test/?internal.test'), ['hooks.test/'], 1],
-    [hook('http://{{ "internal" }}.test/a'), [], 1],
-    [{ ...hook('http://internal.test/a'), ...mailing('mail.test:25') }, ['mail.test'], 1],
-    [mailing('internal.test:25'), [], 1],
-  ])('connect only to allowed destinations: %j', async (integrations, reached, refusals) => {
+    {
+      name: 'an allowed redirect',
+      integrations: hook('http://hooks.test/?hooks.test'),
+      reached: ['hooks.test/', 'hooks.test/moved'],
+      refusals: 0,
+    },
+    {
+      name: 'a forbidden redirect',
+      integrations: hook('http://hooks.test/?internal.test'),
+      reached: ['hooks.test/'],
+      refusals: 1,
+    },
+    {
+      name: 'a forbidden host from a template',
+      integrations: hook('http://{{ "internal" }}.test/a'),
+      reached: [],
+      refusals: 1,
+    },
+    {
+      name: 'allowed mail beside a forbidden webhook',
+      integrations: { ...hook('http://internal.test/a'), ...mailing('mail.test:25') },
+      reached: ['mail.test'],
+      refusals: 1,
+    },
+    { name: 'a forbidden mail server', integrations: mailing('internal.test:25'), reached: [], refusals: 1 },
+  ])('connect only to allowed destinations: $name', async ({ integrations, reached, refusals }) => {
     const { receive, fire, requests, mails, failures } = await open()
     await receive('shop', receiving(integrations))
     await fire('shop/A')

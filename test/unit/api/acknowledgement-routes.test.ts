@@ -52,13 +52,23 @@ it('makes one silence for a day, however often it is requested, and withdraws on
 })
 
 it.each([
-  [{ name: ' ' }, 400, 'a name is required'],
-  [{ name: 'x'.repeat(201) }, 400, 'more than 200 characters'],
-  [{ name: 'ann', note: 'x'.repeat(2_001) }, 400, 'more than 2000 characters'],
-  [{ name: 'ann', duration: 'soon' }, 400, 'soon'],
-  [{ name: 'ann', duration: '0s' }, 400, 'above 0'],
-  [{ name: 'ann', alertStartsAt: '2026-01-02T02:00:00Z' }, 404, 'fired again'],
-])('refuses request %#', async (body, status, message) => {
+  { name: 'a blank name', body: { name: ' ' }, status: 400, message: 'a name is required' },
+  { name: 'a long name', body: { name: 'x'.repeat(201) }, status: 400, message: 'more than 200 characters' },
+  {
+    name: 'a long note',
+    body: { name: 'ann', note: 'x'.repeat(2_001) },
+    status: 400,
+    message: 'more than 2000 characters',
+  },
+  { name: 'an invalid duration', body: { name: 'ann', duration: 'soon' }, status: 400, message: 'soon' },
+  { name: 'a duration of zero', body: { name: 'ann', duration: '0s' }, status: 400, message: 'above 0' },
+  {
+    name: 'an alert that has fired again',
+    body: { name: 'ann', alertStartsAt: '2026-01-02T02:00:00Z' },
+    status: 404,
+    message: 'fired again',
+  },
+])('refuses $name', async ({ body, status, message }) => {
   expect(await rig.ask('POST', path, body)).toMatchObject({ status, body: expect.stringContaining(message) })
   expect(await states()).toEqual([])
 })

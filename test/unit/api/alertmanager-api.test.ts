@@ -193,11 +193,39 @@ it('nothing is stored', async () => {
 })
 
 it.each<[string, string, number, string | null, number]>([
-  ['', 'https://karma.test', 405, null, 403],
-  ['https://karma\\.test', 'https://karma.test', 204, 'https://karma.test', 200],
-  ['https://karma\\.test', 'https://elsewhere.test', 204, null, 403],
-  ['.*', 'https://elsewhere.test', 204, 'https://elsewhere.test', 200],
-])('--web.cors.origin=%s and a page of %s', async (allowed, origin, preflight, expected, posted) => {
+  {
+    name: 'allows no other page if empty',
+    allowed: '',
+    origin: 'https://karma.test',
+    preflight: 405,
+    allowOrigin: null,
+    posted: 403,
+  },
+  {
+    name: 'allows a matching page',
+    allowed: 'https://karma\\.test',
+    origin: 'https://karma.test',
+    preflight: 204,
+    allowOrigin: 'https://karma.test',
+    posted: 200,
+  },
+  {
+    name: 'refuses another page',
+    allowed: 'https://karma\\.test',
+    origin: 'https://elsewhere.test',
+    preflight: 204,
+    allowOrigin: null,
+    posted: 403,
+  },
+  {
+    name: 'can allow all pages',
+    allowed: '.*',
+    origin: 'https://elsewhere.test',
+    preflight: 204,
+    allowOrigin: 'https://elsewhere.test',
+    posted: 200,
+  },
+])('--web.cors.origin $name', async ({ allowed, origin, preflight, allowOrigin, posted }) => {
   const own = await startAlertmanager(config, {}, allowed)
   const asks = {
     origin,
@@ -205,10 +233,10 @@ it.each<[string, string, number, string | null, number]>([
     'access-control-request-headers': 'authorization,content-type',
   }
   const asked = await own.ask('OPTIONS', '/api/v2/silences', undefined, asks)
-  expect([asked.status, asked.headers.get('access-control-allow-origin')]).toEqual([preflight, expected])
+  expect([asked.status, asked.headers.get('access-control-allow-origin')]).toEqual([preflight, allowOrigin])
   if (preflight === 204) expect(asked.headers.get('access-control-allow-headers')).toBe('authorization,content-type')
   const read = await own.ask('GET', '/api/v2/status', undefined, { origin })
-  expect([read.status, read.headers.get('access-control-allow-origin')]).toEqual([200, expected])
+  expect([read.status, read.headers.get('access-control-allow-origin')]).toEqual([200, allowOrigin])
   const written = await own.ask('POST', '/api/v2/alerts', [], { origin, 'sec-fetch-site': 'cross-site' })
   expect(written.status).toBe(posted)
   await own.close()

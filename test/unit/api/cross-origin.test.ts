@@ -48,11 +48,11 @@ it.each<[string, Record<string, string>, boolean]>([
 })
 
 it.each([
-  ['.*', false, false],
-  ['.+', false, true],
-  ['.*', true, true],
-  ['', true, false],
-])('the pattern "%s" with corsWrites=%s', (corsOrigin, corsWrites, allowed) => {
+  { name: 'refused with the default pattern', corsOrigin: '.*', corsWrites: false, allowed: false },
+  { name: 'allowed by an explicit pattern', corsOrigin: '.+', corsWrites: false, allowed: true },
+  { name: 'allowed by corsWrites', corsOrigin: '.*', corsWrites: true, allowed: true },
+  { name: 'refused with an empty pattern', corsOrigin: '', corsWrites: true, allowed: false },
+])('changes from another origin are $name', ({ corsOrigin, corsWrites, allowed }) => {
   expect(
     new CrossOriginPolicy({ corsOrigin, corsWrites, externalUrl: '' }).allowsChange({
       host,

@@ -21,10 +21,10 @@ it('offers to delete all groups where there are several', () => {
 })
 
 it.each([
-  [true, [200, 200], ['/a', '/b']],
-  [true, [500, 200], ['/a']],
-  [false, [], []],
-])('asks, and when told %s deletes one group after the other until one fails', async (isSure, statuses, deleted) => {
+  { name: 'deletes one group after the other', isSure: true, statuses: [200, 200], deleted: ['/a', '/b'] },
+  { name: 'stops at the first failure', isSure: true, statuses: [500, 200], deleted: ['/a'] },
+  { name: 'deletes nothing without consent', isSure: false, statuses: [], deleted: [] },
+])('asks, and then $name', async ({ isSure, statuses, deleted }) => {
   const buttons = ['/a', '/b'].map((path) => ({ dataset: { path }, onclick: null }))
   const all = { onclick: null }
   const said = []

@@ -45,14 +45,14 @@ it('does not take the cookie of a pending login for a session', async () => {
 })
 
 it.each([
-  ['/query?g0.expr=up', '/query?g0.expr=up'],
-  ['.evil.test', '/'],
-  ['@evil.test', '/'],
-  ['https://evil.test', '/'],
-  ['/\r\nX: y', '/'],
-  [`/${'a'.repeat(1_997)}`, `/${'a'.repeat(1_997)}`],
-  [`/${'a'.repeat(1_998)}`, '/'],
-])('returns only to pages of this server: case %#', async (to, path) => {
+  { name: 'a page', to: '/query?g0.expr=up', path: '/query?g0.expr=up' },
+  { name: 'a suffix of the host', to: '.evil.test', path: '/' },
+  { name: 'a host after a user name', to: '@evil.test', path: '/' },
+  { name: 'another server', to: 'https://evil.test', path: '/' },
+  { name: 'a line break', to: '/\r\nX: y', path: '/' },
+  { name: 'the longest path', to: `/${'a'.repeat(1_997)}`, path: `/${'a'.repeat(1_997)}` },
+  { name: 'too long a path', to: `/${'a'.repeat(1_998)}`, path: '/' },
+])('returns only to pages of this server: $name', async ({ to, path }) => {
   expect((await signIn(open({ externalUrl: 'https://metrics.test' }), to)).location).toBe(`https://metrics.test${path}`)
 })
 

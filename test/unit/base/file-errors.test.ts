@@ -7,15 +7,14 @@ const errorOf = (code) => Object.assign(new Error(code), { code })
 
 // prettier-ignore
 it.each([
-  // error, absent, inaccessible, shortage
-  ['ENOENT', true, false, false],
-  ['ENOTDIR', true, false, false],
-  ['EIO', false, false, false],
-  ['ERR_OUT_OF_RANGE', false, false, false],
-  ['EACCES', false, true, false],
-  ['EMFILE', false, true, true],
-  ['ESTALE', false, true, true],
-])('%s', (code, absent, inaccessible, shortage) => {
+  { code: 'ENOENT', absent: true, inaccessible: false, shortage: false },
+  { code: 'ENOTDIR', absent: true, inaccessible: false, shortage: false },
+  { code: 'EIO', absent: false, inaccessible: false, shortage: false },
+  { code: 'ERR_OUT_OF_RANGE', absent: false, inaccessible: false, shortage: false },
+  { code: 'EACCES', absent: false, inaccessible: true, shortage: false },
+  { code: 'EMFILE', absent: false, inaccessible: true, shortage: true },
+  { code: 'ESTALE', absent: false, inaccessible: true, shortage: true },
+])('$code', ({ code, absent, inaccessible, shortage }) => {
   for (const error of [errorOf(code), diskError('read', '/a', errorOf(code))]) {
     expect([isAbsent(error), isInaccessible(error), isShortage(error)]).toEqual([absent, inaccessible, shortage])
     const outcome = (guard) => {

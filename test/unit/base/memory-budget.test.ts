@@ -28,16 +28,19 @@ it('a small limit allows few storage workers', () => {
 })
 
 it.each([
-  [100, 100, '--heap-growing-percent=100 --no-optimize-for-size'],
-  [250, 100, '--heap-growing-percent=100 --no-optimize-for-size'],
-  [250, 50, '--heap-growing-percent=50 --no-optimize-for-size'],
-  [500, 50, '--heap-growing-percent=33 --no-optimize-for-size'],
-  [950, 50, '--heap-growing-percent=10 --no-optimize-for-size'],
-  [951, 50, '--heap-growing-percent=10 --optimize-for-size'],
-  [2000, 100, '--heap-growing-percent=10 --optimize-for-size'],
-])('with %d of 1,000 bytes used and a usual growth of %d, V8 gets %s', (usedBytes, usualPercent, flags) => {
-  expect(garbageFlags(1000, usedBytes, usualPercent)).toBe(flags)
-})
+  { usedBytes: 100, usualPercent: 100, flags: '--heap-growing-percent=100 --no-optimize-for-size' },
+  { usedBytes: 250, usualPercent: 100, flags: '--heap-growing-percent=100 --no-optimize-for-size' },
+  { usedBytes: 250, usualPercent: 50, flags: '--heap-growing-percent=50 --no-optimize-for-size' },
+  { usedBytes: 500, usualPercent: 50, flags: '--heap-growing-percent=33 --no-optimize-for-size' },
+  { usedBytes: 950, usualPercent: 50, flags: '--heap-growing-percent=10 --no-optimize-for-size' },
+  { usedBytes: 951, usualPercent: 50, flags: '--heap-growing-percent=10 --optimize-for-size' },
+  { usedBytes: 2000, usualPercent: 100, flags: '--heap-growing-percent=10 --optimize-for-size' },
+])(
+  'with $usedBytes of 1,000 bytes used and a usual growth of $usualPercent, V8 gets $flags',
+  ({ usedBytes, usualPercent, flags }) => {
+    expect(garbageFlags(1000, usedBytes, usualPercent)).toBe(flags)
+  },
+)
 
 it('without a limit, nothing is bounded or reported', () => {
   expect(memoryBudget(Infinity).queryBytes).toBe(Infinity)

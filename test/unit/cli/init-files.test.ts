@@ -88,30 +88,51 @@ it('keeps the answers of a failed attempt', async () => {
 })
 
 it.each([
-  ['127.0.0.1:9090', 'http://127.0.0.1:9090', null, true],
-  ['127.0.0.1:9090', 'https://proxy.example', null, false],
-  [':9090', 'http://monitor:9090', null, false],
-  [':9090', 'http://monitor:9090', 'secret', true],
-])('a server on %s, at %s and with the password %s takes silences: %s', (address, externalUrl, password, expected) => {
+  {
+    name: 'on loopback takes silences',
+    address: '127.0.0.1:9090',
+    externalUrl: 'http://127.0.0.1:9090',
+    password: null,
+    takesSilences: true,
+  },
+  {
+    name: 'behind a proxy takes no silences without a password',
+    address: '127.0.0.1:9090',
+    externalUrl: 'https://proxy.example',
+    password: null,
+    takesSilences: false,
+  },
+  {
+    name: 'on the network takes no silences without a password',
+    address: ':9090',
+    externalUrl: 'http://monitor:9090',
+    password: null,
+    takesSilences: false,
+  },
+  {
+    name: 'with a password takes silences',
+    address: ':9090',
+    externalUrl: 'http://monitor:9090',
+    password: 'secret',
+    takesSilences: true,
+  },
+])('a server $name', ({ address, externalUrl, password, takesSilences }) => {
   const flags = serveFlags({ address, externalUrl, password, alertmanagerAddress: '127.0.0.1:9093' }, '.').flat()
-  expect(flags.includes('--web.enable-silences')).toBe(expected)
+  expect(flags.includes('--web.enable-silences')).toBe(takesSilences)
   expect(flags).toContain('--alertmanager.silences.send-resolved')
 })
 
 it.each([
-  [true, 'secret', 3],
-  [true, null, 0],
-  [false, 'secret', 0],
-])(
-  'only a service with a password allows backups and editing (service: %s, password: %s)',
-  (isService, password, count) => {
-    const flags = serveFlags(
-      { isService, password, address: ':1', externalUrl: 'http://a', alertmanagerAddress: ':2' },
-      '.',
-    ).flat()
-    expect(flags.filter((flag) => /-api$|-editing$/.test(flag))).toHaveLength(count)
-  },
-)
+  { name: 'on for a service with a password', isService: true, password: 'secret', count: 3 },
+  { name: 'off without a password', isService: true, password: null, count: 0 },
+  { name: 'off without a service', isService: false, password: 'secret', count: 0 },
+])('backups and editing are $name', ({ isService, password, count }) => {
+  const flags = serveFlags(
+    { isService, password, address: ':1', externalUrl: 'http://a', alertmanagerAddress: ':2' },
+    '.',
+  ).flat()
+  expect(flags.filter((flag) => /-api$|-editing$/.test(flag))).toHaveLength(count)
+})
 
 it("links to the alert in the title, or to the list if it is another server's", () => {
   const { config } = parseAlertmanagerConfig(

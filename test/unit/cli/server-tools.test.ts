@@ -363,12 +363,23 @@ describe('debug', () => {
     expect(said.at(-1)).toBe('Compiling debug information complete, all files written in "debug.tar.gz".')
   })
   it.each<[given: () => Given, wanted: RegExp]>([
-    [() => ({ status: 404, body: 'not found' }), /^! error completing debug command: error post-processing HTTP response body: parsing profile: unrecognized profile format$/],
-    [() => ({ body: '' }), /parsing profile: empty input file$/],
-    [() => { throw new Error('no way') }, /^! error completing debug command: error executing HTTP request: no way$/],
-  ])('%#: is no profile', async (given, wanted) => {
+    {
+      name: 'an error page',
+      given: () => ({ status: 404, body: 'not found' }),
+      wanted:
+        /^! error completing debug command: error post-processing HTTP response body: parsing profile: unrecognized profile format$/,
+    },
+    { name: 'an empty response', given: () => ({ body: '' }), wanted: /parsing profile: empty input file$/ },
+    {
+      name: 'a failed request',
+      given: () => {
+        throw new Error('no way')
+      },
+      wanted: /^! error completing debug command: error executing HTTP request: no way$/,
+    },
+  ])('gets no profile from $name', async ({ given, wanted }) => {
     const { said, io } = rig(given)
     expect(await debug('pprof', 'http://p:1', { ...io, write: () => expect.unreachable() })).toBe(1)
     expect(said.at(-1)).toMatch(wanted)
-  }) // prettier-ignore
+  })
 })

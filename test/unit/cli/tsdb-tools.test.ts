@@ -380,18 +380,30 @@ describe('tsdb create-blocks-from rules', () => {
   }
 
   it.each([
-    ['after a first block without one', hour / 4, 2 * hour - 2_000, 6 * hour, 16],
-    ['of a daily rule', 24 * hour, 0, 72 * hour, 3],
-    ['in the last second of a block', 1_000, 2 * hour - 5_000, 2 * hour + 5_000, 10],
-  ])('records every evaluation %s', async (_, intervalMs, startMs, endMs, samples) => {
+    {
+      name: 'after a first block without one',
+      intervalMs: hour / 4,
+      startMs: 2 * hour - 2_000,
+      endMs: 6 * hour,
+      samples: 16,
+    },
+    { name: 'of a daily rule', intervalMs: 24 * hour, startMs: 0, endMs: 72 * hour, samples: 3 },
+    {
+      name: 'in the last second of a block',
+      intervalMs: 1_000,
+      startMs: 2 * hour - 5_000,
+      endMs: 2 * hour + 5_000,
+      samples: 10,
+    },
+  ])('records every evaluation $name', async ({ intervalMs, startMs, endMs, samples }) => {
     expect(await backfill(intervalMs, startMs, endMs)).toEqual({ done: true, samples })
   })
 
   it.each([
-    ['has no result', [], true, 0],
-    ['native histograms', [{ hasHistograms: true }], false, 4],
-    ['same labelset', [{ labels: ['x', '1'] }, { labels: ['x', '2'] }], false, 0],
-  ])('says what it has not recorded: %s', async (message, results, done, samples) => {
+    { message: 'has no result', results: [], done: true, samples: 0 },
+    { message: 'native histograms', results: [{ hasHistograms: true }], done: false, samples: 4 },
+    { message: 'same labelset', results: [{ labels: ['x', '1'] }, { labels: ['x', '2'] }], done: false, samples: 0 },
+  ])('says what it has not recorded: $message', async ({ message, results, done, samples }) => {
     expect(await backfill(hour, 0, 4 * hour, results)).toEqual({
       done,
       samples,

@@ -143,11 +143,11 @@ describe('a commit', () => {
 
 describe('trimming', () => {
   it.each([
-    [4, '---++++++', 1],
-    [5, '----+++++', 2],
-    [9, '--------+', 3],
-    [100, '---------', 3],
-  ])('before %i leaves %s, from segment %i on', async (before, contents, firstSegment) => {
+    { before: 4, contents: '---++++++', firstSegment: 1 },
+    { before: 5, contents: '----+++++', firstSegment: 2 },
+    { before: 9, contents: '--------+', firstSegment: 3 },
+    { before: 100, contents: '---------', firstSegment: 3 },
+  ])('before $before leaves $contents, from segment $firstSegment on', async ({ before, contents, firstSegment }) => {
     const { disk, log } = await filledLog(9)
     await Promise.all([log.trim(0, before), log.trim(0, 2), log.trim(7, 100)])
     expect([await contentsOf(log), log.size().firstSegment, disk.openFiles.size]).toEqual([

@@ -16,20 +16,69 @@ const later = { ...first, logs: [{ first: 1_000, base: 40 }] }
 const twice = { ...first, logs: [...later.logs, { first: 2_000, base: 1_009 }] }
 
 it.each([
-  ['nobody knows of more', first, 50, [50, 49], false, undefined],
-  ['another node had heard of more', first, 50, [60, 0], false, 10],
-  ['nothing is left', first, 0, [60], true, 60],
-  ['a copy comes from a snapshot, and nobody knows of more', first, 50, [40], true, 0],
-  ['the second log is lost, and a copy has some of it', later, 1_004, [1_009, 60], false, 5],
-  ['the second log is lost, and a copy has only what it began with', later, 40, [1_009], false, 10],
-  ['and one that had never come to it', later, 30, [1_009], false, 20],
-  ['and one that has what the second log never had', later, 55, [1_009], false, 10],
+  { name: 'nobody knows of more', row: first, offset: 50, applied: [50, 49], isTorn: false, records: undefined },
+  { name: 'another node had heard of more', row: first, offset: 50, applied: [60, 0], isTorn: false, records: 10 },
+  { name: 'nothing is left', row: first, offset: 0, applied: [60], isTorn: true, records: 60 },
+  {
+    name: 'a copy comes from a snapshot, and nobody knows of more',
+    row: first,
+    offset: 50,
+    applied: [40],
+    isTorn: true,
+    records: 0,
+  },
+  {
+    name: 'the second log is lost, and a copy has some of it',
+    row: later,
+    offset: 1_004,
+    applied: [1_009, 60],
+    isTorn: false,
+    records: 5,
+  },
+  {
+    name: 'the second log is lost, and a copy has only what it began with',
+    row: later,
+    offset: 40,
+    applied: [1_009],
+    isTorn: false,
+    records: 10,
+  },
+  { name: 'and one that had never come to it', row: later, offset: 30, applied: [1_009], isTorn: false, records: 20 },
+  {
+    name: 'and one that has what the second log never had',
+    row: later,
+    offset: 55,
+    applied: [1_009],
+    isTorn: false,
+    records: 10,
+  },
   // it was counted when the second log began
-  ['somebody knows of what was gone before', later, 999, [60], false, undefined],
-  ['the second log is lost before its first record', later, 999, [1_000], false, 1],
-  ['the third one', twice, 2_004, [2_009], false, 5],
-  ['the third one, with a copy of the first', twice, 40, [2_009], false, 20],
-])('counts what is gone: %s', (_, row, offset, applied, isTorn, records) => {
+  {
+    name: 'somebody knows of what was gone before',
+    row: later,
+    offset: 999,
+    applied: [60],
+    isTorn: false,
+    records: undefined,
+  },
+  {
+    name: 'the second log is lost before its first record',
+    row: later,
+    offset: 999,
+    applied: [1_000],
+    isTorn: false,
+    records: 1,
+  },
+  { name: 'the third one', row: twice, offset: 2_004, applied: [2_009], isTorn: false, records: 5 },
+  {
+    name: 'the third one, with a copy of the first',
+    row: twice,
+    offset: 40,
+    applied: [2_009],
+    isTorn: false,
+    records: 20,
+  },
+])('counts what is gone: $name', ({ row, offset, applied, isTorn, records }) => {
   const gone = goneBehind(row, { offset, applied, isTorn, newestMs: 5_000.5, nowMs: 9_000 })
   expect(gone).toEqual(records === undefined ? undefined : { records, fromMs: 5_000, toMs: 9_000 })
 })
@@ -98,18 +147,18 @@ it('names the log in which a replica has diverged, until it has written its samp
 })
 
 it.each([
-  [1, 44, [6, 10, 10]],
-  [1_000, 1_012, [10, 7, 10]],
-  [2_000, 2_001, [10, 10, 9]],
-  [1_500, 1_600, undefined],
-])('a returning replica of the log %i with offset %i leaves these records lost: %j', (log, offset, expected) => {
+  { name: 'reduces the loss of the first log', log: 1, offset: 44, lost: [6, 10, 10] },
+  { name: 'reduces the loss of the second log', log: 1_000, offset: 1_012, lost: [10, 7, 10] },
+  { name: 'reduces the loss of the third log', log: 2_000, offset: 2_001, lost: [10, 10, 9] },
+  { name: 'of an unknown log changes nothing', log: 1_500, offset: 1_600, lost: undefined },
+])('a returning replica $name', ({ log, offset, lost }) => {
   const logs = [...twice.logs, { first: 3_000, base: 2_000 }].map((one) => ({
     ...one,
     gone: { records: 10, fromMs: 0, toMs: 9 },
   }))
   expect(
     withReturned({ logs }, log, { offset, newestMs: 5, isTorn: false })?.logs.map(({ gone }) => gone.records),
-  ).toEqual(expected)
+  ).toEqual(lost)
 })
 
 it('reports no loss for logs that lack nothing', () => expect(goneOf({ rows: [first, twice] })).toBe(null))

@@ -10,14 +10,16 @@ import {
 const head = encodeSegmentHead(2 ** 32 + 5, 2)
 
 it.each([
-  [head, null],
-  [encodeSegmentHead(2 ** 32 + 5, 1), null],
-  [encodeSegmentHead(2 ** 32 + 5, 3), 'version 3 is not supported'],
-  [encodeSegmentHead(5, 2), 'segment number is 5'],
-  [head.subarray(0, 23), 'file ends after 23 bytes'],
-  [head.with(0, 0), 'magic is 0x474c4800'],
-  [head.with(4, 3), 'checksum of the segment head does not match'],
-])('checks the head of a segment: %#', (bytes, problem) => expect(checkSegmentHead(bytes, 2 ** 32 + 5)).toBe(problem))
+  { name: 'the current version', bytes: head, problem: null },
+  { name: 'version 1', bytes: encodeSegmentHead(2 ** 32 + 5, 1), problem: null },
+  { name: 'a later version', bytes: encodeSegmentHead(2 ** 32 + 5, 3), problem: 'version 3 is not supported' },
+  { name: "another segment's number", bytes: encodeSegmentHead(5, 2), problem: 'segment number is 5' },
+  { name: 'a cut file', bytes: head.subarray(0, 23), problem: 'file ends after 23 bytes' },
+  { name: 'a wrong magic number', bytes: head.with(0, 0), problem: 'magic is 0x474c4800' },
+  { name: 'a wrong checksum', bytes: head.with(4, 3), problem: 'checksum of the segment head does not match' },
+])('checks the head of a segment: $name', ({ bytes, problem }) =>
+  expect(checkSegmentHead(bytes, 2 ** 32 + 5)).toBe(problem),
+)
 
 it('finds no version in an incomplete head', () =>
   expect([head, head.subarray(0, 23)].map(segmentVersionOf)).toEqual([2, null]))

@@ -23,15 +23,15 @@ function scan(sizes: number[], { missingBytes = 0, pause = async () => {} } = {}
 }
 
 it.each([
-  [[], 0, []],
-  [[0, 1, 0], 0, [0, 1, 0]],
-  [[-8, 0], 0, [-8, 0]],
-  [[8, -16, 8, -200], 0, [8, -16, 8, -200]],
-  [[-20_000, 8, 8], 0, [-20_000, 8, 8]],
-  [[8, 8], 1, [8, -71]],
-  [[8, -8, 8], 1, [8, -79]],
-  [[8, 0], 1, [8, -63]],
-])('finds in %j without its last %i bytes %j', async (sizes, missingBytes, expected) => {
+  { name: 'nothing in an empty segment', sizes: [], missingBytes: 0, expected: [] },
+  { name: 'tiny records', sizes: [0, 1, 0], missingBytes: 0, expected: [0, 1, 0] },
+  { name: 'a record after damage', sizes: [-8, 0], missingBytes: 0, expected: [-8, 0] },
+  { name: 'each damaged part', sizes: [8, -16, 8, -200], missingBytes: 0, expected: [8, -16, 8, -200] },
+  { name: 'records after long damage', sizes: [-20_000, 8, 8], missingBytes: 0, expected: [-20_000, 8, 8] },
+  { name: 'a torn last record', sizes: [8, 8], missingBytes: 1, expected: [8, -71] },
+  { name: 'damage and a torn record as one part', sizes: [8, -8, 8], missingBytes: 1, expected: [8, -79] },
+  { name: 'a torn header', sizes: [8, 0], missingBytes: 1, expected: [8, -63] },
+])('finds $name', async ({ sizes, missingBytes, expected }) => {
   const { found, done } = scan(sizes, { missingBytes })
   await done
   expect(found).toEqual(expected)

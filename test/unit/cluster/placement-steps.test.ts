@@ -140,11 +140,11 @@ describe('disk space', () => {
     )
 
   it.each([
-    [{ freeBytes: 8 * mib }, 9 * mib],
-    [{ freeBytes: 8 * mib, limitBytes: 5 * mib }, 5 * mib],
-    [{ freeBytes: mib, limitBytes: 100 }, 100],
-    [{ freeBytes: mib - 1 }, -1],
-  ])('a node with 2 MiB of replicas and %j can hold %i bytes', (report, bytes) => {
+    { name: 'keeps a reserve of its free space', report: { freeBytes: 8 * mib }, bytes: 9 * mib },
+    { name: 'keeps its limit', report: { freeBytes: 8 * mib, limitBytes: 5 * mib }, bytes: 5 * mib },
+    { name: 'keeps a limit below its present size', report: { freeBytes: mib, limitBytes: 100 }, bytes: 100 },
+    { name: 'takes nothing without the reserve', report: { freeBytes: mib - 1 }, bytes: -1 },
+  ])('a node with 2 MiB of replicas $name', ({ report, bytes }) => {
     const space = spaceOf('1', { 1: { replicas: [[0, 2 * mib, 0]], ...report } })
     expect([space.fits(1, bytes), space.fits(1, bytes + 1), space.fits(2, Infinity)]).toEqual([bytes >= 0, false, true])
   })

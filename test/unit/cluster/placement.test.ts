@@ -172,26 +172,26 @@ it('work is level, moves little, and stays with who stands in', () => {
 })
 
 it.each([
-  [2, 6, 1],
-  [3, 3, 0],
-  [3, 20, 4],
-  [3, 20, 5000],
-  [5, 3000, 5000],
-  [20, 100, 1000],
+  { nodeCount: 2, groupCount: 6, targetCount: 1 },
+  { nodeCount: 3, groupCount: 3, targetCount: 0 },
+  { nodeCount: 3, groupCount: 20, targetCount: 4 },
+  { nodeCount: 3, groupCount: 20, targetCount: 5000 },
+  { nodeCount: 5, groupCount: 3000, targetCount: 5000 },
+  { nodeCount: 20, groupCount: 100, targetCount: 1000 },
 ])(
-  '%i nodes share %i rule groups and %i targets, and other targets move no group',
-  (count, groupCount, targetCount) => {
+  '$nodeCount nodes share $groupCount rule groups and $targetCount targets, and other targets move no group',
+  ({ nodeCount, groupCount, targetCount }) => {
     const hashed = (name, length) => {
       const counts = Array(workSlots).fill(0)
       for (let i = 0; i < length; i++) counts[hashOf(`${name}-${i}`) % workSlots]++
       return counts
     }
     const weights = { groups: hashed('group', groupCount), targets: hashed('target', targetCount) }
-    const nodes = Array.from({ length: count }, (_, i) => ({ number: i + 1 }))
+    const nodes = Array.from({ length: nodeCount }, (_, i) => ({ number: i + 1 }))
     const hive = table(nodes, [[[1]]])
     for (const { number: joined } of nodes) hive.work = planWork(hive, (node) => node <= joined, weights)
     for (const counts of Object.values(weights)) {
-      const mean = counts.reduce((a, b) => a + b) / count
+      const mean = counts.reduce((a, b) => a + b) / nodeCount
       for (const { number } of nodes) {
         const load = counts.reduce((sum, weight, slot) => sum + (hive.work[slot] === number ? weight : 0), 0)
         expect(Math.abs(load - mean)).toBeLessThan(Math.max(1, mean * 0.06))

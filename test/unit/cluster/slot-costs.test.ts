@@ -4,11 +4,11 @@ import { costsBySlot, SlotCosts } from '../../../cluster/placement/slot-costs.ts
 import { seededRng } from '../../../src/base/rng.ts'
 
 it.each([
-  ['ignores a small rise', 149, 1, 1],
-  ['follows a large rise at once', 150, 1, 1.5],
-  ['ignores a fall for 15 minutes', 25, 900_000, 1],
-  ['follows it afterwards', 25, 900_001, 0.25],
-])('%s', (_, cost, afterMs, ratio) => {
+  { name: 'ignores a small rise', cost: 149, afterMs: 1, ratio: 1 },
+  { name: 'follows a large rise at once', cost: 150, afterMs: 1, ratio: 1.5 },
+  { name: 'ignores a fall for 15 minutes', cost: 25, afterMs: 900_000, ratio: 1 },
+  { name: 'follows it afterwards', cost: 25, afterMs: 900_001, ratio: 0.25 },
+])('$name', ({ cost, afterMs, ratio }) => {
   const costs = new SlotCosts()
   costs.note(
     [

@@ -267,22 +267,25 @@ it('converts the threshold areas and data links of an old graph', () => {
 })
 
 it.each([
-  [
-    { options: { calculate: false, color: { mode: 'scheme', scheme: 'Turbo', reverse: true } } },
-    { scheme: 'Turbo', isReversed: true },
-    undefined,
-  ],
-  [
-    { color: { mode: 'spectrum', colorScheme: 'interpolateOranges' }, legend: { show: true } },
-    { scheme: 'Oranges' },
-    true,
-  ],
-  [
-    { fieldConfig: {}, dataFormat: 'tsbuckets', color: { mode: 'opacity', cardColor: '#b4ff00', max: 5 } },
-    { fill: '#b4ff00', max: 5 },
-    false,
-  ],
-])('keeps the colours and the legend of the heat map %j', (more, colors, hasLegend) => {
+  {
+    name: 'a reversed scheme',
+    more: { options: { calculate: false, color: { mode: 'scheme', scheme: 'Turbo', reverse: true } } },
+    colors: { scheme: 'Turbo', isReversed: true },
+    hasLegend: undefined,
+  },
+  {
+    name: 'a spectrum of the old panel',
+    more: { color: { mode: 'spectrum', colorScheme: 'interpolateOranges' }, legend: { show: true } },
+    colors: { scheme: 'Oranges' },
+    hasLegend: true,
+  },
+  {
+    name: 'an opacity of the old panel',
+    more: { fieldConfig: {}, dataFormat: 'tsbuckets', color: { mode: 'opacity', cardColor: '#b4ff00', max: 5 } },
+    colors: { fill: '#b4ff00', max: 5 },
+    hasLegend: false,
+  },
+])('keeps the colours and the legend of a heat map with $name', ({ more, colors, hasLegend }) => {
   const { options } = panel({ type: 'heatmap', ...more })
   expect([options.heatColors, options.legend?.isShown]).toEqual([colors, hasLegend])
 })

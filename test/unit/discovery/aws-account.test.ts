@@ -266,10 +266,15 @@ it.each([
 })
 
 it.each([
-  [200, {}, 'with token'],
-  [403, {}, 'without token'],
-  [403, { AWS_EC2_METADATA_V1_DISABLED: 'true' }, undefined],
-])('simulated instance metadata whose token has status %d, with %j', async (status, environment, key) => {
+  { name: 'read with a token', status: 200, environment: {}, key: 'with token' },
+  { name: 'read without a refused token', status: 403, environment: {}, key: 'without token' },
+  {
+    name: 'not read without a token if version 1 is off',
+    status: 403,
+    environment: { AWS_EC2_METADATA_V1_DISABLED: 'true' },
+    key: undefined,
+  },
+])('simulated instance metadata is $name', async ({ status, environment, key }) => {
   const { network, ports, clock } = discoveryBench()
   network.serve('169.254.169.254', ({ method, url, headers }) => {
     const given = {

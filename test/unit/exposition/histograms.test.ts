@@ -263,12 +263,17 @@ describe('limits of native histograms', () => {
     counterReset: 0,
   }
   it.each<[number, number, string | null]>([
-    [8, 0, '{s=3 n=10 sum=1 z=0 +[1:4]1 2 3 4}'],
-    [2, 0, '{s=2 n=10 sum=1 z=0 +[1:2]3 7}'],
-    [8, 4, '{s=3 n=10 sum=1 z=0 +[1:4]1 2 3 4}'],
-    [8, 3, '{s=2 n=10 sum=1 z=0 +[1:2]3 7}'],
-    [8, 1, '{s=1 n=10 sum=1 z=0 +[1:1]10}'],
-  ])('schema at most %d, buckets at most %d', (schemaMax, bucketsMax, text) => {
+    { name: 'is unchanged without limits', schemaMax: 8, bucketsMax: 0, text: '{s=3 n=10 sum=1 z=0 +[1:4]1 2 3 4}' },
+    { name: 'is reduced to the highest schema', schemaMax: 2, bucketsMax: 0, text: '{s=2 n=10 sum=1 z=0 +[1:2]3 7}' },
+    {
+      name: 'is unchanged at the limit of buckets',
+      schemaMax: 8,
+      bucketsMax: 4,
+      text: '{s=3 n=10 sum=1 z=0 +[1:4]1 2 3 4}',
+    },
+    { name: 'is reduced above that limit', schemaMax: 8, bucketsMax: 3, text: '{s=2 n=10 sum=1 z=0 +[1:2]3 7}' },
+    { name: 'is reduced until it fits', schemaMax: 8, bucketsMax: 1, text: '{s=1 n=10 sum=1 z=0 +[1:1]10}' },
+  ])('a histogram $name', ({ schemaMax, bucketsMax, text }) => {
     const limited = limitHistogram(histogram, schemaMax, bucketsMax)
     expect(limited === null ? null : printHistogram(limited)).toBe(text)
   })

@@ -164,16 +164,28 @@ const swift = (more, path = 'v3') =>
   `type: SWIFT\nconfig: { container_name: blocks, username: me, password: s, auth_url: "http://stack/${path}", ${more} }`
 
 it.each([
-  [s3(), 10, 7_400],
-  [s3('max_retries: 1'), 1, 0],
-  [s3('max_retries: 3'), 3, 600],
-  ['type: COS\nconfig: { endpoint: s3, secret_id: a, secret_key: b, max_retries: 2 }', 2, 200],
-  ['type: OBS\nconfig: { bucket: b, endpoint: s3, access_key: a, secret_key: b, max_retries: 2 }', 3, 600],
-  ['type: GCS\nconfig: { bucket: b, max_retries: 2 }', 2, 200],
-  [azure('max_retries: 2'), 3, 600],
-  [azure('max_retries: 9, pipeline_config: { max_tries: 3, retry_delay: 2s, max_retry_delay: 5s }'), 4, 11_000],
-  [swift('retries: 1'), 2, 200],
-])('%s makes %i attempts to upload within %i ms', async (yaml, attempts, tookMs) => {
+  { yaml: s3(), attempts: 10, tookMs: 7_400 },
+  { yaml: s3('max_retries: 1'), attempts: 1, tookMs: 0 },
+  { yaml: s3('max_retries: 3'), attempts: 3, tookMs: 600 },
+  {
+    yaml: 'type: COS\nconfig: { endpoint: s3, secret_id: a, secret_key: b, max_retries: 2 }',
+    attempts: 2,
+    tookMs: 200,
+  },
+  {
+    yaml: 'type: OBS\nconfig: { bucket: b, endpoint: s3, access_key: a, secret_key: b, max_retries: 2 }',
+    attempts: 3,
+    tookMs: 600,
+  },
+  { yaml: 'type: GCS\nconfig: { bucket: b, max_retries: 2 }', attempts: 2, tookMs: 200 },
+  { yaml: azure('max_retries: 2'), attempts: 3, tookMs: 600 },
+  {
+    yaml: azure('max_retries: 9, pipeline_config: { max_tries: 3, retry_delay: 2s, max_retry_delay: 5s }'),
+    attempts: 4,
+    tookMs: 11_000,
+  },
+  { yaml: swift('retries: 1'), attempts: 2, tookMs: 200 },
+])('$yaml makes $attempts attempts to upload within $tookMs ms', async ({ yaml, attempts, tookMs }) => {
   const times = []
   const token = { status: 200, body: bytes('{"access_token":"a","expires_in":3600}') }
   const hosts = ['s3', 'b.s3', 'storage.googleapis.com', 'tokens', 'a.blob.core.windows.net', 'stack']

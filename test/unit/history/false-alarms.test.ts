@@ -42,11 +42,11 @@ it.each([
 })
 
 it.each([
-  ['upload', true, 0],
-  ['upload', false, 1],
-  ['compact', true, 0],
-  ['compact', false, 1],
-])('warnings if the call %s fails, and the server is stopping: %s', async (failing, isStopping, count) => {
+  { name: 'an upload that a stop ends is no warning', failing: 'upload', isStopping: true, count: 0 },
+  { name: 'a failed upload is a warning', failing: 'upload', isStopping: false, count: 1 },
+  { name: 'a compaction that a stop ends is no warning', failing: 'compact', isStopping: true, count: 0 },
+  { name: 'a failed compaction is a warning', failing: 'compact', isStopping: false, count: 1 },
+])('$name', async ({ failing, isStopping, count }) => {
   const { faults, logger } = recording()
   const clock = simulatedClock()
   const call = async (name: string) => {

@@ -79,14 +79,39 @@ const untouched = ['ruler 0m 0-2', 'ruler 0m 2-4', 'ruler 0m 4-6']
 const downsampled = ['ruler 0m 0-6', 'ruler 5m 0-6', 'ruler 60m 0-6']
 
 it.each([
-  [{ compacts: 'auto', retention }, 100 * day, untouched],
-  [{ compacts: 'on' }, 2 * day + 7 * hour, untouched],
-  [{ compacts: 'on' }, 2 * day + 8 * hour, ['ruler 0m 0-6']],
-  [{ compacts: 'on', retention }, 100 * day, downsampled],
-  [{ compacts: 'on', retention, deletesOthers: true }, 30 * day, downsampled],
-  [{ compacts: 'on', retention: { ...retention, hour: 0 }, deletesOthers: true }, 31 * day, ['ruler 60m 0-6']],
-  [{ compacts: 'on', retention, deletesOthers: true }, 31 * day, []],
-])('blocks of a retired server with %j at %i', async (maintenance, nowMs, expected) => {
+  { name: 'untouched by default', maintenance: { compacts: 'auto', retention }, nowMs: 100 * day, expected: untouched },
+  { name: 'untouched for two days', maintenance: { compacts: 'on' }, nowMs: 2 * day + 7 * hour, expected: untouched },
+  {
+    name: 'compacted after that',
+    maintenance: { compacts: 'on' },
+    nowMs: 2 * day + 8 * hour,
+    expected: ['ruler 0m 0-6'],
+  },
+  {
+    name: 'downsampled, but not deleted',
+    maintenance: { compacts: 'on', retention },
+    nowMs: 100 * day,
+    expected: downsampled,
+  },
+  {
+    name: 'kept within the retention',
+    maintenance: { compacts: 'on', retention, deletesOthers: true },
+    nowMs: 30 * day,
+    expected: downsampled,
+  },
+  {
+    name: 'kept in a resolution without retention',
+    maintenance: { compacts: 'on', retention: { ...retention, hour: 0 }, deletesOthers: true },
+    nowMs: 31 * day,
+    expected: ['ruler 60m 0-6'],
+  },
+  {
+    name: 'deleted after the retention, if allowed',
+    maintenance: { compacts: 'on', retention, deletesOthers: true },
+    nowMs: 31 * day,
+    expected: [],
+  },
+])('blocks of a retired server are $name', async ({ maintenance, nowMs, expected }) => {
   const { server, staying, clock, catalog } = await worldAt(nowMs)
   const { run } = server(maintenance)
   await run()

@@ -76,9 +76,14 @@ it('a damaged block is given up after three tries, and never holds up others', a
 })
 
 it.each([
-  [false, ['0-2', '2-4', '2-4', '4-8', '8-16', '16-18'], 2],
-  [true, ['0-8', '8-16', '16-18'], 0],
-])('blocks of the same time are merged only where it is allowed: %s', async (mergesOverlapping, read, halted) => {
+  {
+    name: 'not merged by default',
+    mergesOverlapping: false,
+    read: ['0-2', '2-4', '2-4', '4-8', '8-16', '16-18'],
+    halted: 2,
+  },
+  { name: 'merged where it is allowed', mergesOverlapping: true, read: ['0-8', '8-16', '16-18'], halted: 0 },
+])('blocks of the same time are $name', async ({ mergesOverlapping, read, halted }) => {
   const { put, history, compact, samples } = await worldWith({ compacts: 'on', mergesOverlapping })
   await put(2, 4, { ulid: ulidFrom(4 * hour, 'again') })
   expect(await compact()).toEqual(read)

@@ -153,19 +153,24 @@ it('a series continues that begins with the last scrape before an outage', async
 
 // In seconds: the end of the fault, the scrape offsets, and the changes
 it.each([
-  ['down', 564, 0, 10, [490, 606]],
-  ['blind', 564, 0, 10, [485, 495]],
-  ['down', 550, 0, 23, [475, 490, 520, 640]],
-  ['down', 568, 21, 4, [580, 595, 610, 625]],
-  ['down', 592, 20, 4, [460, 505]],
-  ['down', 532, 7, 21, [490, 540, 550, 690]],
-  ['blind', 534, 8, 19, [480, 540, 550, 610]],
+  { kind: 'down', until: 564, firstPhase: 0, secondPhase: 10, changes: [490, 606] },
+  { kind: 'blind', until: 564, firstPhase: 0, secondPhase: 10, changes: [485, 495] },
+  { kind: 'down', until: 550, firstPhase: 0, secondPhase: 23, changes: [475, 490, 520, 640] },
+  { kind: 'down', until: 568, firstPhase: 21, secondPhase: 4, changes: [580, 595, 610, 625] },
+  { kind: 'down', until: 592, firstPhase: 20, secondPhase: 4, changes: [460, 505] },
+  { kind: 'down', until: 532, firstPhase: 7, secondPhase: 21, changes: [490, 540, 550, 690] },
+  { kind: 'blind', until: 534, firstPhase: 8, secondPhase: 19, changes: [480, 540, 550, 610] },
 ])(
-  'a pod counts once if it returns to its earlier version: %s until %i',
-  async (kind, until, first, second, changes) => {
+  'a pod counts once if it returns to its earlier version: $kind until $until',
+  async ({ kind, until, firstPhase, secondPhase, changes }) => {
     const changesMs = changes.map((at) => at * 1000)
-    const a = scraped(first * 1000, changesMs, (timeMs) => (timeMs > 500_000 && timeMs < until * 1000 ? kind : ''), 2)
-    const world = await pair('us', a, scraped(second * 1000, changesMs, undefined, 2))
+    const a = scraped(
+      firstPhase * 1000,
+      changesMs,
+      (timeMs) => (timeMs > 500_000 && timeMs < until * 1000 ? kind : ''),
+      2,
+    )
+    const world = await pair('us', a, scraped(secondPhase * 1000, changesMs, undefined, 2))
     expect(differences((await world.query('count(pod_info)', range)).answer, truth([], 'vector(1)', range))).toEqual([])
   },
 )

@@ -54,16 +54,44 @@ async function prepare({
 }
 
 it.each([
-  [{}, [100, 200, false, true]],
-  [{ listed: [{ labels: ['other', 'server'] }, { minTime: 200, maxTime: 300 }] }, [100, 200, false, true]],
-  [{ listed: [{}] }, [120, 151, true, false]],
-  [{ listed: [{ resolutionMs: 5 }] }, [120, 151, true, false]],
-  [{ damaged: [{ maxTime: 120 }] }, [120, 151, false, false]],
-  [{ isLost: true, damaged: [{}], listed: [{ resolutionMs: 5 }] }, [100, 200, false, true]],
-  [{ isLost: true, listed: [{}] }, [120, 151, true, false]],
-])('with %j, the bounds, and whether it is a patch and covers the bucket, are %j', async (given, expected) => {
+  {
+    name: 'covers an empty window',
+    given: {},
+    expected: { minTime: 100, maxTime: 200, isPatch: false, isCovered: true },
+  },
+  {
+    name: 'ignores other servers and times',
+    given: { listed: [{ labels: ['other', 'server'] }, { minTime: 200, maxTime: 300 }] },
+    expected: { minTime: 100, maxTime: 200, isPatch: false, isCovered: true },
+  },
+  {
+    name: 'is a patch beside a listed block',
+    given: { listed: [{}] },
+    expected: { minTime: 120, maxTime: 151, isPatch: true, isCovered: false },
+  },
+  {
+    name: 'is a patch beside a downsampled block',
+    given: { listed: [{ resolutionMs: 5 }] },
+    expected: { minTime: 120, maxTime: 151, isPatch: true, isCovered: false },
+  },
+  {
+    name: 'shrinks to its samples beside a damaged block',
+    given: { damaged: [{ maxTime: 120 }] },
+    expected: { minTime: 120, maxTime: 151, isPatch: false, isCovered: false },
+  },
+  {
+    name: 'covers a lost window',
+    given: { isLost: true, damaged: [{}], listed: [{ resolutionMs: 5 }] },
+    expected: { minTime: 100, maxTime: 200, isPatch: false, isCovered: true },
+  },
+  {
+    name: 'is a patch if a lost window has a raw block',
+    given: { isLost: true, listed: [{}] },
+    expected: { minTime: 120, maxTime: 151, isPatch: true, isCovered: false },
+  },
+])('the block $name', async ({ given, expected }) => {
   const { minTime, maxTime, ulid, isCovered } = await prepare(given)
-  expect([minTime, maxTime, isPatch(ulid), isCovered]).toEqual(expected)
+  expect({ minTime, maxTime, isPatch: isPatch(ulid), isCovered }).toEqual(expected)
 })
 
 it('an empty window has no block', async () => expect(await prepare({ parts: [] })).not.toHaveProperty('ulid'))
@@ -77,16 +105,29 @@ it('equal samples have the same source, unless their block was lost, and each no
 })
 
 it.each([
-  ['1', 130, [], true],
-  ['2', 120, [], false],
-  ['1', 300, [], false],
-  ['1', 120, [{}], true],
-  ['1', 130, [{}], false],
-  ['2', 130, [{ exemptions: [{ id: 'd', startMs: 199, endMs: 300 }] }], true],
-  [
-    '2',
-    130,
-    [
+  { name: 'exempt from a deletion within its series', value: '1', timeMs: 130, damaged: [], isExempt: true },
+  { name: 'not exempt for another series', value: '2', timeMs: 120, damaged: [], isExempt: false },
+  { name: 'not exempt for another time', value: '1', timeMs: 300, damaged: [], isExempt: false },
+  {
+    name: 'exempt beside damage if it has a sample of that time',
+    value: '1',
+    timeMs: 120,
+    damaged: [{}],
+    isExempt: true,
+  },
+  { name: 'not exempt beside damage without such a sample', value: '1', timeMs: 130, damaged: [{}], isExempt: false },
+  {
+    name: 'exempt if the damaged block was',
+    value: '2',
+    timeMs: 130,
+    damaged: [{ exemptions: [{ id: 'd', startMs: 199, endMs: 300 }] }],
+    isExempt: true,
+  },
+  {
+    name: 'not exempt by other times or deletions of the damaged block',
+    value: '2',
+    timeMs: 130,
+    damaged: [
       {
         exemptions: [
           { id: 'd', startMs: 200, endMs: 300 },
@@ -94,9 +135,9 @@ it.each([
         ],
       },
     ],
-    false,
-  ],
-])('after a deletion of series %s at %i, a block beside %j is exempt: %s', async (value, timeMs, damaged, isExempt) => {
+    isExempt: false,
+  },
+])('a block is $name', async ({ value, timeMs, damaged, isExempt }) => {
   const { compaction } = await prepare({
     damaged,
     deletions: [{ id: 'd', matchers: [equals('a', value)], startMs: timeMs, endMs: timeMs }],

@@ -103,9 +103,9 @@ it('equal entries have their own targets, whose metrics stay while any of them h
 })
 
 it.each([
-  [true, 1_100, [1]],
-  [false, 600, [1, 2]],
-])('a stop with draining: %s takes %i ms, and is final', async (drainOnShutdown, stopMs, dropped) => {
+  { name: 'sends the queue with draining', drainOnShutdown: true, stopMs: 1_100, dropped: [1] },
+  { name: 'drops the queue without draining', drainOnShutdown: false, stopMs: 600, dropped: [1, 2] },
+])('a stop is final, and $name', async ({ drainOnShutdown, stopMs, dropped }) => {
   const { notifier, clock, lines, own, discover, values } = start(200, { drainOnShutdown, queueCapacity: 2 })
   notifier.send([alert])
   await clock.advance(1)

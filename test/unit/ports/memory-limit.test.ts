@@ -5,11 +5,11 @@ import { cgroupLimit, memoryLimit } from '../../../src/ports/node/memory-limit.t
 afterEach(() => vi.unstubAllEnvs())
 
 it.each([
-  ['900MiB', 0.9, 900 * 2 ** 20],
-  ['1GiB', null, 2 ** 30],
-  ['5000', 0.9, 5000],
-  ['off', 0.9, Infinity],
-])('GOMEMLIMIT=%s, share %s: %s', (text, share, limit) => {
+  { text: '900MiB', share: 0.9, limit: 900 * 2 ** 20 },
+  { text: '1GiB', share: null, limit: 2 ** 30 },
+  { text: '5000', share: 0.9, limit: 5000 },
+  { text: 'off', share: 0.9, limit: Infinity },
+])('GOMEMLIMIT=$text, share $share: $limit', ({ text, share, limit }) => {
   vi.stubEnv('GOMEMLIMIT', text)
   expect(memoryLimit(share)).toBe(limit)
 })

@@ -21,14 +21,14 @@ writeFileSync(
 
 it.each([
   // what the build puts before the first place
-  [1, 99, { path: 'src/ä.ts', line: 10 }],
-  [2, 4, { path: 'src/ä.ts', line: 10 }],
-  [2, 5, { path: 'src/ä.ts', line: 10 }],
-  [2, 39, { path: 'src/ä.ts', line: 10 }],
-  [2, 40, { path: 'src/b.ts', line: 7 }],
-  [3, 1, { path: 'src/b.ts', line: 7 }],
-  [9, 1, { path: 'src/ä.ts', line: 65_535 }],
-])('line %i, column %i', (line, column, place) => {
+  { line: 1, column: 99, place: { path: 'src/ä.ts', line: 10 } },
+  { line: 2, column: 4, place: { path: 'src/ä.ts', line: 10 } },
+  { line: 2, column: 5, place: { path: 'src/ä.ts', line: 10 } },
+  { line: 2, column: 39, place: { path: 'src/ä.ts', line: 10 } },
+  { line: 2, column: 40, place: { path: 'src/b.ts', line: 7 } },
+  { line: 3, column: 1, place: { path: 'src/b.ts', line: 7 } },
+  { line: 9, column: 1, place: { path: 'src/ä.ts', line: 65_535 } },
+])('line $line, column $column', ({ line, column, place }) => {
   expect(sourcePlace(built, line, column)).toEqual(place)
   expect(sourcePlace(`file://${built}`, line, column)).toEqual(place)
 })

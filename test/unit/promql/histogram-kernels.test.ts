@@ -29,10 +29,10 @@ function randomHistogram(rng, { isCustom, buckets, share }) {
 }
 
 it.each([
-  [8, 300, true],
-  [bucketsMax, 6, true],
-  [bucketsMax + 1, 2, false],
-])('gives the same bits for up to %i buckets', (buckets, rounds, applies) => {
+  { buckets: 8, rounds: 300, applies: true },
+  { buckets: bucketsMax, rounds: 6, applies: true },
+  { buckets: bucketsMax + 1, rounds: 2, applies: false },
+])('gives the same bits for up to $buckets buckets', ({ buckets, rounds, applies }) => {
   const rng = seededRng(buckets)
   const applied = { difference: false, sum: false }
   for (let round = 0; round < rounds; round++) {

@@ -209,11 +209,23 @@ it.each(['rate({side="1"}[2m])', 'abs({side="1"})', '-{side="1"}', 'sum(rate({si
 )
 
 it.each([
-  [96, 10, ['there are only a few series'], 1],
-  [97, 10, [], 2],
-  [300, 100, [], 2],
-  [300, 101, ['the other side is too large to be sent to every worker'], 2],
-])('joins %i with %i series on three shards: %j', (many, few, reasons, stages) => {
+  {
+    name: 'is not pushed down for a few series',
+    many: 96,
+    few: 10,
+    reasons: ['there are only a few series'],
+    stages: 1,
+  },
+  { name: 'is pushed down for more', many: 97, few: 10, reasons: [], stages: 2 },
+  { name: 'sends a small side to every worker', many: 300, few: 100, reasons: [], stages: 2 },
+  {
+    name: 'does not send a large side',
+    many: 300,
+    few: 101,
+    reasons: ['the other side is too large to be sent to every worker'],
+    stages: 2,
+  },
+])('a join on three shards $name', ({ many, few, reasons, stages }) => {
   const { plan } = run(join, shardsOf([...containers(many), ...pods(few)], 3))
   expect([reasonsOf(plan.root), plan.stages]).toEqual([reasons, stages])
 })

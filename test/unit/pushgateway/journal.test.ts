@@ -61,10 +61,10 @@ it("writes keys and times as Go's Pushgateway does", () => {
 })
 
 it.each([
-  [0, 0, undefined],
-  [1_500, 0, 2],
-  [0, 1_500, 2],
-])('an empty group keeps the times %i and %i, and its labels are sorted', (pushedMs, failedMs, families) => {
+  { name: 'no times', pushedMs: 0, failedMs: 0, families: undefined },
+  { name: 'the time of a push', pushedMs: 1_500, failedMs: 0, families: 2 },
+  { name: 'the time of a failure', pushedMs: 0, failedMs: 1_500, families: 2 },
+])('an empty group has sorted labels, and keeps $name', ({ pushedMs, failedMs, families }) => {
   const bytes = writeGroups(
     [
       {

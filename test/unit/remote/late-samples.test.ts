@@ -97,13 +97,57 @@ async function sentLate(entry: string, current, late = current): Promise<string[
 const classic = ['m_bucket', 'm_bucket', 'm_count', 'm_sum']
 
 it.each([
-  ['queue_config: {sample_age_limit: 11m}', 1, 1, ['m']],
-  ['queue_config: {sample_age_limit: 9m}', 1, 1, []],
-  ['send_native_histograms: true', exponential, exponential, ['histogram']],
-  ['send_native_histograms: true, queue_config: {sample_age_limit: 9m}', exponential, exponential, []],
-  ['send_native_histograms: true', custom, custom, []],
-  ['send_native_histograms: false', exponential, exponential, []],
-  ['convert_nhcb_to_classic: true', exponential, exponential, []],
-  ['convert_nhcb_to_classic: true', custom, custom, classic],
-  ['convert_nhcb_to_classic: true', custom, staleNaN, classic],
-])('%#: %s', async (entry, current, late, expected) => expect(await sentLate(entry, current, late)).toEqual(expected))
+  {
+    name: 'sends a sample within the age limit',
+    entry: 'queue_config: {sample_age_limit: 11m}',
+    current: 1,
+    late: 1,
+    expected: ['m'],
+  },
+  { name: 'drops an older sample', entry: 'queue_config: {sample_age_limit: 9m}', current: 1, late: 1, expected: [] },
+  {
+    name: 'sends a native histogram',
+    entry: 'send_native_histograms: true',
+    current: exponential,
+    late: exponential,
+    expected: ['histogram'],
+  },
+  {
+    name: 'drops an older histogram',
+    entry: 'send_native_histograms: true, queue_config: {sample_age_limit: 9m}',
+    current: exponential,
+    late: exponential,
+    expected: [],
+  },
+  { name: 'drops custom buckets', entry: 'send_native_histograms: true', current: custom, late: custom, expected: [] },
+  {
+    name: 'drops histograms if they are off',
+    entry: 'send_native_histograms: false',
+    current: exponential,
+    late: exponential,
+    expected: [],
+  },
+  {
+    name: 'does not convert exponential buckets',
+    entry: 'convert_nhcb_to_classic: true',
+    current: exponential,
+    late: exponential,
+    expected: [],
+  },
+  {
+    name: 'converts custom buckets',
+    entry: 'convert_nhcb_to_classic: true',
+    current: custom,
+    late: custom,
+    expected: classic,
+  },
+  {
+    name: 'converts their staleness marker',
+    entry: 'convert_nhcb_to_classic: true',
+    current: custom,
+    late: staleNaN,
+    expected: classic,
+  },
+])('$name', async ({ entry, current, late, expected }) =>
+  expect(await sentLate(entry, current, late)).toEqual(expected),
+)

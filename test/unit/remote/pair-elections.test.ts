@@ -14,10 +14,10 @@ function claim(replica: string, times: number[], more = {}) {
 }
 
 it.each([
-  [10, '', 'standby'],
-  [30, '', 'undecided'],
-  [0, 'other', 'elected'],
-])('with room for ten targets and after %i others, a covered sample of tenant "%s" is %s', (others, tenant, role) => {
+  { name: 'on standby while its target is known', others: 10, tenant: '', role: 'standby' },
+  { name: 'undecided once its target is forgotten', others: 30, tenant: '', role: 'undecided' },
+  { name: 'elected for another tenant', others: 0, tenant: 'other', role: 'elected' },
+])('with room for ten targets, a covered sample is $name', ({ others, tenant, role }) => {
   const elections = new Elections(10)
   for (let target = 0; target <= others; target++)
     for (const replica of 'ab') elections.elect([claim(replica, [0, 15_000], { target })], 0)

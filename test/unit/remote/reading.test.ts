@@ -28,13 +28,73 @@ it.each([
 ])('%s', (_, step, expected) => expect(step()).toEqual(expected))
 
 it.each([
-  [repeating, 0, [[10, 2], [10, 9], [11, 0]]],
-  [repeating, 1, []],
-  [{ state: 'skipping', done }, 0, [[10, 2], [10, 9], [11, 0], [11, 1], [12, 0], [12, 1]]],
-  [{ state: 'skipping', done }, 1, [[12, 0], [12, 1]]],
-  [{ state: 'skipping', done: [done[1]] }, 1, [[12, 0], [12, 1]]],
-  [following, 1, [[9, 0], [10, 1], [10, 2], [10, 9], [11, 0], [11, 1], [12, 0], [12, 1]]],
-])('%j sends with write shard %i: %j', (reading, writeShard, expected) => {
-  const entries = [[9, 0], [10, 1], [10, 2], [10, 9], [11, 0], [11, 1], [12, 0], [12, 1]]
-  expect(entries.filter(([offset, entry]) => isToSend(reading, writeShard, 0, offset, entry))).toEqual(expected)
-}) // prettier-ignore
+  {
+    name: 'repeats what it was sending',
+    reading: repeating,
+    writeShard: 0,
+    sent: [
+      [10, 2],
+      [10, 9],
+      [11, 0],
+    ],
+  },
+  { name: 'repeats nothing if it was idle', reading: repeating, writeShard: 1, sent: [] },
+  {
+    name: 'skips what it has sent',
+    reading: { state: 'skipping', done },
+    writeShard: 0,
+    sent: [
+      [10, 2],
+      [10, 9],
+      [11, 0],
+      [11, 1],
+      [12, 0],
+      [12, 1],
+    ],
+  },
+  {
+    name: 'skips by its own position',
+    reading: { state: 'skipping', done },
+    writeShard: 1,
+    sent: [
+      [12, 0],
+      [12, 1],
+    ],
+  },
+  {
+    name: 'skips by the position of a single earlier shard',
+    reading: { state: 'skipping', done: [done[1]] },
+    writeShard: 1,
+    sent: [
+      [12, 0],
+      [12, 1],
+    ],
+  },
+  {
+    name: 'sends everything when it follows',
+    reading: following,
+    writeShard: 1,
+    sent: [
+      [9, 0],
+      [10, 1],
+      [10, 2],
+      [10, 9],
+      [11, 0],
+      [11, 1],
+      [12, 0],
+      [12, 1],
+    ],
+  },
+])('a write shard $name', ({ reading, writeShard, sent }) => {
+  const entries = [
+    [9, 0],
+    [10, 1],
+    [10, 2],
+    [10, 9],
+    [11, 0],
+    [11, 1],
+    [12, 0],
+    [12, 1],
+  ]
+  expect(entries.filter(([offset, entry]) => isToSend(reading, writeShard, 0, offset, entry))).toEqual(sent)
+})

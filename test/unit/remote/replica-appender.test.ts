@@ -76,11 +76,11 @@ it('a known series keeps its label until the whole hive is upgraded', async () =
 })
 
 it.each([
-  [{ state: 'member' }, false],
-  [{ state: 'draining' }, false],
-  [{ state: 'left' }, true],
-  [{ state: 'member', reads: 2 }, true],
-])('a hive with the node %j takes replica tags: %s', (node, expected) => {
+  { name: 'off beside an older member', node: { state: 'member' }, takesTags: false },
+  { name: 'off while it drains', node: { state: 'draining' }, takesTags: false },
+  { name: 'on once it has left', node: { state: 'left' }, takesTags: true },
+  { name: 'on if all members read them', node: { state: 'member', reads: 2 }, takesTags: true },
+])('replica tags are $name', ({ node, takesTags }) => {
   const nodes = [node, { state: 'member', reads: 2 }].map((one, i) => ({
     number: i + 1,
     name: '',
@@ -91,5 +91,5 @@ it.each([
   const table = decodeTable(
     encodeTable({ format: 1, revision: 1, hive: '', secret: '', copies: 1, nodes, rows: [], work: [] }),
   )
-  expect(allRead(table, recordFormats.replicaTags)).toBe(expected)
+  expect(allRead(table, recordFormats.replicaTags)).toBe(takesTags)
 })

@@ -6,13 +6,13 @@ import { sending, url } from '../../support/storage/sending.ts'
 const entry = { url, protobuf_message: 'io.prometheus.write.v2.Request' }
 
 it.each([
-  ['none', true, true],
-  ['none', false, false],
-  ['stateless', true, true],
-  ['stateless', false, true],
+  { mode: 'none', send: true, isUsed: true },
+  { mode: 'none', send: false, isUsed: false },
+  { mode: 'stateless', send: true, isUsed: true },
+  { mode: 'stateless', send: false, isUsed: true },
 ])(
-  'mode: %s with metadata_config.send: %s uses metadata: %s, and never in separate requests',
-  async (mode, send, isUsed) => {
+  'mode: $mode with metadata_config.send: $send uses metadata: $isUsed, and never in separate requests',
+  async ({ mode, send, isUsed }) => {
     let isAsked = false
     const world = sending({ metadata: async () => ((isAsked = true), [{ family: 'm', type: 'gauge' }]) })
     let requests = 0

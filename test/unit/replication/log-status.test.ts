@@ -15,9 +15,14 @@ async function node() {
 }
 
 it.each([
-  [partitionedMs, partitionedMs, partitionedMs + 10],
-  [partitionedMs + 1, 0, 10],
-])('after %i ms without a response, the node has been sure for %i ms', async (quietMs, sureMs, sureAfterResponseMs) => {
+  {
+    name: 'stays sure after a short silence',
+    quietMs: partitionedMs,
+    sureMs: partitionedMs,
+    sureAfterResponseMs: partitionedMs + 10,
+  },
+  { name: 'starts over after a longer silence', quietMs: partitionedMs + 1, sureMs: 0, sureAfterResponseMs: 10 },
+])('a node $name', async ({ quietMs, sureMs, sureAfterResponseMs }) => {
   const { clock, status } = await node()
   await clock.advance(quietMs)
   expect([status.unsureMs, status.sureMs]).toEqual([quietMs, sureMs])

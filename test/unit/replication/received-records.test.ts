@@ -109,21 +109,18 @@ it('writes once for all records of a tenth of a second, and sooner on request', 
 })
 
 it.each([
-  [0, false, []],
-  [1, false, [1]],
-  [1, true, []],
-])(
-  'writes %i bytes more than 1 MiB at once, unless the last write has failed (%s)',
-  async (moreBytes, hasFailed, expected) => {
-    const { disk, clock, received, write, durable } = node()
-    disk.failing = () => (hasFailed ? 'I/O error' : null)
-    await write(1, 1)
-    disk.failing = null
-    received.take(0, { ...recordOf(1), bytes: new Uint8Array((1 << 20) - 40 + moreBytes) })
-    await clock.settle()
-    expect(await durable()).toEqual(expected)
-  },
-)
+  { name: 'buffers 1 MiB', moreBytes: 0, hasFailed: false, written: [] },
+  { name: 'writes more than 1 MiB at once', moreBytes: 1, hasFailed: false, written: [1] },
+  { name: 'does not hurry after a failed write', moreBytes: 1, hasFailed: true, written: [] },
+])('$name', async ({ moreBytes, hasFailed, written }) => {
+  const { disk, clock, received, write, durable } = node()
+  disk.failing = () => (hasFailed ? 'I/O error' : null)
+  await write(1, 1)
+  disk.failing = null
+  received.take(0, { ...recordOf(1), bytes: new Uint8Array((1 << 20) - 40 + moreBytes) })
+  await clock.settle()
+  expect(await durable()).toEqual(written)
+})
 
 it.each([
   ['the creation of a file', 'create', 1],
@@ -208,11 +205,11 @@ it('removes a file when snapshots cover its records of all shards, unless it is 
 })
 
 it.each([
-  ['another format', 0, [9], []],
-  ['another version', 4, [9], []],
-  ['a damaged record', 1_000, [9], [1]],
-  ['zeros instead of a part', 548, [0, 0, 0, 0, 0, 0, 0, 0], [1]],
-])('reads a file with %s only up to there', async (_, position, bytes, expected) => {
+  { name: 'another format', position: 0, bytes: [9], expected: [] },
+  { name: 'another version', position: 4, bytes: [9], expected: [] },
+  { name: 'a damaged record', position: 1_000, bytes: [9], expected: [1] },
+  { name: 'zeros instead of a part', position: 548, bytes: [0, 0, 0, 0, 0, 0, 0, 0], expected: [1] },
+])('reads a file with $name only up to there', async ({ position, bytes, expected }) => {
   const { disk, write, durable } = node()
   for (const offset of [1, 2, 3]) await write(0, offset)
   disk.damage('/received/00000001.records', position, Uint8Array.from(bytes))

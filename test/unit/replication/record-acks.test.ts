@@ -94,10 +94,20 @@ it.each([
 })
 
 it.each([
-  ['a stand-in waits until the servers have answered for some seconds', 2, 5_000, Infinity],
-  ['the first node of the table does not, if the outage was short', 1, 0, Infinity],
-  ['it does if the outage was long enough for a stand-in, which is silent now', 1, 5_000, 0],
-])('after an outage, %s', async (_, number, waitMs, sureMs) => {
+  {
+    name: 'a stand-in waits until the servers have answered for some seconds',
+    number: 2,
+    waitMs: 5_000,
+    sureMs: Infinity,
+  },
+  { name: 'the first node of the table does not, if the outage was short', number: 1, waitMs: 0, sureMs: Infinity },
+  {
+    name: 'it does if the outage was long enough for a stand-in, which is silent now',
+    number: 1,
+    waitMs: 5_000,
+    sureMs: 0,
+  },
+])('after an outage, $name', async ({ number, waitMs, sureMs }) => {
   const clock = simulatedClock(1.7e12)
   const toldMs = []
   const bus = { publish: () => toldMs.push(clock.monotonicMs()), subscribe: () => () => {} }
@@ -143,11 +153,16 @@ it('reports records in order, also those that have waited', async () => {
 // The writer has epoch 5. Acks are cumulative, so one for a newer process would also cover the writer's refused
 // records.
 it.each([
-  ['its own record is applied', 5, null, true],
-  ['a record from before its restart is refused because of itself', 4, Uint32Array.of(5, superseded), true],
-  ['its own record is refused', 5, Uint32Array.of(6, superseded), false],
-  ['a record of a newer process is applied', 6, null, false],
-])('a writer gets an ack or is fenced when %s', async (_, epoch, refusals, isAcked) => {
+  { name: 'its own record is applied', epoch: 5, refusals: null, isAcked: true },
+  {
+    name: 'a record from before its restart is refused because of itself',
+    epoch: 4,
+    refusals: Uint32Array.of(5, superseded),
+    isAcked: true,
+  },
+  { name: 'its own record is refused', epoch: 5, refusals: Uint32Array.of(6, superseded), isAcked: false },
+  { name: 'a record of a newer process is applied', epoch: 6, refusals: null, isAcked: false },
+])('a writer gets an ack or is fenced when $name', async ({ epoch, refusals, isAcked }) => {
   for (const leader of [1, 2]) {
     const clock = simulatedClock(1.7e12)
     const listeners = new Map()
@@ -327,20 +342,17 @@ it('holds each ack for six seconds while another node claims the shard, and none
 })
 
 it.each([
-  [4_999, [1], false],
-  [5_000, [1], true],
-  [0, [1, 2], true],
-  [0, [2], true],
-])(
-  'the preferred leader, sure of NATS for %i ms and with heartbeats of %j, acks at once: %s',
-  async (sureMs, alive, isAcked) => {
-    const { clock, membership, acks, apply } = leaderAndWriter(undefined, { sinceFailureMs: 0, sureMs })
-    membership.isAlive = (node) => alive.includes(node)
-    apply(1)
-    await clock.settle()
-    expect(acks).toHaveLength(isAcked ? 1 : 0)
-  },
-)
+  { name: 'waits if it is alone and unsure of NATS', sureMs: 4_999, alive: [1], isAcked: false },
+  { name: 'acks once it is sure of NATS', sureMs: 5_000, alive: [1], isAcked: true },
+  { name: 'acks at once if all nodes are alive', sureMs: 0, alive: [1, 2], isAcked: true },
+  { name: "needs only the other node's heartbeat", sureMs: 0, alive: [2], isAcked: true },
+])('the preferred leader $name', async ({ sureMs, alive, isAcked }) => {
+  const { clock, membership, acks, apply } = leaderAndWriter(undefined, { sinceFailureMs: 0, sureMs })
+  membership.isAlive = (node) => alive.includes(node)
+  apply(1)
+  await clock.settle()
+  expect(acks).toHaveLength(isAcked ? 1 : 0)
+})
 
 it('no ack overtakes the second of two that wait for the disk', async () => {
   const { clock, apply, times } = leaderAndWriter()

@@ -305,13 +305,30 @@ it('lets queries wait for a child that the table does not list yet', () => {
   expect([replicas.isSplitting(1), replicas.followsLog(1), replicas.isSwitching(1)]).toEqual([true, false, false])
 })
 
-// prettier-ignore
 it.each([
-  [{ ready: [1] }, undefined, [], []],
-  [learner, undefined, [{ shard: 1 }], [{ behind: 0, bytesFetched: 3, bytesAll: 4, isDamaged: false }]],
-  [{ ready: [2] }, { ...current, offset: 45 }, [{ shard: 0 }], [{ node: 2, shard: 0, behind: 5, isDamaged: true }]],
-  [{ ready: [2] }, { ...current, offset: 55 }, [{ shard: 0, isImport: true }], [{ behind: 0, isDamaged: false }]],
-])('reports its status for %j, the replica %j and the losses %j', (row, replica, losses, expected) => {
+  { name: 'nothing for an in-sync replica', row: { ready: [1] }, replica: undefined, losses: [], expected: [] },
+  {
+    name: 'the progress of a fetch',
+    row: learner,
+    replica: undefined,
+    losses: [{ shard: 1 }],
+    expected: [{ behind: 0, bytesFetched: 3, bytesAll: 4, isDamaged: false }],
+  },
+  {
+    name: 'the lag of a damaged replica',
+    row: { ready: [2] },
+    replica: { ...current, offset: 45 },
+    losses: [{ shard: 0 }],
+    expected: [{ node: 2, shard: 0, behind: 5, isDamaged: true }],
+  },
+  {
+    name: 'no damage for a lost import',
+    row: { ready: [2] },
+    replica: { ...current, offset: 55 },
+    losses: [{ shard: 0, isImport: true }],
+    expected: [{ behind: 0, isDamaged: false }],
+  },
+])('its status shows $name', ({ row, replica, losses, expected }) => {
   const { replicas, workers, fetcher } = node(row, replica)
   workers.losses.all = losses
   fetcher.progress.set(0, { fetched: 3, all: 4 })

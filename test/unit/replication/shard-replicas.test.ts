@@ -164,16 +164,65 @@ it('gives no answer that lacks a replica which was dropped meanwhile', async () 
 // how long ago: the logs paused, heartbeats paused, another node claimed the shard, the servers confirmed the end of
 // its log
 it.each([
-  ['little is written', 0, 600_000, 600_000, 60_000, 'answers'],
-  ['another node is away', 600_000, 0, 600_000, 60_000, 'answers'],
-  ['a split has just healed', 1_000, 0, 600_000, 60_000, 'refuses'],
-  ['a split healed long ago, and this log is still silent', 30_000, 30_000, 600_000, 60_000, 'refuses'],
-  ['the end was confirmed while another node still acknowledged records', 30_000, 30_000, 600_000, 25_000, 'refuses'],
-  ['the end was confirmed after that', 30_000, 30_000, 600_000, 15_000, 'answers'],
-  ['others have not heard this node', 1_000, 600_000, 1_000, 60_000, 'refuses'],
+  {
+    name: 'little is written',
+    sureMs: 0,
+    steadyMs: 600_000,
+    unclaimedMs: 600_000,
+    completeMs: 60_000,
+    expected: 'answers',
+  },
+  {
+    name: 'another node is away',
+    sureMs: 600_000,
+    steadyMs: 0,
+    unclaimedMs: 600_000,
+    completeMs: 60_000,
+    expected: 'answers',
+  },
+  {
+    name: 'a split has just healed',
+    sureMs: 1_000,
+    steadyMs: 0,
+    unclaimedMs: 600_000,
+    completeMs: 60_000,
+    expected: 'refuses',
+  },
+  {
+    name: 'a split healed long ago, and this log is still silent',
+    sureMs: 30_000,
+    steadyMs: 30_000,
+    unclaimedMs: 600_000,
+    completeMs: 60_000,
+    expected: 'refuses',
+  },
+  {
+    name: 'the end was confirmed while another node still acknowledged records',
+    sureMs: 30_000,
+    steadyMs: 30_000,
+    unclaimedMs: 600_000,
+    completeMs: 25_000,
+    expected: 'refuses',
+  },
+  {
+    name: 'the end was confirmed after that',
+    sureMs: 30_000,
+    steadyMs: 30_000,
+    unclaimedMs: 600_000,
+    completeMs: 15_000,
+    expected: 'answers',
+  },
+  {
+    name: 'others have not heard this node',
+    sureMs: 1_000,
+    steadyMs: 600_000,
+    unclaimedMs: 1_000,
+    completeMs: 60_000,
+    expected: 'refuses',
+  },
 ])(
-  'the first node of a shard whose log has no leader, when %s',
-  async (_, sureMs, steadyMs, unclaimedMs, completeMs, expected) => {
+  'the first node of a shard whose log has no leader, when $name',
+  async ({ sureMs, steadyMs, unclaimedMs, completeMs, expected }) => {
     const { clock, membership, ...parts } = node([{ ready: [1, 2], learning: [] }], [1])
     Object.assign(membership, { steadyMs, unclaimedMs: () => unclaimedMs })
     const endOf = () => Promise.reject(new Error('refuses'))

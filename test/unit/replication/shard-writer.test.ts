@@ -127,15 +127,15 @@ describe('an ack', () => {
   })
 
   it.each([
-    [recentMs, 0, 1, [1, 2]],
-    [recentMs + 1, 1, 2, [2]],
-  ])('ends the keeping of a record that is %i ms older', async (ms, discardedTo, resendsFrom, resent) => {
+    { name: 'keeps a recent record', ageMs: recentMs, discardedTo: 0, resendsFrom: 1, resent: [1, 2] },
+    { name: 'discards an older record', ageMs: recentMs + 1, discardedTo: 1, resendsFrom: 2, resent: [2] },
+  ])('$name', async ({ ageMs, discardedTo, resendsFrom, resent }) => {
     const { clock, writer, write, ack, loseLog, applied } = await numberedWriter()
     expect(writer.resendsFrom).toBe(Infinity)
     await write()
     expect(writer.resendsFrom).toBe(1)
     ack()
-    await clock.advance(ms)
+    await clock.advance(ageMs)
     await write()
     ack()
     expect([writer.discardedTo, writer.resendsFrom]).toEqual([discardedTo, resendsFrom])

@@ -56,10 +56,10 @@ it.each([
 })
 
 it.each([
-  ['keeps them while the spool has records', [1], false, [1, 2]],
-  ['keeps them until there are new ones', [], true, [1, 2]],
-  ['removes them once the spool is empty', [1], true, undefined],
-])('with the entries of an earlier run: %s', async (_, sequences, isSpoolEmpty, expected) => {
+  { name: 'keeps them while the spool has records', sequences: [1], isSpoolEmpty: false, expected: [1, 2] },
+  { name: 'keeps them until there are new ones', sequences: [], isSpoolEmpty: true, expected: [1, 2] },
+  { name: 'removes them once the spool is empty', sequences: [1], isSpoolEmpty: true, expected: undefined },
+])('with the entries of an earlier run: $name', async ({ sequences, isSpoolEmpty, expected }) => {
   const { start, storedAfter } = await node()
   await storedAfter((await start()).save(0, 7, announced([1, 2]), false), 0, 7)
   const spooled = await start()

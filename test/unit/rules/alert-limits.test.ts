@@ -30,11 +30,29 @@ it("beyond a rule's room, each tenant has a hundredth, and all have a tenth", ()
 })
 
 it.each([
-  [{}, '', /^$/, false],
-  [{ shortenedTo: 9 }, '', /^annotations are shortened to 9 [^;]*$/, false],
-  [{ dropped: 1 }, '', /^1 new alerts are dropped[^;]*; hint$/, true],
-  [{}, 'refused', /^refused; hint$/, true],
-])('omissions %j and %j are described', (omissions, refused, message, isFailure) => {
+  { name: 'no omissions need no message', omissions: {}, refused: '', message: /^$/, isFailure: false },
+  {
+    name: 'shortened annotations are no failure',
+    omissions: { shortenedTo: 9 },
+    refused: '',
+    message: /^annotations are shortened to 9 [^;]*$/,
+    isFailure: false,
+  },
+  {
+    name: 'dropped alerts are a failure',
+    omissions: { dropped: 1 },
+    refused: '',
+    message: /^1 new alerts are dropped[^;]*; hint$/,
+    isFailure: true,
+  },
+  {
+    name: 'refused alerts are a failure',
+    omissions: {},
+    refused: 'refused',
+    message: /^refused; hint$/,
+    isFailure: true,
+  },
+])('$name', ({ omissions, refused, message, isFailure }) => {
   expect(limitProblems({ alerting: { omissions, labelWarning: 'hint' } }, refused)).toEqual({
     message: expect.stringMatching(message),
     isFailure,
@@ -87,13 +105,13 @@ it('gives no error text to an alert of a cancelled group', async () => {
 })
 
 it.each([
-  ['text', 0, 0],
-  ['text', 1, 1],
-  [counting('a'), 0, 1],
-])('%s of alert %i waits for %i pauses', async (text, index, expected) => {
+  { name: 'does not pause for the first alert', text: 'text', index: 0, expectedPauses: 0 },
+  { name: 'pauses for a later alert', text: 'text', index: 1, expectedPauses: 1 },
+  { name: 'pauses if it has a query', text: counting('a'), index: 0, expectedPauses: 1 },
+])('a template $name', async ({ text, index, expectedPauses }) => {
   let pauses = 0
   await start({ pause: () => new Promise(setImmediate).then(() => pauses++) }).expand(text, index)
-  expect(pauses).toBe(expected)
+  expect(pauses).toBe(expectedPauses)
 })
 
 it.each([

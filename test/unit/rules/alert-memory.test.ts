@@ -103,10 +103,10 @@ it('leaves room for other tenants and other rules, and returns it when groups en
 })
 
 it.each([
-  ['a few alerts of another tenant', 1, 3, 3],
-  ['a hundredth of its room for another tenant', 1, 4, 3],
-  ['a tenth of its room for all tenants', 40, 1, 28],
-])('a shared rule that one tenant has filled still takes %s', async (_, teams, each, admitted) => {
+  { name: 'a few alerts of another tenant', teams: 1, each: 3, admitted: 3 },
+  { name: 'a hundredth of its room for another tenant', teams: 1, each: 4, admitted: 3 },
+  { name: 'a tenth of its room for all tenants', teams: 40, each: 1, admitted: 28 },
+])('a shared rule that one tenant has filled still takes $name', async ({ teams, each, admitted }) => {
   const rig = rigOf({}, new AlertMemory(totalBytes, () => 'team'), '')
   const of = (team, count) => Array.from({ length: count }, (_, i) => [{ pod: `p${1000 + i}`, team }, 1])
   const others = Array.from({ length: teams }, (_, i) => of(`t${100 + i}`, each)).flat()

@@ -204,15 +204,18 @@ describe('a record of another node', () => {
   })
 
   it.each([
-    [10, 'abce', 20],
-    [20, 'abcde', 20],
-    [30, 'bcde', 30],
-  ])('pending alerts are those of the later slot, and firing ones those of both: slot %i', (slotMs, jobs, laterMs) => {
-    const rule = Object.assign(ruleOf({}, [pending(20), pending(20, {}, 'b'), firing(20, {}, 'c')]), { slotMs: 20 })
-    rule.load([pending(5, {}, 'b'), pending(5, {}, 'd'), firing(5, {}, 'e')], slotMs)
-    expect([jobsOf(rule), rule.slotMs]).toEqual([jobs, laterMs])
-    expect(alertsOf(rule)).toContainEqual(pending(20, {}, 'b'))
-  })
+    { name: 'an earlier record', slotMs: 10, jobs: 'abce', laterMs: 20 },
+    { name: 'a record of the same slot', slotMs: 20, jobs: 'abcde', laterMs: 20 },
+    { name: 'a later record', slotMs: 30, jobs: 'bcde', laterMs: 30 },
+  ])(
+    'pending alerts are those of the later slot, and firing ones those of both: $name',
+    ({ slotMs, jobs, laterMs }) => {
+      const rule = Object.assign(ruleOf({}, [pending(20), pending(20, {}, 'b'), firing(20, {}, 'c')]), { slotMs: 20 })
+      rule.load([pending(5, {}, 'b'), pending(5, {}, 'd'), firing(5, {}, 'e')], slotMs)
+      expect([jobsOf(rule), rule.slotMs]).toEqual([jobs, laterMs])
+      expect(alertsOf(rule)).toContainEqual(pending(20, {}, 'b'))
+    },
+  )
 })
 
 describe('a downtime of 25 until 100', () => {
@@ -252,12 +255,42 @@ describe('a downtime of 25 until 100', () => {
 
 describe('sending', () => {
   it.each([
-    ['a confirmed alert is valid for four steps from now', firing(100, { validUntilMs: 50 }), false, 190, undefined],
-    ['so is an unknown one that is still valid', firing(90, { validUntilMs: 111 }), true, 190, undefined],
-    ['an unknown one stays expired', firing(90, { validUntilMs: 110 }), true, 110, true],
-    ['an unknown one may be left to expire', firing(90, { validUntilMs: 111 }), false, 111, true],
-    ['an end goes to all Alertmanagers', resolved(90, { validUntilMs: 50 }), false, 190, undefined],
-  ])('%s', (_, alert, extendsUnknown, validUntilMs, hasExpired) => {
+    {
+      name: 'a confirmed alert is valid for four steps from now',
+      alert: firing(100, { validUntilMs: 50 }),
+      extendsUnknown: false,
+      validUntilMs: 190,
+      hasExpired: undefined,
+    },
+    {
+      name: 'so is an unknown one that is still valid',
+      alert: firing(90, { validUntilMs: 111 }),
+      extendsUnknown: true,
+      validUntilMs: 190,
+      hasExpired: undefined,
+    },
+    {
+      name: 'an unknown one stays expired',
+      alert: firing(90, { validUntilMs: 110 }),
+      extendsUnknown: true,
+      validUntilMs: 110,
+      hasExpired: true,
+    },
+    {
+      name: 'an unknown one may be left to expire',
+      alert: firing(90, { validUntilMs: 111 }),
+      extendsUnknown: false,
+      validUntilMs: 111,
+      hasExpired: true,
+    },
+    {
+      name: 'an end goes to all Alertmanagers',
+      alert: resolved(90, { validUntilMs: 50 }),
+      extendsUnknown: false,
+      validUntilMs: 190,
+      hasExpired: undefined,
+    },
+  ])('$name', ({ alert, extendsUnknown, validUntilMs, hasExpired }) => {
     const rule = ruleOf({}, [alert])
     const [sent] = rule.takeUnsent(100, 5, 20, 110, extendsUnknown)
     expect([sent.validUntilMs, sent.hasExpired, alertsOf(rule)[0].validUntilMs]).toEqual([
@@ -284,18 +317,15 @@ describe('sending', () => {
   )
 
   it.each([
-    [firing, 100, []],
-    [firing, 101, [180]],
-    [firing, 130, [180]],
-    [firing, 131, []],
-    [resolved, 130, []],
-  ])(
-    'without evaluations, firing alerts are extended in their last step and a half: %#',
-    (alertOf, validUntilMs, want) => {
-      const expiring = ruleOf({}, [alertOf(10, { validUntilMs })]).takeExpiring(100, 5, 20)
-      expect(expiring.map((alert) => alert.validUntilMs)).toEqual(want)
-    },
-  )
+    { name: 'not extended once it has expired', alertOf: firing, validUntilMs: 100, extendedToMs: [] },
+    { name: 'extended just before it expires', alertOf: firing, validUntilMs: 101, extendedToMs: [180] },
+    { name: 'extended in its last step and a half', alertOf: firing, validUntilMs: 130, extendedToMs: [180] },
+    { name: 'not extended earlier', alertOf: firing, validUntilMs: 131, extendedToMs: [] },
+    { name: 'not extended if it is resolved', alertOf: resolved, validUntilMs: 130, extendedToMs: [] },
+  ])('without evaluations, an alert is $name', ({ alertOf, validUntilMs, extendedToMs }) => {
+    const expiring = ruleOf({}, [alertOf(10, { validUntilMs })]).takeExpiring(100, 5, 20)
+    expect(expiring.map((alert) => alert.validUntilMs)).toEqual(extendedToMs)
+  })
 
   it('a step of the clock moves all times, and the alerts are recorded and sent again', () => {
     const rule = Object.assign(ruleOf({}, [pending(30, { lastSentAtMs: 30, replaced: resolved(20) })]), { slotMs: 30 })

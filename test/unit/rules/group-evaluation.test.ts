@@ -145,15 +145,33 @@ describe('reports', () => {
   })
 
   it.each([
-    [record, broken, 'broken', 1],
-    [record, canceled, 'canceled', 0],
-    [record, unavailable, 'away', 1],
-    [record, partial, 'nothing is written: shard down', 1],
-    [alert, broken, 'broken', 1],
-    [alert, canceled, 'canceled', 0],
-    [alert, unavailable, 'alerts stay as they are: away', 1],
-    [alert, partial, 'alerts stay as they are: shard down', 1],
-  ])('shows failure %# until the rule succeeds', async (rule, result, lastError, warnings) => {
+    { name: 'a failed recording', rule: record, result: broken, lastError: 'broken', warnings: 1 },
+    { name: 'a canceled recording', rule: record, result: canceled, lastError: 'canceled', warnings: 0 },
+    { name: 'a recording without storage', rule: record, result: unavailable, lastError: 'away', warnings: 1 },
+    {
+      name: 'a recording of partial data',
+      rule: record,
+      result: partial,
+      lastError: 'nothing is written: shard down',
+      warnings: 1,
+    },
+    { name: 'a failed alert query', rule: alert, result: broken, lastError: 'broken', warnings: 1 },
+    { name: 'a canceled alert query', rule: alert, result: canceled, lastError: 'canceled', warnings: 0 },
+    {
+      name: 'an alert without storage',
+      rule: alert,
+      result: unavailable,
+      lastError: 'alerts stay as they are: away',
+      warnings: 1,
+    },
+    {
+      name: 'an alert on partial data',
+      rule: alert,
+      result: partial,
+      lastError: 'alerts stay as they are: shard down',
+      warnings: 1,
+    },
+  ])('until the rule succeeds, it shows $name', async ({ rule, result, lastError, warnings }) => {
     const rig = start([rule])
     await rig.evaluate(result)
     expect(rig.rule()).toMatchObject({ health: 'err', lastError })
@@ -174,9 +192,9 @@ describe('reports', () => {
   })
 
   it.each([
-    [false, 'err', 1],
-    [true, 'ok', 0],
-  ])('with refused samples, and moving: %s, a rule is %s', async (isMoving, health, warnings) => {
+    { name: 'fail a rule', isMoving: false, health: 'err', warnings: 1 },
+    { name: 'are expected while it moves', isMoving: true, health: 'ok', warnings: 0 },
+  ])('refused samples $name', async ({ isMoving, health, warnings }) => {
     const rig = start([record], { isMoving: () => isMoving })
     rig.appender.refusal = 'duplicate'
     await rig.evaluate(one)
@@ -184,10 +202,10 @@ describe('reports', () => {
   })
 
   it.each([
-    [true, one, [[null]]],
-    [true, broken, [['broken']]],
-    [false, one, []],
-  ])('traces a rule if tracing is on: %s', async (isOn, result, ends) => {
+    { name: 'traces a rule', isOn: true, result: one, ends: [[null]] },
+    { name: 'traces its error', isOn: true, result: broken, ends: [['broken']] },
+    { name: 'traces nothing if tracing is off', isOn: false, result: one, ends: [] },
+  ])('$name', async ({ isOn, result, ends }) => {
     const span = { end: vi.fn() }
     const rig = start([record], { tracer: { isOn, begin: () => span } })
     await rig.evaluate(result)
@@ -196,10 +214,10 @@ describe('reports', () => {
   })
 
   it.each([
-    [{ ...one, cost: 8100 }, 2],
-    [broken, 0.5],
-    [unavailable, 0],
-  ])('has a cost once each rule has one or is broken: %#', async (second, cost) => {
+    { name: 'a cost once each rule has one', second: { ...one, cost: 8100 }, cost: 2 },
+    { name: 'a cost without a broken rule', second: broken, cost: 0.5 },
+    { name: 'no cost while storage is unavailable', second: unavailable, cost: 0 },
+  ])('has $name', async ({ second, cost }) => {
     const rig = start([record, { ...record, name: 's' }])
     rig.query.mockResolvedValueOnce({ ...one, cost: 900 })
     await rig.evaluate(second)
@@ -253,19 +271,51 @@ describe('alerts', () => {
   })
 
   it.each([
-    [heartbeat, inHive, lastSamples(), 'firing', 2],
-    [heartbeat, inHive, unreadable, 'inactive', 2],
-    [heartbeat, inHive, unavailable, 'inactive', 2],
-    [heartbeat, {}, unreadable, 'firing', 0],
-    [alert, inHive, unreadable, 'firing', 0],
-  ])(
-    'only heartbeats of a hive need all shards, which are asked once per slot: %#',
-    async (rule, environment, selected, state, reads) => {
-      const rig = Object.assign(start([rule, rule], environment), { selected })
-      await rig.evaluate(one, one)
-      expect([rig.rule().state, rig.selectLast.mock.calls.length]).toEqual([state, reads])
+    {
+      name: "a hive's heartbeat checks all shards once per slot",
+      rule: heartbeat,
+      environment: inHive,
+      selected: lastSamples(),
+      state: 'firing',
+      reads: 2,
     },
-  )
+    {
+      name: "a hive's heartbeat stops if a shard is unreadable",
+      rule: heartbeat,
+      environment: inHive,
+      selected: unreadable,
+      state: 'inactive',
+      reads: 2,
+    },
+    {
+      name: "a hive's heartbeat stops if the check fails",
+      rule: heartbeat,
+      environment: inHive,
+      selected: unavailable,
+      state: 'inactive',
+      reads: 2,
+    },
+    {
+      name: "a lone server's heartbeat checks no shards",
+      rule: heartbeat,
+      environment: {},
+      selected: unreadable,
+      state: 'firing',
+      reads: 0,
+    },
+    {
+      name: 'other alerts check no shards',
+      rule: alert,
+      environment: inHive,
+      selected: unreadable,
+      state: 'firing',
+      reads: 0,
+    },
+  ])('$name', async ({ rule, environment, selected, state, reads }) => {
+    const rig = Object.assign(start([rule, rule], environment), { selected })
+    await rig.evaluate(one, one)
+    expect([rig.rule().state, rig.selectLast.mock.calls.length]).toEqual([state, reads])
+  })
 
   it('only records while the clock is wrong', async () => {
     const rig = start([alert, record], { store: { ...memoryRuleStore(), clockProblem: () => 'wrong clock' } })
@@ -324,10 +374,10 @@ describe('alerts', () => {
   })
 
   it.each([
-    [at(2), 1, []],
-    [at(2), 0, ['firing']],
-    [at(1), 1, ['firing']],
-  ])('skips only slots within a downtime: %#', async (resumedMs, downShare, sent) => {
+    { name: 'skips a slot within a downtime', resumedMs: at(2), downShare: 1, sent: [] },
+    { name: 'evaluates a slot without downtime', resumedMs: at(2), downShare: 0, sent: ['firing'] },
+    { name: 'evaluates the slot at which it resumes', resumedMs: at(1), downShare: 1, sent: ['firing'] },
+  ])('$name', async ({ resumedMs, downShare, sent }) => {
     const rig = start([alert])
     rig.store.resumedMs = resumedMs
     rig.store.uptime.downMs = (fromMs, toMs) => downShare * (toMs - fromMs)
@@ -406,14 +456,32 @@ describe('warm-ups', () => {
   })
 
   it.each([
-    [alert, null, [one], undefined],
-    [alert, warmUp(at(3)), [one], at(3) + 7],
-    [alert, warmUp(Infinity), [one], at(2) + 7],
-    [alert, warmUp(at(3)), [broken], undefined],
-    [record, warmUp(at(3)), [one], undefined],
-    [alert, null, [partial, one], at(3)],
-    [alert, null, [partial, one, one], undefined],
-  ])('shows until when alerts cannot end: %#', async (rule, current, results, untilMs) => {
+    { name: 'absent without a warm-up', rule: alert, current: null, results: [one], untilMs: undefined },
+    {
+      name: "the warm-up's end and the offset",
+      rule: alert,
+      current: warmUp(at(3)),
+      results: [one],
+      untilMs: at(3) + 7,
+    },
+    {
+      name: 'estimated until scrapes resume',
+      rule: alert,
+      current: warmUp(Infinity),
+      results: [one],
+      untilMs: at(2) + 7,
+    },
+    { name: 'absent for a failing rule', rule: alert, current: warmUp(at(3)), results: [broken], untilMs: undefined },
+    { name: 'absent for a recording rule', rule: record, current: warmUp(at(3)), results: [one], untilMs: undefined },
+    { name: 'two intervals after partial data', rule: alert, current: null, results: [partial, one], untilMs: at(3) },
+    {
+      name: 'absent after those intervals',
+      rule: alert,
+      current: null,
+      results: [partial, one, one],
+      untilMs: undefined,
+    },
+  ])('the time until which alerts cannot end is $name', async ({ rule, current, results, untilMs }) => {
     const rig = start([rule], { warmUpAt: () => current, options: { queryOffsetMs: 7 } })
     await rig.evaluate(...results)
     expect(rig.group.status().warmUpUntilMs).toBe(untilMs)
@@ -464,22 +532,22 @@ describe('takeovers and reloads', () => {
   })
 
   it.each([
-    [29_999, one, true],
-    [30_000, one, false],
-    [30_000, broken, false],
-    [30_000, unavailable, true],
-  ])('may catch up unless it is slow: %#', async (readMs, result, expected) => {
+    { name: 'may catch up if it is quick', readMs: 29_999, result: one, canCatchUp: true },
+    { name: 'may not catch up if it is slow', readMs: 30_000, result: one, canCatchUp: false },
+    { name: 'may not catch up if it fails slowly', readMs: 30_000, result: broken, canCatchUp: false },
+    { name: 'may catch up if it waited for storage', readMs: 30_000, result: unavailable, canCatchUp: true },
+  ])('a group $name', async ({ readMs, result, canCatchUp }) => {
     const rig = Object.assign(start([record]), { readMs })
     await rig.evaluate(result)
-    expect(rig.group.canCatchUp).toBe(expected)
+    expect(rig.group.canCatchUp).toBe(canCatchUp)
   })
 
   it.each([
-    [lastSamples(), null],
-    [lastSamples(300, 100, 200), 107],
-    [{ ...unreadable, ...lastSamples(100) }, 107],
-    [unreadable, 'UNAVAILABLE'],
-  ])('finds the last slot that all recorded series have: %#', async (selected, expected) => {
+    { name: 'absent without samples', selected: lastSamples(), expected: null },
+    { name: 'the one that all series have', selected: lastSamples(300, 100, 200), expected: 107 },
+    { name: 'taken from the readable shards', selected: { ...unreadable, ...lastSamples(100) }, expected: 107 },
+    { name: 'unknown if nothing can be read', selected: unreadable, expected: 'UNAVAILABLE' },
+  ])('the last recorded slot is $name', async ({ selected, expected }) => {
     const rig = Object.assign(start([alert, record], { options: { queryOffsetMs: 7 } }), { selected })
     expect(await rig.group.lastSlot(at(-1)).catch(({ code }) => code)).toBe(expected)
     expect(rig.group.canCatchUp).toBe(expected === 'UNAVAILABLE')

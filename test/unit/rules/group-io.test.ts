@@ -56,11 +56,16 @@ describe('queries', () => {
   })
 
   it.each([
-    [onDuplicates, () => Promise.reject(new Error('found duplicate series')), 6_500],
-    [onDuplicates, () => Promise.reject(new Error('other')), 0],
-    [onUnavailable, async () => ({ lacks: [] }), 0],
-    [onIncomplete, async () => ({ lacks: [] }), 20_500],
-  ])('are retried once for each time, expression and tenant: %#', async (policy, fail, waitMs) => {
+    {
+      name: 'after duplicate series',
+      policy: onDuplicates,
+      fail: () => Promise.reject(new Error('found duplicate series')),
+      waitMs: 6_500,
+    },
+    { name: 'not after other errors', policy: onDuplicates, fail: () => Promise.reject(new Error('other')), waitMs: 0 },
+    { name: 'not if partial results suffice', policy: onUnavailable, fail: async () => ({ lacks: [] }), waitMs: 0 },
+    { name: 'if results must be complete', policy: onIncomplete, fail: async () => ({ lacks: [] }), waitMs: 20_500 },
+  ])('are retried once for each time, expression and tenant: $name', async ({ policy, fail, waitMs }) => {
     let nowMs = 1_000
     const query = vi.fn(fail)
     const retrying = withRetries(query, policy, {
@@ -97,10 +102,10 @@ describe('waits for the disk', () => {
   })
 
   it.each([
-    [{}, 150],
-    [{ wasRefused: true }, 200],
-    [{ size: 5 }, 200],
-  ])('two writes of 100 ms with %j take %i ms', async (given, totalMs) => {
+    { name: 'are awaited for a limited time', given: {}, totalMs: 150 },
+    { name: 'are awaited in full after a refusal', given: { wasRefused: true }, totalMs: 200 },
+    { name: 'are awaited in full if they are large', given: { size: 5 }, totalMs: 200 },
+  ])('two writes of 100 ms $name', async ({ given, totalMs }) => {
     const clock = new VirtualClock(1_000)
     const writes = Object.assign(
       new GroupWrites(
@@ -118,16 +123,16 @@ describe('waits for the disk', () => {
   })
 
   it.each([
-    [{}, {}, false],
-    [{ hasHistograms: true }, {}, true],
-    [{}, { hasHistograms: true }, true],
-    [{ name: 's' }, { hasHistograms: true }, false],
-  ])('%j is written before %j is queued: %s', async (first, second, expected) => {
+    { name: 'of floats does not wait', first: {}, second: {}, waits: false },
+    { name: 'waits for earlier histograms', first: { hasHistograms: true }, second: {}, waits: true },
+    { name: 'of histograms waits for earlier floats', first: {}, second: { hasHistograms: true }, waits: true },
+    { name: 'does not wait for another metric', first: { name: 's' }, second: { hasHistograms: true }, waits: false },
+  ])('a write $name', async ({ first, second, waits }) => {
     const writes = new GroupWrites(() => 0, undefined)
     let isWritten = false
     for (const given of [first, second])
       await writes.add(writeOf(() => new Promise(setImmediate).then(() => (isWritten = true)), given))
-    expect(isWritten).toBe(expected)
+    expect(isWritten).toBe(waits)
   })
 })
 
@@ -165,10 +170,10 @@ describe('written series', () => {
   })
 
   it.each([
-    [0, true, 2],
-    [0, false, 1],
-    [Infinity, true, 1],
-  ])('with %d exempt ones, refused: %s, a series is opened %i times', async (exemptMax, isRefused, opened) => {
+    { name: 'again after a refusal', exemptMax: 0, isRefused: true, opened: 2 },
+    { name: 'once if it is accepted', exemptMax: 0, isRefused: false, opened: 1 },
+    { name: 'once if it is exempt', exemptMax: Infinity, isRefused: true, opened: 1 },
+  ])('a series is opened $name', async ({ exemptMax, isRefused, opened }) => {
     const { write, appender } = start(exemptMax)
     appender.isRefused = () => isRefused
     for (const timeMs of [1, 2]) await write('a', timeMs)

@@ -62,16 +62,16 @@ describe('writing', () => {
   )
 
   it.each([
-    [250_000, 1, 1],
-    [300_000, 15_000, 0],
-    [300_000, 15_100, 1],
-    [2_000_000, 59_999, 0],
-    [2_000_000, 60_000, 1],
-  ])('a change of a record of %i bytes is written after %i ms: %i times', async (bytes, afterMs, count) => {
+    { name: 'a small record is written at once', bytes: 250_000, afterMs: 1, writes: 1 },
+    { name: 'a large record waits', bytes: 300_000, afterMs: 15_000, writes: 0 },
+    { name: 'a large record is written after its wait', bytes: 300_000, afterMs: 15_100, writes: 1 },
+    { name: 'a huge record waits longer', bytes: 2_000_000, afterMs: 59_999, writes: 0 },
+    { name: 'a huge record waits a minute at most', bytes: 2_000_000, afterMs: 60_000, writes: 1 },
+  ])('a change of $name', async ({ bytes, afterMs, writes }) => {
     const { rule, evaluate } = hiveOf().open({ rules: [{ ...down, annotations: ['text', 'x'.repeat(bytes)] }] })
     await evaluate('a')
     rule.alerting.forget()
-    expect(await evaluate('', afterMs)).toHaveLength(count)
+    expect(await evaluate('', afterMs)).toHaveLength(writes)
   })
 
   it('a record lists the series that the rule has written, and those that it has yet to end', async () => {
@@ -126,10 +126,10 @@ describe('writing', () => {
 
 describe('loading', () => {
   it.each([
-    ['four minutes', 1_000, 240_000, 0],
-    ['four long intervals', 100_000, 400_000, 0],
-    ['four minutes and a downtime', 1_000, 740_000, 500_000],
-  ])('alerts are outdated after %s', async (_, intervalMs, validMs, downMs) => {
+    { name: 'four minutes', intervalMs: 1_000, validMs: 240_000, downMs: 0 },
+    { name: 'four long intervals', intervalMs: 100_000, validMs: 400_000, downMs: 0 },
+    { name: 'four minutes and a downtime', intervalMs: 1_000, validMs: 740_000, downMs: 500_000 },
+  ])('alerts are outdated after $name', async ({ intervalMs, validMs, downMs }) => {
     const hive = hiveOf({ ...defaultRuleFlags, resendDelayMs: 1_000 })
     await hive.open({ intervalMs }).evaluate('a')
     const jobsAfter = (afterMs) =>
@@ -194,9 +194,9 @@ describe('loading', () => {
   })
 
   it.each([
-    [10_000, startMs + 10_000, startMs + 10_000],
-    [10_001, startMs, startMs - 60_000],
-  ])('times that are %i ms ahead are moved to the present if the clock was set back', (aheadMs, slotMs, seenAtMs) => {
+    { name: 'stay within ten seconds', aheadMs: 10_000, slotMs: startMs + 10_000, seenAtMs: startMs + 10_000 },
+    { name: 'move to the present beyond that', aheadMs: 10_001, slotMs: startMs, seenAtMs: startMs - 60_000 },
+  ])('times that are ahead $name', ({ aheadMs, slotMs, seenAtMs }) => {
     const { group, rule } = hiveOf().open()
     const recordedMs = startMs + aheadMs
     group.apply(rule, {

@@ -70,9 +70,14 @@ it.each([
 })
 
 it.each([
-  [[], 60, 60],
-  [[{ labels, annotations: [], activeAtMs: 50 * minute, firedAtMs: 61 * minute, seenAtMs: 70 * minute }], 61, 70],
-])('the times of an alert are those of its series, unless the Alertmanager has it: %#', async (stored, fired, seen) => {
+  { name: 'those of its series', stored: [], fired: 60, seen: 60 },
+  {
+    name: 'those of the Alertmanager, if it has the alert',
+    stored: [{ labels, annotations: [], activeAtMs: 50 * minute, firedAtMs: 61 * minute, seenAtMs: 70 * minute }],
+    fired: 61,
+    seen: 70,
+  },
+])('the times of an alert are $name', async ({ stored, fired, seen }) => {
   const alert = { activeAtMs: 50 * minute, firedAtMs: fired * minute, validUntilMs: (seen + 6) * minute }
   expect(await recordOf({ stored })).toMatchObject({ slotMs: seen * minute, isComplete: true, alerts: [alert] })
 })

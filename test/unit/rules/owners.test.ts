@@ -57,14 +57,29 @@ async function complete({
 }
 
 it.each([
-  [{}, ['team', 'shop'], 0],
-  [{ unrestricted: ['shop'] }, undefined, 0],
-  [{ unrestricted: ['*'] }, undefined, 0],
-  [{ unrestricted: [] }, undefined, 1],
-  [{ label: '' }, undefined, 0],
-  [{ unrestricted: [], prometheus: { enforcedNamespaceLabel: 'team' } }, ['team', 'shop'], 0],
-  [{ prometheus: { enforcedNamespaceLabel: 'ns' } }, ['ns', 'shop', 'team', 'shop'], 0],
-])('the owner of a PrometheusRule with %j', async (settings, owner, warned) => {
+  { name: 'belongs to its namespace', settings: {}, owner: ['team', 'shop'], warned: 0 },
+  {
+    name: 'has no owner in an unrestricted namespace',
+    settings: { unrestricted: ['shop'] },
+    owner: undefined,
+    warned: 0,
+  },
+  { name: 'has no owner if all are unrestricted', settings: { unrestricted: ['*'] }, owner: undefined, warned: 0 },
+  { name: 'causes a warning if none is listed', settings: { unrestricted: [] }, owner: undefined, warned: 1 },
+  { name: 'has no owner without tenants', settings: { label: '' }, owner: undefined, warned: 0 },
+  {
+    name: 'follows an enforced tenant label',
+    settings: { unrestricted: [], prometheus: { enforcedNamespaceLabel: 'team' } },
+    owner: ['team', 'shop'],
+    warned: 0,
+  },
+  {
+    name: 'gets another enforced label too',
+    settings: { prometheus: { enforcedNamespaceLabel: 'ns' } },
+    owner: ['ns', 'shop', 'team', 'shop'],
+    warned: 0,
+  },
+])('a PrometheusRule $name', async ({ settings, owner, warned }) => {
   const { groups, warnings, notices } = await complete(settings)
   expect(notices.list()).toHaveLength(warned)
   expect([groups[0].owner, warnings.length]).toEqual([owner, warned])
@@ -135,27 +150,34 @@ it('shows a tenant only errors and empty selectors that cannot quote others', as
 })
 
 it.each([
-  [6, 10_000, []],
-  [5, 10_000, ['a: the tenant "shop" would have 6 rules, and its limit is 5']],
-  [0, 11_000, ['a: the interval of the tenant "shop" must be at least 11s']],
-])(
-  'leaves out the newest PrometheusRules beyond %i rules, and those below %i ms',
-  async (rulesMax, ruleIntervalMsMin, expected) => {
-    const spec = { groups: [{ name: 'g', interval: '10s', rules }] }
-    const resources = [
-      { ...resource, name: 'a', createdAt: '2026-02-01T00:00:00Z', spec },
-      { ...resource, name: 'b', createdAt: '2026-01-01T00:00:00Z' },
-      { ...resource, namespace: 'bank' },
-      { ...resource, namespace: 'monitoring', spec },
-    ]
-    const documents = [{ owner: 'shop', name: 'n/g', text: JSON.stringify({ name: 'g', rules }) }]
-    const { groups, teams } = await complete({
-      resources,
-      documents,
-      tenantLimits: { usual: { rulesMax, ruleIntervalMsMin }, except: new Map() },
-    })
-    const rejected = teams.withRejections({ resources }).resources.filter(({ state }) => state === 'rejected')
-    expect(rejected.map(({ name, reason }) => `${name}: ${reason}`)).toEqual(expected)
-    expect(groups).toHaveLength(5 - expected.length)
+  { name: 'takes PrometheusRules within the limits', rulesMax: 6, ruleIntervalMsMin: 10_000, rejections: [] },
+  {
+    name: 'leaves out the newest beyond the limit of rules',
+    rulesMax: 5,
+    ruleIntervalMsMin: 10_000,
+    rejections: ['a: the tenant "shop" would have 6 rules, and its limit is 5'],
   },
-)
+  {
+    name: 'leaves out those with too short an interval',
+    rulesMax: 0,
+    ruleIntervalMsMin: 11_000,
+    rejections: ['a: the interval of the tenant "shop" must be at least 11s'],
+  },
+])('$name', async ({ rulesMax, ruleIntervalMsMin, rejections }) => {
+  const spec = { groups: [{ name: 'g', interval: '10s', rules }] }
+  const resources = [
+    { ...resource, name: 'a', createdAt: '2026-02-01T00:00:00Z', spec },
+    { ...resource, name: 'b', createdAt: '2026-01-01T00:00:00Z' },
+    { ...resource, namespace: 'bank' },
+    { ...resource, namespace: 'monitoring', spec },
+  ]
+  const documents = [{ owner: 'shop', name: 'n/g', text: JSON.stringify({ name: 'g', rules }) }]
+  const { groups, teams } = await complete({
+    resources,
+    documents,
+    tenantLimits: { usual: { rulesMax, ruleIntervalMsMin }, except: new Map() },
+  })
+  const rejected = teams.withRejections({ resources }).resources.filter(({ state }) => state === 'rejected')
+  expect(rejected.map(({ name, reason }) => `${name}: ${reason}`)).toEqual(rejections)
+  expect(groups).toHaveLength(5 - rejections.length)
+})

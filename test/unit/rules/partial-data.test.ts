@@ -84,12 +84,14 @@ it('alerts neither end nor begin by what is missing, and are sent again', async 
 
 // Whether the expression is sure by itself, above a threshold, and below one
 it.each([
-  [
-    ['+a', '-a', 'a + b', 'group(max(a))', 'a and max(b)', 'avg_over_time(a[1m:])'],
-    [true, true, true],
-  ],
-  [
-    [
+  {
+    name: 'always sure',
+    texts: ['+a', '-a', 'a + b', 'group(max(a))', 'a and max(b)', 'avg_over_time(a[1m:])'],
+    expected: { plain: true, above: true, below: true },
+  },
+  {
+    name: 'sure above a threshold',
+    texts: [
       'max(a)',
       '+max(a)',
       '-min(a)',
@@ -100,18 +102,21 @@ it.each([
       'max(a) >= min(b)',
       'min(a) <= bool 1',
     ],
-    [true, true, false],
-  ],
-  [
-    ['min(a)', '-max(a)', 'min(min(a))', '1 > min(a)', 'min(a) <= 1'],
-    [true, false, true],
-  ],
-  [
-    ['(a or b)', 'a or ignoring () b'],
-    [true, false, false],
-  ],
-  [
-    [
+    expected: { plain: true, above: true, below: false },
+  },
+  {
+    name: 'sure below a threshold',
+    texts: ['min(a)', '-max(a)', 'min(min(a))', '1 > min(a)', 'min(a) <= 1'],
+    expected: { plain: true, above: false, below: true },
+  },
+  {
+    name: 'sure only without a threshold',
+    texts: ['(a or b)', 'a or ignoring () b'],
+    expected: { plain: true, above: false, below: false },
+  },
+  {
+    name: 'unsure because of their operator',
+    texts: [
       'a or on () b',
       'a or ignoring (l) b',
       'sum(a) or b',
@@ -120,10 +125,11 @@ it.each([
       'a and sum(b)',
       'sum(a) > bool 1',
     ],
-    [false, false, false],
-  ],
-  [
-    [
+    expected: { plain: false, above: false, below: false },
+  },
+  {
+    name: 'unsure because of an inner aggregation',
+    texts: [
       'max(min(a))',
       'min(max(a))',
       'group(sum(a))',
@@ -133,13 +139,17 @@ it.each([
       '1 > max(a)',
       '1 < min(a)',
     ],
-    [false, false, false],
-  ],
-  [
-    ['a + fill_left (0) b', 'a + fill_right (0) b'],
-    [false, false, false],
-  ],
-])('%j are sure: %j', (texts, expected) => {
+    expected: { plain: false, above: false, below: false },
+  },
+  {
+    name: 'unsure because they fill in missing series',
+    texts: ['a + fill_left (0) b', 'a + fill_right (0) b'],
+    expected: { plain: false, above: false, below: false },
+  },
+])('expressions that are $name', ({ texts, expected }) => {
   const isSure = (text) => isSureWhereSeen(readExpression(text, features).expr)
-  for (const text of texts) expect([text, `(${text}) > 5`, `(${text}) < 5`].map(isSure), text).toEqual(expected)
+  for (const text of texts) {
+    const found = { plain: isSure(text), above: isSure(`(${text}) > 5`), below: isSure(`(${text}) < 5`) }
+    expect(found, text).toEqual(expected)
+  }
 })

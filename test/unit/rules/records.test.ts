@@ -131,12 +131,12 @@ describe('between nodes', () => {
   })
 
   it.each([
-    [6, 1, true],
-    [5, 3, true],
-    [5, 2, false],
-    [5, 1, false],
-    [4, 3, false],
-  ])('the higher version wins, and then the higher bytes: %i, %i', (version, byte, wins) => {
+    { name: 'a higher version wins', version: 6, byte: 1, wins: true },
+    { name: 'higher bytes win within a version', version: 5, byte: 3, wins: true },
+    { name: 'an equal record does not win', version: 5, byte: 2, wins: false },
+    { name: 'lower bytes lose within a version', version: 5, byte: 1, wins: false },
+    { name: 'a lower version loses', version: 4, byte: 3, wins: false },
+  ])('$name', ({ version, byte, wins }) => {
     const { records } = nodeOf()
     const known = entry('g1', 7, 5, Uint8Array.of(2))
     const other = entry('g1', 7, version, Uint8Array.of(byte))

@@ -207,22 +207,19 @@ describe('uptime', () => {
   })
 
   it.each([
-    [7_000, 0, 0],
-    [7_001, 0, 7_001],
-    [-7_001, 0, -7_001],
-    [1, 7_001, 1],
-  ])(
-    'the process has resumed if the wall clock moves by %i ms, and the monotonic one by %i ms',
-    (wallMs, frozenMs, resumedMs) => {
-      const clock = newClock()
-      let monotonicMs = 50
-      const { store } = startedServer({ clock: { ...clock, monotonicMs: () => monotonicMs } })
-      clock.jumpWall(wallMs)
-      monotonicMs += frozenMs
-      void store.whenCurrent()
-      expect(store.resumedMs).toBe(startMs + resumedMs)
-    },
-  )
+    { name: 'has not resumed after a small step', wallMs: 7_000, frozenMs: 0, resumedMs: 0 },
+    { name: 'has resumed after a step ahead', wallMs: 7_001, frozenMs: 0, resumedMs: 7_001 },
+    { name: 'has resumed after a step back', wallMs: -7_001, frozenMs: 0, resumedMs: -7_001 },
+    { name: 'has resumed after a freeze', wallMs: 1, frozenMs: 7_001, resumedMs: 1 },
+  ])('the process $name', ({ wallMs, frozenMs, resumedMs }) => {
+    const clock = newClock()
+    let monotonicMs = 50
+    const { store } = startedServer({ clock: { ...clock, monotonicMs: () => monotonicMs } })
+    clock.jumpWall(wallMs)
+    monotonicMs += frozenMs
+    void store.whenCurrent()
+    expect(store.resumedMs).toBe(startMs + resumedMs)
+  })
 })
 
 describe('the time without records', () => {
@@ -348,23 +345,20 @@ describe('in a hive', () => {
   })
 
   it.each([
-    [50, 60, [1]],
-    [10_000, 3_000, []],
-  ])(
-    'rules wait for a node that responds after %i ms, for at most three seconds',
-    async (delayMs, waitMs, versions) => {
-      const hive = hiveOf()
-      const [here, there] = await hive.start()
-      expect(here.store.whenCurrent()).toBe(undefined)
-      there.store.broadcast = () => {}
-      write(there.store, 1)
-      hive.delayMs = delayMs
-      hive.clock.jumpWall(60_000)
-      const current = here.store.whenCurrent().then(() => [hive.clock.monotonicMs() - 100, versionsOf(here.store)])
-      await hive.clock.advance(3_100)
-      expect([await current, here.store.whenCurrent()]).toEqual([[waitMs, versions], undefined])
-    },
-  )
+    { name: 'for a node that responds', delayMs: 50, waitMs: 60, versions: [1] },
+    { name: 'for at most three seconds', delayMs: 10_000, waitMs: 3_000, versions: [] },
+  ])('rules wait $name', async ({ delayMs, waitMs, versions }) => {
+    const hive = hiveOf()
+    const [here, there] = await hive.start()
+    expect(here.store.whenCurrent()).toBe(undefined)
+    there.store.broadcast = () => {}
+    write(there.store, 1)
+    hive.delayMs = delayMs
+    hive.clock.jumpWall(60_000)
+    const current = here.store.whenCurrent().then(() => [hive.clock.monotonicMs() - 100, versionsOf(here.store)])
+    await hive.clock.advance(3_100)
+    expect([await current, here.store.whenCurrent()]).toEqual([[waitMs, versions], undefined])
+  })
 
   it.each([
     ['is fenced', { fence: {} }],

@@ -22,12 +22,12 @@ const minute = 60_000
 const position = { line: 1, column: 1 }
 
 it.each([
-  // file, interval, the slot Prometheus takes at or before 1700000000000 for a group called node
-  ['/etc/prometheus/rules/alerts.yml', minute, 1699999964244],
-  ['/etc/prometheus/rules/alerts.yml', 15_000, 1699999994244],
-  ['a', minute, 1699999960536],
-  ['', 100, 1699999999930],
-])('slots are those of Prometheus: %s %d', (file, intervalMs, slotMs) => {
+  // The slot that Prometheus takes at or before 1700000000000 for a group called node
+  { file: '/etc/prometheus/rules/alerts.yml', intervalMs: minute, slotMs: 1699999964244 },
+  { file: '/etc/prometheus/rules/alerts.yml', intervalMs: 15_000, slotMs: 1699999994244 },
+  { file: 'a', intervalMs: minute, slotMs: 1699999960536 },
+  { file: '', intervalMs: 100, slotMs: 1699999999930 },
+])('slots are those of Prometheus: $file $intervalMs', ({ file, intervalMs, slotMs }) => {
   expect(slotBefore(1_700_000_000_000, intervalMs, groupPhaseMs(file, 'node', intervalMs))).toBe(slotMs)
 })
 
@@ -58,21 +58,84 @@ it('records under the rule name and labels', () => {
 const stored = vectorOf([{ __name__: 'hits_total', __type__: 'summary', __unit__: 'hits', a: '1' }, 1])
 const counted = { type: 'counter', unit: 'hits', help: 'Hits.' }
 it.each([
-  // expression, metadata of the rule (null: none), worked out, labels say type and unit, what is recorded, what is told
-  ['hits_total', null, false, false, 'r{a="1"}', { type: 'unknown', unit: '', help: '' }],
-  ['hits_total', counted, false, false, 'r{a="1"}', counted],
-  ['sum(hits_total)', counted, false, true, 'r{__type__="counter", __unit__="hits", a="1"}', counted],
-  ['hits_total > 0', null, true, false, 'r{a="1"}', { type: 'counter', unit: '', help: '' }],
-  ['topk(1, hits_total and x)', null, true, true, 'r{__type__="summary", __unit__="hits", a="1"}', { type: 'summary', unit: 'hits', help: '' }],
-  ['label_replace(hits_total, "__type__", "x", "", "")', null, true, true, 'r{__type__="gauge", a="1"}', { type: 'gauge', unit: '', help: '' }],
-  ['hits_total * 2', null, true, true, 'r{__type__="gauge", a="1"}', { type: 'gauge', unit: '', help: '' }],
-  ['hits_total * 2', { ...counted, type: 'unknown' }, true, true, 'r{__type__="gauge", __unit__="hits", a="1"}', { ...counted, type: 'gauge' }],
-])('says what %s is: %o %s %s', (expression, given, isWorkedOut, isLabelled, series, metadata) => {
+  {
+    name: 'is unknown by default',
+    expression: 'hits_total',
+    given: null,
+    isWorkedOut: false,
+    isLabelled: false,
+    series: 'r{a="1"}',
+    metadata: { type: 'unknown', unit: '', help: '' },
+  },
+  {
+    name: 'is taken from the rule',
+    expression: 'hits_total',
+    given: counted,
+    isWorkedOut: false,
+    isLabelled: false,
+    series: 'r{a="1"}',
+    metadata: counted,
+  },
+  {
+    name: 'can be added as labels',
+    expression: 'sum(hits_total)',
+    given: counted,
+    isWorkedOut: false,
+    isLabelled: true,
+    series: 'r{__type__="counter", __unit__="hits", a="1"}',
+    metadata: counted,
+  },
+  {
+    name: 'is kept by a filter',
+    expression: 'hits_total > 0',
+    given: null,
+    isWorkedOut: true,
+    isLabelled: false,
+    series: 'r{a="1"}',
+    metadata: { type: 'counter', unit: '', help: '' },
+  },
+  {
+    name: 'is kept by a selection of series',
+    expression: 'topk(1, hits_total and x)',
+    given: null,
+    isWorkedOut: true,
+    isLabelled: true,
+    series: 'r{__type__="summary", __unit__="hits", a="1"}',
+    metadata: { type: 'summary', unit: 'hits', help: '' },
+  },
+  {
+    name: 'ignores a replaced type label',
+    expression: 'label_replace(hits_total, "__type__", "x", "", "")',
+    given: null,
+    isWorkedOut: true,
+    isLabelled: true,
+    series: 'r{__type__="gauge", a="1"}',
+    metadata: { type: 'gauge', unit: '', help: '' },
+  },
+  {
+    name: "is a gauge's after arithmetic",
+    expression: 'hits_total * 2',
+    given: null,
+    isWorkedOut: true,
+    isLabelled: true,
+    series: 'r{__type__="gauge", a="1"}',
+    metadata: { type: 'gauge', unit: '', help: '' },
+  },
+  {
+    name: 'gets a derived type beside a given unit',
+    expression: 'hits_total * 2',
+    given: { ...counted, type: 'unknown' },
+    isWorkedOut: true,
+    isLabelled: true,
+    series: 'r{__type__="gauge", __unit__="hits", a="1"}',
+    metadata: { ...counted, type: 'gauge' },
+  },
+])('the metadata of a recording $name', ({ expression, given, isWorkedOut, isLabelled, series, metadata }) => {
   const { expr } = readExpression(expression, allFeatures)
   const about = { given, keepsSeries: isWorkedOut ? keepsSeries(expr) : null, isLabelled }
   const recorded = recordSamples('r', [], stored, 0, about)
   expect([recorded.labels.map(printSeries), recorded.metadata]).toEqual([[series], metadata])
-}) // prettier-ignore
+})
 
 it('a native histogram is recorded as one', () => {
   const histogram = { counterReset: 3 }
@@ -296,15 +359,33 @@ it('sends firing alerts again after the delay and resolved ones at once', async 
 })
 
 it.each([
-  // for, grace, tolerance → active since. The alert begins at 0, and the server is down from minute 5 to 15
-  ['was firing', 5, 10, 60, 0],
-  ['was firing, and its Alertmanager has forgotten it', 5, 10, 9, undefined],
-  ['was pending', 6, 0, 60, 10],
-  ['was pending, with a `for` below the grace period', 6, 10, 60, 10],
-  ['less than the grace period was missing', 12, 10, 60, 13],
-  ['more was missing', 20, 10, 60, 10],
-  ['was pending, and the downtime is beyond the tolerance', 20, 10, 9, undefined],
-])('after a downtime: %s', async (_, forMinutes, grace, tolerance, want) => {
+  // In minutes. The alert begins at 0, and the server is down from minute 5 to 15
+  { name: 'was firing', forMinutes: 5, grace: 10, tolerance: 60, activeSince: 0 },
+  {
+    name: 'was firing, and its Alertmanager has forgotten it',
+    forMinutes: 5,
+    grace: 10,
+    tolerance: 9,
+    activeSince: undefined,
+  },
+  { name: 'was pending', forMinutes: 6, grace: 0, tolerance: 60, activeSince: 10 },
+  {
+    name: 'was pending, with a `for` below the grace period',
+    forMinutes: 6,
+    grace: 10,
+    tolerance: 60,
+    activeSince: 10,
+  },
+  { name: 'less than the grace period was missing', forMinutes: 12, grace: 10, tolerance: 60, activeSince: 13 },
+  { name: 'more was missing', forMinutes: 20, grace: 10, tolerance: 60, activeSince: 10 },
+  {
+    name: 'was pending, and the downtime is beyond the tolerance',
+    forMinutes: 20,
+    grace: 10,
+    tolerance: 9,
+    activeSince: undefined,
+  },
+])('after a downtime: $name', async ({ forMinutes, grace, tolerance, activeSince }) => {
   const rule = alert({ forMs: forMinutes * minute })
   for (const at of [0, 5]) await rule.evaluate(down, evaluation(at * minute))
   rule.takeUnsent(5 * minute, minute, minute)
@@ -314,7 +395,7 @@ it.each([
     toleranceMs: tolerance * minute,
     isKept: false,
   })
-  expect([...rule.active.values()].map(({ activeAtMs }) => activeAtMs / minute)[0]).toBe(want)
+  expect([...rule.active.values()].map(({ activeAtMs }) => activeAtMs / minute)[0]).toBe(activeSince)
 })
 
 /** The first record of a rule whose expression has always had this result. */

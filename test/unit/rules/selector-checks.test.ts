@@ -54,10 +54,10 @@ function start(group, { others = [], intervalMs = 100, readsRemote = false, diag
 }
 
 it.each([
-  [100, 12_000, 15_000],
-  [5_000, 30_000, 150_000],
-  [60_000, 130_000, 900_000],
-])('with an interval of %i ms, checks after %i and then every %i', async (intervalMs, firstMs, periodMs) => {
+  { name: 'have a lower bound', intervalMs: 100, firstMs: 12_000, periodMs: 15_000 },
+  { name: 'follow the interval', intervalMs: 5_000, firstMs: 30_000, periodMs: 150_000 },
+  { name: 'have an upper bound', intervalMs: 60_000, firstMs: 130_000, periodMs: 900_000 },
+])('the times of checks $name', async ({ intervalMs, firstMs, periodMs }) => {
   const { clock, check, configure } = start(groupOf(['m']), { intervalMs })
   await clock.advance(firstMs)
   configure(groupOf(['m > 1']))
@@ -76,10 +76,15 @@ it.each([
 })
 
 it.each([
-  [new Error('bug'), false, ['warn', 'warn']],
-  [new PromhiveError('UNAVAILABLE', 'away'), false, ['debug', 'debug']],
-  [new Error('aborted'), true, ['debug']],
-])('goes on after %s, unless it is stopped', async (error, stops, levels) => {
+  { name: 'warns of a bug, and goes on', error: new Error('bug'), stops: false, levels: ['warn', 'warn'] },
+  {
+    name: 'goes on quietly without storage',
+    error: new PromhiveError('UNAVAILABLE', 'away'),
+    stops: false,
+    levels: ['debug', 'debug'],
+  },
+  { name: 'ends when it is stopped', error: new Error('aborted'), stops: true, levels: ['debug'] },
+])('$name', async ({ error, stops, levels }) => {
   const { checks, clock, check, lines } = start(groupOf(['m', 'n']))
   check.mockImplementation(async () => {
     if (stops) checks.stop()
@@ -105,10 +110,10 @@ it.each([
 })
 
 it.each([
-  [vanished, true, 1, 1],
-  [{ selector: 'm' }, true, 0, 0],
-  [{ selector: 'm' }, false, 1, 0],
-])('marks and publishes %j, with remote reads: %s', async (found, readsRemote, marks, series) => {
+  { name: 'that vanished is marked and published', found: vanished, readsRemote: true, marks: 1, series: 1 },
+  { name: 'is not marked if it may be remote', found: { selector: 'm' }, readsRemote: true, marks: 0, series: 0 },
+  { name: 'that never matched is only marked', found: { selector: 'm' }, readsRemote: false, marks: 1, series: 0 },
+])('a selector $name', async ({ found, readsRemote, marks, series }) => {
   const group = groupOf(['m + m'])
   const { checks, clock, finding, configure, published, lines } = start(group, { readsRemote })
   await clock.advance(12_000)

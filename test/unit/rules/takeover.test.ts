@@ -270,10 +270,10 @@ describe.each([false, true])('with nodes that write no records: %s', (hasOlderNo
   }
 
   it.each([
-    ['goes on after a move', 0, -1, 30],
-    ['goes on after two quick moves', 3, -1, 30],
-    ['begins again if the alert ended during the move', 0, 20, 51],
-  ])('the `for` of a pending alert %s', async (_, skipped, healthySlot, firingSlot) => {
+    { name: 'goes on after a move', skipped: 0, healthySlot: -1, firingSlot: 30 },
+    { name: 'goes on after two quick moves', skipped: 3, healthySlot: -1, firingSlot: 30 },
+    { name: 'begins again if the alert ended during the move', skipped: 0, healthySlot: 20, firingSlot: 51 },
+  ])('the `for` of a pending alert $name', async ({ skipped, healthySlot, firingSlot }) => {
     const { takeOver, goOn } = mixed([alert('a', 30 * intervalMs)], (slot) => slot !== healthySlot)
     await takeOver(20)
     expect(await takeOver(firingSlot - 20 - skipped, -skipped)).toEqual([])

@@ -24,13 +24,49 @@ function startedAt(nowMs, periods = []) {
 }
 
 it.each([
-  ['a pause of 7 s', 7_000, 0, [[0, 107_000]], []],
-  ['a longer pause', 7_001, 0, [[0, 100_000], [107_001, 107_001]], []],
-  ['a step ahead', 0, 7_001, [[0, 100_000], [107_001, 107_001]], []],
-  ['a small step back', 0, -7_000, [[0, 100_000]], []],
-  ['a larger step back', 0, -7_001, [[0, 92_998], [92_999, 92_999]], [[92_999, 100_000]]],
-  ['a freeze that a step back hides', 7_001, -7_001, [[0, 99_999], [100_000, 100_000]], []],
-])('periods and repeated times after %s', async (_, pauseMs, stepMs, periods, repeated) => {
+  { name: 'a pause of 7 s', pauseMs: 7_000, stepMs: 0, periods: [[0, 107_000]], repeated: [] },
+  {
+    name: 'a longer pause',
+    pauseMs: 7_001,
+    stepMs: 0,
+    periods: [
+      [0, 100_000],
+      [107_001, 107_001],
+    ],
+    repeated: [],
+  },
+  {
+    name: 'a step ahead',
+    pauseMs: 0,
+    stepMs: 7_001,
+    periods: [
+      [0, 100_000],
+      [107_001, 107_001],
+    ],
+    repeated: [],
+  },
+  { name: 'a small step back', pauseMs: 0, stepMs: -7_000, periods: [[0, 100_000]], repeated: [] },
+  {
+    name: 'a larger step back',
+    pauseMs: 0,
+    stepMs: -7_001,
+    periods: [
+      [0, 92_998],
+      [92_999, 92_999],
+    ],
+    repeated: [[92_999, 100_000]],
+  },
+  {
+    name: 'a freeze that a step back hides',
+    pauseMs: 7_001,
+    stepMs: -7_001,
+    periods: [
+      [0, 99_999],
+      [100_000, 100_000],
+    ],
+    repeated: [],
+  },
+])('periods and repeated times after $name', async ({ pauseMs, stepMs, periods, repeated }) => {
   const { clock, uptime } = startedAt(100_000)
   uptime.extend()
   uptime.merge(entryOf([[0, 100_000]]))
@@ -38,7 +74,7 @@ it.each([
   clock.jumpWall(stepMs)
   uptime.extend()
   expect(uptime.entry(false)).toEqual(entryOf(periods, { repeated, isWorking: false }))
-}) // prettier-ignore
+})
 
 it('the last downtime is open until the server works', () => {
   const { uptime } = startedAt(100, [
@@ -115,15 +151,23 @@ it('keeps 16 periods, by forgetting the oldest downtimes', () => {
 })
 
 it.each([
-  [5, { startMs: -Infinity, endMs: 10 }, [[0, 5], [10, 20]]],
-  [10, undefined, [[10, 20]]],
-  [20, undefined, [[10, 20]]],
-  [30, { startMs: 20, endMs: Infinity }, [[10, 30]]],
-  [200, { startMs: 20, endMs: Infinity }, [[10, 100]]],
-])('work of an earlier program until %i shortens the downtime in which it ended', (untilMs, downtime, periods) => {
+  {
+    name: 'shortens the first downtime',
+    untilMs: 5,
+    downtime: { startMs: -Infinity, endMs: 10 },
+    periods: [
+      [0, 5],
+      [10, 20],
+    ],
+  },
+  { name: "changes nothing at a period's start", untilMs: 10, downtime: undefined, periods: [[10, 20]] },
+  { name: "changes nothing at a period's end", untilMs: 20, downtime: undefined, periods: [[10, 20]] },
+  { name: 'shortens the last downtime', untilMs: 30, downtime: { startMs: 20, endMs: Infinity }, periods: [[10, 30]] },
+  { name: 'counts only until now', untilMs: 200, downtime: { startMs: 20, endMs: Infinity }, periods: [[10, 100]] },
+])('work of an earlier program $name', ({ untilMs, downtime, periods }) => {
   const { uptime } = startedAt(100, [[10, 20]])
   expect([uptime.noteEarlierWork(untilMs), periodsOf(uptime)]).toEqual([downtime, periods])
-}) // prettier-ignore
+})
 
 /** A node whose clocks the test sets, in seconds. */
 function node() {

@@ -44,19 +44,16 @@ const mayBeOutdated = (timeMs, intervalMs, environment) =>
   new GroupWarmUp({ intervalMs, queryOffsetMs: () => 0 }, environment).effectOn({}, timeMs).mayBeOutdated
 
 it.each([
-  [5_000, 60_000, 6_000],
-  [60_000, 3_000, 8_000],
-  [60_000, 60_000, 20_000],
-])(
-  'with a lookback of %i ms and an interval of %i ms, results confirm alerts from %i ms on',
-  (lookbackMs, intervalMs, fromMs) => {
-    const environment = {
-      warmUpAt: () => ({ downtime: { startMs: 1_000, endMs: 2_000 }, untilMs: 30_000 }),
-      lookbackMs,
-      ownAlertmanager: {},
-    }
-    expect([fromMs - 1, fromMs].map((timeMs) => mayBeOutdated(timeMs, intervalMs, environment))).toEqual([true, false])
-    for (const lacking of ['warmUpAt', 'ownAlertmanager'])
-      expect(mayBeOutdated(fromMs - 1, intervalMs, { ...environment, [lacking]: undefined })).toBe(false)
-  },
-)
+  { name: 'once the lookback has passed', lookbackMs: 5_000, intervalMs: 60_000, fromMs: 6_000 },
+  { name: 'after two intervals', lookbackMs: 60_000, intervalMs: 3_000, fromMs: 8_000 },
+  { name: "when the warm-up's margin begins", lookbackMs: 60_000, intervalMs: 60_000, fromMs: 20_000 },
+])('results confirm alerts $name', ({ lookbackMs, intervalMs, fromMs }) => {
+  const environment = {
+    warmUpAt: () => ({ downtime: { startMs: 1_000, endMs: 2_000 }, untilMs: 30_000 }),
+    lookbackMs,
+    ownAlertmanager: {},
+  }
+  expect([fromMs - 1, fromMs].map((timeMs) => mayBeOutdated(timeMs, intervalMs, environment))).toEqual([true, false])
+  for (const lacking of ['warmUpAt', 'ownAlertmanager'])
+    expect(mayBeOutdated(fromMs - 1, intervalMs, { ...environment, [lacking]: undefined })).toBe(false)
+})

@@ -128,13 +128,28 @@ it.each([
 })
 
 it.each([
-  [{ type: protoTypes.counter }, true, ['g{__type__="counter"} 2', 'g{__type__="gauge"} stale']],
-  [{ unit: 'bytes' }, true, ['g{__type__="gauge", __unit__="bytes"} 2', 'g{__type__="gauge"} stale']],
-  [{ type: protoTypes.counter, unit: 'bytes' }, false, ['g 2']],
-])('a protobuf family changes to %o, with type and unit labels: %s', async (change, typeAndUnitLabels, want) => {
+  {
+    name: 'gets a new series with a new type',
+    change: { type: protoTypes.counter },
+    typeAndUnitLabels: true,
+    samples: ['g{__type__="counter"} 2', 'g{__type__="gauge"} stale'],
+  },
+  {
+    name: 'gets a new series with a new unit',
+    change: { unit: 'bytes' },
+    typeAndUnitLabels: true,
+    samples: ['g{__type__="gauge", __unit__="bytes"} 2', 'g{__type__="gauge"} stale'],
+  },
+  {
+    name: 'keeps its series without type and unit labels',
+    change: { type: protoTypes.counter, unit: 'bytes' },
+    typeAndUnitLabels: false,
+    samples: ['g 2'],
+  },
+])('a protobuf family $name', async ({ change, typeAndUnitLabels, samples }) => {
   const rig = new Rig({}, { typeAndUnitLabels })
   await rig.take([gauge(1)])
-  expect((await rig.take([{ ...gauge(2), ...change }])).samples).toEqual(want)
+  expect((await rig.take([{ ...gauge(2), ...change }])).samples).toEqual(samples)
 })
 
 it('counts a series as added only once, however many scrapes fail', async () => {

@@ -52,24 +52,24 @@ function target(kind: 'layout' | 'keyed' | 'protobuf') {
 // 256: changed lines in a step; 8,192: copied entries; 32,768: unchanged lines; 65,535: bytes that a line shares with
 // the one before
 it.each([
-  ['layout', 257, 0],
-  ['layout', 8193, 0],
-  ['layout', 5, 66_000],
-  ['keyed', 257, 0],
-  ['protobuf', 16, 1],
-  ['protobuf', 17, 2],
-  ['protobuf', 1025, 3],
+  { kind: 'layout', count: 257, commonBytes: 0 },
+  { kind: 'layout', count: 8193, commonBytes: 0 },
+  { kind: 'layout', count: 5, commonBytes: 66_000 },
+  { kind: 'keyed', count: 257, commonBytes: 0 },
+  { kind: 'protobuf', count: 16, commonBytes: 1 },
+  { kind: 'protobuf', count: 17, commonBytes: 2 },
+  { kind: 'protobuf', count: 1025, commonBytes: 3 },
   ...(process.env['LONG'] === '1'
     ? ([
-        ['layout', 8192, 0],
-        ['layout', 32_768, 0],
-        ['layout', 32_769, 0],
-        ['layout', 100_000, 0],
-        ['keyed', 10_000, 0],
-        ['protobuf', 100_000, 0],
+        { kind: 'layout', count: 8192, commonBytes: 0 },
+        { kind: 'layout', count: 32_768, commonBytes: 0 },
+        { kind: 'layout', count: 32_769, commonBytes: 0 },
+        { kind: 'layout', count: 100_000, commonBytes: 0 },
+        { kind: 'keyed', count: 10_000, commonBytes: 0 },
+        { kind: 'protobuf', count: 100_000, commonBytes: 0 },
       ] as const)
     : []),
-] as const)('%s: %i series with %i common bytes change', (kind, count, commonBytes) => {
+] as const)('$kind: $count series with $commonBytes common bytes change', ({ kind, count, commonBytes }) => {
   const rng = seededRng(modelSeed + count)
   const { appender, scrape } = target(kind)
   let next = 0

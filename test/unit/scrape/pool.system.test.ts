@@ -620,11 +620,11 @@ describe('many new targets', () => {
 })
 
 it.each([
-  [{ intervalMs: 60_000 }, 2],
-  [{ intervalMs: 5_000 }, 24],
-  [{ timeoutMs: 1_000 }, 12],
-  [{ alwaysScrapeClassicHistograms: true }, 12],
-])('a target keeps its series when a reload sets %j', async (change, scrapes) => {
+  { name: 'a longer interval', change: { intervalMs: 60_000 }, scrapes: 2 },
+  { name: 'a shorter interval', change: { intervalMs: 5_000 }, scrapes: 24 },
+  { name: 'a timeout', change: { timeoutMs: 1_000 }, scrapes: 12 },
+  { name: 'classic histograms', change: { alwaysScrapeClassicHistograms: true }, scrapes: 12 },
+])('a target keeps its series when a reload sets $name', async ({ change, scrapes }) => {
   const rig = new Rig()
   await rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1')])

@@ -110,24 +110,21 @@ it('refused series are forgotten at once if they take too much memory', async ()
 })
 
 it.each([
-  [2.5e6, 150, false],
-  [4.5e6, 150, true],
-  [1e9, 165, false],
-])(
-  'after a restart with a full head and %d bytes to spare, %d long lines are read: %s',
-  async (freeBytes, lines, isRead) => {
-    const budget = { ...memoryBudget(2 ** 30), scrapeBytes: 1e6, headBytes: 6e6, queryBytes: 2e6 }
-    const rig = rigOf({
-      memory: new ScrapeMemory(
-        budget,
-        () => 6e6,
-        () => freeBytes,
-      ),
-    })
-    rig.body = Array.from({ length: lines }, (_, i) => `m{id="${i}",long="${'x'.repeat(10_000)}"} 1\n`).join('')
-    expect((await rig.scrape()).error).toMatch(isRead ? /^$/ : /too large/)
-  },
-)
+  { name: 'refused without spare memory', freeBytes: 2.5e6, lines: 150, isRead: false },
+  { name: 'read with spare memory', freeBytes: 4.5e6, lines: 150, isRead: true },
+  { name: 'refused above a limit, whatever is spare', freeBytes: 1e9, lines: 165, isRead: false },
+])('after a restart with a full head, long lines are $name', async ({ freeBytes, lines, isRead }) => {
+  const budget = { ...memoryBudget(2 ** 30), scrapeBytes: 1e6, headBytes: 6e6, queryBytes: 2e6 }
+  const rig = rigOf({
+    memory: new ScrapeMemory(
+      budget,
+      () => 6e6,
+      () => freeBytes,
+    ),
+  })
+  rig.body = Array.from({ length: lines }, (_, i) => `m{id="${i}",long="${'x'.repeat(10_000)}"} 1\n`).join('')
+  expect((await rig.scrape()).error).toMatch(isRead ? /^$/ : /too large/)
+})
 
 it('a large target continues when others have filled the head, but cannot grow much', async () => {
   let headBytes = 0

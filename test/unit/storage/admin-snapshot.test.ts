@@ -141,10 +141,20 @@ it.each([true, false])(
 )
 
 it.each([
-  [false, [], ['appended', 'freed', 'published']],
-  [false, ['block'], ['appended', 'freed', 'announced', 'published']],
-  [true, [], ['appended', 'freed', 'published', 'applied', 'freed']],
-])('a deletion returns after all its steps (pending: %s, imports: %j)', async (pending, imports, expected) => {
+  { name: 'it is published', pending: false, imports: [], expectedSteps: ['appended', 'freed', 'published'] },
+  {
+    name: 'imports are announced',
+    pending: false,
+    imports: ['block'],
+    expectedSteps: ['appended', 'freed', 'announced', 'published'],
+  },
+  {
+    name: 'a pending record is applied',
+    pending: true,
+    imports: [],
+    expectedSteps: ['appended', 'freed', 'published', 'applied', 'freed'],
+  },
+])('a deletion returns after $name', async ({ pending, imports, expectedSteps }) => {
   const steps = []
   const step = (name, result = {}) => vi.fn(() => new Promise(setImmediate).then(() => (steps.push(name), result)))
   const appender = { appendDeletion: step('appended', { pending }), barrier: step('applied') }
@@ -155,7 +165,7 @@ it.each([
     history: { deleting: { scope: () => ({ newestMs: 2_000 }), publish: step('published') } },
   })
   await admin.deleteSeries([[]], 5, Infinity)
-  expect(steps).toEqual(expected)
+  expect(steps).toEqual(expectedSteps)
   // In the bucket, a deletion must not apply to samples that are written later
   expect(appender.appendDeletion.mock.calls).toMatchObject([
     [{ request: { startMs: 5, endMs: 2_000, ofAllServers: false } }],

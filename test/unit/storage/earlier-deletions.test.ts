@@ -4,10 +4,10 @@ import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { smallWorld, StorageWorld } from '../../support/storage/world.ts'
 
 it.each([
-  ['0.1.0', true, 1],
-  ['0.1.0', false, 0],
-  ['0.2.0', true, 0],
-])('a directory of %s (deletions: %s) gets %i warnings in two starts', async (needs, deletes, warnings) => {
+  { name: 'of 0.1.0 with deletions gets one warning', needs: '0.1.0', deletes: true, warnings: 1 },
+  { name: 'without deletions gets no warning', needs: '0.1.0', deletes: false, warnings: 0 },
+  { name: 'of 0.2.0 gets no warning', needs: '0.2.0', deletes: true, warnings: 0 },
+])('in two starts, a directory $name', async ({ needs, deletes, warnings }) => {
   const world = new StorageWorld(simulatedDisk(seededRng(1)), 0, smallWorld)
   const storage = await world.open()
   if (deletes) await world.run(storage.appender.deleteSeries([{ name: 'job', kind: '=', value: 'a' }], 0, 1))

@@ -51,32 +51,47 @@ it.each([
 })
 
 it.each([
-  [{ identity: {} }, 0],
-  [{ identity: { renewedMs: 1, startedMs: 2 } }, 2],
-  [{ origin: { labels, takenMs: 1 } }, 900],
-])('the first start of %j since its claim is at %i', (given, startedMs) => {
+  { name: 'not noted without a claim', given: { identity: {} }, startedMs: 0 },
+  { name: 'kept once it is noted', given: { identity: { renewedMs: 1, startedMs: 2 } }, startedMs: 2 },
+  { name: 'noted for a restored backup', given: { origin: { labels, takenMs: 1 } }, startedMs: 900 },
+])('the first start since a claim is $name', ({ given, startedMs }) => {
   const files = start(given)
   noteStart(files, 900, files.logger)
   expect(readIdentityFile(afterPowerCut(files.disk), history)).toMatchObject({ startedMs })
 })
 
 it.each([
-  [{}, true, true, true],
-  [{}, false, false, true],
-  [{}, false, true, false],
-  [{ labels }, true, false, false],
-  [{ renewedMs: 1 }, true, false, false],
-])(
-  'with %j, samples: %s, in a hive: %s, the origin is unknown until it is settled: %s',
-  (identity, hasSamples, isInHive, isUnknown) => {
-    const files = start({ identity })
-    const isRemembered = () => afterPowerCut(files.disk).exists(`${history}/unknown-origin`)
-    const unknown = unknownOriginOf(files, { hasSamples, isInHive, isAlone: !isInHive })
-    expect([unknown !== null, isRemembered()]).toEqual([isUnknown, isUnknown])
-    unknown?.settle()
-    expect(isRemembered()).toBe(false)
+  {
+    name: 'samples in a hive is unknown until settled',
+    identity: {},
+    hasSamples: true,
+    isInHive: true,
+    isUnknown: true,
   },
-)
+  {
+    name: 'an empty lone server is unknown until settled',
+    identity: {},
+    hasSamples: false,
+    isInHive: false,
+    isUnknown: true,
+  },
+  { name: 'an empty node is known', identity: {}, hasSamples: false, isInHive: true, isUnknown: false },
+  { name: 'a storage with labels is known', identity: { labels }, hasSamples: true, isInHive: false, isUnknown: false },
+  {
+    name: 'a storage with a renewed claim is known',
+    identity: { renewedMs: 1 },
+    hasSamples: true,
+    isInHive: false,
+    isUnknown: false,
+  },
+])('the origin of $name', ({ identity, hasSamples, isInHive, isUnknown }) => {
+  const files = start({ identity })
+  const isRemembered = () => afterPowerCut(files.disk).exists(`${history}/unknown-origin`)
+  const unknown = unknownOriginOf(files, { hasSamples, isInHive, isAlone: !isInHive })
+  expect([unknown !== null, isRemembered()]).toEqual([isUnknown, isUnknown])
+  unknown?.settle()
+  expect(isRemembered()).toBe(false)
+})
 
 it.each([
   [{}, 'new'],

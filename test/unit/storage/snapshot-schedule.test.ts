@@ -22,21 +22,69 @@ describe('a snapshot by what replaying would take', () => {
   // a snapshot of no series is taken to take 2 ms, one of 10,000 series 7 ms; a record 20 µs, a sample 0.15 µs, a new
   // series 2.5 µs
   it.each<[string, number, number, number, number, [number, number][]]>([
-    ['is taken when the shard is quiet', 0, 1, 10_000, 0, [[0, 1]]],
-    ['is not taken for a tail that is short', 0, 1, 6_000, 0, []],
-    ['is not taken for a tail that is short beside the snapshot', 10_000, 1, 20_000, 0, []],
-    ['is taken when the tail is half the snapshot and the shard is quiet', 10_000, 1, 40_000, 0, [[0, 1]]],
-    ['is taken of a busy shard when the tail is eight times the least', 0, 20, 10_000, 0, [[0, 2], [0, 4]]],
-    ['is taken of a busy shard when the tail is four times the snapshot', 10_000, 20, 30_000, 0, [[0, 2], [0, 4]]],
-    ['counts series that are new', 10_000, 1, 1_500, 1_500, [[0, 1]]],
-  ])('%s', async (_, series, records, samples, created, expected) => {
+    {
+      name: 'is taken when the shard is quiet',
+      series: 0,
+      records: 1,
+      samples: 10_000,
+      created: 0,
+      expected: [[0, 1]],
+    },
+    { name: 'is not taken for a tail that is short', series: 0, records: 1, samples: 6_000, created: 0, expected: [] },
+    {
+      name: 'is not taken for a tail that is short beside the snapshot',
+      series: 10_000,
+      records: 1,
+      samples: 20_000,
+      created: 0,
+      expected: [],
+    },
+    {
+      name: 'is taken when the tail is half the snapshot and the shard is quiet',
+      series: 10_000,
+      records: 1,
+      samples: 40_000,
+      created: 0,
+      expected: [[0, 1]],
+    },
+    {
+      name: 'is taken of a busy shard when the tail is eight times the least',
+      series: 0,
+      records: 20,
+      samples: 10_000,
+      created: 0,
+      expected: [
+        [0, 2],
+        [0, 4],
+      ],
+    },
+    {
+      name: 'is taken of a busy shard when the tail is four times the snapshot',
+      series: 10_000,
+      records: 20,
+      samples: 30_000,
+      created: 0,
+      expected: [
+        [0, 2],
+        [0, 4],
+      ],
+    },
+    {
+      name: 'counts series that are new',
+      series: 10_000,
+      records: 1,
+      samples: 1_500,
+      created: 1_500,
+      expected: [[0, 1]],
+    },
+  ])('$name', async ({ series, records, samples, created, expected }) => {
     const { clock, taken, schedule } = rig([series])
     for (let i = 0; i < records; i++) {
       schedule.applied(0, samples, created)
       await clock.advance(records === 1 ? 10_000 : 333)
     }
     expect(taken).toEqual(expected)
-  }) // prettier-ignore
+  })
 
   it('is taken of a busy shard a second after the last of many new series has come', async () => {
     const { clock, taken, schedule } = rig([10_000])
@@ -96,11 +144,11 @@ describe('a snapshot by what replaying would take', () => {
 
 // A shard without series is busy from 8 ms of replay on: one record of 53,200 samples
 it.each([
-  [54_000, 4_999, true],
-  [54_000, 5_000, false],
-  [53_000, 4_999, false],
-  [53_000, 5_000, false],
-])('a snapshot of %i new samples, %i ms after the last one, is short-lived: %s', async (samples, afterMs, expected) => {
+  { name: 'short-lived after many samples in a short time', samples: 54_000, afterMs: 4_999, isShortLived: true },
+  { name: 'not short-lived after a longer time', samples: 54_000, afterMs: 5_000, isShortLived: false },
+  { name: 'not short-lived after fewer samples', samples: 53_000, afterMs: 4_999, isShortLived: false },
+  { name: 'not short-lived after few samples in a long time', samples: 53_000, afterMs: 5_000, isShortLived: false },
+])('a snapshot is $name', async ({ samples, afterMs, isShortLived }) => {
   const { clock, schedule } = rig([0], false)
   schedule.applied(0, samples, 0)
   expect(schedule.isShortLived(0), 'the first one').toBe(false)
@@ -108,19 +156,19 @@ it.each([
   schedule.ended(0, 0)
   await clock.advance(afterMs)
   schedule.applied(0, samples, 0)
-  expect(schedule.isShortLived(0)).toBe(expected)
+  expect(schedule.isShortLived(0)).toBe(isShortLived)
 })
 
 // One record of n new series takes 20 + 2.5 n µs. Polls are half a second apart, so a busy shard is taken in second 0
 it.each([
-  ['just below the least tail', 0, 391, false, []],
-  ['of the least tail, when the shard is idle', 0, 392, false, [1]],
-  ['of too few new series, while records go on', 0, 399, true, []],
-  ['of enough new series, while records go on', 0, 400, true, [1]],
-  ['of too few new series beside the snapshot', 10_000, 1_399, true, []],
-  ['just below a busy tail', 0, 3_191, false, [1]],
-  ['of a busy tail', 0, 3_192, false, [0]],
-])('a record %s', async (_, series, created, goesOn, seconds) => {
+  { name: 'just below the least tail', series: 0, created: 391, goesOn: false, seconds: [] },
+  { name: 'of the least tail, when the shard is idle', series: 0, created: 392, goesOn: false, seconds: [1] },
+  { name: 'of too few new series, while records go on', series: 0, created: 399, goesOn: true, seconds: [] },
+  { name: 'of enough new series, while records go on', series: 0, created: 400, goesOn: true, seconds: [1] },
+  { name: 'of too few new series beside the snapshot', series: 10_000, created: 1_399, goesOn: true, seconds: [] },
+  { name: 'just below a busy tail', series: 0, created: 3_191, goesOn: false, seconds: [1] },
+  { name: 'of a busy tail', series: 0, created: 3_192, goesOn: false, seconds: [0] },
+])('a record $name', async ({ series, created, goesOn, seconds }) => {
   const { clock, taken, schedule } = rig([series])
   schedule.applied(0, 0, created)
   await clock.advance(700)

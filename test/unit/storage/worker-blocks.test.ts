@@ -71,18 +71,17 @@ function worker(shards, files, number = 0) {
 }
 
 it.each([
-  // shards of the worker, its number, the series that it reads
-  [[0, 1], 0, ['cut0', 'cut1', 'foreign']],
-  [[0], 0, ['cut0']],
-  [[1], 1, ['cut1', 'foreign']],
-  [[], 1, []],
-])('a worker with shards %j reads their series, also from blocks of other programs', (shards, number, expected) => {
+  { name: 'all series with all shards', shards: [0, 1], number: 0, series: ['cut0', 'cut1', 'foreign'] },
+  { name: 'no foreign series of another shard', shards: [0], number: 0, series: ['cut0'] },
+  { name: 'the foreign series of its shard', shards: [1], number: 1, series: ['cut1', 'foreign'] },
+  { name: 'nothing without shards', shards: [], number: 1, series: [] },
+])('a worker reads $name', ({ shards, number, series }) => {
   const files = [
     ['cut0', 0],
     ['cut1', 1],
     ['foreign', null],
   ]
-  expect(worker(shards, files, number).read()).toEqual(expected)
+  expect(worker(shards, files, number).read()).toEqual(series)
 })
 
 it('notices blocks that come and go, and shards', () => {

@@ -22,25 +22,40 @@ function warmDemand() {
 it('the first scrapes add no workers', () => expect(warmDemand().wanted).toBe(1))
 
 it.each([
-  [8, 8, 8],
-  [7, 8, 4],
-  [3, 8, 3],
-  [64, 8, 8],
-  [6, 16, 6],
-  [7, 16, 6],
-])('with room for %i workers, %i shards get %i', (workersMax, shards, expected) => {
-  expect(usefulWorkers(Infinity, { workersMax, shards, cores: 64 })).toBe(expected)
+  { workersMax: 8, shards: 8, workers: 8 },
+  { workersMax: 7, shards: 8, workers: 4 },
+  { workersMax: 3, shards: 8, workers: 3 },
+  { workersMax: 64, shards: 8, workers: 8 },
+  { workersMax: 6, shards: 16, workers: 6 },
+  { workersMax: 7, shards: 16, workers: 6 },
+])('with room for $workersMax workers, $shards shards get $workers', ({ workersMax, shards, workers }) => {
+  expect(usefulWorkers(Infinity, { workersMax, shards, cores: 64 })).toBe(workers)
 })
 
 it.each([
-  [500_000, eightCores, 1],
-  [500_001, eightCores, 8],
-  [500_001, { workersMax: 64, shards: 64, cores: 64 }, 8],
-  [4_000_000, { workersMax: 64, shards: 64, cores: 64 }, 32],
-  [4_000_000, { ...eightCores, workersMax: 2 }, 2],
-  [4_000_000, { ...eightCores, workersMax: 1, cores: 1 }, 1],
-])('%i series within %o get %i workers', (series, limits, expected) => {
-  expect(workersForSeries(series, limits)).toBe(expected)
+  { name: 'few series get one worker', series: 500_000, limits: eightCores, workers: 1 },
+  { name: 'more series get all of eight cores', series: 500_001, limits: eightCores, workers: 8 },
+  {
+    name: 'more cores are not used at once',
+    series: 500_001,
+    limits: { workersMax: 64, shards: 64, cores: 64 },
+    workers: 8,
+  },
+  {
+    name: 'workers grow with the series',
+    series: 4_000_000,
+    limits: { workersMax: 64, shards: 64, cores: 64 },
+    workers: 32,
+  },
+  { name: 'the limit of workers holds', series: 4_000_000, limits: { ...eightCores, workersMax: 2 }, workers: 2 },
+  {
+    name: 'one core gets one worker',
+    series: 4_000_000,
+    limits: { ...eightCores, workersMax: 1, cores: 1 },
+    workers: 1,
+  },
+])('$name', ({ series, limits, workers }) => {
+  expect(workersForSeries(series, limits)).toBe(workers)
 })
 
 it.each([

@@ -13,19 +13,29 @@ const vector = (value, metric = {}) => ({
 })
 
 it.each([
-  ['0.30000000000000004', '0.3', true],
-  ['1.1e-16', '0', true],
-  ['NaN', 'NaN', true],
-  ['NaN', '0', false],
-  ['+Inf', '-Inf', false],
-  ['+Inf', '1e308', false],
-  ['100000000001', '100000000000', false],
-  ['0.000001', '0.00000100001', false],
-  ['0', null, false],
-  [null, '0', false],
-  [{ sum: '1', buckets: [[0, '1', '2', '3']] }, { sum: '1.0000000000000002', buckets: [[0, '1', '2', '3']] }, true],
-  [{ sum: '1' }, { sum: '1', buckets: [[0, '1', '2', '3']] }, false],
-])('%j and %j are equal: %s', (ours, theirs, isEqual) => {
+  { name: 'rounding is no difference', ours: '0.30000000000000004', theirs: '0.3', isEqual: true },
+  { name: 'nearly zero equals zero', ours: '1.1e-16', theirs: '0', isEqual: true },
+  { name: 'NaN equals NaN', ours: 'NaN', theirs: 'NaN', isEqual: true },
+  { name: 'NaN differs from zero', ours: 'NaN', theirs: '0', isEqual: false },
+  { name: 'infinities differ by sign', ours: '+Inf', theirs: '-Inf', isEqual: false },
+  { name: 'infinity differs from a number', ours: '+Inf', theirs: '1e308', isEqual: false },
+  { name: 'large integers must be equal', ours: '100000000001', theirs: '100000000000', isEqual: false },
+  { name: 'small numbers are compared relatively', ours: '0.000001', theirs: '0.00000100001', isEqual: false },
+  { name: 'an extra series differs', ours: '0', theirs: null, isEqual: false },
+  { name: 'a missing series differs', ours: null, theirs: '0', isEqual: false },
+  {
+    name: 'histograms may be rounded',
+    ours: { sum: '1', buckets: [[0, '1', '2', '3']] },
+    theirs: { sum: '1.0000000000000002', buckets: [[0, '1', '2', '3']] },
+    isEqual: true,
+  },
+  {
+    name: 'missing buckets differ',
+    ours: { sum: '1' },
+    theirs: { sum: '1', buckets: [[0, '1', '2', '3']] },
+    isEqual: false,
+  },
+])('$name', ({ ours, theirs, isEqual }) => {
   expect(firstDifference(pointsOf(vector(ours)), pointsOf(vector(theirs))) === null).toBe(isEqual)
 })
 

@@ -171,10 +171,10 @@ it('names a foreign block by its content, also if a crash interrupts the renamin
 })
 
 it.each([
-  [null, '/data', true],
-  [null, '/empty', false],
-  [{ shard: 0, generation: 1 }, '/data', false],
-])('in a snapshot, a block of the shard %j and the storage %s keeps its name: %s', (shard, storage, keeps) => {
+  { name: 'a foreign block of the storage keeps its name', shard: null, storage: '/data', keeps: true },
+  { name: 'a block that the storage lacks is renamed', shard: null, storage: '/empty', keeps: false },
+  { name: "a shard's block is renamed", shard: { shard: 0, generation: 1 }, storage: '/data', keeps: false },
+])('in a snapshot, $name', ({ shard, storage, keeps }) => {
   const { disk, write } = start()
   write(a, { shard })
   linkBlock(disk, `/data/${a}`, `/snapshot/${a}`)

@@ -26,15 +26,33 @@ function write(lengths, { bytesMax = 40, encoding = 1, end = (writer) => finishS
 }
 
 it.each([
-  [[], 40, [], 0],
-  [[10, 10], 40, [8, 24], 40],
-  [[10, 10], 39, [8, segment + 8], 48],
-  [[127, 128, 1], 40, [8, segment + 8, 2 * segment + 8], 299],
-  [[20_000, 300_000, 1], 1e6, [8, 20_016, 320_024], 320_031],
-])('chunks of %j bytes in segments of %i are durable', (lengths, bytesMax, expected, sizeBytes) => {
+  { name: 'none', lengths: [], bytesMax: 40, expectedRefs: [], sizeBytes: 0 },
+  { name: 'two that just fill a segment', lengths: [10, 10], bytesMax: 40, expectedRefs: [8, 24], sizeBytes: 40 },
+  {
+    name: 'two that need a second segment',
+    lengths: [10, 10],
+    bytesMax: 39,
+    expectedRefs: [8, segment + 8],
+    sizeBytes: 48,
+  },
+  {
+    name: 'those larger than a segment',
+    lengths: [127, 128, 1],
+    bytesMax: 40,
+    expectedRefs: [8, segment + 8, 2 * segment + 8],
+    sizeBytes: 299,
+  },
+  {
+    name: 'very large ones',
+    lengths: [20_000, 300_000, 1],
+    bytesMax: 1e6,
+    expectedRefs: [8, 20_016, 320_024],
+    sizeBytes: 320_031,
+  },
+])('chunks are durable: $name', ({ lengths, bytesMax, expectedRefs, sizeBytes }) => {
   const { disk, refs, openFiles } = write(lengths, { bytesMax })
   const reader = open(afterPowerCut(disk))
-  expect([refs, reader.sizeBytes, openFiles().length]).toEqual([expected, sizeBytes, 0])
+  expect([refs, reader.sizeBytes, openFiles().length]).toEqual([expectedRefs, sizeBytes, 0])
   const chunks = refs.map((ref) => reader.read(ref, ref))
   expect(refs.map((ref) => reader.verify(ref))).toEqual(lengths)
   expect(chunks.every((chunk, i) => dataOf(lengths[i]).equals(chunk))).toBe(true)
@@ -49,13 +67,13 @@ it.each([false, true])('an aborted writer closes all files; while it syncs: %s',
 })
 
 it.each([
-  [0, [0x12], 'magic is 0x12bd40dd'],
-  [4, [2], 'version 2 is not supported'],
-  [8, [0x80, 0x80, 0x80, 0x80, 0x80], 'no chunk begins here'],
-  [8, [0x81, 0x80, 0x80, 0x20], 'a chunk of 67108865 bytes'],
-  [9, [2], 'checksum of the chunk does not match'],
-  [19, [0], 'checksum of the chunk does not match'],
-])('damage at byte %i to %j: %s', (position, bytes, message) => {
+  { name: 'a wrong magic number', position: 0, bytes: [0x12], message: 'magic is 0x12bd40dd' },
+  { name: 'an unknown version', position: 4, bytes: [2], message: 'version 2 is not supported' },
+  { name: 'an endless length', position: 8, bytes: [0x80, 0x80, 0x80, 0x80, 0x80], message: 'no chunk begins here' },
+  { name: 'too large a length', position: 8, bytes: [0x81, 0x80, 0x80, 0x20], message: 'a chunk of 67108865 bytes' },
+  { name: 'a changed encoding', position: 9, bytes: [2], message: 'checksum of the chunk does not match' },
+  { name: 'changed data', position: 19, bytes: [0], message: 'checksum of the chunk does not match' },
+])('reports damage: $name', ({ position, bytes, message }) => {
   const { disk } = write([10])
   disk.damage('/chunks/000001', position, Uint8Array.from(bytes))
   expect(() => open(disk).read(8, 8)).toThrow(message)

@@ -6,13 +6,13 @@ import { applyNext, deletionOf, startParts, timesOf } from '../../support/storag
 import { counterOf } from '../../support/tsdb/histograms.ts'
 
 it.each([
-  [0, 9, [10, 15, 20, 30], 0],
-  [0, 10, [15, 20, 30], 1],
-  [11, 19, [10, 20, 30], 0],
-  [20, 20, [10, 15, 30], 1],
-  [30, 99, [10, 15, 20], 1],
-  [0, 99, [], 1],
-])('deleting from %i to %i leaves %j, of which 15 came late', (startMs, endMs, left, rewritten) => {
+  { startMs: 0, endMs: 9, left: [10, 15, 20, 30], rewritten: 0 },
+  { startMs: 0, endMs: 10, left: [15, 20, 30], rewritten: 1 },
+  { startMs: 11, endMs: 19, left: [10, 20, 30], rewritten: 0 },
+  { startMs: 20, endMs: 20, left: [10, 15, 30], rewritten: 1 },
+  { startMs: 30, endMs: 99, left: [10, 15, 20], rewritten: 1 },
+  { startMs: 0, endMs: 99, left: [], rewritten: 1 },
+])('deleting from $startMs to $endMs leaves $left, of which 15 came late', ({ startMs, endMs, left, rewritten }) => {
   const { head, shards } = startParts(undefined, { ids: [0, 1], shardsTotal: 2 })
   const shard = shards.get(1)
   applyNext(shard, { names: ['b', 'a'], samples: [[0, 20], [1, 10], [1, 20], [1, 30]] }) // prettier-ignore

@@ -53,22 +53,25 @@ it('series of any histograms keep their samples', () => {
 })
 
 it.each([
-  [false, 40, 0],
-  [false, 160, 0],
-  [false, 10, 2 ** 29 - 100],
-  [false, 10, 2 ** 32 - 100],
-  [false, 3, 2 ** 51],
-  [true, 40, 0.5],
-])('a series never outgrows its slot (floats: %s, %d buckets from %d on)', (isFloat, length, first) => {
-  const rng = seededRng(1)
-  let buckets = new Float64Array(length).fill(first)
-  const run = Array.from({ length: 130 }, () => ({
-    ...counterOf((buckets = buckets.map((count) => count + rng.below(10)))),
-    isFloat,
-  }))
-  const chunks = check([run], (open) => expect(open.byteLength).toBe(slotBytesFor(run[0])))
-  expect(chunks).toSatisfy((count) => count > 1 && count < run.length / 10)
-})
+  { isFloat: false, length: 40, first: 0 },
+  { isFloat: false, length: 160, first: 0 },
+  { isFloat: false, length: 10, first: 2 ** 29 - 100 },
+  { isFloat: false, length: 10, first: 2 ** 32 - 100 },
+  { isFloat: false, length: 3, first: 2 ** 51 },
+  { isFloat: true, length: 40, first: 0.5 },
+])(
+  'a series never outgrows its slot (floats: $isFloat, $length buckets from $first on)',
+  ({ isFloat, length, first }) => {
+    const rng = seededRng(1)
+    let buckets = new Float64Array(length).fill(first)
+    const run = Array.from({ length: 130 }, () => ({
+      ...counterOf((buckets = buckets.map((count) => count + rng.below(10)))),
+      isFloat,
+    }))
+    const chunks = check([run], (open) => expect(open.byteLength).toBe(slotBytesFor(run[0])))
+    expect(chunks).toSatisfy((count) => count > 1 && count < run.length / 10)
+  },
+)
 
 it('packed numbers keep their values', () => {
   const numbers = [1, 63, 64, 8191, 8192, 2 ** 29 - 1, 2 ** 29, 2 ** 31, 2 ** 32, 2 ** 53, 0.1, Infinity, NaN].flatMap(

@@ -60,10 +60,18 @@ it('counts the time of a firing alert without the time for which it was pending'
 })
 
 it.each([
-  [{ summary: '{{ $value | humanizePercentage }} fail' }, true],
-  [{ summary: 'Down', description: '{{ $value }}' }, false],
-])('knows whether the summary of %j quotes the value', (annotations, expected) => {
-  expect(rows([{ ...rule(alert({})), annotations }])[0].quotesValue).toBe(expected)
+  {
+    name: 'quoted by a summary',
+    annotations: { summary: '{{ $value | humanizePercentage }} fail' },
+    quotesValue: true,
+  },
+  {
+    name: 'not quoted by a description alone',
+    annotations: { summary: 'Down', description: '{{ $value }}' },
+    quotesValue: false,
+  },
+])('the value is $name', ({ annotations, quotesValue }) => {
+  expect(rows([{ ...rule(alert({})), annotations }])[0].quotesValue).toBe(quotesValue)
 })
 
 it('lists firing incidents first, and each state by the start that is shown', () => {

@@ -34,14 +34,39 @@ it.each([
 })
 
 it.each([
-  [{ instance: 'db:9187' }, { instance: 'db:9100' }, true],
-  [{ instance: 'web:9100', job: 'node' }, { instance: 'db:9100', job: 'node' }, false],
-  [{ instance: '10.0.0.1:80', pod: 'a' }, { instance: 'exporter:8080', pod: 'a' }, true],
-  [{ instance: 'web:80', job: 'shop' }, { job: 'shop' }, true],
-  [{ instance: 'web:80', job: 'bank' }, { job: 'shop' }, false],
-  [{ instance: 'web:80' }, {}, true],
-])('%j is related to the alert %j: %s', (labels, alert, expected) => {
-  expect(isRelated(labels, alert)).toBe(expected)
+  {
+    name: 'related to another port of its machine',
+    labels: { instance: 'db:9187' },
+    alert: { instance: 'db:9100' },
+    related: true,
+  },
+  {
+    name: 'unrelated to another machine',
+    labels: { instance: 'web:9100', job: 'node' },
+    alert: { instance: 'db:9100', job: 'node' },
+    related: false,
+  },
+  {
+    name: 'related to its pod',
+    labels: { instance: '10.0.0.1:80', pod: 'a' },
+    alert: { instance: 'exporter:8080', pod: 'a' },
+    related: true,
+  },
+  {
+    name: 'related to its job if it names no machine',
+    labels: { instance: 'web:80', job: 'shop' },
+    alert: { job: 'shop' },
+    related: true,
+  },
+  {
+    name: 'unrelated to another job',
+    labels: { instance: 'web:80', job: 'bank' },
+    alert: { job: 'shop' },
+    related: false,
+  },
+  { name: 'related to everything if it names nothing', labels: { instance: 'web:80' }, alert: {}, related: true },
+])('an alert is $name', ({ labels, alert, related }) => {
+  expect(isRelated(labels, alert)).toBe(related)
 })
 
 it.each([

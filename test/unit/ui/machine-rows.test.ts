@@ -32,14 +32,19 @@ it('puts the worst first', () => {
 })
 
 it.each([
-  [{ ...healthy, down: 0 }, 'down', 0],
-  [{ seen: 100, cpu: 0.5 }, 'missing', 0],
-  [{ ...healthy, age: 60 }, 'up', 3],
-  [{ ...healthy, age: 61 }, 'missing', 0],
-  [{ ...healthy, seen: 60, age: 180 }, 'up', 3],
-  [{ ...healthy, seen: 60, age: 181 }, 'missing', 0],
-  [{ ...healthy, memory: NaN }, 'up', 2],
-])('%j is %s with %i values', (values, state, count) => {
+  { name: 'down after a failed scrape', values: { ...healthy, down: 0 }, state: 'down', count: 0 },
+  { name: 'missing without a current scrape', values: { seen: 100, cpu: 0.5 }, state: 'missing', count: 0 },
+  { name: 'up for a minute', values: { ...healthy, age: 60 }, state: 'up', count: 3 },
+  { name: 'missing after a minute', values: { ...healthy, age: 61 }, state: 'missing', count: 0 },
+  { name: 'up for three long intervals', values: { ...healthy, seen: 60, age: 180 }, state: 'up', count: 3 },
+  {
+    name: 'missing after three long intervals',
+    values: { ...healthy, seen: 60, age: 181 },
+    state: 'missing',
+    count: 0,
+  },
+  { name: 'up without an invalid value', values: { ...healthy, memory: NaN }, state: 'up', count: 2 },
+])('a machine is $name', ({ values, state, count }) => {
   expect(machinesOf(results('a', values), []).map((one) => [one.state, Object.keys(one.usage).length])).toEqual([
     [state, count],
   ])

@@ -22,11 +22,11 @@ it.each([
 })
 
 it.each([
-  ['', null, null, null],
-  ['high', 'auto', 'high', null],
-  [' 1m30s ', 'custom', null, '90'],
-  ['15', 'custom', null, '15'],
-])('"%s", typed, is written as Prometheus writes it', (typed, res_type, res_density, res_step) => {
+  { typed: '', res_type: null, res_density: null, res_step: null },
+  { typed: 'high', res_type: 'auto', res_density: 'high', res_step: null },
+  { typed: ' 1m30s ', res_type: 'custom', res_density: null, res_step: '90' },
+  { typed: '15', res_type: 'custom', res_density: null, res_step: '15' },
+])('"$typed", typed, is written as Prometheus writes it', ({ typed, res_type, res_density, res_step }) => {
   expect(typedResolution(typed)).toEqual({ res_type, res_density, res_step, step_input: null })
 })
 

@@ -4,19 +4,19 @@ import { axisTexts } from '../../../src/ui/dashboard/panels/lines.ts'
 import { tickSteps } from '../../../src/ui/graphs/ticks.ts'
 
 it.each([
-  ['s', 0.15, 0.2],
-  ['s', 100, 120],
-  ['s', 20_000, 21_600],
-  ['s', 50_000, 86_400],
-  ['ms', 150, 200],
-  ['ms', 100_000, 120_000],
-  ['m', 100, 120],
-  ['h', 0.3, 0.5],
-  ['time', 1_000, 1_800],
-  ['dateTimeAsIso', 1_000_000, 1_800_000],
-  ['bytes', 1_000, 1_024],
-  ['short', 21, 25],
-])('the first step for %s from %d on is %d', (unit, least, step) => {
+  { unit: 's', least: 0.15, step: 0.2 },
+  { unit: 's', least: 100, step: 120 },
+  { unit: 's', least: 20_000, step: 21_600 },
+  { unit: 's', least: 50_000, step: 86_400 },
+  { unit: 'ms', least: 150, step: 200 },
+  { unit: 'ms', least: 100_000, step: 120_000 },
+  { unit: 'm', least: 100, step: 120 },
+  { unit: 'h', least: 0.3, step: 0.5 },
+  { unit: 'time', least: 1_000, step: 1_800 },
+  { unit: 'dateTimeAsIso', least: 1_000_000, step: 1_800_000 },
+  { unit: 'bytes', least: 1_000, step: 1_024 },
+  { unit: 'short', least: 21, step: 25 },
+])('the first step for $unit from $least on is $step', ({ unit, least, step }) => {
   expect(tickSteps(unit)).toEqual(tickSteps(unit).toSorted((a, b) => a - b))
   expect(tickSteps(unit).find((one) => one >= least)).toBe(step)
 })

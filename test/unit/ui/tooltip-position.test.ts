@@ -3,10 +3,10 @@ import { expect, it } from 'vitest'
 import { tooltipPosition } from '../../../src/ui/graphs/tooltip-position.ts'
 
 it.each([
-  [1440, 900, 512],
-  [320, 568, 296],
-  [667, 320, 200],
-])('in a window of %i × %i px, with a tooltip of %i px', (width, height, cardWidth) => {
+  { width: 1440, height: 900, cardWidth: 512 },
+  { width: 320, height: 568, cardWidth: 296 },
+  { width: 667, height: 320, cardWidth: 200 },
+])('in a window of $width × $height px, with a tooltip of $cardWidth px', ({ width, height, cardWidth }) => {
   const card = { width: cardWidth, height: 250 }
   const wrong = []
   for (let x = 0; x <= width; x += 20)

@@ -110,12 +110,12 @@ describe('running sends', () => {
   }
 
   it.each([
-    [0, 999, 0],
-    [0, 2_500, 2],
-    [500, 900, 1],
-    [501, 900, 0],
-    [0, 50_000, 44],
-  ])('a request from %i that takes %i ms is announced %i times', async (startMs, lengthMs, count) => {
+    { name: 'of less than a second is not announced', startMs: 0, lengthMs: 999, count: 0 },
+    { name: 'is announced every second', startMs: 0, lengthMs: 2_500, count: 2 },
+    { name: 'is announced once it is 500 ms old', startMs: 500, lengthMs: 900, count: 1 },
+    { name: 'is not announced if it is younger', startMs: 501, lengthMs: 900, count: 0 },
+    { name: 'is announced for a limited time', startMs: 0, lengthMs: 50_000, count: 44 },
+  ])('a request $name', async ({ startMs, lengthMs, count }) => {
     const { clock, a, send, leases } = peers()
     send(a, 'quick', 1)
     await clock.advance(startMs)

@@ -3,10 +3,10 @@ import { Ending } from '../../../../src/alerting/notifying/ending.ts'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 
 it.each([
-  [null, [100, 200], false],
-  ['leave', [40, 40], false],
-  ['cut', [40, 40], true],
-])('%s after 40 ms: running and later waits end at %j', async (end, want, isCut) => {
+  { name: 'take their full time', end: null, endsMs: [100, 200], isCut: false },
+  { name: 'end on leaving', end: 'leave', endsMs: [40, 40], isCut: false },
+  { name: 'end on a cut', end: 'cut', endsMs: [40, 40], isCut: true },
+])('running and later waits $name', async ({ end, endsMs, isCut }) => {
   const clock = simulatedClock()
   const ending = new Ending(clock)
   const endedMs = []
@@ -14,5 +14,5 @@ it.each([
   void sleep().then(sleep)
   if (end !== null) clock.after(40, () => ending[end]())
   await clock.advance(200)
-  expect([endedMs, ending.isLeaving, ending.whenCut.aborted]).toEqual([want, end !== null, isCut])
+  expect([endedMs, ending.isLeaving, ending.whenCut.aborted]).toEqual([endsMs, end !== null, isCut])
 })

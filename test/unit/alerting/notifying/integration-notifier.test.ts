@@ -20,17 +20,14 @@ describe('retries', () => {
   })
 
   it.each([
-    [8_599, ['0 +a', '8999 +a'], 8_999],
-    [8_600, ['0 +a'], 8_600],
-  ])(
-    'need a second before the end, which is at least ten seconds away: failure after %i ms',
-    async (afterMs, sent, endedMs) => {
-      const rig = flushRig(brief)
-      rig.responses.push({ ...busy, afterMs })
-      const flush = await rig.flush('+a', 10_000)
-      expect([rig.sent, flush.endedMs]).toEqual([sent, endedMs])
-    },
-  )
+    { name: 'just in time', afterMs: 8_599, sent: ['0 +a', '8999 +a'], endedMs: 8_999 },
+    { name: 'too late', afterMs: 8_600, sent: ['0 +a'], endedMs: 8_600 },
+  ])('need a second before the end, which is at least ten seconds away: $name', async ({ afterMs, sent, endedMs }) => {
+    const rig = flushRig(brief)
+    rig.responses.push({ ...busy, afterMs })
+    const flush = await rig.flush('+a', 10_000)
+    expect([rig.sent, flush.endedMs]).toEqual([sent, endedMs])
+  })
 
   it('count as one notification, and log each error once', async () => {
     const rig = flushRig()
@@ -304,20 +301,17 @@ describe('the notification log', () => {
   })
 
   it.each([
-    ['+a', 6_000_000, 0],
-    ['+a', 6_000_001, null],
-    ['-a', 6_000_001, 0],
-  ])(
-    'an entry of %s is extended if a step of %i ms would let it expire before the next flush',
-    async (alerts, stepMs, endedMs) => {
-      const rig = flushRig(hourly)
-      await rig.flush('+a')
-      await rig.flush(alerts)
-      rig.clock.jumpWall(stepMs)
-      rig.writes.isHolding = true
-      expect(await rig.flush(alerts)).toEqual({ endedMs })
-    },
-  )
+    { name: 'left if it lasts until the next flush', alerts: '+a', stepMs: 6_000_000, endedMs: 0 },
+    { name: 'extended if it would expire', alerts: '+a', stepMs: 6_000_001, endedMs: null },
+    { name: 'left if it is resolved', alerts: '-a', stepMs: 6_000_001, endedMs: 0 },
+  ])('after a step of the clock, an entry is $name', async ({ alerts, stepMs, endedMs }) => {
+    const rig = flushRig(hourly)
+    await rig.flush('+a')
+    await rig.flush(alerts)
+    rig.clock.jumpWall(stepMs)
+    rig.writes.isHolding = true
+    expect(await rig.flush(alerts)).toEqual({ endedMs })
+  })
 
   it("keeps the receiver's data for the notifications of one incident", async () => {
     const rig = flushRig()
@@ -341,9 +335,9 @@ describe('the notification log', () => {
 })
 
 it.each([
-  [true, '+a-b', 1],
-  [false, '+a', 0],
-])('with send_resolved %s, notification and event have the same alerts', async (sendResolved, alerts, resolved) => {
+  { name: 'with send_resolved', sendResolved: true, alerts: '+a-b', resolved: 1 },
+  { name: 'without send_resolved', sendResolved: false, alerts: '+a', resolved: 0 },
+])('notification and event have the same alerts $name', async ({ sendResolved, alerts, resolved }) => {
   const rig = flushRig({ sendResolved })
   await rig.silence('c')
   await rig.flush('+a-b+c')

@@ -109,24 +109,21 @@ describe('writes', () => {
   })
 
   it.each([
-    [0, 16 * mebibyte, false],
-    [0, 16 * mebibyte + 1, true],
-    [4 * mebibyte + 1, 16 * mebibyte + 4, false],
-  ])(
-    'a file of %i bytes that grows to %i is rewritten above four times its size and 16 MiB',
-    async (before, after, isRewritten) => {
-      const disk = newDisk()
-      // Only the sizes matter
-      disk.open = () => ({ writeSynced: async () => {}, sync: async () => {}, close: () => {} })
-      Object.assign(disk, { read: () => new Uint8Array(), rename: () => {} })
-      let rewrites = 0
-      const file = new StateFile({ disk, path }, null, () => (rewrites++, [{ length: before }]))
-      await file.compact()
-      await file.append({ length: after - before })
-      await file.close()
-      expect(rewrites).toBe(isRewritten ? 2 : 1)
-    },
-  )
+    { name: 'kept up to 16 MiB', before: 0, after: 16 * mebibyte, isRewritten: false },
+    { name: 'rewritten above 16 MiB', before: 0, after: 16 * mebibyte + 1, isRewritten: true },
+    { name: 'kept up to four times its size', before: 4 * mebibyte + 1, after: 16 * mebibyte + 4, isRewritten: false },
+  ])('a file is $name', async ({ before, after, isRewritten }) => {
+    const disk = newDisk()
+    // Only the sizes matter
+    disk.open = () => ({ writeSynced: async () => {}, sync: async () => {}, close: () => {} })
+    Object.assign(disk, { read: () => new Uint8Array(), rename: () => {} })
+    let rewrites = 0
+    const file = new StateFile({ disk, path }, null, () => (rewrites++, [{ length: before }]))
+    await file.compact()
+    await file.append({ length: after - before })
+    await file.close()
+    expect(rewrites).toBe(isRewritten ? 2 : 1)
+  })
 })
 
 describe('a disk that fails', () => {

@@ -6,23 +6,28 @@ import { awaitedAlerts } from '../../../../src/alerting/notifying/unconfirmed.ts
 const posted = { identity: { labels: [] }, endsAt: { ms: 99 } }
 
 it.each([
-  [{}, true],
-  [{ resumedMs: 10 }, false],
-  [{ endsAtMs: 10 }, false],
-  [{ endsAtMs: 30 }, true],
-  [{ endsAtMs: 31 }, false],
-  [{ endsAtMs: 0, muteTimeIntervals: ['night'] }, true],
-  [{ others: [posted] }, false],
-  [
-    {
+  { name: 'waits for an alert that was silenced', given: {}, waits: true },
+  { name: 'does not wait for a confirmed alert', given: { resumedMs: 10 }, waits: false },
+  { name: 'does not wait if the silence had already ended', given: { endsAtMs: 10 }, waits: false },
+  { name: 'waits if the silence ends now', given: { endsAtMs: 30 }, waits: true },
+  { name: 'does not wait for a silence that lasts', given: { endsAtMs: 31 }, waits: false },
+  {
+    name: 'waits for an alert that a time interval muted',
+    given: { endsAtMs: 0, muteTimeIntervals: ['night'] },
+    waits: true,
+  },
+  { name: 'does not delay another alert', given: { others: [posted] }, waits: false },
+  {
+    name: 'waits beside resolved and notified alerts',
+    given: {
       others: [
         { ...posted, endsAt: { ms: 30 } },
         { ...posted, isNotified: true },
       ],
     },
-    true,
-  ],
-])('with %j, the group waits: %s', ({ resumedMs = 25, endsAtMs = 20, muteTimeIntervals = [], others = [] }, waits) => {
+    waits: true,
+  },
+])('a group $name', ({ given: { resumedMs = 25, endsAtMs = 20, muteTimeIntervals = [], others = [] }, waits }) => {
   const alert = { ...posted, origin: { seenAtMs: 10 } }
   const group = {
     route: { activeTimeIntervals: [], muteTimeIntervals },

@@ -125,12 +125,12 @@ it('stops waiting for the records of a lost log, but not for those of the new on
 })
 
 it.each([
-  [{ ageMs: 60_000 }, 0, 'durable'],
-  [{ ageMs: 60_001 }, 0, 'UNAVAILABLE'],
-  [{ ageMs: 90_000 }, 90_000, 'durable'],
-  [{ ageMs: 90_000, lateMs: 90_000 }, 0, 'durable'],
-  [{ ageMs: 90_000, lingers: true }, 0, 'durable'],
-])('without an ack, %j with an out-of-order window of %i ms ends as %s', async (batch, windowMs, state) => {
+  { name: 'recent samples are durable', batch: { ageMs: 60_000 }, windowMs: 0, state: 'durable' },
+  { name: 'older samples fail', batch: { ageMs: 60_001 }, windowMs: 0, state: 'UNAVAILABLE' },
+  { name: 'the out-of-order window allows older ones', batch: { ageMs: 90_000 }, windowMs: 90_000, state: 'durable' },
+  { name: "the batch's own window does too", batch: { ageMs: 90_000, lateMs: 90_000 }, windowMs: 0, state: 'durable' },
+  { name: 'a lingering batch is durable', batch: { ageMs: 90_000, lingers: true }, windowMs: 0, state: 'durable' },
+])('without an ack, $name', async ({ batch, windowMs, state }) => {
   const { appender, append, clock, states } = scriptedAppender({ safeAgeMs: 60_000 })
   appender.outOfOrderWindowMs = windowMs
   await clock.advance(1_000)

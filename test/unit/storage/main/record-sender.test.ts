@@ -122,19 +122,16 @@ describe('scrapes', () => {
 })
 
 it.each([
-  [1, [0, 100], 'durable'],
-  [5, [0, 100, 300, 700, 1_500, 3_100], 'durable'],
-  [6, [0, 100, 300, 700, 1_500, 3_100], 'UNAVAILABLE'],
-])(
-  'after %i ambiguous outcomes, the same record was sent at %j ms, and its append is %s',
-  async (count, timesMs, state) => {
-    const { append, clock, responses, sent, states } = scriptedAppender()
-    responses.push(...Array(count).fill(ambiguous))
-    await append()
-    await clock.advance(10_000)
-    expect([sent, states]).toMatchObject([timesMs.map((atMs) => ({ atMs, sequence: 1 })), [state]])
-  },
-)
+  { name: 'is sent again', count: 1, timesMs: [0, 100], state: 'durable' },
+  { name: 'is sent again up to five times', count: 5, timesMs: [0, 100, 300, 700, 1_500, 3_100], state: 'durable' },
+  { name: 'fails after six attempts', count: 6, timesMs: [0, 100, 300, 700, 1_500, 3_100], state: 'UNAVAILABLE' },
+])('after ambiguous outcomes, the same record $name', async ({ count, timesMs, state }) => {
+  const { append, clock, responses, sent, states } = scriptedAppender()
+  responses.push(...Array(count).fill(ambiguous))
+  await append()
+  await clock.advance(10_000)
+  expect([sent, states]).toMatchObject([timesMs.map((atMs) => ({ atMs, sequence: 1 })), [state]])
+})
 
 describe('a record that the log refuses', () => {
   it.each([

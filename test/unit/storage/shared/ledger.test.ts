@@ -66,14 +66,14 @@ describe('a repeated deletion', () => {
 })
 
 it.each([
-  [0, 100, [], [[10, 20]]],
-  [12, 18, ['other'], [[12, 18]]],
-  [20, 100, [], [[20, 20]]],
-  [21, 100, [], []],
-  [0, 100, ['1'], []],
-])('old samples from %i to %i, whose writer knew of %j, get the deletions %j', (startMs, endMs, known, expected) => {
+  { name: 'an earlier deletion', startMs: 0, endMs: 100, known: [], deleted: [[10, 20]] },
+  { name: 'only their part of it', startMs: 12, endMs: 18, known: ['other'], deleted: [[12, 18]] },
+  { name: 'its last millisecond', startMs: 20, endMs: 100, known: [], deleted: [[20, 20]] },
+  { name: 'no deletion of other times', startMs: 21, endMs: 100, known: [], deleted: [] },
+  { name: 'no deletion that their writer knew', startMs: 0, endMs: 100, known: ['1'], deleted: [] },
+])('old samples get $name', ({ startMs, endMs, known, deleted }) => {
   const ledger = [withoutRequest(1), entry('1', 2), entry('2', 6)]
-  expect(spansOf(resolved([reapplying({ startMs, endMs, known })], 5, ledger))).toEqual(expected)
+  expect(spansOf(resolved([reapplying({ startMs, endMs, known })], 5, ledger))).toEqual(deleted)
 })
 
 it.each([
@@ -86,13 +86,13 @@ it.each([
 })
 
 it.each([
-  [{ imports: ['key'] }, undefined, true],
-  [{ imports: ['other'] }, 5, false],
-  [{ arrivedBeforeMs: 6 }, 5, true],
-  [{ arrivedBeforeMs: 5 }, 5, false],
-  [{ arrivedBeforeMs: 5 }, undefined, false],
-])('the deletion %j applies to a foreign block that arrived at %s: %s', (deletion, arrivedMs, expected) => {
-  expect(precedes({ key: 'key', arrivedMs }, deletion)).toBe(expected)
+  { name: 'applies to a block that it lists', deletion: { imports: ['key'] }, arrivedMs: undefined, applies: true },
+  { name: 'spares a block that it does not list', deletion: { imports: ['other'] }, arrivedMs: 5, applies: false },
+  { name: 'applies to a block that arrived earlier', deletion: { arrivedBeforeMs: 6 }, arrivedMs: 5, applies: true },
+  { name: 'spares a block that arrived with it', deletion: { arrivedBeforeMs: 5 }, arrivedMs: 5, applies: false },
+  { name: 'spares a block of unknown arrival', deletion: { arrivedBeforeMs: 5 }, arrivedMs: undefined, applies: false },
+])('a deletion $name', ({ deletion, arrivedMs, applies }) => {
+  expect(precedes({ key: 'key', arrivedMs }, deletion)).toBe(applies)
 })
 
 it.each([

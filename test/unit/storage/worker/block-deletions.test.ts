@@ -57,21 +57,34 @@ it('a deletion survives a crash: its tombstones, its entry in the ledger, and th
 
 it.each([
   // The blocks have all deletions before offset 10
-  ['an old block, and a deletion that is done', {}, null, 9, false],
-  ['an old block, and a new deletion', {}, null, 10, true],
-  ['a block that was cut before the record', {}, 4, 5, true],
-  ['a block that was cut after the record', {}, 12, 12, false],
-  [
-    'a block that an earlier replay cut before the record',
-    { hints: ['other', 'replayed-until-14'] },
-    null,
-    15,
-    true,
-    20,
-  ],
-  ['a block that an earlier replay cut after the record', { hints: ['replayed-until-15'] }, null, 15, false, 20],
-  ['a foreign block with the hint of another log', { hints: ['replayed-until-4'], isForeign: true }, null, 5, false],
-])('%s', (_, kind, cutAt, offset, isDeleted, deletedUntil = 10) => {
+  { name: 'an old block, and a deletion that is done', kind: {}, cutAt: null, offset: 9, isDeleted: false },
+  { name: 'an old block, and a new deletion', kind: {}, cutAt: null, offset: 10, isDeleted: true },
+  { name: 'a block that was cut before the record', kind: {}, cutAt: 4, offset: 5, isDeleted: true },
+  { name: 'a block that was cut after the record', kind: {}, cutAt: 12, offset: 12, isDeleted: false },
+  {
+    name: 'a block that an earlier replay cut before the record',
+    kind: { hints: ['other', 'replayed-until-14'] },
+    cutAt: null,
+    offset: 15,
+    isDeleted: true,
+    deletedUntil: 20,
+  },
+  {
+    name: 'a block that an earlier replay cut after the record',
+    kind: { hints: ['replayed-until-15'] },
+    cutAt: null,
+    offset: 15,
+    isDeleted: false,
+    deletedUntil: 20,
+  },
+  {
+    name: 'a foreign block with the hint of another log',
+    kind: { hints: ['replayed-until-4'], isForeign: true },
+    cutAt: null,
+    offset: 5,
+    isDeleted: false,
+  },
+])('$name', ({ kind, cutAt, offset, isDeleted, deletedUntil = 10 }) => {
   const { deletions, blocks, manifests } = started({ kinds: [kind], deletedUntil })
   if (cutAt !== null) deletions.wasCut(blocks[0], cutAt)
   deletions.apply(0, offset, at(2), 0)
@@ -88,13 +101,30 @@ it('a block gets a hint only if the replay has yet to reach deletions that count
 })
 
 it.each([
-  [false, [[1, 3], [1, 3]], [1, 0, 0]],
-  [true, [[1, 3], [1, 2, 3]], [0, 1, 1]],
-])('in a hive (%s), the ledger decides on foreign blocks', (isInHive, times, counts) => {
+  {
+    name: 'changed at once on a lone server',
+    isInHive: false,
+    times: [
+      [1, 3],
+      [1, 3],
+    ],
+    counts: { hidden: 1, inForeign: 0, passedOn: 0 },
+  },
+  {
+    name: 'left to the ledger in a hive',
+    isInHive: true,
+    times: [
+      [1, 3],
+      [1, 2, 3],
+    ],
+    counts: { hidden: 0, inForeign: 1, passedOn: 1 },
+  },
+])('foreign blocks are $name', ({ isInHive, times, counts }) => {
   const { deletions, blocks, seen } = started({ kinds: [{}, { isForeign: true }], isInHive })
   deletions.apply(0, 1, at(2), 0)
-  expect([blocks.map(timesIn), [seen.hidden, seen.inForeign, seen.passedOn].map(({ length }) => length)]).toEqual([times, counts])
-}) // prettier-ignore
+  expect(blocks.map(timesIn)).toEqual(times)
+  for (const [effect, count] of Object.entries(counts)) expect(seen[effect], effect).toHaveLength(count)
+})
 
 it('a deletion does not cover foreign blocks that arrive later, whatever the clock of its writer says', async () => {
   const { deletions, manifests, clock } = started({ kinds: [] })

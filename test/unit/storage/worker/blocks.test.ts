@@ -69,11 +69,11 @@ function start(worker = 0) {
 }
 
 it.each([
-  [0, 99, false],
-  [0, 100, true],
-  [199, 300, true],
-  [200, 300, false],
-])('a block overlaps %i to %i: %s', (startMs, endMs, overlaps) => {
+  { name: 'misses a range before it', startMs: 0, endMs: 99, overlaps: false },
+  { name: 'overlaps at its first time', startMs: 0, endMs: 100, overlaps: true },
+  { name: 'overlaps at its last time', startMs: 199, endMs: 300, overlaps: true },
+  { name: 'misses a range after it', startMs: 200, endMs: 300, overlaps: false },
+])('a block $name', ({ startMs, endMs, overlaps }) => {
   const { blocks, add, names } = start()
   add('a', 0)
   expect([blocks.overlap(startMs, endMs), names(startMs, endMs)]).toEqual([overlaps, overlaps ? ['a'] : []])
@@ -134,10 +134,10 @@ it('notes in the manifest what retention has dropped, and tells running queries'
 })
 
 it.each([
-  [0, null, true],
-  [1, 0, true],
-  [1, null, false],
-])('worker %i stops serving a damaged block of shard %s, and renames it: %s', (worker, shard, isRenamed) => {
+  { name: 'the first worker renames a foreign one', worker: 0, shard: null, isRenamed: true },
+  { name: 'the worker of its shard renames it', worker: 1, shard: 0, isRenamed: true },
+  { name: 'other workers do not rename a foreign one', worker: 1, shard: null, isRenamed: false },
+])('a damaged block is no longer served, and $name', ({ worker, shard, isRenamed }) => {
   const { disk, blocks, add } = start(worker)
   const ulid = add('a', shard)
   const [block] = blocks.all()

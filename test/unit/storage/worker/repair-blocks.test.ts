@@ -75,11 +75,11 @@ function start() {
 }
 
 it.each([
-  [0, 299, 3, 0],
-  [0, 300, 3, 1],
-  [150, 200, 2, 0],
-  [101, 199, 1, 0],
-])('from %i to %i, extracts %i samples of own blocks and %i of the head', async (startMs, endMs, ofBlocks, ofHead) => {
+  { name: 'only own blocks before the head begins', startMs: 0, endMs: 299, ofBlocks: 3, ofHead: 0 },
+  { name: 'the head too from its first sample', startMs: 0, endMs: 300, ofBlocks: 3, ofHead: 1 },
+  { name: 'both ends of the range', startMs: 150, endMs: 200, ofBlocks: 2, ofHead: 0 },
+  { name: 'nothing outside the range', startMs: 101, endMs: 199, ofBlocks: 1, ofHead: 0 },
+])('extracts $name', async ({ startMs, endMs, ofBlocks, ofHead }) => {
   const { disk, state, shard, add, count, extracted } = start()
   add([100, 150])
   add([150, 200])
@@ -137,10 +137,10 @@ it('starts over when a block is closed', () => {
 })
 
 it.each([
-  [true, 1, true],
-  [true, 0, false],
-  [false, 1, false],
-])('starts over only after newly found damage: %#', (isDamage, found, retries) => {
+  { name: 'starts over after new damage', isDamage: true, found: 1, retries: true },
+  { name: 'fails after known damage', isDamage: true, found: 0, retries: false },
+  { name: 'fails after other errors', isDamage: false, found: 1, retries: false },
+])('$name', ({ isDamage, found, retries }) => {
   const { state } = start()
   state.damage.note = () => ((state.damage.found += found), isDamage)
   let attempts = 0

@@ -46,17 +46,15 @@ it.each(Object.keys(loads))('a shard that is loaded %s can be queried, and repor
 })
 
 it.each([
-  // when, shard, shards at first, modulus in the snapshot, requested modulus, resulting modulus, whether series are
-  // removed
-  ['at the start', 2, 2, 1, 1, 4, true],
-  ['at the start', 0, 2, 1, 1, 2, false],
-  ['at the start', 0, 2, 4, 1, 4, false],
-  ['later', 0, 2, 1, 4, 4, true],
-  ['later', 0, 1, 2, 4, 4, true],
+  { when: 'at the start', id: 2, total: 2, storedModulus: 1, leastModulus: 1, modulus: 4, isNarrowed: true },
+  { when: 'at the start', id: 0, total: 2, storedModulus: 1, leastModulus: 1, modulus: 2, isNarrowed: false },
+  { when: 'at the start', id: 0, total: 2, storedModulus: 4, leastModulus: 1, modulus: 4, isNarrowed: false },
+  { when: 'later', id: 0, total: 2, storedModulus: 1, leastModulus: 4, modulus: 4, isNarrowed: true },
+  { when: 'later', id: 0, total: 1, storedModulus: 2, leastModulus: 4, modulus: 4, isNarrowed: true },
 ])(
-  '%s, shard %i of %i with modulus %i, at least %i, gets modulus %i',
-  (when, id, total, stored, least, modulus, isNarrowed) => {
-    const { shard, sent } = loads[when](saved(id, stored), id, total, least)
+  '$when, shard $id of $total with modulus $storedModulus, at least $leastModulus, gets modulus $modulus',
+  ({ when, id, total, storedModulus, leastModulus, modulus, isNarrowed }) => {
+    const { shard, sent } = loads[when](saved(id, storedModulus), id, total, leastModulus)
     expect([sent[0].modulus, Object.keys(timesOf(shard))]).toEqual([modulus, isNarrowed ? namesOf(id, modulus) : names])
   },
 )

@@ -180,16 +180,25 @@ it('applies deletions to the head and passes them on, except repeats of those in
 describe('exemplars', () => {
   const { stored, dropped } = decision
   it.each([
-    [10, 1, 1, [stored, stored, dropped, dropped, dropped]],
-    [0, 0, 0, [stored, stored, stored, stored, dropped]],
-  ])(
-    'with room for %i, remote write gets neither repeated nor late ones, nor those without a series',
-    (exemplarsMax, size, late, all) => {
-      const { shard, exemplars } = startParts(undefined, { exemplarsMax })
-      const { counts } = applyNext(shard, { ...first, exemplars: [[0, 5], [0, 5], [0, 4], [7, 6]] }) // prettier-ignore
-      expect([exemplars.size, counts[counted.exemplarsOutOfOrder], lastDecisions(shard)]).toEqual([size, late, all])
+    {
+      name: 'neither repeated nor late ones, nor those without a series',
+      exemplarsMax: 10,
+      size: 1,
+      late: 1,
+      decisions: [stored, stored, dropped, dropped, dropped],
     },
-  )
+    {
+      name: 'all that have a series if none are stored',
+      exemplarsMax: 0,
+      size: 0,
+      late: 0,
+      decisions: [stored, stored, stored, stored, dropped],
+    },
+  ])('remote write gets $name', ({ exemplarsMax, size, late, decisions }) => {
+    const { shard, exemplars } = startParts(undefined, { exemplarsMax })
+    const { counts } = applyNext(shard, { ...first, exemplars: [[0, 5], [0, 5], [0, 4], [7, 6]] }) // prettier-ignore
+    expect([exemplars.size, counts[counted.exemplarsOutOfOrder], lastDecisions(shard)]).toEqual([size, late, decisions])
+  })
 
   it('of an HA pair come only from the server whose samples are stored', () => {
     const { shard, exemplars } = startParts()
@@ -246,11 +255,16 @@ describe('a clock check', () => {
   }
 
   it.each([
-    [setBackMsMax - 1, {}, 0],
-    [setBackMsMax, { isMarked: false }, 0],
-    [setBackMsMax, {}, 3],
-    [0, { cutUntil: nowMs + setBackMsMax }, 3],
-  ])('of a shard that is %i ms ahead, with %j, leaves it rewound at offset %i', (aheadMs, given, rewoundAt) => {
+    { name: 'that is slightly ahead does not rewind it', aheadMs: setBackMsMax - 1, given: {}, rewoundAt: 0 },
+    { name: 'does not rewind it without a mark', aheadMs: setBackMsMax, given: { isMarked: false }, rewoundAt: 0 },
+    { name: 'that is far ahead rewinds it', aheadMs: setBackMsMax, given: {}, rewoundAt: 3 },
+    {
+      name: 'whose blocks are far ahead rewinds it',
+      aheadMs: 0,
+      given: { cutUntil: nowMs + setBackMsMax },
+      rewoundAt: 3,
+    },
+  ])('of a shard $name', ({ aheadMs, given, rewoundAt }) => {
     expect(restarted(checked(aheadMs, given)).shard.rewoundAt).toBe(rewoundAt)
   })
 

@@ -7,49 +7,43 @@ import { Shard } from '../../../../src/storage/worker/shard.ts'
 import { applyNext, deletionOf, startParts, timesOf, windowMs } from '../../../support/storage/worker-parts.ts'
 
 it.each([
-  [170_000, false, false],
-  [170_001, true, false],
-  [180_000, true, false],
-  [180_001, true, true],
-])(
-  'with samples that span %i ms of windows of two minutes, a cut is near: %s, and due: %s',
-  (spanMs, isNear, isDue) => {
-    const { shard } = startParts()
-    applyNext(shard, {
-      names: ['a'],
-      samples: [
-        [0, 250_000],
-        [0, 250_000 + spanMs],
-      ],
-    })
-    expect([shard.cutIsNear, shard.windowPassed, shard.windowStart, shard.minValidMs]).toEqual([
-      isNear,
-      isDue,
-      240_000,
-      190_000 + spanMs,
-    ])
-  },
-)
+  { name: 'not near at first', spanMs: 170_000, isNear: false, isDue: false },
+  { name: 'near in the last ten seconds', spanMs: 170_001, isNear: true, isDue: false },
+  { name: 'not due at a window and a half', spanMs: 180_000, isNear: true, isDue: false },
+  { name: 'due after that', spanMs: 180_001, isNear: true, isDue: true },
+])('with windows of two minutes, a cut is $name', ({ spanMs, isNear, isDue }) => {
+  const { shard } = startParts()
+  applyNext(shard, {
+    names: ['a'],
+    samples: [
+      [0, 250_000],
+      [0, 250_000 + spanMs],
+    ],
+  })
+  expect([shard.cutIsNear, shard.windowPassed, shard.windowStart, shard.minValidMs]).toEqual([
+    isNear,
+    isDue,
+    240_000,
+    190_000 + spanMs,
+  ])
+})
 
 it.each([
-  [1e6, 119_999, false],
-  [500, 119_999, true],
-  [500, 120_000, false],
-])(
-  'with %i bytes of memory, the window of a sample at %i is cut as soon as it is closed: %s',
-  (headBytesMax, oldestMs, isDue) => {
-    const { shard } = startParts()
-    applyNext(shard, {
-      names: ['a'],
-      samples: [
-        [0, oldestMs],
-        [0, 180_000],
-      ],
-      limits: { headBytesMax },
-    })
-    expect(shard.windowPassed).toBe(isDue)
-  },
-)
+  { name: 'waits if there is enough memory', headBytesMax: 1e6, oldestMs: 119_999, isDue: false },
+  { name: 'is cut early if memory is short', headBytesMax: 500, oldestMs: 119_999, isDue: true },
+  { name: 'is not cut before it is closed', headBytesMax: 500, oldestMs: 120_000, isDue: false },
+])('a window $name', ({ headBytesMax, oldestMs, isDue }) => {
+  const { shard } = startParts()
+  applyNext(shard, {
+    names: ['a'],
+    samples: [
+      [0, oldestMs],
+      [0, 180_000],
+    ],
+    limits: { headBytesMax },
+  })
+  expect(shard.windowPassed).toBe(isDue)
+})
 
 it('a cut drops old samples and the series that nobody uses, and its window stays closed after a restart', () => {
   const { shard, exemplars, snapshots, disk } = startParts()

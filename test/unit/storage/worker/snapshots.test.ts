@@ -252,9 +252,9 @@ describe('saving a shard', () => {
 })
 
 it.each([
-  [1, [1], [1, 2]],
-  [2, [1, 2], [2, 3]],
-])('replaces the snapshots that are ahead of a log which now ends at %i', async (last, files, trim) => {
+  { name: 'before them', last: 1, files: [1], trim: [1, 2] },
+  { name: 'at the older one', last: 2, files: [1, 2], trim: [2, 3] },
+])('replaces the snapshots that are ahead of a log which now ends $name', async ({ last, files, trim }) => {
   const worker = started()
   for (const timeMs of [41, 42]) {
     worker.snapshots.now(worker.shard)

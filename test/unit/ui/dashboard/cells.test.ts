@@ -2,11 +2,35 @@ import { expect, it } from 'vitest'
 import { cellsOf, fontSizeOf, nameWithin } from '../../../../src/ui/dashboard/panels/cells.ts'
 
 it.each([
-  ['one number fills its panel', 180, 30, 1, { columns: 1, width: 180, height: 30 }],
-  ['a wide panel has one line', 1212, 100, 4, { columns: 4, width: 300, height: 100 }],
-  ['a tall panel has one column', 180, 412, 4, { columns: 1, width: 180, height: 100 }],
-  ['too many numbers overflow downwards', 224, 100, 25, { columns: 3, width: 72, height: 44 }],
-])('%s', (_, width, height, count, expected) => {
+  {
+    name: 'one number fills its panel',
+    width: 180,
+    height: 30,
+    count: 1,
+    expected: { columns: 1, width: 180, height: 30 },
+  },
+  {
+    name: 'a wide panel has one line',
+    width: 1212,
+    height: 100,
+    count: 4,
+    expected: { columns: 4, width: 300, height: 100 },
+  },
+  {
+    name: 'a tall panel has one column',
+    width: 180,
+    height: 412,
+    count: 4,
+    expected: { columns: 1, width: 180, height: 100 },
+  },
+  {
+    name: 'too many numbers overflow downwards',
+    width: 224,
+    height: 100,
+    count: 25,
+    expected: { columns: 3, width: 72, height: 44 },
+  },
+])('$name', ({ width, height, count, expected }) => {
   expect(cellsOf({ width, height }, count, 2.2, { width: 72, height: 44 })).toEqual(expected)
 })
 

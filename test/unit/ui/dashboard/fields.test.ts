@@ -123,14 +123,14 @@ it('lines stand on each other, some below zero, and each unit has a scale', () =
 })
 
 it.each([
-  ['^(web|db)-\\d+$', 40, true],
-  ['.*Busy.*', 40, true],
-  ['(a+)+$', 30, false],
-  ['(a|aa)*$', 30, false],
-  ['(.*)(.*)(.*)(.*)x', 60, false],
-  ['[(*+]+', 60, true],
-])('%s on %s letters may run on the page: %s', (pattern, length, expected) => {
-  expect(isQuick(pattern, length)).toBe(expected)
+  { pattern: '^(web|db)-\\d+$', length: 40, mayRun: true },
+  { pattern: '.*Busy.*', length: 40, mayRun: true },
+  { pattern: '(a+)+$', length: 30, mayRun: false },
+  { pattern: '(a|aa)*$', length: 30, mayRun: false },
+  { pattern: '(.*)(.*)(.*)(.*)x', length: 60, mayRun: false },
+  { pattern: '[(*+]+', length: 60, mayRun: true },
+])('$pattern on $length letters may run on the page: $mayRun', ({ pattern, length, mayRun }) => {
+  expect(isQuick(pattern, length)).toBe(mayRun)
 })
 
 it('a pattern without slashes must match the whole name', () => {
