@@ -27,7 +27,9 @@ export function Article({ name, entries }: Readonly<{ name: string; entries: rea
 
   // The browser has looked for the anchor before the page was there
   const address = useAddress()
-  useLayoutEffect(() => void document.getElementById(location.hash.slice(1))?.scrollIntoView(), [page, address])
+  useLayoutEffect(() => {
+    document.getElementById(location.hash.slice(1))?.scrollIntoView()
+  }, [page, address])
 
   if (page === undefined) return null
 

@@ -15,7 +15,9 @@ export function SearchResults({ query }: Readonly<{ query: string }>) {
   const hits = useMemo(() => search.answer?.(query, { hitsMax, needsAllWords: false }), [search.answer, query])
 
   // The search field stays in view far down a page
-  useEffect(() => void scrollTo(0, 0), [query])
+  useEffect(() => {
+    scrollTo(0, 0)
+  }, [query])
 
   return (
     <LoadBoundary of={[search]}>
