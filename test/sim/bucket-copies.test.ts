@@ -155,7 +155,9 @@ describe.each(['backup', 'disk'])('a copy from a %s', (source) => {
     await expect(copy.runTool(releaseLabels, { label: us })).rejects.toThrow('no server has had exactly these labels')
     original.system.end()
     await copy.scrape(0.25)
-    expect(await copy.runTool(releaseLabels, { label: eu, dryRun: true })).toContain('nothing is changed')
+    // Without a probe, a crashed server looks like an idle one
+    await expect(copy.runTool(releaseLabels, { label: eu, dryRun: true })).rejects.toThrow('may be running')
+    expect(await copy.runTool(releaseLabels, { label: eu, dryRun: true, force: true })).toContain('nothing is changed')
     await copy.scrape(0.25)
     expect(await copy.problems()).toEqual([refused])
     for (let i = 0; i < 2; i++) await copy.runTool(releaseLabels, { label: eu, force: true })

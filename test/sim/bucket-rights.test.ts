@@ -85,8 +85,9 @@ it('an idle server writes nothing, but shows a tool that it is running', async (
   const written = []
   server.store.onWrite = (_, path) => written.push(path)
   await server.system.world.clock.advance(24 * hour)
+  await expect(server.runTool(releaseLabels, { label: eu, dryRun: true })).rejects.toThrow('may be running')
+  expect(await server.runTool(releaseLabels, { label: eu, dryRun: true, force: true })).toContain('nothing is changed')
   expect(written).toEqual([])
-  expect(await server.runTool(releaseLabels, { label: eu, dryRun: true })).toContain('may be running')
   await expect(server.runTool(releaseLabels, { label: eu })).rejects.toThrow('was running at')
 })
 

@@ -162,7 +162,9 @@ class Life {
     const before = await bucket.records()
     for (const wrong of [{ cluster: clusters[name] }, { ...flags[name], env: 'prdo' }])
       expect(await bucket.runTool(tool, { ...flags, [name]: wrong }, clock), 'wrong labels').toContain('cannot')
-    expect(await bucket.runTool(tool, { ...flags, dryRun: true }, clock), 'a dry run').toBe(0)
+    const dryRun = await bucket.runTool(tool, { ...flags, dryRun: true }, clock)
+    // A dry run cannot tell a crashed server from an idle one
+    expect(dryRun, 'a dry run').toBeOneOf([0, expect.stringContaining('may be running')])
     expect(await bucket.records(), 'a command without an effect').toEqual(before)
     for (let i = 0; i < times; i++) expect(await bucket.runTool(tool, flags, clock), 'a right command').toBe(0)
   }

@@ -21,6 +21,8 @@ export type ReleaseFlags = Readonly<{ label: Readonly<Record<string, string>>; d
 
 type CheckFlags = Pick<ReleaseFlags, 'dryRun' | 'force'>
 
+type Liveness = Readonly<{ kind: 'stopped' } | { kind: 'running' | 'unknown'; claim: Claim }>
+
 const probeWaitMs = 1.5 * renewEveryMsUsual
 const pollEveryMs = 5_000
 
@@ -39,7 +41,12 @@ export async function releaseLabels(
   // A server that has changed its labels still holds the old ones. If it is running, it gives up only those.
   const present = lineageOf(catalog, Infinity).presentOf(labels)
   const successors = labelsEqual(present, labels) ? [] : holdersOf(present, catalog.claims)
-  const isReuse = (await findRunning(successors, opened, flags, print)) !== undefined
+  const successor = await livenessOf(successors, opened, flags, print)
+  if (successor.kind === 'unknown')
+    print(
+      `warning: a server with the labels ${printLabels(present)} may be running. Only a run without --dry-run and --force checks that`,
+    )
+  const isReuse = successor.kind === 'running'
   if (isReuse)
     print(
       `${printLabels(present)} keeps running, and reads its past from the blocks of ${name} until their next owner removes them`,
@@ -77,9 +84,18 @@ export async function refuseIfRunning(
   flags: CheckFlags,
   print: (line: string) => void,
 ): Promise<void> {
-  const running = flags.force ? undefined : await findRunning(claims, opened, flags, print)
-  if (running === undefined) return
-  const evidence = `a server with the labels ${printLabels(running.labels)} was running at ${new Date(running.renewedMs).toISOString()}`
+  if (flags.force) return
+  const liveness = await livenessOf(claims, opened, flags, print)
+  if (liveness.kind === 'stopped') return
+
+  const server = `a server with the labels ${printLabels(liveness.claim.labels)}`
+  if (liveness.kind === 'unknown')
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      `cannot ${action}: ${server} may be running, which only a run without --dry-run can check. If it is gone, add --force`,
+    )
+
+  const evidence = `${server} was running at ${new Date(liveness.claim.renewedMs).toISOString()}`
   throw new PromhiveError(
     'UNAVAILABLE',
     `cannot ${action}: ${evidence}. Stop it, and wait three minutes or add --force`,
@@ -87,22 +103,19 @@ export async function refuseIfRunning(
 }
 
 /** An idle server renews its claim only after a probe. A dry run writes none, and --force does not wait for one. */
-async function findRunning(
+async function livenessOf(
   claims: readonly Claim[],
   { bucket, ports: { clock } }: OpenedBucket,
   { dryRun, force }: CheckFlags,
   print: (line: string) => void,
-): Promise<Claim | undefined> {
+): Promise<Liveness> {
   const open = claims.filter(({ isStopped, isReleased }) => !isStopped && !isReleased)
   let running = runningAmong(open, clock.nowMs())
-  if (running !== undefined || open.length === 0 || force) return running
+  if (running !== undefined) return { kind: 'running', claim: running }
+  if (open.length === 0 || force) return { kind: 'stopped' }
+  if (dryRun) return { kind: 'unknown', claim: open[0]! }
+
   const { labels } = open[0]!
-  if (dryRun) {
-    print(
-      `warning: a server with the labels ${printLabels(labels)} may be running. Only a run without --dry-run and --force checks that`,
-    )
-    return undefined
-  }
   print(`waiting up to ${probeWaitMs / 1000} seconds to see whether ${printLabels(labels)} is running`)
   await probe(bucket, open)
   const isRenewed = (claim: Claim): boolean =>
@@ -111,5 +124,5 @@ async function findRunning(
     await clock.sleep(pollEveryMs)
     running = holdersOf(labels, await readClaims(bucket, labels)).find(isRenewed)
   }
-  return running
+  return running === undefined ? { kind: 'stopped' } : { kind: 'running', claim: running }
 }
