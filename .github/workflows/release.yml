@@ -76,6 +76,9 @@ jobs:
         with:
           path: packages
           merge-multiple: true
+      - name: List the checksums of the packages and images of both processors
+        working-directory: packages
+        run: sha256sum *.deb *.tar.gz *.tgz > sha256sums.txt
       - run: gh release create "$GITHUB_REF_NAME" packages/* --draft --verify-tag --notes 'See CHANGELOG.md.'
         env:
           GH_TOKEN: ${{ github.token }}

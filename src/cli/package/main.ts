@@ -32,10 +32,16 @@ const architecture = process.arch === 'x64' ? 'amd64' : 'arm64'
 const name = `promhive-${version}.linux-${architecture}`
 const stage = mkdtempSync(join(tmpdir(), 'promhive-package-'))
 
+/** Lines for `sha256sum --check`. */
+const checksums: string[] = []
+
 function writeWithChecksum(file: string, write: (path: string) => unknown): void {
   const path = resolve(output, file)
   write(path)
-  writeFileSync(`${path}.sha256`, `${hash('sha256', readFileSync(path))}  ${file}\n`)
+
+  const checksum = `${hash('sha256', readFileSync(path))}  ${file}\n`
+  checksums.push(checksum)
+  writeFileSync(`${path}.sha256`, checksum)
   console.log(path)
 }
 
@@ -65,6 +71,8 @@ try {
         compression: quick ? 'none' : 'xz',
       }),
     )
+
+  writeFileSync(resolve(output, 'sha256sums.txt'), checksums.join(''))
 } finally {
   rmSync(stage, { recursive: true, force: true })
 }
