@@ -6,8 +6,11 @@ import type { ConfigProblem } from '../schema/problem.ts'
 export type ConfigFiles = Readonly<{
   /** Throws if the file can't be read. */
   readFile: (path: string) => Uint8Array
-  /** The matching files, sorted. As in Prometheus, a directory that may not be read is skipped with a warning. */
-  glob: (pattern: string, warn?: (warning: string) => void) => readonly string[]
+  /**
+   * The matching files, sorted. As in Prometheus, a directory that may not be read is skipped. `warn` then gets the
+   * absolute path at and below which the matches are unknown.
+   */
+  glob: (pattern: string, warn?: (warning: string, path: string) => void) => readonly string[]
 }>
 
 /** Returns the text of a file, or null after reporting a problem. */

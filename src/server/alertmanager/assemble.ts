@@ -33,7 +33,7 @@ import { buildInfo } from '../prometheus/build-info.ts'
 import { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 import { EmbeddedPeer } from '../../../actors/alertmanager/embedded-peer.ts'
 import { ownAlertmanager, type OwnAlertmanager } from '../../../actors/alertmanager/own-alertmanager.ts'
-import { openConfiguredReceivers, type ReceiverOpening } from './receivers.ts'
+import { receiverOpener, type ReceiverOpening } from './receivers.ts'
 import type { AlertmanagerSettings } from './settings.ts'
 import { storageProblems, type Notices, type StateFileName } from '../../alerting/storage-problems.ts'
 
@@ -160,13 +160,12 @@ export async function openAlertmanager(
         onSwept: () => void alerts!.compact(),
       },
     }),
-    openReceivers: (loaded, used) =>
-      openConfiguredReceivers(loaded, used, {
-        ...ports.receivers,
-        clock,
-        logger: logger.child({ component: 'notify' }),
-        externalUrl: options.externalUrl,
-      }),
+    openReceivers: receiverOpener({
+      ...ports.receivers,
+      clock,
+      logger: logger.child({ component: 'notify' }),
+      externalUrl: options.externalUrl,
+    }),
   })
   const decisionsFile = new DecisionsFile(
     { disk, path: `${dataDirectory}/decisions.json`, clock, logger, everyMs: flags['data.maintenance-interval'] },

@@ -25,12 +25,14 @@ export function checked(path: string, { config, problems }: AlertmanagerLoadResu
   )
 }
 
+export type LoadedTemplates = Readonly<{ templates: Templates; paths: readonly string[] }>
+
 export function loadTemplates(
   config: AlertmanagerConfig,
   templateFiles: ConfigFiles,
   clock: Clock,
   localZone?: TimeZone,
-): Templates {
+): LoadedTemplates {
   const files = config.templates
     .flatMap((pattern) => templateFiles.glob(pattern))
     .map((path) => {
@@ -48,7 +50,7 @@ export function loadTemplates(
   const opened = openTemplates(config.saved?.templateFiles ?? files, clock, localZone)
   if (opened.kind === 'failed')
     throw new PromhiveError('CONFIG_INVALID', `cannot load the template file ${opened.path}: ${opened.message}`)
-  return opened.templates
+  return { templates: opened.templates, paths: files.map(({ path }) => path) }
 }
 
 /** Loads what an embedded Alertmanager needs to start. */

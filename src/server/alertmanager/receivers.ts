@@ -8,7 +8,8 @@ import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-
 import type { ConfigFiles } from '../../config/config-files.ts'
 import { labelsFromObject } from '../../model/labels.ts'
 import type { OpenedReceivers } from '../../../actors/alertmanager/alertmanager.ts'
-import { loadTemplates } from './config-file.ts'
+import { SkippedDirectories } from '../skipped-directories.ts'
+import { loadTemplates, type LoadedTemplates } from './config-file.ts'
 import type { Receiver } from '../../alerting/notification.ts'
 
 export type ReceiverOpening = Omit<ReceiverDependencies, 'templates'> &
@@ -24,16 +25,32 @@ export type ReceiverOpening = Omit<ReceiverDependencies, 'templates'> &
     standIn?: ((receiver: Receiver) => Receiver) | undefined
   }>
 
-/** @throws PromhiveError CONFIG_INVALID if a template file cannot be read, or is invalid. */
-export function openConfiguredReceivers(
+type OpenReceivers = (config: AlertmanagerConfig, used: ReadonlySet<string>) => OpenedReceivers
+
+/** The result throws CONFIG_INVALID if a template file cannot be read, or is invalid. */
+export function receiverOpener(deps: ReceiverOpening): OpenReceivers {
+  let pathsInUse: readonly string[] = []
+
+  return (config, used) => {
+    const skipped = new SkippedDirectories(deps.templateFiles)
+    const { templates, paths } = loadTemplates(config, skipped.files, deps.clock, deps.localZone)
+    skipped.refuseLoss(pathsInUse, paths)
+    for (const warning of skipped.warnings) deps.logger.warn({}, warning)
+
+    const opened = openWithTemplates(config, used, templates, deps)
+    // A configuration that was saved by API has no files, and is used beside the main one
+    if (config.saved === undefined) pathsInUse = paths
+    return opened
+  }
+}
+
+function openWithTemplates(
   config: AlertmanagerConfig,
   used: ReadonlySet<string>,
+  templates: LoadedTemplates['templates'],
   deps: ReceiverOpening,
 ): OpenedReceivers {
-  const { templateFiles, localZone, externalUrl, clock, logger, standIn = (receiver) => receiver } = deps
-  const glob = (pattern: string): readonly string[] =>
-    templateFiles.glob(pattern, (warning) => logger.warn({}, warning))
-  const templates = loadTemplates(config, { ...templateFiles, glob }, clock, localZone)
+  const { externalUrl, logger, standIn = (receiver) => receiver } = deps
   const confined = config.saved && confinedPorts(deps, deps.destinations ?? new Destinations([]))
   return {
     receivers: new Map(

@@ -1,6 +1,6 @@
 // Reads configuration files and resolves globs on the disk, for src/config.
 import { globSync, lstatSync, readFileSync, statSync } from 'node:fs'
-import { normalize, resolve, sep } from 'node:path'
+import { basename, dirname, normalize, resolve, sep } from 'node:path'
 import type { ConfigFiles } from '../../config/config-files.ts'
 import { limits } from '../../base/limits.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -10,6 +10,8 @@ import { isForeignFile } from '../../ports/foreign-files.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
 
 type OnError = (path: string, thrown: unknown) => void
+
+const specialCharacter = /[*?[\\{(]/
 
 export const nodeConfigFiles: ConfigFiles = {
   readFile(path) {
@@ -30,25 +32,34 @@ export const nodeConfigFiles: ConfigFiles = {
       sep !== '/' || /\*\*|\[!|\[\[:|[{(]|^[^*?[\\]*$/.test(pattern) ? [asInShells, asInGo] : [asInGo, asInShells]
     let found = first(pattern, onError)
     if (found.length === 0) found = second(pattern, onError)
-    for (const warning of warnings.values()) warn?.(warning)
+    for (const [path, warning] of warnings) warn?.(warning, path)
     const named = pattern.split('/')
     const isWanted = (name: string): boolean => !isForeignFile(name) || named.includes(name)
     return found.filter((path) => path.split('/').every(isWanted))
   },
 }
 
-/** Node's own function takes every error for an absent file. So the place at which it begins is examined first. */
+/** Node's own function takes every error for an absent file. So each directory on its way is examined first. */
 function asInShells(pattern: string, onError: OnError): string[] {
-  const special = pattern.search(/[*?[\\{(]/)
-  const start = special < 0 ? pattern : pattern.slice(0, pattern.lastIndexOf('/', special) + 1) || '.'
-  try {
-    if (special < 0) lstatSync(start)
-    else nodeDisk().list(start)
-  } catch (thrown) {
-    if (!isAbsent(thrown)) onError(start, thrown)
-    if (special < 0) return []
+  const examine = (path: string, read: () => unknown): boolean => {
+    try {
+      read()
+      return true
+    } catch (thrown) {
+      if (!isAbsent(thrown)) onError(path, thrown)
+      return false
+    }
   }
-  return special < 0 ? [normalize(pattern)] : globSync(pattern).sort()
+
+  if (!specialCharacter.test(pattern)) return examine(pattern, () => lstatSync(pattern)) ? [normalize(pattern)] : []
+
+  const name = basename(pattern)
+  for (const directory of asInShells(dirname(pattern), onError)) {
+    // A plain name can be found without the permission to list its directory
+    if (specialCharacter.test(name)) examine(directory, () => nodeDisk().list(directory))
+    else examine(directory, () => lstatSync(`${directory}/${name}`))
+  }
+  return globSync(pattern).sort()
 }
 
 /**

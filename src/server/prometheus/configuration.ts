@@ -16,6 +16,7 @@ import { loadConfigSteps, type PrometheusConfig } from '../../config/prometheus-
 import { loadRuleFilesSteps, type KnownRuleFiles } from '../../config/rule-files.ts'
 import { configFeatures, type FeatureName } from '../../config/features.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
+import { SkippedDirectories } from '../skipped-directories.ts'
 import { nodeConfigFiles } from './config-files.ts'
 import { ruleChecks } from './rule-checks.ts'
 import type { Loaded } from '../../config/loaded.ts'
@@ -72,14 +73,13 @@ export function* loadConfigurationSteps(
   before: Loaded | null,
   source = nodeConfigFiles,
 ): Steps<Loaded> {
-  const skipped: string[] = []
-  const files = readingOnce({
-    ...source,
-    glob: (pattern, warn = (warning) => void skipped.push(warning)) => source.glob(pattern, warn),
-  })
+  const skipped = new SkippedDirectories(source)
+  const files = readingOnce(skipped.files)
   const config = yield* readConfig(settings, files, before?.config)
   const loaded = yield* withRules(settings, config, files, before?.ruleFiles ?? new Map())
-  return { ...loaded, warnings: [...loaded.warnings, ...skipped] }
+
+  if (before !== null) skipped.refuseLoss(before.checksums.keys(), loaded.checksums.keys())
+  return { ...loaded, warnings: [...loaded.warnings, ...skipped.warnings] }
 }
 
 /** Caches contents for one load, so that parsing and checksums see the same version of each file. */

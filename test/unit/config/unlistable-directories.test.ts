@@ -28,6 +28,7 @@ function check(pattern, code) {
 
 const patterns = [
   ['*/*.yml', [`${root}/team/a.yml`]],
+  ['*/*.{yml,yaml}', [`${root}/team/a.yml`]],
   ['restricted/*.yml', []],
   ['restricted/*.{yml,yaml}', []],
 ]

@@ -43,9 +43,17 @@ export function checkConfig(files: readonly string[], options: CheckConfigOption
   const rulesLint = readRulesLint(none ? '' : lints.filter((name) => name !== 'too-long-scrape-interval').join(','), io)
   let failed = false
   let broken = false
+
+  // A server starts without the files of an unreadable directory, so that is only a lint finding
+  const reportSkipped = (warning: string): void => {
+    failed = true
+    io.printError(`  WARNING: ${warning}`)
+  }
+  const lintingIo: CheckIo = { ...io, glob: (pattern, warn = reportSkipped) => io.glob(pattern, warn) }
+
   for (const file of files) {
     io.print(`Checking ${file}`)
-    const { config, ruleFiles, problems } = checkOne(file, options, io)
+    const { config, ruleFiles, problems } = checkOne(file, options, lintingIo)
     if (problems.length > 0) {
       failed = broken = true
       io.printError(`  FAILED: ${problems[0]}`)
@@ -228,5 +236,5 @@ function targetFileProblems(
  */
 function awaitsFirstFile(pattern: string, io: CheckIo): boolean {
   const directory = dirname(pattern)
-  return pattern.includes('*') && io.exists(directory) && io.glob(`${directory}/*`).length === 0
+  return pattern.includes('*') && io.exists(directory) && io.glob(`${directory}/*`, () => {}).length === 0
 }

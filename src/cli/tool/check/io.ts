@@ -8,7 +8,7 @@ export interface CheckIo {
   /** Throws if the file cannot be read. */
   readFile(path: string): Uint8Array
   /** Matching files, sorted. */
-  glob(pattern: string, warn?: (warning: string) => void): readonly string[]
+  glob(pattern: string, warn?: (warning: string, path: string) => void): readonly string[]
   exists(path: string): boolean
   /** All of standard input. */
   readStdin(): Promise<Uint8Array>

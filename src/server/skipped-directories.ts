@@ -1,0 +1,35 @@
+// Patterns skip directories without read permission, as in Prometheus. That is worth only a warning, unless files in
+// such a directory are in use: a reload would then drop their rules, jobs or templates.
+import { resolve, sep } from 'node:path'
+import { PromhiveError } from '../base/errors.ts'
+import type { ConfigFiles } from '../config/config-files.ts'
+
+/** Follows the patterns of one load. */
+export class SkippedDirectories {
+  /** The load must use these instead of their source. */
+  readonly files: ConfigFiles
+  readonly #skipped: Readonly<{ warning: string; path: string }>[] = []
+
+  constructor(source: ConfigFiles) {
+    const record = (warning: string, path: string): void => void this.#skipped.push({ warning, path })
+    this.files = { ...source, glob: (pattern, warn = record) => source.glob(pattern, warn) }
+  }
+
+  get warnings(): string[] {
+    return this.#skipped.map(({ warning }) => warning)
+  }
+
+  /** @throws PromhiveError CONFIG_INVALID if a file in use is not among the loaded ones, and may have been skipped. */
+  refuseLoss(inUse: Iterable<string>, loaded: Iterable<string>): void {
+    if (this.#skipped.length === 0) return
+
+    const kept = new Set(Array.from(loaded, (file) => resolve(file)))
+    const dropped = Array.from(inUse, (file) => resolve(file)).filter((file) => !kept.has(file))
+
+    for (const { warning, path } of this.#skipped) {
+      const lost = dropped.find((file) => file === path || file.startsWith(path + sep))
+      if (lost !== undefined)
+        throw new PromhiveError('CONFIG_INVALID', `cannot reload ${lost}, which is in use: ${warning}`)
+    }
+  }
+}
