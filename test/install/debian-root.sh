@@ -26,6 +26,9 @@ if [ ! -e "$base/.complete" ]; then
 fi
 chroot "$base" apt-get install -qq ca-certificates procps curl
 chroot "$base" apt-get install -qq --download-only prometheus prometheus-alertmanager prometheus-{node,blackbox}-exporter
+# For the table of the release check
+chroot "$base" apt-cache show --no-all-versions prometheus prometheus-alertmanager prometheus-{node,blackbox}-exporter |
+  awk '/^Package:/ { name = $2 } /^Version:/ { print "peer:", name, $2 }'
 
 if [[ $files = *tutorial* ]] && ! compgen -G "$base/srv/0.3.0/*.deb.sha256" >/dev/null; then
   git archive --prefix=release/ 69c792d5 | tar -x -C "$work"

@@ -2,13 +2,24 @@
 // CONTRIBUTING.md. Each invocation has its own clone, and each run its own files, so several invocations can work at
 // the same time.
 import { execFileSync, spawnSync } from 'node:child_process'
-import { chmodSync, closeSync, globSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  chmodSync,
+  closeSync,
+  globSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs'
 import { homedir } from 'node:os'
 import { delimiter, join, resolve } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { Argument, program } from 'commander'
 import { temporaryDirectory } from '../support/processes.ts'
 import { root } from '../support/server.ts'
+import { peersIn, versionIn } from './peers.ts'
 import { hasPassed, tableOf, verdictOf, type Run, type Verdict } from './results.ts'
 import { ci, steps, type Step } from './steps.ts'
 
@@ -38,7 +49,7 @@ const searchPath = [
   '/usr/sbin',
 ].join(delimiter)
 /** With these variables, tests would run another program, do less, or rewrite the records that they check. */
-const ignoredVariables = /^(TWIN.*|LAUNCHER|PROMHIVE_IMAGE|RECORD|RELEASE)$/
+const ignoredVariables = /^(TWIN.*|LAUNCHER|PROMHIVE_IMAGE|RECORD|RELEASE|ROWS)$/
 const env = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !ignoredVariables.test(name))),
   PATH: searchPath,
@@ -55,6 +66,13 @@ function succeeds(command: string, clone: string, logFile: string, prefix = wrap
   return status === 0
 }
 
+function logPeers(step: Step, clone: string, logFile: string): void {
+  for (const { name, command } of step.peers) {
+    const { stdout, stderr } = spawnSync('sh', ['-c', command], { cwd: clone, encoding: 'utf8', env })
+    appendFileSync(logFile, `\npeer: ${name} ${versionIn(stdout || stderr)}`)
+  }
+}
+
 let isInstalled = false
 
 function execute(step: Step, clone: string, logFile: string): Verdict {
@@ -64,7 +82,11 @@ function execute(step: Step, clone: string, logFile: string): Verdict {
     return { outcome: 'could not run', detail: 'npm ci failed' }
   const isSuccess = succeeds(step.command, clone, logFile)
   isInstalled ||= isSuccess
-  return verdictOf(isSuccess, stripVTControlCharacters(readFileSync(logFile, 'utf8')), step === ci)
+
+  // Only now, because `ci` installs them
+  logPeers(step, clone, logFile)
+  const log = stripVTControlCharacters(readFileSync(logFile, 'utf8'))
+  return { ...verdictOf(isSuccess, log, step === ci), peers: peersIn(log) }
 }
 
 function runAndRecord(step: Step, clone: string): void {

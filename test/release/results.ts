@@ -4,6 +4,8 @@ import type { Step } from './steps.ts'
 export type Verdict = Readonly<{
   outcome: 'passed' | 'failed' | 'incomplete' | 'could not run' | 'unfinished'
   detail: string
+  /** Names with versions. */
+  peers?: readonly string[]
 }>
 export type Run = Verdict & Readonly<{ step: string; commit: string; command: string; startMs: number; endMs: number }>
 
@@ -51,7 +53,7 @@ function cellsOf(step: Step, runs: readonly Run[], commit: string): string[] {
   })
   if (run.step !== step.name) return [...first, '', [`as part of ${run.step}`, ...earlier].join('; ')]
   const seed = /TWIN_SEED=(\d+)/.exec(run.command)?.[1]
-  const notes = [run.detail, seed && `seed ${seed}`, ...earlier]
+  const notes = [run.detail, seed && `seed ${seed}`, ...earlier, run.peers?.join(', ')]
   return [...first, ((run.endMs - run.startMs) / 60_000).toFixed(1), notes.filter(Boolean).join('; ')]
 }
 
@@ -59,7 +61,8 @@ function cellsOf(step: Step, runs: readonly Run[], commit: string): string[] {
 export function tableOf(steps: readonly Step[], runs: readonly Run[], commit: string): string {
   const header = ['step', 'result', 'commit', 'minutes', 'details']
   const rows = [header, header.map(() => '---'), ...steps.map((step) => cellsOf(step, runs, commit))]
-  const widths = header.map((_, i) => Math.max(...rows.map((row) => row[i].length)))
+  // The details of one step can be wider than a terminal, so that column is not padded
+  const widths = header.map((title, i) => (title === 'details' ? 0 : Math.max(...rows.map((row) => row[i].length))))
   const lines = rows.map((row) => `| ${row.map((cell, i) => cell.padEnd(widths[i])).join(' | ')} |`)
   const passed = steps.filter((step) => hasPassed(step, runs, commit))
   return `${lines.join('\n')}\n\n${passed.length} of ${steps.length} steps have passed on ${commit}`

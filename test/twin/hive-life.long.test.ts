@@ -5,11 +5,10 @@ import { expect, it, onTestFinished } from 'vitest'
 import { clusterStatus } from '../../src/cli/chaos/node-api.ts'
 import { seconds } from '../support/machines/comparison.ts'
 import { ports, startJoined, untilReady, withManagedNats } from '../support/machines/deployment.ts'
-import * as events from '../support/machines/events.ts'
 import type { Machine } from '../support/machines/machine.ts'
 import { checkPager, checkSamples, checkSettled, remaining } from '../support/machines/recovery.ts'
 import { Site } from '../support/machines/site.ts'
-import { selected, sitesMissing, Table } from '../support/machines/table.ts'
+import { sitesMissing } from '../support/machines/table.ts'
 import { until } from '../support/processes.ts'
 import { launcherOf } from '../support/releases.ts'
 
@@ -122,16 +121,3 @@ it.skipIf(missing !== '')(`a server grows, loses machines and shrinks ${missing}
   expect(hive.pages.filter(({ alert, status }) => lasting.includes(alert) && status === 'resolved')).toEqual([])
   console.log(`${site.sender!.acknowledged.length} writes were acknowledged`)
 })
-
-for (const machines of [2, 3]) {
-  const shape = { name: `${machines} joined machines`, machines, deployment: withManagedNats }
-  const rows = selected(shape, events.eachMachineInTurn(machines))
-
-  it.skipIf(missing !== '' || rows.length === 0)(
-    `${shape.name} page whenever a pair does ${missing}`,
-    { timeout: 3_600_000 },
-    async () => {
-      expect(await new Table().run(shape, rows)).toEqual([])
-    },
-  )
-}

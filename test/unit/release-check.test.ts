@@ -1,5 +1,8 @@
 import { expect, it } from 'vitest'
+import { peersIn, versionIn } from '../release/peers.ts'
 import { tableOf, verdictOf } from '../release/results.ts'
+import { steps as allSteps } from '../release/steps.ts'
+import * as events from '../support/machines/events.ts'
 
 it.each([
   [true, '3 passed, 0 failed, 0 skipped', false, 'passed'],
@@ -55,4 +58,38 @@ it.each([
       .replace(/ +/g, ' ')
       .split('\n')[2],
   ).toBe(row)
+})
+
+it.each([
+  { name: 'Prometheus', output: 'prometheus, version 2.42.0+ds (branch: debian/sid)', version: '2.42.0' },
+  { name: 'NATS', output: 'nats-server: v2.15.3', version: '2.15.3' },
+  { name: 'MinIO', output: 'minio version RELEASE.2025-01-20T14-49-07Z\nRuntime: go1.23.5', version: '2025-01-20' },
+  {
+    name: 'a build from source',
+    output: 'prometheus, version  (branch: )\n  go version:  go1.25.1',
+    version: 'of unknown version',
+  },
+])('reads the version of $name', ({ output, version }) => {
+  expect(versionIn(output)).toBe(version)
+})
+
+it('the table names each peer of a run once', () => {
+  const peers = peersIn('peer: NATS 2.15.3\nlost peer: b\npeer: Prometheus 2.42.0\npeer: NATS 2.15.3')
+  const run = { step: 'a', commit: 'new', outcome: 'passed', detail: '1 passed', startMs: 0, endMs: 0, peers }
+
+  expect(tableOf([{ name: 'a' }], [run], 'new')).toContain('| 1 passed; NATS 2.15.3, Prometheus 2.42.0 |')
+})
+
+it.each([
+  { prefix: 'machines-', others: [events.senderReachesOneSide(1), events.natsReturnsEmpty] },
+  { prefix: 'joined-', others: [] },
+])('exactly one of the steps $prefix runs each event', ({ prefix, others }) => {
+  const patterns = allSteps
+    .filter(({ name }) => name.startsWith(prefix))
+    .map(({ command }) => new RegExp(/ROWS='(.*)'/.exec(command)[1]))
+
+  for (const { name } of [...events.eachMachineInTurn(3), ...others]) {
+    const matching = patterns.filter((pattern) => pattern.test(`3 machines: ${name}`))
+    expect(matching, name).toHaveLength(1)
+  }
 })
