@@ -2,7 +2,7 @@
 import type { ConfigFeatures } from './global-config.ts'
 
 /** All accepted names. Those in noopFeatures no longer have an effect. */
-const featureNames = [
+export const featureNames = [
   'auto-recording-metadata',
   'auto-reload-config',
   'concurrent-rule-eval',

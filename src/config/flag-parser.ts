@@ -1,8 +1,6 @@
 // Parses command lines like kingpin, which Prometheus' programs use: `--flag=value`, `--flag value`,
 // and `--flag` or `--no-flag` for booleans.
 // Flags are defined in tables; those of serve are in serve-flags.ts.
-import { appendAll } from '../base/append-all.ts'
-import { largest } from '../base/extremes.ts'
 import { parseDuration, printDuration } from '../model/duration.ts'
 import { quote } from '../model/labels.ts'
 import { nearestName } from '../schema/problem.ts'
@@ -23,7 +21,7 @@ export type FlagSpec = Readonly<{
   kind: FlagKind
   /** The default, as on the command line; undefined for an empty value, 0 or false. */
   initial?: string | readonly string[]
-  /** Appears in the help instead of the default. */
+  /** Stands for the value in the help, such as `<file>`. */
   placeholder?: string
   help: string
   /** Does not appear in the help. */
@@ -187,54 +185,4 @@ export function printFlag(spec: FlagSpec, value: Value): string {
     default:
       return Array.isArray(value) ? value.join(',') : String(value)
   }
-}
-
-/** The text of --help, in kingpin's layout: two columns in 80 characters. */
-export function printFlagHelp(program: string, about: string, table: readonly FlagSpec[]): string {
-  const rows: [string, string][] = [
-    ['-h, --[no-]help', 'Show this help.'],
-    ['    --[no-]version', 'Show application version.'],
-    ...table
-      .filter(({ hidden }) => hidden !== true)
-      .map((spec): [string, string] => [`    ${synopsis(spec)}`, helpOf(spec)]),
-  ]
-  const left = largest(rows.map(([flag]) => flag.length).filter((length) => length < 30))
-  const out = [`usage: ${program} [<flags>]`, '', about, '', '', 'Flags:']
-  for (const [flag, help] of rows) {
-    const lines = wrap(help, 80 - left - 4)
-    if (flag.length >= 30) appendAll(out, [`  ${flag}  `, ...lines.map((line) => ' '.repeat(left + 4) + line)])
-    else
-      appendAll(out, [
-        `  ${flag.padEnd(left)}  ${lines[0]}`,
-        ...lines.slice(1).map((line) => ' '.repeat(left + 4) + line),
-      ])
-  }
-  return `${out.join('\n')}\n`
-}
-
-function helpOf({ help, mode }: FlagSpec): string {
-  return mode === undefined ? help : `${help} Use with ${mode} mode only.`
-}
-
-function synopsis(spec: FlagSpec): string {
-  if (spec.kind === 'bool') return `--[no-]${spec.name}`
-  const first = typeof spec.initial === 'string' ? spec.initial : spec.initial?.[0]
-  const shown =
-    spec.placeholder ?? (first === undefined ? spec.name.toUpperCase() : spec.kind === 'text' ? quote(first) : first)
-  return `--${spec.name}=${shown}${spec.kind === 'texts' || spec.kind === 'words' ? ' ...' : ''}`
-}
-
-function wrap(text: string, width: number): string[] {
-  const lines: string[] = []
-  let line = ''
-  for (const word of text.split(' ')) {
-    if (line !== '' && line.length + 1 + word.length > width) {
-      lines.push(line)
-      line = word
-    } else {
-      line = line === '' ? word : `${line} ${word}`
-    }
-  }
-  lines.push(line)
-  return lines
 }

@@ -8,7 +8,7 @@ export const hiveFlagTable = onlyIn('server', {
   ),
   'cluster.init': bool(
     'false',
-    'Found a hive, unless the data directory belongs to one or a member at --cluster.join responds. Writes --cluster.secret-file if it is missing.',
+    'Create a new hive, unless the data directory belongs to one or a member at --cluster.join responds. Writes --cluster.secret-file if it is missing.',
   ),
   'cluster.join': text(
     { initial: '', placeholder: '<hosts>' },
@@ -41,11 +41,11 @@ export const hiveFlagTable = onlyIn('server', {
   ),
   'cluster.replicas': int(
     { initial: '2', alias: 'cluster.copies' },
-    'Number of replicas of every shard, 1 to 3. Used only by the node that founds a hive. With --cluster.init, the default is 3.',
+    'Number of replicas of every shard, 1 to 3. Used only by the node that creates a hive. With --cluster.init, the default is 3.',
   ),
   'cluster.shards': int(
     '16',
-    'Number of shards, a power of two up to 256. Used only by a node that founds a hive with an empty data directory. With --cluster.init, the default is 1.',
+    'Number of shards, a power of two up to 256. Used only by a node that creates a hive with an empty data directory. With --cluster.init, the default is 1.',
   ),
   'cluster.auto-split': bool(
     'true',

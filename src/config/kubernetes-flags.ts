@@ -8,7 +8,7 @@ export const kubernetesFlagTable = onlyIn('server', {
   ),
   'kubernetes.monitors.namespaces': words(
     { initial: '', placeholder: '<names>' },
-    'Namespaces of these resources, separated by commas. Default: all.',
+    'Namespaces that --kubernetes.monitors reads, separated by commas. Default: all.',
   ),
   'kubernetes.monitors.namespace-selector': text(
     { initial: '', placeholder: '<selector>' },

@@ -1,6 +1,8 @@
 // The flags of `promhive pushgateway`: Pushgateway's own, with its defaults. Source: pushgateway main.go.
 import { regexProblem } from '../model/regex.ts'
-import { parseFlags, printFlag, printFlagHelp, type FlagValues } from './flag-parser.ts'
+import { parseFlags, printFlag, type FlagValues } from './flag-parser.ts'
+import { printFlagHelp } from './help/flag-help.ts'
+import { pushgatewayHelp } from './help/server-help.ts'
 import { loggingFlags, webConfigFileFlag, webRoutePrefixFlag, webSystemdSocketFlag } from './shared-flags.ts'
 import { bool, flagTable, goDuration, onlyIn, text, texts } from './flag-table.ts'
 
@@ -16,14 +18,14 @@ export const pushgatewayFlagTable = flagTable({
     'Regular expression of origins whose pages may push and delete metrics, anchored at both ends. Empty: none.',
   ),
   'web.enable-lifecycle': bool('Allow shutdown by HTTP request.'),
-  'web.enable-admin-api': bool('Allow deleting everything by HTTP request.'),
+  'web.enable-admin-api': bool('Allow deleting all pushed metrics by HTTP request.'),
   'persistence.file': text(
     { placeholder: '<file>' },
     'File that stores the metrics, in the format of Pushgateway. A push is answered when its metrics are stored. Empty: metrics are only kept in memory.',
   ),
   'persistence.interval': goDuration(
     '5m',
-    'How often to rewrite the file; until then, changes are in a second file beside it.',
+    'How often to rewrite --persistence.file; until then, changes are in a second file beside it.',
   ),
   'push.disable-consistency-check': bool(
     'Accept metrics that contradict others. This may make scrapes fail: do not use it in production.',
@@ -51,9 +53,7 @@ export function parsePushgatewayFlags(argv: readonly string[], version: string):
     return { kind: 'problem', message: `promhive pushgateway: error: ${parsed.message}, try --help` }
   if (parsed.kind === 'version') return { kind: 'text', text: version }
   if (parsed.kind === 'help') {
-    const about =
-      'Stores metrics that batch jobs push, so that a Prometheus can scrape them. The flags are those of Pushgateway.'
-    return { kind: 'text', text: printFlagHelp('promhive pushgateway', about, pushgatewayFlagTable) }
+    return { kind: 'text', text: printFlagHelp('promhive pushgateway', pushgatewayHelp, pushgatewayFlagTable) }
   }
   if (parsed.flags['persistence.interval'] <= 0)
     return { kind: 'problem', message: '--persistence.interval must be above 0' }

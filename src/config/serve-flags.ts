@@ -6,7 +6,9 @@ import { regexProblem } from '../model/regex.ts'
 import { redactUrl, withoutCredentials } from '../model/net/url.ts'
 import { embeddedAlertmanagerFlagTable } from './alertmanager/embedded-flags.ts'
 import { readFeatures, type FeatureName } from './features.ts'
-import { parseFlags, printFlag, printFlagHelp, type FlagSpec, type FlagValues } from './flag-parser.ts'
+import { parseFlags, printFlag, type FlagSpec, type FlagValues } from './flag-parser.ts'
+import { printFlagHelp } from './help/flag-help.ts'
+import { serveHelp } from './help/server-help.ts'
 import { historyFlagTable } from './history-flags.ts'
 import { hiveFlagTable } from './hive-flags.ts'
 import { kubernetesFlagTable } from './kubernetes-flags.ts'
@@ -38,14 +40,14 @@ export const serveFlagTable = [
     'config.auto-reload-interval': duration('30s', 'How often --config.auto-reload checks for changes.'),
     'config.fallback-path': text(
       '',
-      'Directory for a copy of the last valid configuration, which a start uses if the files are invalid.',
+      'Directory for a copy of the last valid configuration. If the files are invalid at a start, the server uses that copy.',
     ),
     'web.listen-address': texts('0.0.0.0:9090', 'Address for UI, API and metrics. May be repeated.'),
     'auto-gomaxprocs': bool('true', 'Accepted, but has no effect: it concerns the Go runtime.'),
-    'auto-gomemlimit': bool('true', 'Limit the size of buffers by the memory of the container or machine.'),
+    'auto-gomemlimit': bool('true', 'Derive the memory limit from the memory of the container or machine.'),
     'auto-gomemlimit.ratio': float(
       '0.9',
-      'The part of this memory that may be used. The environment variable GOMEMLIMIT takes precedence.',
+      'Fraction of the container’s or machine’s memory that the server may use. The environment variable GOMEMLIMIT takes precedence.',
     ),
     'auto-gomemlimit.refresh-interval': duration('0s', 'Accepted, but has no effect: it concerns the Go runtime.'),
     ...webConfigFileFlag,
@@ -71,7 +73,7 @@ export const serveFlagTable = [
     ),
     'web.open-probes': bool('Answer /-/healthy and /-/ready without authentication, for probes that have no password.'),
     'web.enable-lifecycle': bool('Allow reload and shutdown by HTTP request.'),
-    'web.enable-admin-api': bool('Allow the API endpoints that change the database.'),
+    'web.enable-admin-api': bool('Allow administration by HTTP request: deleting series, snapshots, backups, pauses and changes to the hive.'),
     'web.enable-remote-write-receiver': bool('Accept remote-write requests.'),
     'web.remote-write-receiver.accepted-protobuf-messages': words(
       {
@@ -108,10 +110,10 @@ export const serveFlagTable = [
     ),
     'storage.tsdb.wal-segment-size': size({ placeholder: '<bytes>', hidden: true }, 'Size of a write-ahead-log file.'),
     'storage.tsdb.retention.time': duration(
-      '[DEPRECATED] How long to keep samples, in y, w, d, h, m, s or ms. Defaults to 15d if --storage.tsdb.retention.size is not set either. Use storage.tsdb.retention.time in the configuration instead.',
+      'How long to keep samples, such as 30d or 1y. Default: 15d, unless a size is set. Prometheus deprecates this flag in favour of storage.tsdb.retention.time in the configuration file.',
     ),
     'storage.tsdb.retention.size': size(
-      '[DEPRECATED] Maximum size of the stored blocks, with a unit: B, KB, MB, GB, TB, PB, EB, powers of 1024. Use storage.tsdb.retention.size in the configuration instead.',
+      'Disk space above which the oldest blocks are deleted, such as 50GB; units are powers of 1024. Prometheus deprecates this flag in favour of storage.tsdb.retention.size in the configuration file.',
     ),
     'storage.tsdb.no-lockfile': bool('Do not lock the data directory.'),
     'storage.tsdb.allow-overlapping-compaction': bool(
@@ -142,19 +144,19 @@ export const serveFlagTable = [
     ),
     'storage.shards': int(
       { initial: '8', hidden: true },
-      'Number of shards for a new data directory, a power of two. An existing directory keeps its number. Not a flag of Prometheus.',
+      'Number of shards for a new data directory, a power of two. An existing directory keeps its number.',
     ),
     'storage.workers': int(
       { initial: '0', hidden: true },
-      'Number of storage threads; 0: as many as the load needs, at most one for each processor and each 512 MiB of memory. Not a flag of Prometheus.',
+      'Number of storage threads; 0: as many as the load needs, at most one for each processor and each 512 MiB of memory.',
     ),
     'storage.limits.file': text(
       '',
-      'File with limits for the number of series and for tenants, read again at a reload. Not a flag of Prometheus.',
+      'File with limits for the number of series and for tenants, read again at a reload.',
     ),
     'storage.whole-blocks.path': text(
       { initial: '', hidden: true },
-      'Directory with an additional copy of every time window as a single block, for the sidecar of Thanos, which treats the blocks of shards as damaged. Not a flag of Prometheus.',
+      'Directory with an additional copy of every time window as a single block, for the sidecar of Thanos, which treats the blocks of shards as damaged.',
     ),
   }),
   ...onlyIn('agent', {
@@ -210,7 +212,7 @@ export const serveFlagTable = [
     'incidents.retention': duration('90d', 'How long an incident is kept after its end.'),
     'incidents.max-size': size(
       '128MB',
-      'Maximum size of the record of incidents; at most a quarter of the memory limit. The rule that takes the most loses its oldest first.',
+      'Maximum size of the record of incidents; at most a quarter of the memory limit. When it is full, the rule that uses the most space loses its oldest incidents.',
     ),
     'rules.alert.for-outage-tolerance': duration(
       '1h',
@@ -233,21 +235,21 @@ export const serveFlagTable = [
     ),
     'scrape.timestamp-tolerance': goDuration(
       { initial: '2ms', hidden: true },
-      'How far timestamps may be shifted. Experimental.',
+      'How far --scrape.adjust-timestamps may shift a timestamp. Experimental.',
     ),
   }),
   ...onlyIn('server', {
     'alertmanager.notification-queue-capacity': int(
       '10000',
-      'Maximum number of notifications that wait for an Alertmanager.',
+      'Maximum number of alerts that wait for an Alertmanager.',
     ),
     'alertmanager.notification-batch-size': int(
       '256',
-      'Maximum number of notifications that are sent to an Alertmanager at once.',
+      'Maximum number of alerts that are sent to an Alertmanager at once.',
     ),
     'alertmanager.drain-notification-queue-on-shutdown': bool(
       'true',
-      'Send all waiting notifications before shutting down; false drops them.',
+      'Send all waiting alerts before shutting down, instead of dropping them.',
     ),
   }),
   ...embeddedAlertmanagerFlagTable,
@@ -266,7 +268,7 @@ export const serveFlagTable = [
     'query.max-concurrency': int('20', 'Maximum number of concurrent queries.'),
     'query.max-samples': int(
       '50000000',
-      'Maximum number of samples that a query may hold in memory, and so may return.',
+      'Maximum number of samples that a query may hold in memory or return.',
     ),
     'query.convert-classic-histograms-from': texts(
       { placeholder: '<kind>', hidden: true },
@@ -279,7 +281,7 @@ export const serveFlagTable = [
       'Minimum time between updates of the targets.',
     ),
     'enable-feature': texts({ placeholder: '<features>' }, 'Features to enable, separated by commas. May be repeated.'),
-    agent: bool("Run in 'agent mode', which only scrapes and sends samples by remote write."),
+    agent: bool("Only scrape, and send the samples by remote write. An agent takes the flags --storage.agent.*, and refuses those for the database, queries, rules and the hive."),
     'log.level': choice(
       {
         values: ['debug', 'info', 'warn', 'error'],
@@ -343,7 +345,7 @@ export function parseServeFlags(
     case 'help':
       return {
         kind: 'help',
-        text: printFlagHelp(options.program, 'The Prometheus monitoring server, as a hive of actors', serveFlagTable),
+        text: printFlagHelp(options.program, serveHelp, serveFlagTable),
       }
     case 'version':
       return { kind: 'version', text: `${options.version}\n` }

@@ -2,8 +2,9 @@
 import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { startEdge, type Api } from '../api/edge/server.ts'
-import { parseFlags, printFlagHelp, type FlagSpec, type FlagValues } from '../config/flag-parser.ts'
+import { parseFlags, type FlagSpec, type FlagValues } from '../config/flag-parser.ts'
 import { flagTable, text, texts } from '../config/flag-table.ts'
+import { printFlagHelp } from '../config/help/flag-help.ts'
 import { loggingFlags } from '../config/shared-flags.ts'
 import { nodeClock } from '../ports/node/clock.ts'
 import { nodeLogger, type LogFormat, type LogLevel } from '../ports/node/logger.ts'
@@ -124,7 +125,7 @@ export async function runExporter<const F extends readonly FlagSpec[] = readonly
   const table = tableOf(options)
   const parsed = parseFlags(table, process.argv.slice(2))
   const say = (text: string): void => void process.stdout.write(`${text}\n`)
-  if (parsed.kind === 'help') return say(printFlagHelp(name, about, table))
+  if (parsed.kind === 'help') return say(printFlagHelp(name, { about }, table))
   if (parsed.kind === 'version') return say(`${name}, version ${version} (node ${process.version})`)
   const fail = (why: string): void => {
     process.stderr.write(`${name}: error: ${why}\n`)

@@ -19,11 +19,12 @@ export function initCommand(io: ToolIo, ended: (code: number) => void): Command 
     .description(
       'Writes the configuration and the first alerts for this machine, and starts a service or prints the command to start with. ' +
         'It looks for exporters on loopback, asks where notifications should go unless a flag says so, and sends a test notification. ' +
-        'It never overwrites a file.',
+        'It never overwrites a file.\n\nExample:\n  sudo promhive init --service --email=ops@example.org',
     )
     .argument('[directory]', 'where to write the files, default the current directory')
     .exitOverride()
     .showHelpAfterError('Try --help.')
+    .optionsGroup('Usual flags:')
     .option('--service', 'as root: write to /etc/promhive, ask for a password, and start a systemd service')
     .option('--yes', 'with --service: accept the defaults, and write without confirmation')
     .option('--dry-run', 'print the files, except for those with secrets; write and send nothing')
@@ -37,6 +38,7 @@ export function initCommand(io: ToolIo, ended: (code: number) => void): Command 
       'URL at which people open the server, for links in notifications',
       readExternalUrl,
     )
+    .optionsGroup('Notifications:')
     .option('--email <address>', 'send notifications by e-mail')
     .option('--smtp.server <host:port>', 'mail server, default localhost:25')
     .option('--smtp.user <name>', 'user of the mail server')
@@ -52,6 +54,7 @@ export function initCommand(io: ToolIo, ended: (code: number) => void): Command 
     )
     .option('--heartbeat <url>', 'send a request every minute to a service that notifies you when these stop')
     .option('--no-test', 'send no test notification')
+    .optionsGroup('Targets and alerts:')
     .addOption(
       new Option('--ports <numbers>', 'ports to look for exporters on, separated by commas')
         .argParser(readPorts)
@@ -68,6 +71,7 @@ export function initCommand(io: ToolIo, ended: (code: number) => void): Command 
         .argParser(readDownAfter)
         .default(300_000, '5m'),
     )
+    .optionsGroup('Addresses:')
     .option(
       '--blackbox <host:port>',
       'address of the blackbox exporter that probes web sites, default 127.0.0.1:9115',
@@ -83,6 +87,8 @@ export function initCommand(io: ToolIo, ended: (code: number) => void): Command 
       'address of its Alertmanager, default 127.0.0.1:9093 or a free port',
       readAddress,
     )
+    .optionsGroup('Help:')
+    .helpOption('-h, --help', 'show this help')
     .action(async (directory: string | undefined, flags: InitFlags) =>
       ended(await (await import('./init.ts')).initialize(directory, flags, io)),
     )

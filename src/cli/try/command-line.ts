@@ -1,6 +1,7 @@
 // The command line of `promhive try`.
 import { PromhiveError } from '../../base/errors.ts'
-import { parseFlags, printFlagHelp, type FlagValues } from '../../config/flag-parser.ts'
+import { parseFlags, type FlagValues } from '../../config/flag-parser.ts'
+import { printFlagHelp, type CommandHelp } from '../../config/help/flag-help.ts'
 import { divideArguments, trialFlagTable, type TrialArguments } from '../../trial/flags.ts'
 
 const about = `Shows Promhive on the data of a running Prometheus, and compares the two. It
@@ -10,7 +11,9 @@ It also takes the flags of \`promhive serve\`. With --config.file, it scrapes an
 evaluates rules. With --alertmanager.config.file, it shows who would have been
 notified. Without --web.listen-address, it listens on a free port of loopback.`
 
-export const helpText = (): string => printFlagHelp('promhive try <prometheus-url>', about, trialFlagTable)
+export const trialHelp: CommandHelp = { about, example: 'promhive try http://localhost:9090' }
+
+export const helpText = (): string => printFlagHelp('promhive try <prometheus-url>', trialHelp, trialFlagTable)
 
 export type CommandLine = Readonly<{
   url: string

@@ -1,7 +1,9 @@
 // The flags of `promhive alertmanager`: Alertmanager's own, with its defaults except for limits.
 // Source: alertmanager cmd/alertmanager/main.go.
-import { printFlagHelp, parseFlags } from '../flag-parser.ts'
+import { parseFlags } from '../flag-parser.ts'
 import type { FlagValues } from '../flag-parser.ts'
+import { printFlagHelp } from '../help/flag-help.ts'
+import { alertmanagerHelp } from '../help/server-help.ts'
 import { regexProblem } from '../../model/regex.ts'
 import {
   expandEnvFlag,
@@ -89,7 +91,7 @@ export const alertmanagerFlagTable = flagTable({
   'cluster.peer': texts({ placeholder: '<address>' }, 'Address of another peer. May be repeated.'),
   'cluster.peer-timeout': goDuration('15s', 'How long to wait for each preceding peer before sending a notification.'),
   'cluster.peers-resolve-timeout': goDuration('15s', 'Maximum time to resolve the names of peers.'),
-  'cluster.gossip-interval': goDuration('200ms', 'How often to send news to other peers.'),
+  'cluster.gossip-interval': goDuration('200ms', 'How often to send changes to other peers.'),
   'cluster.pushpull-interval': goDuration(
     '1m0s',
     'How often to exchange the full state, all silences and notifications, with another peer.',
@@ -108,7 +110,7 @@ export const alertmanagerFlagTable = flagTable({
   'cluster.reconnect-timeout': goDuration('6h0m0s', 'How long to try to reconnect to a lost peer.'),
   'cluster.tls-config': text('', '[EXPERIMENTAL] File that configures TLS between peers.'),
   'cluster.allow-insecure-public-advertise-address-discovery': bool(
-    '[EXPERIMENTAL] Allow to detect and advertise a public address.',
+    '[EXPERIMENTAL] Allow a public address to be detected and advertised.',
   ),
   'cluster.label': text('', 'Label of all messages between peers. Messages with another label are ignored.'),
   'kubernetes.configs': bool(
@@ -174,8 +176,7 @@ export function parseAlertmanagerFlags(
   if (parsed.kind === 'problem') return fail(`${program.name}: error: ${parsed.message}, try --help`)
   if (parsed.kind === 'version') return { kind: 'text', text: program.version }
   if (parsed.kind === 'help') {
-    const about = 'Receives alerts, groups them and sends notifications. The flags are those of Alertmanager.'
-    return { kind: 'text', text: printFlagHelp(program.name, about, alertmanagerFlagTable) }
+    return { kind: 'text', text: printFlagHelp(program.name, alertmanagerHelp, alertmanagerFlagTable) }
   }
   const { flags, given } = parsed
   const chosen = new Set<AlertmanagerFeature>()

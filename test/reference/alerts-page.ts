@@ -1,0 +1,69 @@
+// docs/reference/alerts.md, from the rule files. The tables of docs/runbook.md say where each alert is explained.
+import { parse } from 'yaml'
+import { initCommand } from '../../src/cli/init/command.ts'
+import { heartbeatRules, machineRules, siteRules } from '../../src/cli/init/starter-rules.ts'
+import { toolIo } from '../../src/cli/tool/tool-io.ts'
+import { code, codeBlock, fromPlainText, page, paragraph, read, type Files } from './markdown.ts'
+
+type Rule = Readonly<{
+  alert: string
+  expr: string
+  for?: string
+  labels: Readonly<{ severity: string }>
+  annotations: Readonly<{ summary: string }>
+}>
+
+export function alertsPage(): Files {
+  const defaults = initCommand(toolIo(), () => {}).opts()
+  const thresholds = { diskPercent: defaults['diskThreshold'], downAfterMs: defaults['downAfter'] }
+
+  return page('alerts', 'Alerts', [
+    'These alerts come with Promhive. Each links to its entry in the [runbook](../runbook.md).',
+
+    '## Alerts of init',
+    paragraph(`\`promhive init\` writes these rules, and you may edit them. They are shown with the defaults of
+      \`--disk-threshold\` and \`--down-after\`. \`Watchdog\` needs \`--heartbeat\`.`),
+    ...[machineRules(thresholds, ''), siteRules(thresholds), heartbeatRules].flatMap(describeFile),
+
+    '## Alerts of a hive',
+    '[`examples/hive-rules.yml`](../../examples/hive-rules.yml) has these rules, for a hive that runs NATS itself.',
+    ...describeFile(read('examples/hive-rules.yml')),
+
+    '## Alerts of the Helm chart',
+    paragraph(`The chart's own [rules](../../charts/promhive/rules/promhive.yaml) also work without Kubernetes, if the job
+      that scrapes Promhive is named \`promhive\`. Its other rules come from upstream's mixins, and are not listed here.`),
+    ...describeFile(read('charts/promhive/rules/promhive.yaml')),
+  ])
+}
+
+function describeFile(text: string): string[] {
+  const { groups } = parse(text) as { groups: { rules: Rule[] }[] }
+  return groups.flatMap(({ rules }) => rules.filter((rule) => 'alert' in rule)).flatMap(describeRule)
+}
+
+function describeRule(rule: Rule): string[] {
+  const delay = rule.for === undefined ? 'at once' : `after ${rule.for}`
+  return [
+    `### ${rule.alert}`,
+    paragraph(fromPlainText(withPlaceholders(rule.annotations.summary))),
+    `Fires ${delay}, with severity ${code(rule.labels.severity)}.\n[What to do](../${runbookEntry(rule.alert)}).`,
+    codeBlock('promql', rule.expr),
+  ]
+}
+
+/** Makes a template readable. Of a condition, only the last branch is shown. */
+function withPlaceholders(template: string): string {
+  return template
+    .replace(/\{\{ if .*\{\{ else \}\}(.*)\{\{ end \}\}/, '$1')
+    .replace(/\{\{ \$(?:labels\.)?(\w+).*?\}\}/g, '‹$1›')
+    .replace(/\.?$/, '.')
+}
+
+/** The target of the link in the alert's row, relative to docs/. */
+function runbookEntry(alert: string): string {
+  const row = new RegExp(`^\\|.*\\b${alert}\\b.*`, 'm').exec(read('docs/runbook.md'))?.[0] ?? ''
+  const target = /\]\(([^)]+)\)/.exec(row)?.[1]
+  if (target === undefined) throw new Error(`no table in docs/runbook.md links the alert ${alert} to an entry`)
+
+  return target.startsWith('#') ? `runbook.md${target}` : target
+}

@@ -1,0 +1,119 @@
+// The index of all commands, and the pages of those that have subcommands.
+import { Help, type Command } from 'commander'
+import { addCommand, removeCommand } from '../../src/cli/add/command.ts'
+import { commandLine as amtoolCommands } from '../../src/cli/amtool/main.ts'
+import { commandLine as chaosCommand } from '../../src/cli/chaos/main.ts'
+import { completionCommand } from '../../src/cli/completion/command.ts'
+import { initCommand } from '../../src/cli/init/command.ts'
+import { joinCommand } from '../../src/cli/join/commands.ts'
+import { migrateCommand } from '../../src/cli/migrate/command.ts'
+import { commandLine as simCommand } from '../../src/cli/sim/main.ts'
+import { clusterCommands } from '../../src/cli/tool/cluster.ts'
+import { toolCommands } from '../../src/cli/tool/commands.ts'
+import { toolIo } from '../../src/cli/tool/tool-io.ts'
+import { trialHelp } from '../../src/cli/try/command-line.ts'
+import { trialFlagTable } from '../../src/trial/flags.ts'
+import { flagRow, serverPage, servers } from './flag-pages.ts'
+import { anchorOf, code, codeBlock, fromPlainText, page, paragraph, read, table, type Files } from './markdown.ts'
+
+/** `path` is what a user types after `promhive`. */
+type Entry = Readonly<{ path: string; command: Command }>
+
+const help = new Help()
+
+export function commandPages(): Files {
+  const io = toolIo()
+  const ended = (): void => {}
+  const single = entriesOf({
+    migrate: migrateCommand(),
+    init: initCommand(io, ended),
+    add: addCommand(io),
+    remove: removeCommand(io),
+    join: joinCommand(io),
+    sim: simCommand(),
+    chaos: chaosCommand(),
+    completion: completionCommand(io, async () => ({})),
+  })
+  const families = entriesOf({
+    cluster: clusterCommands(io, ended),
+    tool: toolCommands(io, ended),
+    amtool: amtoolCommands(),
+  })
+
+  return Object.assign(indexPage(single, families), ...families.map(familyPage), ...servers.map(serverPage))
+}
+
+function entriesOf(commands: Readonly<Record<string, Command>>): Entry[] {
+  return Object.entries(commands).map(([path, command]) => ({ path, command }))
+}
+
+function indexPage(single: readonly Entry[], families: readonly Entry[]): Files {
+  // A command of `promhive --help` that is not described here gets a broken link, which test/tidy reports
+  const usage = /const usage = `(.*?)\n`/s.exec(read('src/cli/program.js'))![1]!.replaceAll('\\`', '`')
+  const withPage = [...servers.map(({ name }) => name), ...families.map(({ path }) => path)]
+  const overview = Array.from(usage.matchAll(/^ {2}(\w+) +(.*)/gm), ([, name, purpose]) => ({
+    command: `[${code(name!)}](${withPage.includes(name!) ? `${name}.md` : anchorOf(name!)})`,
+    purpose: fromPlainText(purpose!),
+  }))
+
+  return page('commands', 'Commands', [
+    '`promhive COMMAND --help` prints the same descriptions. Without a command, `promhive` runs `serve`.',
+    table(overview),
+    ...families.flatMap((family) => [`## ${family.path}`, subcommandTable(family)]),
+    '## try',
+    codeBlock('sh', 'promhive try [options] <prometheus-url>'),
+    paragraph(fromPlainText(trialHelp.about)),
+    table(trialFlagTable.map((flag) => flagRow(flag))),
+    ...single.flatMap((entry) => [`## ${entry.path}`, ...description(entry)]),
+  ])
+}
+
+function subcommandTable(family: Entry): string {
+  const runnable = descendantsOf(family).filter(({ command }) => command.commands.length === 0)
+  return table(
+    runnable.map(({ path, command }) => ({
+      command: `[${code(path)}](${family.path}.md${anchorOf(path)})`,
+      purpose: fromPlainText(command.summary() || command.description().split(/(?<=\.)\s+(?=[A-Z])/)[0]!),
+    })),
+  )
+}
+
+function familyPage(family: Entry): Files {
+  return page(family.path, `promhive ${family.path}`, [
+    ...description(family),
+    `A subcommand also takes the flags of its parents. The [index](commands.md#${family.path}) lists all subcommands.`,
+    ...descendantsOf(family).flatMap((entry) => {
+      const level = entry.command.parent === family.command ? '##' : '###'
+      return [`${level} ${entry.path}`, ...description(entry)]
+    }),
+  ])
+}
+
+function descendantsOf({ path, command }: Entry): Entry[] {
+  return help
+    .visibleCommands(command)
+    .filter((child) => child.name() !== 'help')
+    .map((child) => ({ path: `${path} ${child.name()}`, command: child }))
+    .flatMap((child) => [child, ...descendantsOf(child)])
+}
+
+function description({ path, command }: Entry): string[] {
+  const [about, example] = command.description().split('\n\nExample:\n')
+  const argumentRows = help.visibleArguments(command).map((argument) => ({
+    argument: code(argument.name()),
+    meaning: fromPlainText(help.argumentDescription(argument)),
+  }))
+  const visibleOptions = command.options.filter(({ hidden }) => !hidden)
+  const groups = Map.groupBy(visibleOptions, ({ helpGroupHeading }) => helpGroupHeading ?? '')
+
+  return [
+    codeBlock('sh', `promhive ${path} ${command.usage()}`),
+    paragraph(fromPlainText(about!)),
+    ...(example === undefined ? [] : ['Example:', codeBlock('sh', example)]),
+    table(argumentRows),
+    ...[...groups].flatMap(([heading, options]) => [
+      heading,
+      table(options.map((one) => ({ flag: code(one.flags), meaning: fromPlainText(help.optionDescription(one)) }))),
+    ]),
+  ]
+}

@@ -1,0 +1,8 @@
+// The generators of the reference. They read only the repository, so their output is the same on every machine.
+import type { Files } from './markdown.ts'
+
+export const parts: Readonly<Record<string, () => Promise<Files>>> = {
+  commands: async () => (await import('./command-pages.ts')).commandPages(),
+  metrics: async () => (await import('./metrics-page.ts')).metricsPage(),
+  alerts: async () => (await import('./alerts-page.ts')).alertsPage(),
+}
