@@ -46,6 +46,7 @@ export type TargetsData = Readonly<{
   droppedTargets: readonly Readonly<{ discoveredLabels: LabelMap; scrapePool: string }>[]
   droppedTargetCounts: Readonly<Record<string, number>> | null
 }>
+export type ActiveTargetData = TargetsData['activeTargets'][number]
 /** An extension of Promhive: counts, reasons, and a number of targets that people can read. */
 export type TargetsOverview = Readonly<{
   /** Include all targets, also those that the parameter `health` excludes. */

@@ -170,6 +170,8 @@ describe.skipIf(!here)('our document has what Prometheus has', () => {
   function asked({ paths, components }: OpenApi): Record<string, string[]> {
     const out: Record<string, string[]> = {}
     for (const [path, methods] of Object.entries(paths)) {
+      // Promhive's own paths have another base URL
+      if ('servers' in methods) continue
       for (const [method, operation] of Object.entries(methods)) {
         const { parameters = [], requestBody } = operation as Operation & {
           requestBody?: { content: Record<string, { schema?: { $ref?: string } }> }

@@ -10,6 +10,7 @@ import { migrateCommand } from '../../src/cli/migrate/command.ts'
 import { commandLine as simCommand } from '../../src/cli/sim/main.ts'
 import { clusterCommands } from '../../src/cli/tool/cluster.ts'
 import { toolCommands } from '../../src/cli/tool/commands.ts'
+import { readableDefaults } from '../../src/cli/tool/readable-defaults.ts'
 import { toolIo } from '../../src/cli/tool/tool-io.ts'
 import { trialHelp } from '../../src/cli/try/command-line.ts'
 import { trialFlagTable } from '../../src/trial/flags.ts'
@@ -22,7 +23,8 @@ type Entry = Readonly<{ path: string; command: Command }>
 const help = new Help()
 
 export function commandPages(): Files {
-  const io = toolIo()
+  // Without files, so that a service on this machine does not change the default of --url
+  const io = { ...toolIo(), read: () => new Uint8Array() }
   const ended = (): void => {}
   const single = entriesOf({
     migrate: migrateCommand(),
@@ -113,7 +115,7 @@ function description({ path, command }: Entry): string[] {
     table(argumentRows),
     ...[...groups].flatMap(([heading, options]) => [
       heading,
-      table(options.map((one) => ({ flag: code(one.flags), meaning: fromPlainText(help.optionDescription(one)) }))),
+      table(options.map((one) => ({ flag: code(one.flags), meaning: fromPlainText(readableDefaults.optionDescription(one)) }))),
     ]),
   ]
 }

@@ -45,7 +45,7 @@ class SourceFile {
 
   constructor(text: string) {
     this.#nodes = nodesIn(parseAst(text, { lang: 'ts' }).body)
-    this.#variables = this.#nodes.filter(({ type }) => type === 'VariableDeclarator')
+    this.#variables = this.#nodes.filter(({ type }) => type === 'VariableDeclarator' || type === 'FunctionDeclaration')
   }
 
   metrics(): Metric[] {
@@ -81,7 +81,8 @@ class SourceFile {
     if (importedNames.has(node.name)) return { ...node, type: 'Literal', value: importedNames.get(node.name) }
 
     const declarations = this.#variables.filter(({ id }) => id.name === node.name)
-    return (declarations.findLast(({ start }) => start < node.start) ?? declarations[0])?.init ?? node
+    const found = declarations.findLast(({ start }) => start < node.start) ?? declarations[0]
+    return found?.init ?? found?.body ?? node
   }
 
   /** The nodes of the function that is called here, if any. */

@@ -5,4 +5,6 @@ export const parts: Readonly<Record<string, () => Promise<Files>>> = {
   commands: async () => (await import('./command-pages.ts')).commandPages(),
   metrics: async () => (await import('./metrics-page.ts')).metricsPage(),
   alerts: async () => (await import('./alerts-page.ts')).alertsPage(),
+  schemas: async () => (await import('./type-schemas.ts')).schemasFile(),
+  api: async () => (await import('./api-page.ts')).apiPage(),
 }

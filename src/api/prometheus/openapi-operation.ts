@@ -6,10 +6,10 @@ export type Parameter = Readonly<{
   name: string
   description: string
   schema: Schema
-  example: unknown
+  example?: unknown
   required?: boolean
   /** Default: `query`. */
-  in?: 'path' | 'query'
+  in?: 'path' | 'query' | 'header'
 }>
 
 export type Operation = Readonly<{

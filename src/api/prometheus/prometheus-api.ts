@@ -194,7 +194,7 @@ function mimirReadRoutes(routes: readonly ApiRoute[]): ApiRoute[] {
   )
 }
 
-function prometheusRoutes(edge: Edge): ApiRoute[] {
+export function prometheusRoutes(edge: Edge): ApiRoute[] {
   const scoped = (build: (edge: Edge) => ApiRoute | readonly ApiRoute[]): ApiRoute[] =>
     scopedRoutes((scope) =>
       [build(scope === null ? edge : { ...edge, backend: scopedBackend(edge.backend, scope) })].flat(),

@@ -29,6 +29,7 @@ import type { SilenceChange, SilenceToAdd } from './silences.ts'
 import { renderTemplate } from './templates.ts'
 import { serviceListener } from '../init/local-service.ts'
 import { environmentOf, expandEnvOption, type ExpandEnvFlag } from '../tool/expand-env-option.ts'
+import { readableDefaults } from '../tool/readable-defaults.ts'
 
 const userAgent = `amtool/${buildInfo.version}`
 const http = nodeHttp({ environment: process.env, userAgent })
@@ -106,6 +107,7 @@ function commands(io: ToolIo, ended: (good: boolean) => void): Command {
     )
     .version(`amtool, version ${buildInfo.version} (promhive, node ${process.version})`, '--version')
     .exitOverride()
+    .configureHelp(readableDefaults)
     .showHelpAfterError('Try --help.')
     .showSuggestionAfterError(true)
     .option('--date.format <layout>', "format of printed dates, as in Go's time package", '2006-01-02 15:04:05 MST')
@@ -202,7 +204,7 @@ function silenceCommands(silence: Command, verb: Verb): void {
       addSilence(words, flags, session),
     ),
   )
-    .option('-a, --author <name>', 'author of the silence', userName())
+    .addOption(new Option('-a, --author <name>', 'author of the silence').default(userName(), 'your user name'))
     .addOption(new Option('--require-comment', 'reject a silence without a comment').default(true).hideHelp())
     .addOption(new Option('--no-require-comment').hideHelp())
     .option('-d, --duration <duration>', 'duration of the silence', '1h')
@@ -287,7 +289,7 @@ function templateCommands(template: Command, verb: Verb): void {
 function ownCommands(program: Command, verb: Verb, group: Group): void {
   verb(program, 'acknowledge [matchers...]', `Stops the repeats of firing alerts until they are resolved. ${wordsHelp}`, (session, words, flags: AcknowledgeFlags) =>
     acknowledge(words, flags, program.opts<GlobalFlags>().output === 'json', session))
-    .option('-a, --author <name>', 'who is working on the alerts', userName())
+    .addOption(new Option('-a, --author <name>', 'who is working on the alerts').default(userName(), 'your user name'))
     .option('-c, --comment <text>', 'a note for the others', '')
     .option('-d, --duration <duration>', 'when repeats resume at the latest; default: a day', '')
     .option('--withdraw', 'end the acknowledgements instead', false)

@@ -9,6 +9,7 @@ import { printPage } from './page.ts'
 import { printReport } from './report.ts'
 import { runScenario, type Result, type Scenario } from './scenario.ts'
 import { scenarios } from './scenarios.ts'
+import { readableDefaults } from '../tool/readable-defaults.ts'
 
 type Options = Readonly<{
   list?: true
@@ -60,6 +61,7 @@ export function commandLine(): Command {
     .option('--kill', 'kill these processes instead of suspending them; a supervisor must restart them')
     .option('--keep', 'keep logs and data of failed scenarios')
     .exitOverride()
+    .configureHelp(readableDefaults)
     .showHelpAfterError('Try --help.')
 }
 

@@ -16,6 +16,7 @@ import { progressBar, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 import { printVerification, verify } from './verify.ts'
 import { addServiceVerbs } from '../join/commands.ts'
 import { defaultUrl } from '../init/local-service.ts'
+import { readableDefaults } from './readable-defaults.ts'
 
 const askAgainMs = 1_000
 
@@ -36,6 +37,7 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
     )
     .helpCommand(false)
     .exitOverride()
+    .configureHelp(readableDefaults)
     .showHelpAfterError('Try --help.')
     .option('--url <URL>', 'any node of the hive', defaultUrl(io))
     .option(

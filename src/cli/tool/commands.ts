@@ -26,6 +26,7 @@ import { discoveryPorts, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 import { tsdbCommands } from './tsdb/commands.ts'
 import { defaultUrl } from '../init/local-service.ts'
 import { environmentOf, expandEnvOption, type ExpandEnvFlag } from './expand-env-option.ts'
+import { readableDefaults } from './readable-defaults.ts'
 
 const knownFeatures: ReadonlySet<string> = new Set([
   'promql-experimental-functions', 'promql-delayed-name-removal', 'promql-duration-expr', 'promql-extended-range-selectors',
@@ -43,6 +44,7 @@ export function toolCommands(io: ToolIo, ended: (code: number) => void): Command
     .version(`promhive tool, version ${buildInfo.version} (node ${process.version})`, '--version')
     .helpCommand(false)
     .exitOverride()
+    .configureHelp(readableDefaults)
     .showHelpAfterError('Try --help.')
     .showSuggestionAfterError(true)
     .addOption(

@@ -44,7 +44,8 @@ it('comes as 3.1 unless 3.2 is asked for', async () => {
 })
 
 it('names every route, and none that is not there', async () => {
-  const { paths } = await served('3.2')
+  // Promhive's own paths have another base URL. own-paths.test.ts compares them with their routes
+  const paths = Object.fromEntries(Object.entries((await served('3.2')).paths).filter(([, item]) => !('servers' in item)))
   for (const [path, methods] of Object.entries(paths)) {
     // a method nobody has: the answer tells those there are
     const answer = await fetch(`${rig.url}/api/v1${path.replace(/\{[a-z]+\}/, 'x')}`, { method: 'PATCH' })
@@ -71,14 +72,12 @@ it('names every route, and none that is not there', async () => {
 it('is whole: names are used once, references lead somewhere, and what is defined is used', async () => {
   for (const version of ['3.1', '3.2']) {
     const document = await served(version)
-    const ids = Object.values(document.paths).flatMap((methods) =>
-      Object.values(methods).map(({ operationId }) => operationId),
-    )
+    const operations = Object.values(document.paths).flatMap(({ servers: _, ...methods }) => Object.values(methods))
+    const ids = operations.map(({ operationId }) => operationId)
     expect(new Set(ids).size).toBe(ids.length)
     expect(ids.length).toBeGreaterThan(50)
     const known = new Set(document.tags.map(({ name }) => name))
-    for (const methods of Object.values(document.paths))
-      for (const { tags } of Object.values(methods)) expect(tags.filter((tag) => !known.has(tag))).toEqual([])
+    for (const { tags } of operations) expect(tags.filter((tag) => !known.has(tag))).toEqual([])
     const used = new Set(
       Array.from(JSON.stringify(document).matchAll(/"#\/components\/schemas\/([A-Za-z]+)"/g), ([, name]) => name!),
     )

@@ -1,0 +1,66 @@
+// Promhive's own part of the OpenAPI document.
+import { integer, record, ref, text, type Schema } from '../openapi-schemas.ts'
+import { alertmanager, incidents } from './alerting-topics.ts'
+import { dashboards, savedRules } from './document-topics.ts'
+import { backups, hive, status, targetsAndRules } from './operating-topics.ts'
+import { anyOf, type ApiTopic, type Content, type OwnOperation } from './own-operation.ts'
+import { formOf, parameterOf } from './parameters.ts'
+import { backtests, cardinality, queries, trial } from './query-topics.ts'
+
+export const ownTopics: readonly ApiTopic[] = [status, hive, backups, targetsAndRules, queries, cardinality, backtests, incidents, alertmanager, savedRules, dashboards, trial]
+
+const identifierOf = (words: string): string => words.toLowerCase().replace(/\W+/g, '-')
+const tagOf = ({ title }: ApiTopic): string => identifierOf(`promhive ${title}`)
+
+export const ownTags = ownTopics.map((topic) => [tagOf(topic), topic.title, topic.description] as const)
+
+/** Writes `:name` as `{name}`. */
+export const templateOf = (path: string): string => path.replace(/:(\w+)/g, '{$1}')
+
+/** An Alertmanager reports errors as a JSON string or with a code, and the paths for saved rules as plain text. */
+const failure: Content = {
+  'application/json': anyOf(ref('Error'), text, record({ code: integer, message: text })),
+  'text/plain': text,
+}
+
+/** The document's base URL ends in /api/v1, as in Prometheus. So each of these paths has its own. */
+export function ownPaths(serverUrl: string): Record<string, Schema> {
+  const paths: Record<string, Record<string, unknown>> = {}
+  for (const topic of ownTopics) {
+    for (const operation of topic.operations) {
+      const item = (paths[templateOf(operation.path)] ??= { servers: [{ url: serverUrl }] })
+      for (const method of operation.methods) item[method.toLowerCase()] = operationOf(topic, operation, method)
+    }
+  }
+  return paths
+}
+
+/** The description, followed by the right and the flag that a request needs. */
+export function fullDescription({ description = '', right, needs }: OwnOperation): string {
+  const access = right === 'login' ? 'a known caller' : `the right \`${right}\``
+  const flag = needs === undefined ? '' : ` and \`${needs}\``
+  return `${description} Needs ${access}${flag}.`.trim()
+}
+
+function operationOf(topic: ApiTopic, operation: OwnOperation, method: string): Schema {
+  const { methods, path, summary, parameters = [], response } = operation
+  const isForm = method === 'POST' && methods.includes('GET')
+  const body = isForm ? { 'application/x-www-form-urlencoded': formOf(parameters) } : operation.body
+
+  return {
+    tags: [tagOf(topic)],
+    summary,
+    description: fullDescription(operation),
+    operationId: identifierOf(method + path),
+    ...(!isForm && parameters.length > 0 && { parameters: parameters.map(parameterOf) }),
+    ...(body !== undefined && { requestBody: { required: true, content: contentOf(body) } }),
+    responses: {
+      '200': { description: 'Done.', content: contentOf(response) },
+      default: { description: 'Refused or failed.', content: contentOf(failure) },
+    },
+  }
+}
+
+function contentOf(content: Content): Schema {
+  return Object.fromEntries(Object.entries(content).map(([type, schema]) => [type, { schema }]))
+}

@@ -1,0 +1,166 @@
+// Requests to each of Promhive's own paths. The first successful one of an operation is its example in the manual.
+import { stringify } from 'yaml'
+import { until } from '../support/processes.ts'
+import { exampleRule, type ExampleServer } from './example-server.ts'
+import { send, type Exchange, type Request } from './exchange.ts'
+
+/** Resolves to the response. Rejects if its status is not the expected one, by default 200. */
+type Ask = (
+  operation: string,
+  parameters?: Request['parameters'],
+  more?: Pick<Request, 'headers' | 'body'> & Readonly<{ status?: number }>,
+) => Promise<Exchange['response']>
+
+const asJson = { 'Content-Type': 'application/json' }
+const nowSeconds = (): number => Math.floor(Date.now() / 1000)
+
+export async function exchangeExamples({ url, startTrial }: ExampleServer): Promise<Exchange[]> {
+  const exchanges: Exchange[] = []
+  function clientOf(base: string): Ask {
+    return async (operation, parameters = {}, { status = 200, ...more } = {}) => {
+      const exchange = await send(base, { operation, parameters, ...more })
+      if (exchange.status !== status) throw new Error(`expected status ${status}: ${JSON.stringify(exchange)}`)
+      exchanges.push(exchange)
+      return exchange.response
+    }
+  }
+
+  await untilData(`${url}/api/promhive/incidents/notifications`, ({ count }) => count > 0)
+  const trialUrl = await startTrial()
+  // A backtest needs a few samples
+  await untilData(`${url}/api/v1/query?query=shop_queue_length offset 3s`, ({ result }) => result.length > 0)
+  await untilData(`${trialUrl}/api/promhive/trial`, () => true)
+
+  for (const topic of [status, queries, alertmanager, incidents, backups, savedRules, dashboards]) await topic(clientOf(url))
+  await trial(clientOf(trialUrl))
+
+  // These come last, because they stop scrapes and move shards
+  await targetsAndRules(clientOf(url))
+  await hive(clientOf(url))
+  return exchanges
+}
+
+async function untilData(url: string, isExpected: (data: Exchange['response']) => boolean): Promise<void> {
+  await until(`${url} has the expected data`, async () => {
+    const response = await fetch(url)
+    return response.ok && isExpected((await response.json()).data)
+  }, 90_000)
+}
+
+async function status(ask: Ask): Promise<void> {
+  for (const name of ['alert_counts', 'limits', 'history', 'monitors', 'caller', 'flag_defaults'])
+    await ask(`GET /api/promhive/${name}`)
+  await ask('GET /api/promhive/limits', {}, { headers: { 'X-Scope-OrgID': 'shop' } })
+  await ask('GET /api/v1/targets/overview')
+  await ask('GET /api/v1/targets/discovery')
+}
+
+async function queries(ask: Ask): Promise<void> {
+  await ask('GET /api/promhive/diagnosis', { query: 'up{job="shopp"}' })
+  await ask('GET /api/promhive/diagnosis', { query: 'up' })
+  await ask('GET /api/promhive/query_parts', { query: 'sum(up)' })
+  await ask('GET /api/promhive/query_plan', { query: 'sum(up)' })
+  await ask('GET /api/promhive/queries')
+  await ask('POST /api/promhive/queries/stop', { id: '999999' }, { status: 404 })
+  await ask('GET /api/promhive/cardinality/growth', { focusLabel: 'job' })
+  await ask('GET /api/promhive/cardinality/use', { metric: 'shop_queue_length' })
+
+  const rules = stringify({ groups: [{ name: 'shop', rules: [exampleRule] }] })
+  await ask('GET /api/promhive/backtest', { start: String(nowSeconds() - 60), rules })
+  await ask('GET /api/promhive/backtest/unit_test', { time: String(nowSeconds()), rules })
+}
+
+async function alertmanager(ask: Ask): Promise<void> {
+  const base = '/alertmanager/api/promhive'
+  for (const name of ['history', 'groups', 'routes', 'notices', 'config']) await ask(`GET ${base}/${name}`)
+  await ask(`GET ${base}/receivers`, { labels: '{"severity":"warning"}' })
+  await ask(`GET ${base}/decisions`, {}, { status: 400 })
+
+  const { groups } = await ask(`GET ${base}/decisions`, { filter: 'alertname="QueueLong"' })
+  await ask(`POST ${base}/groups/flush`, { group: groups[0].group })
+
+  const { fingerprint } = groups[0].decisions[0].alerts[0]
+  const body = JSON.stringify({ name: 'ann', note: 'adding workers', duration: '4h' })
+  await ask(`POST ${base}/alerts/{fingerprint}/acknowledgement`, { fingerprint }, { headers: asJson, body })
+  await ask(`DELETE ${base}/alerts/{fingerprint}/acknowledgement`, { fingerprint })
+}
+
+async function incidents(ask: Ask): Promise<void> {
+  const { data } = await ask('GET /api/promhive/incidents', { receiver: 'pager' })
+  const { id } = data.incidents[0]
+  await ask('GET /api/promhive/incidents/{id}', { id })
+  await ask('GET /api/promhive/incidents/{id}/markdown', { id })
+  await ask('GET /api/promhive/incidents/summary', { timezone: 'Europe/Berlin' })
+  await ask('GET /api/promhive/incidents/notifications')
+}
+
+async function backups(ask: Ask): Promise<void> {
+  const { name, parts } = (await ask('POST /api/promhive/backups/start')).data
+  const { path } = parts[0].files.find((file: { path: string }) => file.path.endsWith('meta.json'))
+  await ask('GET /api/promhive/backups/file', { name, path })
+  await ask('POST /api/promhive/backups/end', { name })
+
+  await ask('POST /api/promhive/verification')
+  await ask('GET /api/promhive/verification')
+}
+
+async function savedRules(ask: Ask): Promise<void> {
+  const headers = { 'X-Scope-OrgID': 'shop' }
+  const upload = {
+    headers: { ...headers, 'Content-Type': 'application/yaml' },
+    body: stringify({ name: 'queues', rules: [exampleRule] }),
+  }
+  const { version } = (await ask('POST /api/promhive/saved_rules/{namespace}', { namespace: 'orders' }, upload)).data
+
+  const group = { namespace: 'orders', group: 'queues' }
+  await ask('GET /api/promhive/saved_rules')
+  await ask('GET /api/promhive/saved_rules/{namespace}/{group}', group, { headers })
+  await ask('GET /api/promhive/saved_rules/{namespace}/{group}', { ...group, version }, { headers })
+  await ask('GET /api/promhive/saved_documents')
+  await ask('DELETE /api/promhive/saved_documents', { tenant: 'shop' })
+}
+
+async function dashboards(ask: Ask): Promise<void> {
+  const uid = 'shop'
+  const text = JSON.stringify({ uid, title: 'Shop', panels: [] })
+  const creation = { headers: { ...asJson, 'If-None-Match': '*' }, body: text }
+  const { version } = (await ask('PUT /api/promhive/dashboard/source', { uid }, creation)).data
+
+  await ask('GET /api/promhive/dashboard', { uid })
+  await ask('GET /api/promhive/dashboard', { uid, file: '1' })
+  await ask('GET /api/promhive/dashboard/source', { uid })
+  await ask('GET /api/promhive/dashboard/versions', { uid })
+  await ask('GET /api/promhive/dashboards_with_data')
+
+  // The built-in dashboards have many kinds of panels
+  const { data } = await ask('GET /api/promhive/dashboards')
+  for (const listed of data.dashboards) await ask('GET /api/promhive/dashboard', { uid: listed.uid })
+
+  const draft = JSON.stringify({ text, edits: [{ kind: 'dashboard', title: 'Orders' }], path: '' })
+  await ask('POST /api/promhive/dashboard/draft', {}, { headers: asJson, body: draft })
+  await ask('DELETE /api/promhive/dashboard/source', { uid }, { headers: { 'If-Match': `"${version}"` } })
+}
+
+async function trial(ask: Ask): Promise<void> {
+  await ask('GET /api/promhive/trial/query', { query: 'up', time: String(nowSeconds()) })
+  await ask('GET /api/promhive/trial/migration.md')
+  await ask('GET /api/promhive/trial')
+}
+
+async function targetsAndRules(ask: Ask): Promise<void> {
+  await ask('GET /api/promhive/discovered', { search: 'shop' })
+  await ask('POST /api/promhive/targets/scrape', { job: 'shop' })
+  await ask('POST /api/promhive/rules/evaluate', { group: 'shop' })
+  await ask('POST /api/promhive/rules/pause', { group: 'shop', duration: '2h' })
+  await ask('POST /api/promhive/targets/pause', { job: 'shop', duration: '2h' })
+}
+
+async function hive(ask: Ask): Promise<void> {
+  await ask('GET /api/v1/cluster')
+  await ask('GET /api/promhive/copies')
+  await ask('POST /api/v1/cluster/drain', { node: 'node-2' }, { status: 404 })
+  await ask('POST /api/v1/cluster/drain-dead', { node: 'node-2' }, { status: 400 })
+  await ask('POST /api/v1/cluster/restore', { node: 'node-1' })
+  await ask('POST /api/v1/cluster/rebalance')
+  await ask('POST /api/v1/cluster/reshard', { shards: '2' })
+}
