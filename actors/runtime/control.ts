@@ -28,12 +28,12 @@ export class ControlPlane {
     const { metrics } = deps
     this.#answered = metrics.counter(
       'promhive_control_requests_total',
-      'Questions and orders this node was sent over the bus.',
+      'Requests that this node has received over the bus.',
       ['channel'],
     )
     this.#failed = metrics.counter(
       'promhive_control_requests_failed_total',
-      'Those of them that were rejected or failed.',
+      'Requests over the bus that this node has rejected, or that have failed.',
       ['channel'],
     )
   }

@@ -24,7 +24,7 @@ const help = new Help()
 
 export function commandPages(): Files {
   // Without files, so that a service on this machine does not change the default of --url
-  const io = { ...toolIo(), read: () => new Uint8Array() }
+  const io = { ...toolIo(), readFile: () => new Uint8Array() }
   const ended = (): void => {}
   const single = entriesOf({
     migrate: migrateCommand(),

@@ -1,8 +1,8 @@
 // Finds Promhive's own metrics in the sources, because no running server has all of them: many exist only in a hive, on
 // Kubernetes or after a failure. test/e2e/reference.test.ts compares the result with a real /metrics.
 //
-// A declaration is a call or an object that has a name and a help text. The name may also be completed by a function of
-// the same file, as in: const gauge = (name, help) => singleMetric('gauge', `promhive_cluster_${name}`, help)
+// A declaration is a call, an object or a list with a name and a help text. A function of the same file may complete
+// the name, as in: const gauge = (name, help) => singleMetric('gauge', `promhive_cluster_${name}`, help)
 import { parseAst } from 'rolldown/parseAst'
 import { vanishedMetricsName } from '../../src/rules/selectors/needs.ts'
 import { sourceFiles } from '../tidy/source.ts'
@@ -49,12 +49,12 @@ class SourceFile {
   }
 
   metrics(): Metric[] {
-    const candidates = this.#nodes.filter(({ type }) => /^(Call|New|Object)Expression$/.test(type))
+    const candidates = this.#nodes.filter(({ type }) => /^(Array|Call|New|Object)Expression$/.test(type))
     return candidates.flatMap((node) => this.#metricOf(node) ?? [])
   }
 
   #metricOf(node: Node): Metric | null {
-    const written: Node[] = node.arguments ?? node.properties.flatMap(({ value }: Node) => value ?? [])
+    const written: Node[] = node.arguments ?? node.elements ?? node.properties.flatMap(({ value }: Node) => value ?? [])
     const parts = written.map((part) => this.#valueOf(part))
     const texts: string[] = parts.filter(isText).map(({ value }) => value)
     const help = texts.find((text) => text.includes(' '))

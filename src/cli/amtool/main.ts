@@ -107,7 +107,6 @@ function commands(io: ToolIo, ended: (good: boolean) => void): Command {
     )
     .version(`amtool, version ${buildInfo.version} (promhive, node ${process.version})`, '--version')
     .exitOverride()
-    .configureHelp(readableDefaults)
     .showHelpAfterError('Try --help.')
     .showSuggestionAfterError(true)
     .option('--date.format <layout>', "format of printed dates, as in Go's time package", '2006-01-02 15:04:05 MST')
@@ -124,7 +123,7 @@ function commands(io: ToolIo, ended: (good: boolean) => void): Command {
     .option('--no-version-check', 'do not check the version')
     .option('--enable-feature <names>', 'parser for matchers: classic-mode or utf8-strict-mode', '')
     .addOption(expandEnvOption())
-  program.configureHelp({ showGlobalOptions: true })
+  program.configureHelp({ ...readableDefaults, showGlobalOptions: true })
 
   const verb = (parent: Command, usage: string, about: string, run: Run, isDefault = false): Command =>
     parent

@@ -195,7 +195,7 @@ async function importGrafana(
   return [...grafana.problems, ...rules]
 }
 
-function trialRoutes(trial: Trial, { queries }: BackendDependencies): Route[] {
+export function trialRoutes(trial: Trial, { queries }: BackendDependencies): Route[] {
   const reading = { methods: ['GET'], right: 'read', api: true } as const
   const guide = new URL('../../../docs/migration.md', import.meta.url)
   return [

@@ -39,7 +39,7 @@ export function historyMetrics(
     single(
       'blocks_partial',
       'gauge',
-      'Blocks in the bucket without a description: half uploaded.',
+      'Blocks in the bucket whose upload is incomplete.',
       status.partialBlocks,
     ),
     single('blocks_damaged', 'gauge', 'Blocks in the bucket that cannot be read.', status.problems.length),
@@ -81,7 +81,7 @@ export function historyMetrics(
       'How often blocks in the bucket were merged or downsampled.',
       status.compactions.done,
     ),
-    single('compaction_failures_total', 'counter', 'How often that failed.', status.compactions.failed),
+    single('compaction_failures_total', 'counter', 'How often merging or downsampling blocks in the bucket has failed.', status.compactions.failed),
     {
       name: 'promhive_history_blocks_halted',
       help: 'Blocks of this server that are not merged or downsampled: they have samples of the same time, or are marked.',
@@ -114,7 +114,7 @@ export function historyMetrics(
     },
     byOperation('requests_total', 'Requests to the bucket.', traffic.requests),
     byOperation('request_failures_total', 'Requests to the bucket that failed.', traffic.failures),
-    single('read_bytes_total', 'counter', 'Bytes read of the bucket.', traffic.readBytes),
+    single('read_bytes_total', 'counter', 'Bytes read from the bucket.', traffic.readBytes),
     single('written_bytes_total', 'counter', 'Bytes written to the bucket.', traffic.writtenBytes),
   ]
 }

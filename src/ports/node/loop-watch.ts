@@ -133,25 +133,25 @@ export class LoopWatch {
       family(
         'counter',
         'promhive_loop_held_seconds_total',
-        'Time in which such work held up the main thread.',
+        'Time for which work held up the main thread, in pieces of 10 ms or more.',
         (held) => held.ms / 1000,
       ),
       family(
         'counter',
         'promhive_loop_held_cpu_seconds_total',
-        'CPU time of it: the rest the machine gave to others.',
+        'CPU time of work that held up the main thread.',
         (held) => held.cpuMs / 1000,
       ),
       family(
         'gauge',
         'promhive_loop_held_longest_seconds',
-        'Longest such time since the start.',
+        'Longest time for which one piece of work has held up the main thread since the start.',
         (held) => held.longestMs / 1000,
       ),
       family(
         'gauge',
         'promhive_loop_held_longest_cpu_seconds',
-        'Most CPU time that such work took in one piece since the start.',
+        'Most CPU time for which one piece of work has held up the main thread since the start.',
         (held) => held.longestCpuMs / 1000,
       ),
     ]

@@ -247,10 +247,10 @@ export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
       'Shards that have fewer in-sync replicas than they should on nodes that are alive.',
       [[[], underReplicatedShards(membership)]],
     ),
-    gauge('shards_away', 'Shards that no living node has an in-sync replica of: answers lack samples.', [
+    gauge('shards_away', 'Shards without an in-sync replica on a live node: queries lack samples.', [
       [[], unavailableShards(membership)],
     ]),
-    gauge('logs_replaced', 'Logs of shards that the NATS servers had lost and that others took the place of.', [
+    gauge('logs_replaced', 'Logs of shards that were replaced, because the NATS servers had lost them.', [
       [
         [],
         table.rows.reduce(
@@ -264,8 +264,8 @@ export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
       'Permanently lost records, because the NATS servers have lost them and no node has them. This is the minimum number.',
       [[[], goneOf(table)?.records ?? 0]],
     ),
-    gauge('shards_with_gone_records', 'Shards that lack such records.', [[[], goneOf(table)?.shards ?? 0]]),
-    gauge('table_revision', 'Revision of the table this node goes by.', [[[], table.revision]]),
+    gauge('shards_with_gone_records', 'Shards that have permanently lost records.', [[[], goneOf(table)?.shards ?? 0]]),
+    gauge('table_revision', 'Revision of the hive’s table that this node uses.', [[[], table.revision]]),
     gauge('cut_off', 'Whether this node has no contact to the hive, or to its logs.', [[[], isApart ? 1 : 0]]),
     gauge(
       'node_scrapes_failing',

@@ -150,7 +150,7 @@ export class Incidents {
       singleMetric(
         'counter',
         'promhive_incidents_evicted_total',
-        'Incidents removed early to keep the size.',
+        'Incidents removed early, because the record was full.',
         counts.evicted,
       ),
       singleMetric(
@@ -162,7 +162,7 @@ export class Incidents {
       singleMetric(
         'gauge',
         'promhive_incidents_file_failing',
-        'Whether the file cannot be read or written.',
+        'Whether the file of incidents cannot be read or written.',
         Number(problem !== null),
       ),
     ]

@@ -90,7 +90,7 @@ export function limitMetrics({ limits, refusals }: LimitsResponse): MetricFamily
   return [
     {
       name: 'promhive_series_limit',
-      help: 'Number of series from which on new ones are refused, for the fullest groups.',
+      help: 'Number of series at which new ones are refused, for the fullest limits.',
       kind: 'gauge',
       samples: samples(limits, ({ limit }) => limit),
     },

@@ -258,7 +258,7 @@ function logMetrics(storage: Storage): MetricFamily[] {
     ),
     counter(
       'promhive_log_records_lost_total',
-      'Records of the log that shards had to do without, because it was damaged.',
+      'Records that were lost, because the log was damaged.',
       storage.workers.recordsLost,
     ),
     counter(

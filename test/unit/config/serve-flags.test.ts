@@ -210,3 +210,16 @@ it('hides the keys of a bucket from the API', () => {
     commandLineForApi([`--objstore.config=${bucket}`, '--objstore.config', bucket, '--objstore.config-file=a']),
   ).toEqual(['--objstore.config=<secret>', '--objstore.config', '<secret>', '--objstore.config-file=a'])
 })
+
+it('begins the help with a valid example and the usual flags, and lists each flag once under its topic', () => {
+  const { text } = parse('--help')
+  const section = (title) => text.split('\n\n').find((paragraph) => paragraph.startsWith(`${title}:`))
+  const listed = Array.from(text.matchAll(/^ {2}--(?:\[no-\])?([\w.-]+)/gm), ([, name]) => name)
+  const visible = serveFlagTable.filter(({ hidden }) => !hidden).map(({ name }) => name)
+
+  expect(text.match(/^\w.*:$/gm).slice(0, 2)).toEqual(['Example:', 'Usual flags:'])
+  expect(parse(...section('Example').match(/--\S+/g)).kind).toBe('flags')
+  expect(section('Queries')).toContain('--query.timeout=2m')
+  expect(section('History in a bucket')).toContain('--query.replica-label=<name>')
+  expect(listed.sort()).toEqual([...visible, 'version'].sort())
+})

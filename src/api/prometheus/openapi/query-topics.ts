@@ -1,5 +1,5 @@
 // Describes the paths that analyse queries, series and rules.
-import { integer, listOf, text } from '../openapi-schemas.ts'
+import { integer, listOf, ref, text } from '../openapi-schemas.ts'
 import { adminApi, anyOf, data, nothing, number, optional, required, time, typeNamed, type ApiTopic } from './own-operation.ts'
 
 const query = required('query', 'A PromQL expression.')
@@ -28,5 +28,5 @@ methods: ['GET', 'POST'], path: '/api/promhive/backtest/unit_test', right: 'read
 export const trial: ApiTopic = {
 title: 'Trial', description: "Only `promhive try` has these paths.", guide: 'trial.md', operations: [{
 methods: ['GET'], path: '/api/promhive/trial', right: 'read', summary: "Show the report of a trial", response: data(typeNamed('TrialReport')) },{
-methods: ['GET'], path: '/api/promhive/trial/query', right: 'read', summary: "Repeat a compared query", description: "Evaluates the query with the engine of Promhive, as the comparison does.", parameters: [query, required('time', 'When to evaluate it, in Unix seconds.', number)], response: data(TRIALRESULT) },{
+methods: ['GET'], path: '/api/promhive/trial/query', right: 'read', summary: "Repeat a compared query", description: "Evaluates the query with the engine of Promhive, as the comparison does.", parameters: [query, required('time', 'When to evaluate it, in Unix seconds.', number)], response: data(ref('QueryData')) },{
 methods: ['GET'], path: '/api/promhive/trial/migration.md', right: 'read', summary: "Read the migration guide", response: { 'text/plain': text } }] }

@@ -1,0 +1,34 @@
+// docs/reference/ is complete, and matches the code.
+import { expect, it } from 'vitest'
+import { flagsByTopic } from '../../src/config/help/flag-help.ts'
+import { checkAnnotation } from '../../src/rules/selectors/needs.ts'
+import { metricSources } from '../reference/declared-metrics.ts'
+import { servers } from '../reference/flag-pages.ts'
+import { read } from '../reference/markdown.ts'
+import { parts } from '../reference/parts.ts'
+
+it.each(Object.keys(parts))('the reference is up to date: %s', async (part) => {
+  const files = Object.entries(await parts[part]())
+
+  expect(files).not.toEqual([])
+  for (const [path, text] of files) expect(read(path), `${path} is out of date: npm run reference`).toBe(text)
+})
+
+it.each(servers)('each flag of $name has a topic, and its help names only flags that exist', ({ help, flags }) => {
+  const names = flags.map(({ name }) => name)
+  const prefixes = help.topics.flatMap((topic) => topic.prefixes)
+
+  expect(flagsByTopic(help.topics, flags).slice(help.topics.length)).toEqual([])
+  expect(prefixes.filter((prefix) => !names.some((name) => name.startsWith(prefix)))).toEqual([])
+  expect(names).toEqual(expect.arrayContaining(help.usual))
+})
+
+it('lists every metric of ours that the sources or the shipped alerts name', () => {
+  const inSources = metricSources().flatMap(({ text }) => text.match(/(?<=')(promhive|nodejs)_\w+(?=')/g) ?? [])
+  const inAlerts = read('docs/reference/alerts.md').match(/\b(promhive|nodejs)_\w+/g)
+  const names = [...inSources, ...inAlerts].filter((name) => name !== checkAnnotation)
+  const page = read('docs/reference/metrics.md')
+
+  expect(names.length).toBeGreaterThan(80)
+  expect(names.filter((name) => !page.includes(`| \`${name}\` |`))).toEqual([])
+})
