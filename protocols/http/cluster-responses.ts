@@ -28,6 +28,14 @@ export type ClusterNodeStatus = Readonly<{
    * unknown.
    */
   disk?: Readonly<{ usedBytes: number; capacityBytes: number; hasRoom: boolean }>
+  /** SHA-256 of the certificate of its HTTP server; '' if it has none. */
+  certificate?: string | undefined
+  /** The newest format of records that the node can apply. */
+  reads?: number | undefined
+  /** The node's memory for series; 0 for no limit. */
+  headBytes?: number | undefined
+  /** Identifies one run of the node's process. */
+  incarnation?: Readonly<{ epoch: number; id: string }> | undefined
 }>
 /** A replica of a shard, as reported by the node that has it. */
 export type ReplicaStatus = Readonly<{

@@ -24,8 +24,14 @@ export const historyFlagTable = onlyIn('server', {
   'delete-delay': duration('48h', 'How long blocks that are marked for deletion stay in the bucket.'),
   'compact.enable-vertical-compaction': bool('Merge blocks in the bucket whose times overlap. This cannot be undone.'),
   'retention.resolution-raw': duration('0d', 'How long to keep raw samples in the bucket. 0d: forever.'),
-  'retention.resolution-5m': duration('0d', 'How long to keep data that is downsampled to 5 minutes in the bucket. 0d: forever.'),
-  'retention.resolution-1h': duration('0d', 'How long to keep data that is downsampled to 1 hour in the bucket. 0d: forever.'),
+  'retention.resolution-5m': duration(
+    '0d',
+    'How long to keep data that is downsampled to 5 minutes in the bucket. 0d: forever.',
+  ),
+  'retention.resolution-1h': duration(
+    '0d',
+    'How long to keep data that is downsampled to 1 hour in the bucket. 0d: forever.',
+  ),
   'query.replica-label': texts(
     { placeholder: '<name>' },
     'Label that distinguishes servers with the same targets: queries merge their series in the bucket. May be repeated.',

@@ -73,7 +73,9 @@ export const serveFlagTable = [
     ),
     'web.open-probes': bool('Answer /-/healthy and /-/ready without authentication, for probes that have no password.'),
     'web.enable-lifecycle': bool('Allow reload and shutdown by HTTP request.'),
-    'web.enable-admin-api': bool('Allow administration by HTTP request: deleting series, snapshots, backups, pauses and changes to the hive.'),
+    'web.enable-admin-api': bool(
+      'Allow administration by HTTP request: deleting series, snapshots, backups, pauses and changes to the hive.',
+    ),
     'web.enable-remote-write-receiver': bool('Accept remote-write requests.'),
     'web.remote-write-receiver.accepted-protobuf-messages': words(
       {
@@ -239,10 +241,7 @@ export const serveFlagTable = [
     ),
   }),
   ...onlyIn('server', {
-    'alertmanager.notification-queue-capacity': int(
-      '10000',
-      'Maximum number of alerts that wait for an Alertmanager.',
-    ),
+    'alertmanager.notification-queue-capacity': int('10000', 'Maximum number of alerts that wait for an Alertmanager.'),
     'alertmanager.notification-batch-size': int(
       '256',
       'Maximum number of alerts that are sent to an Alertmanager at once.',
@@ -266,10 +265,7 @@ export const serveFlagTable = [
   ...onlyIn('server', {
     'query.timeout': duration('2m', 'Maximum time for a query.'),
     'query.max-concurrency': int('20', 'Maximum number of concurrent queries.'),
-    'query.max-samples': int(
-      '50000000',
-      'Maximum number of samples that a query may hold in memory or return.',
-    ),
+    'query.max-samples': int('50000000', 'Maximum number of samples that a query may hold in memory or return.'),
     'query.convert-classic-histograms-from': texts(
       { placeholder: '<kind>', hidden: true },
       'Native histograms that queries for classic ones also find: nhcb, with the feature promql-native-histograms-as-classic.',
@@ -281,7 +277,9 @@ export const serveFlagTable = [
       'Minimum time between updates of the targets.',
     ),
     'enable-feature': texts({ placeholder: '<features>' }, 'Features to enable, separated by commas. May be repeated.'),
-    agent: bool("Only scrape, and send the samples by remote write. An agent takes the flags --storage.agent.*, and refuses those for the database, queries, rules and the hive."),
+    agent: bool(
+      'Only scrape, and send the samples by remote write. An agent takes the flags --storage.agent.*, and refuses those for the database, queries, rules and the hive.',
+    ),
     'log.level': choice(
       {
         values: ['debug', 'info', 'warn', 'error'],

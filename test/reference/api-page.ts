@@ -24,7 +24,9 @@ export function apiPage(): Files {
     ...ownTopics.flatMap(({ title, description, guide, operations }) => [
       `## ${title}`,
       paragraph(`${description} ${guideLink(guide)}`),
-      table(operations.map((one) => ({ request: signatureOf(one), purpose: `[${one.summary}](${anchorOf(one.summary)})` }))),
+      table(
+        operations.map((one) => ({ request: signatureOf(one), purpose: `[${one.summary}](${anchorOf(one.summary)})` })),
+      ),
       ...operations.flatMap((operation) => describe(operation, operations)),
     ]),
     ...additions(),
@@ -83,7 +85,9 @@ function exampleOf(operation: string): string[] {
     throw new Error(`${operation} has no example: add it to example-requests.ts, and run npm run reference -- --record`)
 
   const command = codeBlock('sh', curlCommand(example))
-  return example.mediaType === 'application/json' ? [command, codeBlock('json', printJson(example.response))] : [command]
+  return example.mediaType === 'application/json'
+    ? [command, codeBlock('json', printJson(example.response))]
+    : [command]
 }
 
 function curlCommand(example: Exchange): string {
@@ -108,7 +112,8 @@ const shown = { items: 2, fields: 30, characters: 200, inlineColumns: 90 }
 
 /** Keeps small values on one line, and shortens large ones. */
 function printJson(value: unknown, indent = ''): string {
-  if (typeof value === 'string' && value.length > shown.characters) return JSON.stringify(`${value.slice(0, shown.characters)}…`)
+  if (typeof value === 'string' && value.length > shown.characters)
+    return JSON.stringify(`${value.slice(0, shown.characters)}…`)
   if (typeof value !== 'object' || value === null) return JSON.stringify(value)
 
   const isList = Array.isArray(value)

@@ -115,7 +115,12 @@ function description({ path, command }: Entry): string[] {
     table(argumentRows),
     ...[...groups].flatMap(([heading, options]) => [
       heading,
-      table(options.map((one) => ({ flag: code(one.flags), meaning: fromPlainText(readableDefaults.optionDescription(one)) }))),
+      table(
+        options.map((one) => ({
+          flag: code(one.flags),
+          meaning: fromPlainText(readableDefaults.optionDescription(one)),
+        })),
+      ),
     ]),
   ]
 }

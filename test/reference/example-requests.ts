@@ -31,7 +31,8 @@ export async function exchangeExamples({ url, startTrial }: ExampleServer): Prom
   await untilData(`${url}/api/v1/query?query=shop_queue_length offset 3s`, ({ result }) => result.length > 0)
   await untilData(`${trialUrl}/api/promhive/trial`, () => true)
 
-  for (const topic of [status, queries, alertmanager, incidents, backups, savedRules, dashboards]) await topic(clientOf(url))
+  for (const topic of [status, queries, alertmanager, incidents, backups, savedRules, dashboards])
+    await topic(clientOf(url))
   await trial(clientOf(trialUrl))
 
   // These come last, because they stop scrapes and move shards
@@ -41,10 +42,14 @@ export async function exchangeExamples({ url, startTrial }: ExampleServer): Prom
 }
 
 async function untilData(url: string, isExpected: (data: Exchange['response']) => boolean): Promise<void> {
-  await until(`${url} has the expected data`, async () => {
-    const response = await fetch(url)
-    return response.ok && isExpected((await response.json()).data)
-  }, 90_000)
+  await until(
+    `${url} has the expected data`,
+    async () => {
+      const response = await fetch(url)
+      return response.ok && isExpected((await response.json()).data)
+    },
+    90_000,
+  )
 }
 
 async function status(ask: Ask): Promise<void> {

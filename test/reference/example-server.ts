@@ -48,7 +48,7 @@ function exampleKubernetes(): KubernetesApi {
 }
 
 export async function withExampleServer<T>(use: (server: ExampleServer) => Promise<T>): Promise<T> {
-  const home = new ServerHome({ config: '' })
+  const home = new ServerHome({ config: '', listen: `127.0.0.1:${await freePort()}` })
   const cleanups: (() => unknown)[] = [() => home.remove()]
   try {
     const nats = await startNats({})
@@ -56,7 +56,9 @@ export async function withExampleServer<T>(use: (server: ExampleServer) => Promi
     const kubernetes = await serveKubernetes(exampleKubernetes())
     cleanups.push(kubernetes.close)
 
-    const shop = createServer((_, response) => response.setHeader('Content-Type', 'text/plain').end('shop_queue_length 140\n'))
+    const shop = createServer((_, response) =>
+      response.setHeader('Content-Type', 'text/plain').end('shop_queue_length 140\n'),
+    )
     await once(shop.listen(0, '127.0.0.1'), 'listening')
     cleanups.push(() => shop.close())
     const shopAddress = `127.0.0.1:${(shop.address() as AddressInfo).port}`

@@ -60,7 +60,9 @@ export function violations(document: OpenApi, exchanges: readonly Exchange[]): s
     const keys = ['paths', path, method, 'responses', outcome, 'content', mediaType, 'schema']
     const pointer = keys.map((key) => encodeURIComponent(key.replaceAll('/', '~1'))).join('/')
     if (ajv.validate(`openapi#/${pointer}`, response)) return []
-    return ajv.errors!.map(({ instancePath, message, params }) => `${instancePath} ${message} ${JSON.stringify(params)}`)
+    return ajv.errors!.map(
+      ({ instancePath, message, params }) => `${instancePath} ${message} ${JSON.stringify(params)}`,
+    )
   }
 
   return exchanges.flatMap((exchange) => problemsOf(exchange).map((problem) => `${exchange.operation}: ${problem}`))

@@ -2,7 +2,13 @@
 import { alertmanagerFlagTable } from '../../src/config/alertmanager/alertmanager-flags.ts'
 import { featureNames } from '../../src/config/features.ts'
 import type { FlagSpec } from '../../src/config/flag-parser.ts'
-import { defaultOf, flagsByTopic, placeholderOf, usualFlags, type CommandHelp } from '../../src/config/help/flag-help.ts'
+import {
+  defaultOf,
+  flagsByTopic,
+  placeholderOf,
+  usualFlags,
+  type CommandHelp,
+} from '../../src/config/help/flag-help.ts'
 import { alertmanagerHelp, pushgatewayHelp, serveHelp } from '../../src/config/help/server-help.ts'
 import { pushgatewayFlagTable } from '../../src/config/pushgateway-flags.ts'
 import { serveFlagTable } from '../../src/config/serve-flags.ts'

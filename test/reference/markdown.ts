@@ -22,7 +22,10 @@ export function fromPlainText(text: string): string {
 }
 
 export function anchorOf(heading: string): string {
-  return `#${heading.toLowerCase().replace(/[^\w -]/g, '').replaceAll(' ', '-')}`
+  return `#${heading
+    .toLowerCase()
+    .replace(/[^\w -]/g, '')
+    .replaceAll(' ', '-')}`
 }
 
 /** A link to a page below docs/. */

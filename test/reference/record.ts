@@ -1,5 +1,5 @@
-// Records the examples of docs/reference/api.md. Real responses have times and random ids, so the page is generated from
-// this record, which must be renewed only when a path is added or an example no longer fits its schema.
+// Records the examples of docs/reference/api.md. Real responses have times and random ids, so the page is generated
+// from this record. Renew it when a path is added or an example no longer fits its schema.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { root } from '../tidy/source.ts'

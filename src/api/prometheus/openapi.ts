@@ -37,4 +37,3 @@ export function openApiRoute({ backend, options }: Edge, routes: readonly ApiRou
     },
   }
 }
-

@@ -284,7 +284,7 @@ function debugCommands(parent: Command, verb: Verb, io: ToolIo): void {
   const abouts = {
     pprof: 'Fetches profiles.',
     metrics: "Fetches the server's own metrics.",
-    all: 'Fetches all of it.',
+    all: 'Fetches profiles and metrics.',
   } as const
   for (const subject of ['pprof', 'metrics', 'all'] as const) {
     verb(parent, `${subject} <server>`, abouts[subject], async (server: string) => {

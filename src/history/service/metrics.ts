@@ -36,12 +36,7 @@ export function historyMetrics(
       (status.listedMs ?? 0) / 1000,
     ),
     single('blocks', 'gauge', 'Blocks in the bucket that queries read.', status.blocks),
-    single(
-      'blocks_partial',
-      'gauge',
-      'Blocks in the bucket whose upload is incomplete.',
-      status.partialBlocks,
-    ),
+    single('blocks_partial', 'gauge', 'Blocks in the bucket whose upload is incomplete.', status.partialBlocks),
     single('blocks_damaged', 'gauge', 'Blocks in the bucket that cannot be read.', status.problems.length),
     single(
       'renames_unconfirmed',
@@ -81,7 +76,12 @@ export function historyMetrics(
       'How often blocks in the bucket were merged or downsampled.',
       status.compactions.done,
     ),
-    single('compaction_failures_total', 'counter', 'How often merging or downsampling blocks in the bucket has failed.', status.compactions.failed),
+    single(
+      'compaction_failures_total',
+      'counter',
+      'How often merging or downsampling blocks in the bucket has failed.',
+      status.compactions.failed,
+    ),
     {
       name: 'promhive_history_blocks_halted',
       help: 'Blocks of this server that are not merged or downsampled: they have samples of the same time, or are marked.',

@@ -45,7 +45,9 @@ it('comes as 3.1 unless 3.2 is asked for', async () => {
 
 it('names every route, and none that is not there', async () => {
   // Promhive's own paths have another base URL. own-paths.test.ts compares them with their routes
-  const paths = Object.fromEntries(Object.entries((await served('3.2')).paths).filter(([, item]) => !('servers' in item)))
+  const paths = Object.fromEntries(
+    Object.entries((await served('3.2')).paths).filter(([, item]) => !('servers' in item)),
+  )
   for (const [path, methods] of Object.entries(paths)) {
     // a method nobody has: the answer tells those there are
     const answer = await fetch(`${rig.url}/api/v1${path.replace(/\{[a-z]+\}/, 'x')}`, { method: 'PATCH' })

@@ -1,40 +1,222 @@
 // Describes the paths for incidents, and those that Promhive adds to the Alertmanager.
 import { described, flag, integer, listOf, mapOf, record, text } from '../openapi-schemas.ts'
-import { adminApi, bareJson, configApi, data, inPath, number, optional, required, time, typeNamed, type ApiTopic } from './own-operation.ts'
+import {
+  adminApi,
+  bareJson,
+  configApi,
+  data,
+  inPath,
+  number,
+  optional,
+  required,
+  time,
+  typeNamed,
+  type ApiTopic,
+} from './own-operation.ts'
 
-const incidentFilters = [optional('start', 'Only incidents that were active at or after this time.', time), optional('end', 'Only incidents that were active at or before this time.', time), optional('match[]', 'Only incidents that match one of these selectors, such as `{alertname="Down"}`.', listOf(text)), optional('receiver', 'Only incidents of which this receiver was notified.'), optional('state', 'Only incidents in this state, such as `firing`. Default: all but `cleared`.', listOf(typeNamed('IncidentState')))]
+const incidentFilters = [
+  optional('start', 'Only incidents that were active at or after this time.', time),
+  optional('end', 'Only incidents that were active at or before this time.', time),
+  optional('match[]', 'Only incidents that match one of these selectors, such as `{alertname="Down"}`.', listOf(text)),
+  optional('receiver', 'Only incidents of which this receiver was notified.'),
+  optional(
+    'state',
+    'Only incidents in this state, such as `firing`. Default: all but `cleared`.',
+    listOf(typeNamed('IncidentState')),
+  ),
+]
 const incidentId = inPath('id', 'The `id` of a listed incident.')
 const timezone = optional('timezone', 'Such as `Europe/Berlin`. Default: UTC.')
 
 export const incidents: ApiTopic = {
-title: 'Incidents', description: "An incident is one alert, from pending to resolved. The embedded Alertmanager has these paths too.", guide: 'incidents.md', operations: [{
-methods: ['GET'], path: '/api/promhive/incidents', right: 'read', summary: "List incidents", parameters: [...incidentFilters, optional('limit', 'Maximum number of incidents, up to 1,000. Default: 100.', integer), optional('after', 'Continues the list after the incident with this `id`.')], response: data(typeNamed('IncidentList')) },{
-methods: ['GET'], path: '/api/promhive/incidents/summary', right: 'read', summary: "Summarize incidents", parameters: [...incidentFilters, timezone], response: data(typeNamed('IncidentSummary')) },{
-methods: ['GET'], path: '/api/promhive/incidents/notifications', right: 'read', summary: "Count the notifications of incidents", parameters: incidentFilters, response: data(typeNamed('NotificationCount')) },{
-methods: ['GET'], path: '/api/promhive/incidents/:id', right: 'read', summary: "Show an incident", description: "Responds with 404 if it is unknown, has expired, or belongs to another tenant.", parameters: [incidentId], response: data(typeNamed('Incident')) },{
-methods: ['GET'], path: '/api/promhive/incidents/:id/markdown', right: 'read', summary: "Export an incident as Markdown", parameters: [incidentId, timezone], response: data(text) }] }
+  title: 'Incidents',
+  description: 'An incident is one alert, from pending to resolved. The embedded Alertmanager has these paths too.',
+  guide: 'incidents.md',
+  operations: [
+    {
+      methods: ['GET'],
+      path: '/api/promhive/incidents',
+      right: 'read',
+      summary: 'List incidents',
+      parameters: [
+        ...incidentFilters,
+        optional('limit', 'Maximum number of incidents, up to 1,000. Default: 100.', integer),
+        optional('after', 'Continues the list after the incident with this `id`.'),
+      ],
+      response: data(typeNamed('IncidentList')),
+    },
+    {
+      methods: ['GET'],
+      path: '/api/promhive/incidents/summary',
+      right: 'read',
+      summary: 'Summarize incidents',
+      parameters: [...incidentFilters, timezone],
+      response: data(typeNamed('IncidentSummary')),
+    },
+    {
+      methods: ['GET'],
+      path: '/api/promhive/incidents/notifications',
+      right: 'read',
+      summary: 'Count the notifications of incidents',
+      parameters: incidentFilters,
+      response: data(typeNamed('NotificationCount')),
+    },
+    {
+      methods: ['GET'],
+      path: '/api/promhive/incidents/:id',
+      right: 'read',
+      summary: 'Show an incident',
+      description: 'Responds with 404 if it is unknown, has expired, or belongs to another tenant.',
+      parameters: [incidentId],
+      response: data(typeNamed('Incident')),
+    },
+    {
+      methods: ['GET'],
+      path: '/api/promhive/incidents/:id/markdown',
+      right: 'read',
+      summary: 'Export an incident as Markdown',
+      parameters: [incidentId, timezone],
+      response: data(text),
+    },
+  ],
+}
 
 const fingerprint = inPath('fingerprint', 'The fingerprint of a firing alert, from `/api/v2/alerts`.')
 
 const alertGroup = record({
-group: text, receiver: text, labels: mapOf(text), 'owner?': described(mapOf(text), 'The tenant whose saved routes have made the group.'), nextLookAt: described(text, 'The time of the next flush.') })
+  group: text,
+  receiver: text,
+  labels: mapOf(text),
+  'owner?': described(mapOf(text), 'The tenant whose saved routes have made the group.'),
+  nextLookAt: described(text, 'The time of the next flush.'),
+})
 
 const matchingRoute = record({
-receiver: text, way: described(listOf(text), 'The matchers of each route, from the root.'), groupBy: listOf(text), groupWaitMs: number, groupIntervalMs: number, repeatIntervalMs: number, muteTimeIntervals: listOf(text), activeTimeIntervals: listOf(text) })
+  receiver: text,
+  way: described(listOf(text), 'The matchers of each route, from the root.'),
+  groupBy: listOf(text),
+  groupWaitMs: number,
+  groupIntervalMs: number,
+  repeatIntervalMs: number,
+  muteTimeIntervals: listOf(text),
+  activeTimeIntervals: listOf(text),
+})
 
 const section = described({ type: 'object' }, 'As in alertmanager.yml.')
 const routingOutline = record({
-route: section, 'inhibit_rules?': listOf(section), 'time_intervals?': listOf(section), 'mute_time_intervals?': listOf(section), receivers: listOf(section) })
+  route: section,
+  'inhibit_rules?': listOf(section),
+  'time_intervals?': listOf(section),
+  'mute_time_intervals?': listOf(section),
+  receivers: listOf(section),
+})
 
 export const alertmanager: ApiTopic = {
-title: 'Alertmanager', description: "A server passes these requests on to its embedded Alertmanager, unless that has its own web " + "configuration. At the address of an Alertmanager, leave out `/alertmanager`; no flags are needed there. " + "Responses have no envelope.", guide: 'alertmanager.md', operations: [{
-methods: ['GET'], path: '/alertmanager/api/promhive/decisions', right: 'read', summary: "Explain the notifications of an alert", description: "Says which receivers were notified, which were not, and why.", parameters: [optional('filter', 'A matcher, such as `alertname="Down"`. Either this or `group` is required.', listOf(text)), optional('group', 'The key of a group, as in `groupKey` of a webhook.')], response: bareJson(typeNamed('DecisionsResponse')) },{
-methods: ['GET'], path: '/alertmanager/api/promhive/history', right: 'read', summary: "List recent notifications", description: "Also lists those that were held back. Returns the newest 200.", parameters: [optional('decision', 'Only this kind, such as `sent` or `failed`.', listOf(text)), optional('search', 'Words that must all occur in the receiver, the reason or the labels.')], response: bareJson(typeNamed('HistoryResponse')) },{
-methods: ['GET'], path: '/alertmanager/api/promhive/groups', right: 'read', summary: "List groups of alerts", description: "`nextLookAt` is the time of the next flush.", response: bareJson(listOf(alertGroup)) },{
-methods: ['POST'], path: '/alertmanager/api/promhive/groups/flush', right: 'admin', needs: adminApi, summary: "Flush a group now", description: "Notifies without waiting for `group_wait` or `group_interval`.", parameters: [required('group', 'The key of the group.')], response: bareJson(listOf(alertGroup)) },{
-methods: ['POST'], path: '/alertmanager/api/promhive/alerts/:fingerprint/acknowledgement', right: 'silence', needs: '--web.enable-silences', summary: "Acknowledge an alert", description: "The body has `name` (up to 200 characters), and optionally `note` (2,000), `duration` (default: `1d`) " + "and `alertStartsAt`, with which a later incident gets 404. A second request changes nothing, and returns " + "the first acknowledgement. An access file or the admin API makes the flag unnecessary.", parameters: [fingerprint], body: bareJson(typeNamed('AcknowledgementRequest')), response: bareJson(typeNamed('AcknowledgementResponse')) },{
-methods: ['DELETE'], path: '/alertmanager/api/promhive/alerts/:fingerprint/acknowledgement', right: 'silence', needs: '--web.enable-silences', summary: "Withdraw an acknowledgement", parameters: [fingerprint], response: {} },{
-methods: ['GET'], path: '/alertmanager/api/promhive/receivers', right: 'read', summary: "Find the receivers of an alert", parameters: [required('labels', 'The labels of the alert, as a JSON object.')], response: bareJson(listOf(matchingRoute)) },{
-methods: ['GET'], path: '/alertmanager/api/promhive/routes', right: 'read', summary: "Show the routes", description: "Also returns inhibition rules and time intervals. Of receivers, it has only the kinds of integrations.", response: bareJson(routingOutline) },{
-methods: ['GET'], path: '/alertmanager/api/promhive/notices', right: 'read', summary: "List problems of the Alertmanager", response: bareJson(listOf(record({ text, active: flag, 'details?': listOf(text), 'manual?': text }))) },{
-methods: ['GET'], path: '/alertmanager/api/promhive/config', right: 'configure', needs: configApi, summary: "Show the saved routes of a tenant", description: "This path exists only at the address of the server.", parameters: [optional('version', 'An earlier version. Default: the current one.')], response: bareJson(typeNamed('SavedRoutesData')) }] }
+  title: 'Alertmanager',
+  description:
+    'A server passes these requests on to its embedded Alertmanager, unless that has its own web ' +
+    'configuration. At the address of an Alertmanager, leave out `/alertmanager`; no flags are needed there. ' +
+    'Responses have no envelope.',
+  guide: 'alertmanager.md',
+  operations: [
+    {
+      methods: ['GET'],
+      path: '/alertmanager/api/promhive/decisions',
+      right: 'read',
+      summary: 'Explain the notifications of an alert',
+      description: 'Says which receivers were notified, which were not, and why.',
+      parameters: [
+        optional('filter', 'A matcher, such as `alertname="Down"`. Either this or `group` is required.', listOf(text)),
+        optional('group', 'The key of a group, as in `groupKey` of a webhook.'),
+      ],
+      response: bareJson(typeNamed('DecisionsResponse')),
+    },
+    {
+      methods: ['GET'],
+      path: '/alertmanager/api/promhive/history',
+      right: 'read',
+      summary: 'List recent notifications',
+      description: 'Also lists those that were held back. Returns the newest 200.',
+      parameters: [
+        optional('decision', 'Only this kind, such as `sent` or `failed`.', listOf(text)),
+        optional('search', 'Words that must all occur in the receiver, the reason or the labels.'),
+      ],
+      response: bareJson(typeNamed('HistoryResponse')),
+    },
+    {
+      methods: ['GET'],
+      path: '/alertmanager/api/promhive/groups',
+      right: 'read',
+      summary: 'List groups of alerts',
+      description: '`nextLookAt` is the time of the next flush.',
+      response: bareJson(listOf(alertGroup)),
+    },
+    {
+      methods: ['POST'],
+      path: '/alertmanager/api/promhive/groups/flush',
+      right: 'admin',
+      needs: adminApi,
+      summary: 'Flush a group now',
+      description: 'Notifies without waiting for `group_wait` or `group_interval`.',
+      parameters: [required('group', 'The key of the group.')],
+      response: bareJson(listOf(alertGroup)),
+    },
+    {
+      methods: ['POST'],
+      path: '/alertmanager/api/promhive/alerts/:fingerprint/acknowledgement',
+      right: 'silence',
+      needs: '--web.enable-silences',
+      summary: 'Acknowledge an alert',
+      description:
+        'The body has `name` (up to 200 characters), and optionally `note` (2,000), `duration` (default: `1d`) ' +
+        'and `alertStartsAt`, with which a later incident gets 404. A second request changes nothing, and returns ' +
+        'the first acknowledgement. An access file or the admin API makes the flag unnecessary.',
+      parameters: [fingerprint],
+      body: bareJson(typeNamed('AcknowledgementRequest')),
+      response: bareJson(typeNamed('AcknowledgementResponse')),
+    },
+    {
+      methods: ['DELETE'],
+      path: '/alertmanager/api/promhive/alerts/:fingerprint/acknowledgement',
+      right: 'silence',
+      needs: '--web.enable-silences',
+      summary: 'Withdraw an acknowledgement',
+      parameters: [fingerprint],
+      response: {},
+    },
+    {
+      methods: ['GET'],
+      path: '/alertmanager/api/promhive/receivers',
+      right: 'read',
+      summary: 'Find the receivers of an alert',
+      parameters: [required('labels', 'The labels of the alert, as a JSON object.')],
+      response: bareJson(listOf(matchingRoute)),
+    },
+    {
+      methods: ['GET'],
+      path: '/alertmanager/api/promhive/routes',
+      right: 'read',
+      summary: 'Show the routes',
+      description:
+        'Also returns inhibition rules and time intervals. Of receivers, it has only the kinds of integrations.',
+      response: bareJson(routingOutline),
+    },
+    {
+      methods: ['GET'],
+      path: '/alertmanager/api/promhive/notices',
+      right: 'read',
+      summary: 'List problems of the Alertmanager',
+      response: bareJson(listOf(record({ text, active: flag, 'details?': listOf(text), 'manual?': text }))),
+    },
+    {
+      methods: ['GET'],
+      path: '/alertmanager/api/promhive/config',
+      right: 'configure',
+      needs: configApi,
+      summary: 'Show the saved routes of a tenant',
+      description: 'This path exists only at the address of the server.',
+      parameters: [optional('version', 'An earlier version. Default: the current one.')],
+      response: bareJson(typeNamed('SavedRoutesData')),
+    },
+  ],
+}

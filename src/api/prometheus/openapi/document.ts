@@ -26,7 +26,12 @@ const tags: readonly (readonly [name: string, summary: string, description: stri
 
 const prefix = '/api/v1'
 
-export function documentOf(version: OpenApiVersion, serverUrl: string, release: string, routes: readonly ApiRoute[]): Schema {
+export function documentOf(
+  version: OpenApiVersion,
+  serverUrl: string,
+  release: string,
+  routes: readonly ApiRoute[],
+): Schema {
   const bodies: Record<string, Schema> = {}
   const forms: Record<string, Schema> = {}
   const paths: Record<string, Record<string, Schema>> = {}

@@ -56,4 +56,7 @@ export function required(name: string, description: string, schema: Schema = tex
 }
 
 export const inPath = (name: string, description: string): Parameter => ({ ...required(name, description), in: 'path' })
-export const header = (name: string, description: string): Parameter => ({ ...optional(name, description), in: 'header' })
+export const header = (name: string, description: string): Parameter => ({
+  ...optional(name, description),
+  in: 'header',
+})

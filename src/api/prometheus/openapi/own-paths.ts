@@ -7,7 +7,20 @@ import { anyOf, type ApiTopic, type Content, type OwnOperation } from './own-ope
 import { formOf, parameterOf } from './parameters.ts'
 import { backtests, cardinality, queries, trial } from './query-topics.ts'
 
-export const ownTopics: readonly ApiTopic[] = [status, hive, backups, targetsAndRules, queries, cardinality, backtests, incidents, alertmanager, savedRules, dashboards, trial]
+export const ownTopics: readonly ApiTopic[] = [
+  status,
+  hive,
+  backups,
+  targetsAndRules,
+  queries,
+  cardinality,
+  backtests,
+  incidents,
+  alertmanager,
+  savedRules,
+  dashboards,
+  trial,
+]
 
 const identifierOf = (words: string): string => words.toLowerCase().replace(/\W+/g, '-')
 const tagOf = ({ title }: ApiTopic): string => identifierOf(`promhive ${title}`)

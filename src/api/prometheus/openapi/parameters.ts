@@ -36,4 +36,3 @@ export function formOf(parameters: readonly Parameter[]): Schema {
     additionalProperties: false,
   }
 }
-

@@ -1,32 +1,174 @@
 // Describes the paths that analyse queries, series and rules.
 import { integer, listOf, ref, text } from '../openapi-schemas.ts'
-import { adminApi, anyOf, data, nothing, number, optional, required, time, typeNamed, type ApiTopic } from './own-operation.ts'
+import {
+  adminApi,
+  anyOf,
+  data,
+  nothing,
+  number,
+  optional,
+  required,
+  time,
+  typeNamed,
+  type ApiTopic,
+} from './own-operation.ts'
 
 const query = required('query', 'A PromQL expression.')
 const queryTime = optional('time', 'When to evaluate it. Default: now.', time)
 
 export const queries: ApiTopic = {
-title: 'Queries', description: "Find out why a query is empty or slow.", guide: 'web.md', operations: [{
-methods: ['GET', 'POST'], path: '/api/promhive/diagnosis', right: 'read', summary: "Explain an empty result", description: "`data` is null if the query has a result.", parameters: [query, queryTime], response: data(anyOf(typeNamed('QueryDiagnosis'), nothing)) },{
-methods: ['GET', 'POST'], path: '/api/promhive/query_parts', right: 'read', summary: "List the subexpressions of a query", parameters: [query], response: data(typeNamed('QueryParts')) },{
-methods: ['GET', 'POST'], path: '/api/promhive/query_plan', right: 'read', summary: "Show the plan of a query", description: "Evaluates the query, and says where each operation has run and how many bytes have moved.", parameters: [query, queryTime, optional('step', 'Makes it a range query with this step, such as `1m`.'), optional('start', 'Start of the range. Required with `step`.', time), optional('end', 'End of the range. Required with `step`.', time)], response: data(typeNamed('QueryPlan')) },{
-methods: ['GET'], path: '/api/promhive/queries', right: 'read', summary: "List running and slow queries", description: "Lists the queries that clients are running on this server, and the slowest of the last hour.", response: data(typeNamed('QueriesOfServer')) },{
-methods: ['POST'], path: '/api/promhive/queries/stop', right: 'admin', needs: adminApi, summary: "Stop a query", description: "Responds with 404 if the query has already ended.", parameters: [required('id', 'The `id` of a running query.', integer)], response: data(nothing) }] }
+  title: 'Queries',
+  description: 'Find out why a query is empty or slow.',
+  guide: 'web.md',
+  operations: [
+    {
+      methods: ['GET', 'POST'],
+      path: '/api/promhive/diagnosis',
+      right: 'read',
+      summary: 'Explain an empty result',
+      description: '`data` is null if the query has a result.',
+      parameters: [query, queryTime],
+      response: data(anyOf(typeNamed('QueryDiagnosis'), nothing)),
+    },
+    {
+      methods: ['GET', 'POST'],
+      path: '/api/promhive/query_parts',
+      right: 'read',
+      summary: 'List the subexpressions of a query',
+      parameters: [query],
+      response: data(typeNamed('QueryParts')),
+    },
+    {
+      methods: ['GET', 'POST'],
+      path: '/api/promhive/query_plan',
+      right: 'read',
+      summary: 'Show the plan of a query',
+      description: 'Evaluates the query, and says where each operation has run and how many bytes have moved.',
+      parameters: [
+        query,
+        queryTime,
+        optional('step', 'Makes it a range query with this step, such as `1m`.'),
+        optional('start', 'Start of the range. Required with `step`.', time),
+        optional('end', 'End of the range. Required with `step`.', time),
+      ],
+      response: data(typeNamed('QueryPlan')),
+    },
+    {
+      methods: ['GET'],
+      path: '/api/promhive/queries',
+      right: 'read',
+      summary: 'List running and slow queries',
+      description: 'Lists the queries that clients are running on this server, and the slowest of the last hour.',
+      response: data(typeNamed('QueriesOfServer')),
+    },
+    {
+      methods: ['POST'],
+      path: '/api/promhive/queries/stop',
+      right: 'admin',
+      needs: adminApi,
+      summary: 'Stop a query',
+      description: 'Responds with 404 if the query has already ended.',
+      parameters: [required('id', 'The `id` of a running query.', integer)],
+      response: data(nothing),
+    },
+  ],
+}
 
 export const cardinality: ApiTopic = {
-title: 'Cardinality', description: "Find out why the number of series grows, and which metrics nobody reads.", guide: 'limits.md', operations: [{
-methods: ['GET'], path: '/api/promhive/cardinality/growth', right: 'read', summary: "Find what has grown", description: "Lists the metrics and labels with the most new series, and the likely cause.", parameters: [optional('window', 'Series count as new for this long. Default: `1h`.'), optional('match[]', 'Only series that match one of these selectors.', listOf(text)), optional('focusLabel', 'A label whose values are listed too.'), optional('limit', 'Maximum length of each list, up to 10,000. Default: 10.', integer)], response: data(typeNamed('GrowthData')) },{
-methods: ['GET'], path: '/api/promhive/cardinality/use', right: 'read', summary: "Find who uses a metric", description: "Lists the rules and dashboards that read each metric, and says when it was last queried.", parameters: [required('metric', 'The name of a metric; at most 200.', listOf(text))], response: data(typeNamed('MetricUseData')) }] }
+  title: 'Cardinality',
+  description: 'Find out why the number of series grows, and which metrics nobody reads.',
+  guide: 'limits.md',
+  operations: [
+    {
+      methods: ['GET'],
+      path: '/api/promhive/cardinality/growth',
+      right: 'read',
+      summary: 'Find what has grown',
+      description: 'Lists the metrics and labels with the most new series, and the likely cause.',
+      parameters: [
+        optional('window', 'Series count as new for this long. Default: `1h`.'),
+        optional('match[]', 'Only series that match one of these selectors.', listOf(text)),
+        optional('focusLabel', 'A label whose values are listed too.'),
+        optional('limit', 'Maximum length of each list, up to 10,000. Default: 10.', integer),
+      ],
+      response: data(typeNamed('GrowthData')),
+    },
+    {
+      methods: ['GET'],
+      path: '/api/promhive/cardinality/use',
+      right: 'read',
+      summary: 'Find who uses a metric',
+      description: 'Lists the rules and dashboards that read each metric, and says when it was last queried.',
+      parameters: [required('metric', 'The name of a metric; at most 200.', listOf(text))],
+      response: data(typeNamed('MetricUseData')),
+    },
+  ],
+}
 
 const ruleFile = required('rules', 'The text of a rule file.')
 
 export const backtests: ApiTopic = {
-title: 'Backtests', description: "Replay alerting rules on stored samples. Nothing is stored or sent.", guide: 'backtest.md', operations: [{
-methods: ['GET', 'POST'], path: '/api/promhive/backtest', right: 'read', summary: "Backtest rules", description: "Returns the alerts and notifications that the rules would have caused.", parameters: [ruleFile, required('start', 'Start of the range.', time), optional('end', 'End of the range. Default: now.', time)], response: data(typeNamed('Backtest')) },{
-methods: ['GET', 'POST'], path: '/api/promhive/backtest/unit_test', right: 'read', summary: "Make a unit test of a rule", description: "Returns a file for `promhive tool test rules`, with the samples that made the first alerting rule fire.", parameters: [ruleFile, required('time', 'When the rule began to fire.', time), optional('alert', 'Chooses one of its alerts, such as `{instance="a"}`.')], response: data(text) }] }
+  title: 'Backtests',
+  description: 'Replay alerting rules on stored samples. Nothing is stored or sent.',
+  guide: 'backtest.md',
+  operations: [
+    {
+      methods: ['GET', 'POST'],
+      path: '/api/promhive/backtest',
+      right: 'read',
+      summary: 'Backtest rules',
+      description: 'Returns the alerts and notifications that the rules would have caused.',
+      parameters: [
+        ruleFile,
+        required('start', 'Start of the range.', time),
+        optional('end', 'End of the range. Default: now.', time),
+      ],
+      response: data(typeNamed('Backtest')),
+    },
+    {
+      methods: ['GET', 'POST'],
+      path: '/api/promhive/backtest/unit_test',
+      right: 'read',
+      summary: 'Make a unit test of a rule',
+      description:
+        'Returns a file for `promhive tool test rules`, with the samples that made the first alerting rule fire.',
+      parameters: [
+        ruleFile,
+        required('time', 'When the rule began to fire.', time),
+        optional('alert', 'Chooses one of its alerts, such as `{instance="a"}`.'),
+      ],
+      response: data(text),
+    },
+  ],
+}
 
 export const trial: ApiTopic = {
-title: 'Trial', description: "Only `promhive try` has these paths.", guide: 'trial.md', operations: [{
-methods: ['GET'], path: '/api/promhive/trial', right: 'read', summary: "Show the report of a trial", response: data(typeNamed('TrialReport')) },{
-methods: ['GET'], path: '/api/promhive/trial/query', right: 'read', summary: "Repeat a compared query", description: "Evaluates the query with the engine of Promhive, as the comparison does.", parameters: [query, required('time', 'When to evaluate it, in Unix seconds.', number)], response: data(ref('QueryData')) },{
-methods: ['GET'], path: '/api/promhive/trial/migration.md', right: 'read', summary: "Read the migration guide", response: { 'text/plain': text } }] }
+  title: 'Trial',
+  description: 'Only `promhive try` has these paths.',
+  guide: 'trial.md',
+  operations: [
+    {
+      methods: ['GET'],
+      path: '/api/promhive/trial',
+      right: 'read',
+      summary: 'Show the report of a trial',
+      response: data(typeNamed('TrialReport')),
+    },
+    {
+      methods: ['GET'],
+      path: '/api/promhive/trial/query',
+      right: 'read',
+      summary: 'Repeat a compared query',
+      description: 'Evaluates the query with the engine of Promhive, as the comparison does.',
+      parameters: [query, required('time', 'When to evaluate it, in Unix seconds.', number)],
+      response: data(ref('QueryData')),
+    },
+    {
+      methods: ['GET'],
+      path: '/api/promhive/trial/migration.md',
+      right: 'read',
+      summary: 'Read the migration guide',
+      response: { 'text/plain': text },
+    },
+  ],
+}
