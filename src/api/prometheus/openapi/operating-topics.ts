@@ -144,7 +144,7 @@ const backupName = required('name', 'The name that the start of the backup has r
 export const backups: ApiTopic = {
   title: 'Backups and verification',
   description: '`promhive cluster backup` and `promhive cluster verify` use these paths.',
-  guide: 'storage.md',
+  guide: 'backups.md',
   operations: [
     {
       methods: ['POST'],
