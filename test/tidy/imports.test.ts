@@ -263,7 +263,7 @@ it('no file is imported by nothing', () => {
   const program = relativeImports().filter(([path, to]) => !within(path, 'test') || isForTests(to))
   const imported = new Set(program.map(([, to]) => to))
   const entries =
-    /^(src\/cli\/promhive\.[jt]s|src\/cli\/[a-z]+\/main\.[jt]s|src\/cli\/build\/packed-manifest\.js|src\/server\/worker\.ts|src\/ui\/(main|pages\/[a-z-]+)\.tsx|src\/ports\/node\/thread\.ts|src\/cli\/tool\/.*|src\/library\/[a-z-]+\.ts|vitest\.config\.ts|test\/support\/(runner\/summary-reporter|setup|showcase\/pictures)\.ts|.*\.d\.ts|test\/tidy\/format\.ts|test\/release\/main\.ts|test\/mutations\/(main|runner)\.ts|test\/.*\.test\.ts)$/
+    /^(src\/cli\/promhive\.[jt]s|src\/cli\/[a-z]+\/main\.[jt]s|src\/cli\/build\/packed-manifest\.js|src\/server\/worker\.ts|src\/ui\/(main|pages\/[a-z-]+)\.tsx|src\/ports\/node\/thread\.ts|src\/cli\/tool\/.*|src\/library\/[a-z-]+\.ts|vitest\.config\.ts|test\/support\/(runner\/summary-reporter|setup|showcase\/pictures)\.ts|.*\.d\.ts|test\/tidy\/format\.ts|test\/(reference|release)\/main\.ts|test\/mutations\/(main|runner)\.ts|test\/.*\.test\.ts)$/
   const urls = sourceFiles().flatMap(({ path, text }) =>
     Array.from(text.matchAll(/new URL\('(\.[^']+)'/g), (match) => posix.join(posix.dirname(path), match[1]!)),
   )
