@@ -261,11 +261,11 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
   })
 
   it.each([
-    ['app', 'nodejs_active_handles_total', 1, 1_000],
-    ['sites', 'probe_dns_lookup_time_seconds', 0, 3],
-    ['gateway', 'process_start_time_seconds', 1, 7_200],
-    ['node', 'node_memory_Active_bytes', 1, 1e13],
-  ])('plots the job %s by its types: %s', async (job, metric, least, most) => {
+    { job: 'app', metric: 'nodejs_active_handles_total', least: 1, most: 1_000 },
+    { job: 'sites', metric: 'probe_dns_lookup_time_seconds', least: 0, most: 3 },
+    { job: 'gateway', metric: 'process_start_time_seconds', least: 1, most: 7_200 },
+    { job: 'node', metric: 'node_memory_Active_bytes', least: 1, most: 1e13 },
+  ])('plots the job $job by its types: $metric', async ({ job, metric, least, most }) => {
     const { data } = await (await fetch(`${site.server.url}/api/promhive/dashboard?uid=job:${job}`)).json()
     const { queries } = data.panels.flatMap((one) => [one, ...(one.panels ?? [])]).find(({ title }) => title === metric)
     const query = queries

@@ -163,10 +163,10 @@ it.each([
 })
 
 it.each([
-  [1, lonePeer, 1],
-  [0, lonePeer, undefined],
-  [1, { ...lonePeer }, undefined],
-])('has the metrics of a cluster only in a hive without gossip: %#', async (nodes, gossip, members) => {
+  { name: 'present in a hive', nodes: 1, gossip: lonePeer, members: 1 },
+  { name: 'absent without a hive', nodes: 0, gossip: lonePeer, members: undefined },
+  { name: 'left to gossip', nodes: 1, gossip: { ...lonePeer }, members: undefined },
+])('the metrics of a cluster are $name', async ({ nodes, gossip, members }) => {
   const metrics = new MetricsRegistry()
   start(memoryHive(nodes), 0, { gossip, metrics })
   expect((await metricValues(metrics)).alertmanager_cluster_members).toBe(members)

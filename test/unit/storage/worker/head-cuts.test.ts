@@ -123,22 +123,22 @@ it('keeps stale series in the head if their block cannot be written', () => {
 })
 
 it.each([
-  [1, true, []],
-  [0.6, true, [2]],
-  [0.4, true, [3]],
-  [0.4, false, [2]],
-])('shrinks a head to %f of its size, and takes live series only on a lone node (%s)', (share, isAlone, expected) => {
+  { name: 'does nothing if it fits', share: 1, isAlone: true, blockSamples: [] },
+  { name: 'takes ended series first', share: 0.6, isAlone: true, blockSamples: [2] },
+  { name: 'takes live series on a lone node', share: 0.4, isAlone: true, blockSamples: [3] },
+  { name: 'takes no live series in a hive', share: 0.4, isAlone: false, blockSamples: [2] },
+])('shrinking a head $name', ({ share, isAlone, blockSamples }) => {
   const { shard, cuts, durable } = withEndedSeries()
   const { series } = cuts.shrink(shard, share * cuts.shrink(shard, Infinity, isAlone).bytes, isAlone)
-  expect([durable(), series + shard.head.live, shard.retiring]).toEqual([expected, 2, null])
+  expect([durable(), series + shard.head.live, shard.retiring]).toEqual([blockSamples, 2, null])
 })
 
 it.each([
-  ['a quarter', 4, false, [], []],
-  ['half', 2, false, [], [1]],
-  ['all', 1, false, [1], [1]],
-  ['all, while a deletion is ahead,', 1, true, [], []],
-])('late samples that take %s of their memory', async (_, factor, isAhead, atOnce, later) => {
+  { name: 'a quarter', factor: 4, isAhead: false, atOnce: [], later: [] },
+  { name: 'half', factor: 2, isAhead: false, atOnce: [], later: [1] },
+  { name: 'all', factor: 1, isAhead: false, atOnce: [1], later: [1] },
+  { name: 'all, while a deletion is ahead,', factor: 1, isAhead: true, atOnce: [], later: [] },
+])('late samples that take $name of their memory', async ({ factor, isAhead, atOnce, later }) => {
   const { shard, cuts, deletions, runJobs, durable, onCut } = start(1)
   applyNext(shard, { samples: [[0, windowMs - 1]], lateMs: 1e8 })
   Object.defineProperty(shard.limiter, 'lateBytesMax', { value: factor * shard.head.outOfOrder.bytesOf(0) })
@@ -198,11 +198,11 @@ function withRetiredSeries(spareBytes = 0) {
 }
 
 it.each([
-  ['in the background', false, 0, -5, []],
-  ['in the background while other shards have room', false, -5, 5, []],
-  ['at once if no shard has room', false, -5, 4, [1]],
-  ['at once in a replay', true, 0, 0, [1]],
-])('moves unused series to a block %s', async (_, isReplay, ownBytes, spareBytes, atOnce) => {
+  { name: 'in the background', isReplay: false, ownBytes: 0, spareBytes: -5, atOnce: [] },
+  { name: 'in the background while other shards have room', isReplay: false, ownBytes: -5, spareBytes: 5, atOnce: [] },
+  { name: 'at once if no shard has room', isReplay: false, ownBytes: -5, spareBytes: 4, atOnce: [1] },
+  { name: 'at once in a replay', isReplay: true, ownBytes: 0, spareBytes: 0, atOnce: [1] },
+])('moves unused series to a block $name', async ({ isReplay, ownBytes, spareBytes, atOnce }) => {
   const { shard, cuts, runJobs, durable } = withRetiredSeries(ownBytes)
   applyNext(shard, { released: [0] }, 2)
   shard.limiter.unusedBytes = 100
@@ -218,9 +218,9 @@ it.each([
 })
 
 it.each([
-  [null, [1, 1], 0],
-  ['broken', [], 1],
-])('writes the late samples of unused series too, with the failure %s', (failure, blocks, failures) => {
+  { name: 'are written too', failure: null, blocks: [1, 1], failures: 0 },
+  { name: 'stay if the disk fails', failure: 'broken', blocks: [], failures: 1 },
+])('the late samples of unused series $name', ({ failure, blocks, failures }) => {
   const { metrics, disk, shard, cuts, durable } = withRetiredSeries()
   applyNext(shard, { samples: [[0, windowMs - 1]], lateMs: 1e8 }, 2)
   applyNext(shard, { released: [0] }, 2)
