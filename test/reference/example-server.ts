@@ -19,7 +19,12 @@ export type ExampleServer = Readonly<{
   aliases: Readonly<Record<string, string>>
 }>
 
-export const exampleRule = { alert: 'QueueLong', expr: 'shop_queue_length > 100', labels: { severity: 'warning' } }
+/** It reads a range, so that a scrape that times out on a busy machine does not resolve the alert. */
+export const exampleRule = {
+  alert: 'QueueLong',
+  expr: 'max_over_time(shop_queue_length[5m]) > 100',
+  labels: { severity: 'warning' },
+}
 
 function filesFor(shop: string, directory: string): Record<string, unknown> {
   return {

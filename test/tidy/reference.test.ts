@@ -25,7 +25,8 @@ it.each(servers)('each flag of $name has a topic, and its help names only flags 
 
 it('lists every metric of ours that the sources or the shipped alerts name', () => {
   const inSources = metricSources().flatMap(({ text }) => text.match(/(?<=')(promhive|nodejs)_\w+(?=')/g) ?? [])
-  const inAlerts = read('docs/reference/alerts.md').match(/\b(promhive|nodejs)_\w+/g)
+  const withoutLabelValues = read('docs/reference/alerts.md').replace(/".*?"/g, '')
+  const inAlerts = withoutLabelValues.match(/\b(promhive|nodejs)_\w+/g)
   const names = [...inSources, ...inAlerts].filter((name) => name !== checkAnnotation)
   const page = read('docs/reference/metrics.md')
 
