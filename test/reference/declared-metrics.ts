@@ -8,6 +8,7 @@ import { vanishedMetricsName } from '../../src/rules/selectors/needs.ts'
 import { sourceFiles } from '../tidy/source.ts'
 
 export type Metric = Readonly<{ name: string; kind: string; help: string; labels: readonly string[] }>
+// oxlint-disable-next-line typescript/no-explicit-any -- each kind of node has other fields
 type Node = Readonly<{ type: string; start: number; [field: string]: any }>
 
 export const ownMetricName = /^(promhive|nodejs)_\w+$/

@@ -13,6 +13,7 @@ export type Request = Readonly<{
 }>
 
 /** `response` is parsed if it is JSON. `mediaType` is '' for an empty one. */
+// oxlint-disable-next-line typescript/no-explicit-any -- the schemas check its shape
 export type Exchange = Request & Readonly<{ status: number; mediaType: string; response: any }>
 
 export const examplesFile = 'test/reference/examples.json'

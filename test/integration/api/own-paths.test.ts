@@ -33,7 +33,7 @@ it('describes each of our routes with its methods and its right, and no other', 
   const own = new Set(all.filter((key) => /\/api\/(promhive|v1\/cluster)/.test(key)))
 
   const described = ownTopics.flatMap(({ operations }) => operations).flatMap(keysOf)
-  expect(described.sort()).toEqual([...own].sort())
+  expect(new Set(described)).toEqual(own)
 })
 
 it('gives our paths a base URL without /api/v1', () => {

@@ -214,7 +214,7 @@ it('hides the keys of a bucket from the API', () => {
 it('begins the help with a valid example and the usual flags, and lists each flag once under its topic', () => {
   const { text } = parse('--help')
   const section = (title) => text.split('\n\n').find((paragraph) => paragraph.startsWith(`${title}:`))
-  const listed = Array.from(text.matchAll(/^ {2}--(?:\[no-\])?([\w.-]+)/gm), ([, name]) => name)
+  const listed: string[] = Array.from(text.matchAll(/^ {2}--(?:\[no-\])?([\w.-]+)/gm), ([, name]) => name)
   const visible = serveFlagTable.filter(({ hidden }) => !hidden).map(({ name }) => name)
 
   expect(text.match(/^\w.*:$/gm).slice(0, 2)).toEqual(['Example:', 'Usual flags:'])
