@@ -1,0 +1,38 @@
+// The housekeeping timers of a server. An interval starts when the previous run has ended, so runs never overlap.
+import { messageOf } from '../../../base/errors.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { Clock, Timer } from '../../../ports/clock.ts'
+
+export class PeriodicTasks {
+  readonly #clock: Clock
+  readonly #logger: Logger
+  /** The latest timer of each task. */
+  readonly #timers: Timer[] = []
+  #isStopped = false
+
+  constructor(clock: Clock, logger: Logger) {
+    this.#clock = clock
+    this.#logger = logger
+  }
+
+  /** Repeats a task at this interval, also after a failure, which is logged. */
+  every(intervalMs: number, task: () => Promise<unknown>): void {
+    const slot = this.#timers.length
+    const next = (): void => {
+      this.#timers[slot] = this.#clock.after(intervalMs, () => {
+        task()
+          .catch((thrown: unknown) => this.#logger.error({ err: messageOf(thrown) }, 'a periodic task failed'))
+          .finally(() => {
+            if (!this.#isStopped) next()
+          })
+      })
+    }
+    next()
+  }
+
+  /** Starts no further run. A task that is running completes. */
+  stop(): void {
+    this.#isStopped = true
+    for (const timer of this.#timers) timer.cancel()
+  }
+}

@@ -1,0 +1,122 @@
+// What a server is given, and the parts that it creates before its storage is open. All later parts build on these.
+import type { Logger } from '../../../base/logger.ts'
+import { MetricsRegistry } from '../../../base/metrics.ts'
+import type { AccessFile } from '../../../access/access-file.ts'
+import { Notifications } from '../../../api/prometheus/notifications.ts'
+import type { Clock } from '../../../ports/clock.ts'
+import type { Compute } from '../../../ports/compute.ts'
+import type { Profiler } from '../../../ports/profiler.ts'
+import { nodeClock } from '../../../ports/node/clock.ts'
+import type { LogLevel } from '../../../ports/node/logger.ts'
+import { nodeRandom } from '../../../ports/node/random.ts'
+import type { EmbeddedAlertmanager } from '../../alertmanager/embedded.ts'
+import type { AdminDependencies } from '../admin.ts'
+import { buildInfo } from '../build-info.ts'
+import type { Loaded } from '../configuration.ts'
+import { Receiving } from '../receiving.ts'
+import { SavedDocuments } from '../saved-documents.ts'
+import type { Settings } from '../settings.ts'
+import type { HiveNode } from '../../hive/open.ts'
+import type { OpeningStorage } from '../../storage/node-storage.ts'
+import type { Tracing } from '../../../tracing/tracing.ts'
+import { openTracing } from '../../tracing.ts'
+import { Incidents } from '../../incidents/incidents.ts'
+import { SavedGroups } from '../../../ruler/saved-groups.ts'
+import { TeamRules } from '../../../ruler/team-rules.ts'
+import { ruleChecks } from '../rule-checks.ts'
+import type { FallbackFiles } from '../../fallback-files.ts'
+import type { ServerOutside } from '../../../ports/outside.ts'
+import { serverOutside, type ServerTrial } from '../outside.ts'
+
+export type ServerDependencies = Readonly<{
+  loaded: Loaded
+  /** The files from which `loaded` was read. */
+  configFiles: FallbackFiles
+  /** The storage, which may still be opening. The server closes it. */
+  opening: OpeningStorage
+  /** The node's part in a hive; null outside a hive. */
+  member: HiveNode | null
+  /** The embedded Alertmanager, which is started before the rules and stopped after them. */
+  alertmanager: EmbeddedAlertmanager | null
+  /** Returns the groups of the embedded Pushgateway for a backup. */
+  pushedGroups: AdminDependencies['pushedGroups']
+  /** Null without --web.access.file. */
+  access: AccessFile | null
+  compute: Compute
+  profiler: Profiler
+  onQuit: () => void
+  /** Applies `runtime.log_level`. */
+  setLogLevel: (level: LogLevel) => void
+  trial?: ServerTrial
+}>
+
+export type SharedParts = Readonly<{
+  settings: Settings
+  logger: Logger
+  clock: Clock
+  random: ReturnType<typeof nodeRandom>
+  metrics: MetricsRegistry
+  outside: ServerOutside
+  startTimeMs: number
+  /** The label that separates tenants; '' if there is none. It can change with the access file. */
+  scopeLabel: () => string
+  receiving: Receiving
+  documents: SavedDocuments
+  incidents: Incidents
+  tracing: Tracing
+  notifications: Notifications
+  teamRules: TeamRules
+}>
+
+export function createSharedParts(settings: Settings, logger: Logger, deps: ServerDependencies): SharedParts {
+  const clock = nodeClock()
+  const random = nodeRandom()
+  const metrics = new MetricsRegistry()
+  const startTimeMs = clock.nowMs()
+  const outside = serverOutside(metrics, deps.trial)
+  const { disk, http } = outside
+  const scopeLabel = (): string => deps.access?.current().scopeLabel ?? ''
+
+  const receiving = new Receiving(clock, deps.member?.hive ?? null, settings.memory.headBytes)
+  const ports = { disk, clock, random, logger: logger.child({ component: 'documents' }) }
+  const documents = new SavedDocuments(settings.dataDirectory, {
+    ...ports,
+    hive: deps.member?.hive ?? null,
+    limitBytes: settings.memory.limitBytes,
+  })
+
+  const hive = deps.member?.storage.incidentGossip ?? null
+  const incidents = new Incidents(settings, { ...ports, logger, hive, scopeLabel })
+  if (!settings.isAgent) metrics.collect(() => incidents.metrics())
+
+  const tracing = openTracing('prometheus', buildInfo.version, { clock, random, http, metrics, logger })
+  const notifications = new Notifications(
+    () => clock.nowMs(),
+    settings.flags['web.max-notifications-subscribers'],
+    metrics,
+  )
+  const teamRules = new TeamRules({
+    saved: new SavedGroups(documents.store('rules'), ruleChecks(settings.promql), clock, logger),
+    scopeLabel,
+    unrestricted: settings.flags['kubernetes.monitors.unrestricted-rule-namespaces'].filter((name) => name !== ''),
+    notices: notifications,
+    logger,
+  })
+
+  return {
+    settings,
+    logger,
+    clock,
+    random,
+    metrics,
+    outside,
+    startTimeMs,
+    scopeLabel,
+    receiving,
+    documents,
+    incidents,
+    tracing,
+    notifications,
+    teamRules,
+  }
+}
