@@ -1,15 +1,14 @@
+// Evaluates one rule group: takes each rule's result from group-queries.ts, passes it to group-alerts.ts if the rule
+// alerts, and queues its samples in group-writes.ts. Also ends the series of rules that were removed.
 import { appendAll } from '../base/append-all.ts'
 import { PromhiveError, messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Span } from '../base/span.ts'
 import { finishSteps } from '../base/steps.ts'
-import { pathOf } from '../base/url-path.ts'
-import type { AlertEvaluation, SentAlert } from './alerting-rule.ts'
 import type { RuleEnvironment } from './environment.ts'
 import { clockSetMs, GroupRecords } from './group-records.ts'
 import { lastWrittenMs } from './last-slot.ts'
-import { endLeftSeries, writtenMatchers } from './left-series.ts'
-import { olderRecord } from './older-records.ts'
+import { endLeftSeries } from './left-series.ts'
 import type { RuleGroup } from './options.ts'
 import type { QueryOrigin, QueryVector } from './querying.ts'
 import { afterMissingSample, incompleteInput, type IncompleteInput } from './recorded-inputs.ts'
@@ -22,6 +21,7 @@ import { restrictedTo } from './owner.ts'
 import { GroupQueries } from './group-queries.ts'
 import { GroupWrites } from './group-writes.ts'
 import { GroupWarmUp } from './group-warm-up.ts'
+import { GroupAlerts, noResult } from './group-alerts.ts'
 
 /** `file;name`: identifies a group in metrics, paging and reloads. */
 export function groupKey(group: Readonly<{ file: string; name: string }>): string {
@@ -42,9 +42,6 @@ type Evaluation = Readonly<{
 }> & { samples: number }
 type RuleResult = Readonly<{ samples: RuleSamples; lacks: QueryVector['lacks']; input: IncompleteInput | null }>
 
-/** A result that leaves all alerts unknown. */
-const noResult: QueryVector = { labels: [], values: new Float64Array(0), warnings: [], lacks: [] }
-
 /**
  * The rules of one group with their state. `evaluate` runs one slot; the actor that owns this object decides when.
  * Evaluations must not overlap.
@@ -61,27 +58,20 @@ export class GroupState {
   readonly #writes: GroupWrites
   readonly #records: GroupRecords
   readonly #warmUp: GroupWarmUp
+  readonly #alerts: GroupAlerts
   readonly #logger: Logger
   #stale: WrittenSeries[] = []
   #evaluationMs = 0
   #lastEvaluationMs = 0
   /** By how much the wall clock was ahead of the monotonic one at the last evaluation; null before the first. */
   #clockLeadMs: number | null = null
-  /**
-   * Whether an earlier program may have evaluated the group, so that its rules may have alerts although they have no
-   * records.
-   */
-  #mayHaveRun: boolean
-  /** The time of the first search for such alerts. Later samples are this group's own. */
-  #searchedMs: number | null = null
-  /** The rules for which that search is over. */
-  readonly #searched = new Set<Rule>()
-  /** Whether all shards responded in the last slot in which a heartbeat was evaluated. */
-  #probe: Readonly<{ slotMs: number; canRead: boolean }> | null = null
   #stopped = false
   readonly #abort = new AbortController()
 
-  /** @param rules from `openRules`, if they have been opened already. */
+  /**
+   * @param mayHaveRun whether an earlier program may have evaluated the group; see older-alert-search.ts.
+   * @param rules from `openRules`, if they have been opened already.
+   */
   constructor(
     options: RuleGroup,
     intervalMs: number,
@@ -92,13 +82,33 @@ export class GroupState {
     this.options = options
     this.intervalMs = intervalMs
     this.key = groupKey(options)
-    this.#mayHaveRun = mayHaveRun
     this.#environment = restrictedTo(options.owner, environment)
     this.#logger = environment.logger.child({ file: options.file, group: options.name })
     this.#rules = rules
+
     this.#records = new GroupRecords(options, this.#rules, intervalMs, environment)
     this.#warmUp = new GroupWarmUp({ rules, intervalMs, queryOffsetMs: () => this.#queryOffsetMs() }, this.#environment)
     this.#writes = new GroupWrites(environment.monotonicMs, environment.after)
+    this.#alerts = new GroupAlerts(
+      {
+        options,
+        key: this.key,
+        intervalMs,
+        rules,
+        records: this.#records,
+        warmUp: this.#warmUp,
+        logger: this.#logger,
+        signal: this.#abort.signal,
+        isStopped: () => this.#stopped,
+        queryOffsetMs: () => this.#queryOffsetMs(),
+        // A template may read the result of any earlier rule
+        templateQuery: (expr, timeMs, signal) =>
+          this.#writes.settle().then(() => this.#environment.query(expr, timeMs, signal, this.#origin())),
+      },
+      mayHaveRun,
+      this.#environment,
+    )
+
     environment.metrics.addGroup(this.key, options.rules.length, intervalMs)
   }
 
@@ -108,19 +118,23 @@ export class GroupState {
     await store?.whenCurrent()
     const startMs = nowMs()
     const started = monotonicMs()
+
     this.#followClock(startMs - started)
     this.#records.load()
-    if (this.#mayHaveRun) await this.#loadOlderRecords()
-    if ((pausedUntilMs?.(this.options) ?? 0) > 0) return this.#keepAlerts(slotMs)
+    if (this.#alerts.olderSearch.isPending) await this.#alerts.olderSearch.run()
+    if ((pausedUntilMs?.(this.options) ?? 0) > 0) return this.#alerts.keep(slotMs)
+
     metrics.iterations.labels(this.key).inc()
     const samples = await this.#evaluateRules(slotMs)
     if (samples !== null) {
       metrics.groupSamples.labels(this.key).set(samples)
       await this.#writeStale(slotMs)
     }
+
     this.#evaluationMs = monotonicMs() - started
     this.canCatchUp ||= this.#evaluationMs < this.intervalMs / 2
     this.#lastEvaluationMs = startMs
+
     const seconds = this.#evaluationMs / 1000
     metrics.observeGroup(seconds)
     metrics.groupLastDuration.labels(this.key).set(seconds)
@@ -138,107 +152,17 @@ export class GroupState {
     this.#records.load()
   }
 
-  /**
-   * Gives rules without a current record the alerts that an earlier program had. Tries again until all samples can be
-   * read. Never rejects.
-   */
-  async #loadOlderRecords(): Promise<void> {
-    const { store, ownAlertmanager, metrics, nowMs, monotonicMs } = this.#environment
-    const started = monotonicMs()
-    if (this.#searchedMs === null)
-      for (const rule of this.#rules)
-        if (rule.alerting === null || !(await this.#lacksRecord(rule))) this.#searched.add(rule)
-    this.#searchedMs ??= nowMs()
-    for (const rule of this.#rules) {
-      if (this.#searched.has(rule) || this.#stopped) continue
-      const stored = ownAlertmanager?.firing(this.#nameOf(rule)) ?? []
-      try {
-        const record = await olderRecord(rule, this.#alertEvaluation(rule, this.#searchedMs), stored, this.#environment)
-        if (record.slotMs > -Infinity) store?.noteEarlierWork(record.slotMs)
-        this.#records.apply(rule, record)
-        if (record.isComplete) this.#searched.add(rule)
-      } catch (thrown) {
-        if (thrown instanceof PromhiveError && ['UNAVAILABLE', 'QUERY_CANCELED'].includes(thrown.code)) continue
-        this.#logger.error({ alertname: rule.options.name, err: messageOf(thrown) }, "Failed to restore 'for' state")
-        this.#searched.add(rule)
-      }
-    }
-    this.#mayHaveRun = this.#searched.size < this.#rules.length
-    metrics.groupLastRestoreDuration.labels(this.key).set((monotonicMs() - started) / 1000)
-  }
-
-  /**
-   * A record is outdated if the rule has written samples in what the store takes for a downtime: an older release has
-   * run meanwhile, or the file could not be written. The rule then forgets its alerts.
-   */
-  async #lacksRecord(rule: Rule): Promise<boolean> {
-    if (!this.#records.has(rule)) return true
-    const { store, selectLast, nowMs } = this.#environment
-    const [startMs, endMs] = store!.unrecorded() ?? [Infinity, 0]
-    if (startMs >= Math.min(endMs, nowMs()) || rule.alerting!.slotMs >= startMs) return false
-    const selection = selectLast(
-      writtenMatchers(rule, 'ALERTS_FOR_STATE'),
-      startMs,
-      Math.min(endMs, nowMs()),
-      this.#abort.signal,
-    )
-    const hasRun = await selection.then(({ labels }) => labels.length > 0).catch(() => false)
-    if (hasRun) rule.alerting!.forget()
-    return hasRun
-  }
-
-  /** Takes the place of an evaluation while the group is paused. Its alerts are unknown, and so stay as they are. */
-  async #keepAlerts(slotMs: number): Promise<void> {
-    for (const rule of this.#rules) {
-      if (rule.alerting === null || this.#stopped) continue
-      try {
-        const samples = await this.#updateAlerts(rule, noResult, slotMs)
-        if (samples !== null)
-          await rule.written.write(samples, slotMs - this.#queryOffsetMs(), this.#environment.appender, 0)
-      } catch (thrown) {
-        this.#logger.warn(
-          { name: rule.options.name, err: messageOf(thrown) },
-          'The state of alerts of a paused group cannot be written',
-        )
-      }
-      this.#save(rule, slotMs)
-    }
-  }
-
-  /**
-   * Keeps alerts firing while evaluations are late, because they wait for samples or for the first slot after a start.
-   * Those of a rule that fails for another reason expire, as in Prometheus.
-   */
+  /** See GroupAlerts. */
   sendExpiring(): void {
-    const { flags, nowMs } = this.#environment
-    for (const rule of this.#stopped ? [] : this.#rules)
-      if (!rule.isBroken && !(rule.isHeartbeat && rule.lackedMs >= rule.alerting!.slotMs))
-        this.#send(rule, rule.alerting?.takeExpiring(nowMs(), flags.resendDelayMs, this.intervalMs) ?? [])
+    this.#alerts.sendExpiring()
   }
 
-  /** Names a rule for the embedded Alertmanager, as release 0.4 does. */
-  #nameOf({ options, labels, namesakes }: Rule): string {
-    return `${this.#environment.nameOf?.(this.options) ?? this.key};${JSON.stringify([options.name, labels, namesakes])}`
-  }
-
-  #send(rule: Rule, alerts: readonly SentAlert[]): void {
-    if (alerts.length === 0) return
-    const { notify, store } = this.#environment
-    const send = (): void => notify(rule.query, alerts, this.#nameOf(rule))
-    if (store === undefined) send()
-    else store.whenDurable(send)
-  }
-
-  /** An empty record would keep the next owner from searching for the alerts of an earlier program. */
-  #save(rule: Rule, slotMs: number): void {
-    if (!this.#mayHaveRun || this.#searched.has(rule) || rule.alerting?.active.size !== 0)
-      this.#records.save(rule, slotMs)
-  }
-
+  /** Shifts the times of alerts if the wall clock was set, so that their durations stay the same. */
   #followClock(leadMs: number): void {
     const byMs = Math.round(leadMs - (this.#clockLeadMs ?? leadMs))
     this.#clockLeadMs = leadMs
     if (Math.abs(byMs) < clockSetMs) return
+
     this.#logger.warn({ seconds: byMs / 1000 }, 'The clock was set: the durations of alerts are not affected')
     for (const rule of this.#rules) {
       rule.lackedMs += byMs
@@ -273,6 +197,7 @@ export class GroupState {
     })
     const evaluation: Evaluation = { slotMs, sampleMs, queries, spans: new Map(), samples: 0 }
     this.#writes.patienceMs = this.intervalMs / 2
+
     let done = 0
     for (const rule of this.#rules) {
       const batchedMs = this.#stopped ? 0 : await queries.prepare(rule)
@@ -280,6 +205,7 @@ export class GroupState {
       await this.#evaluateRule(rule, evaluation, batchedMs)
       done++
     }
+
     await Promise.all([this.#writes.settle(), queries.close()])
     return done === this.#rules.length ? evaluation.samples : null
   }
@@ -291,17 +217,20 @@ export class GroupState {
     const startMs = nowMs()
     const started = monotonicMs()
     metrics.evaluations.labels(this.key).inc()
+
     const result = await this.#resultOf(rule, evaluation).catch((thrown: unknown) => this.#failed(rule, slotMs, thrown))
     if (result === undefined && !rule.isBroken) this.#noteUnwritten(rule, evaluation)
     rule.alerting?.settleMemory()
     rule.evaluationMs = batchedMs + monotonicMs() - started
     metrics.observeEvaluation(rule.evaluationMs / 1000)
+
     const end = (): void => {
       rule.lastEvaluationMs = startMs
-      this.#save(rule, slotMs)
+      this.#alerts.save(rule, slotMs)
       evaluation.spans.get(rule)?.end(rule.health === 'err' ? rule.lastError : null)
     }
     if (result === undefined) return end()
+
     const { labels, histograms } = result.samples
     evaluation.samples += labels.length
     const failed = (thrown: unknown): void => {
@@ -345,34 +274,6 @@ export class GroupState {
     if (code !== 'QUERY_CANCELED') this.#logger.warn(logFields, 'Evaluating rule failed')
   }
 
-  #alertEvaluation(rule: Rule, slotMs: number): AlertEvaluation & Readonly<{ intervalMs: number }> {
-    const { flags, settings, metrics, monotonicMs } = this.#environment
-    const { options, isSureWhereSeen } = rule
-    return {
-      timeMs: slotMs,
-      intervalMs: this.intervalMs,
-      queryOffsetMs: this.#queryOffsetMs(),
-      isSureWhereSeen,
-      ...this.#warmUp.effectOn(rule, slotMs),
-      limit: this.options.limit,
-      externalLabels: settings.externalLabels,
-      externalUrl: flags.externalUrl,
-      pathPrefix: pathOf(flags.externalUrl),
-      // A template may read the result of any earlier rule
-      query: (expr, timeMs, signal) =>
-        this.#writes.settle().then(() => this.#environment.query(expr, timeMs, signal, this.#origin())),
-      signal: this.#abort.signal,
-      monotonicMs,
-      pause: this.#environment.slices?.(),
-      expanded: (failure) => {
-        metrics.templateExpansions.inc()
-        if (failure === null) return
-        metrics.templateExpansionFailures.inc()
-        this.#logger.warn({ alert: options.name, err: failure }, 'Expanding alert template failed')
-      },
-    }
-  }
-
   /**
    * Turns the result of the rule's query into samples, and sends its alerts. Undefined if the rule has nothing to write
    * in this slot.
@@ -382,8 +283,9 @@ export class GroupState {
     const { alerting } = rule
     const result = await queries.take(rule)
     const input = incompleteInput(rule, this.options, store?.records.incompleteAt(sampleMs) ?? [], features)
-    const doubt = alerting === null ? null : await this.#doubtOf(rule, slotMs)
+    const doubt = alerting === null ? null : await this.#alerts.doubtOf(rule, slotMs)
     const vector = doubt === null ? result : { ...noResult, lacks: [doubt] }
+
     if (alerting === null) {
       // A partial sum would look complete
       if (vector.lacks !== undefined)
@@ -392,61 +294,13 @@ export class GroupState {
       rule.metadata = samples.metadata ?? rule.metadata
       return { samples, lacks: undefined, input }
     }
+
     const lacks =
       vector.lacks ??
       (input === null ? undefined : [`the rule that records ${input.metric} cannot read or store samples`])
     if (lacks !== undefined) rule.lackedMs = Math.max(rule.lackedMs, slotMs)
-    const samples = await this.#updateAlerts(rule, vector, slotMs)
+    const samples = await this.#alerts.update(rule, vector, slotMs)
     return samples === null ? undefined : { samples, lacks, input }
-  }
-
-  /** Why the result of an alerting rule says nothing, although its query has succeeded; null if it does. */
-  async #doubtOf(rule: Rule, slotMs: number): Promise<string | null> {
-    const { store, isMoving, selectLast } = this.#environment
-    const problem = store?.clockProblem(slotMs) ?? null
-    if (problem !== null) return problem
-    if (!rule.isHeartbeat || isMoving === undefined) return null
-    // A heartbeat must not hide that other alerts cannot fire, so it depends on all shards.
-    if (this.#probe?.slotMs !== slotMs) {
-      const selection = selectLast(writtenMatchers(rule, 'ALERTS'), slotMs, slotMs, this.#abort.signal)
-      this.#probe = { slotMs, canRead: await selection.then(({ lacks }) => lacks === undefined).catch(() => false) }
-    }
-    return this.#probe.canRead ? null : 'some samples of the hive cannot be read'
-  }
-
-  /**
-   * Applies a result to the rule's alerts, records them, and sends them. Returns their samples; null if the slot does
-   * not concern them.
-   */
-  async #updateAlerts(rule: Rule, vector: QueryVector, slotMs: number): Promise<RuleSamples | null> {
-    const { flags, store, isMoving, ownAlertmanager, nowMs } = this.#environment
-    const { intervalMs } = this
-    const alerting = rule.alerting!
-    // A hive evaluates missed slots for the sake of recording rules. Alerts are already past some, and nothing was
-    // scraped in others
-    const wasDown = store !== undefined && slotMs < store.resumedMs && store.uptime.downMs(slotMs - 1, slotMs) > 0
-    const doneMs = store === undefined || alerting.slotMs > nowMs() + clockSetMs ? -Infinity : alerting.slotMs
-    if (wasDown || slotMs < doneMs) return null
-    if (slotMs > doneMs) {
-      const downMs = alerting.active.size === 0 ? 0 : (store?.uptime.downMs(alerting.slotMs, slotMs) ?? 0)
-      const settings = {
-        toleranceMs: flags.outageToleranceMs,
-        graceMs: flags.forGracePeriodMs,
-        isKept: ownAlertmanager !== undefined,
-      }
-      if (downMs > 0) alerting.skipDowntime(downMs, slotMs, { ...settings, intervalMs })
-      await alerting.evaluate(vector, this.#alertEvaluation(rule, slotMs))
-    }
-    const unsent = alerting.takeUnsent(
-      slotMs,
-      flags.resendDelayMs,
-      intervalMs,
-      isMoving === undefined ? slotMs : nowMs(),
-      !rule.isHeartbeat,
-    )
-    if (unsent.length > 0) this.#save(rule, slotMs)
-    this.#send(rule, unsent)
-    return alerting.samples()
   }
 
   async #write(rule: Rule, { samples, lacks, input }: RuleResult, { slotMs, sampleMs }: Evaluation): Promise<void> {
@@ -456,11 +310,13 @@ export class GroupState {
     const isLate = isMoving !== undefined && nowMs() - slotMs >= this.intervalMs
     const { refused } = await rule.written.write(samples, sampleMs, appender, isLate ? lateMsMax : 0)
     if (rule.alerting === null) rule.incompleteUntilMs = input?.untilMs ?? 0
+
     const { message, isFailure } = limitProblems(rule, isMoving?.(this.options) === true ? '' : refused)
     rule.health = isFailure ? 'err' : 'ok'
     rule.lastError = message
     if (isFailure) this.#logger.warn({ name: rule.options.name, err: message }, 'Rule evaluation result discarded')
     if ((rule.alerting?.omissions.dropped ?? 0) > 0) this.#environment.metrics.evaluationFailures.labels(this.key).inc()
+
     if (lacks !== undefined) throw new PromhiveError('UNAVAILABLE', `alerts stay as they are: ${lacks.join('; ')}`)
     rule.isBroken = false
     if (rule.left.size > 0) await this.#endLeftSeries(rule, slotMs, sampleMs).catch(() => {})
@@ -567,7 +423,8 @@ export class GroupState {
     this.#evaluationMs = from.#evaluationMs
     this.#lastEvaluationMs = from.#lastEvaluationMs
     this.#clockLeadMs = from.#clockLeadMs
-    this.#mayHaveRun ||= from.#mayHaveRun
+    this.#alerts.olderSearch.isPending ||= from.#alerts.olderSearch.isPending
+
     this.#records.load()
     for (const [rule, old] of this.#records.pairs(from.#records)) rule.written.adopt(old.written)
     this.#stale = [...from.#stale, ...from.#takeEndedSeries()]

@@ -1,0 +1,185 @@
+// The alerts of one rule group: applies the results of queries to them, records them, and sends them to the notifier.
+// group.ts runs the queries and writes the samples.
+import { messageOf } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+import { pathOf } from '../base/url-path.ts'
+import type { AlertEvaluation, SentAlert } from './alerting-rule.ts'
+import type { RuleEnvironment } from './environment.ts'
+import { clockSetMs, type GroupRecords } from './group-records.ts'
+import { writtenMatchers } from './left-series.ts'
+import type { RuleGroup } from './options.ts'
+import type { QueryVector } from './querying.ts'
+import type { Rule } from './rule-state.ts'
+import type { RuleSamples } from './samples.ts'
+import type { GroupWarmUp } from './group-warm-up.ts'
+import { OlderAlertSearch } from './older-alert-search.ts'
+
+/** A result that leaves all alerts unknown. */
+export const noResult: QueryVector = { labels: [], values: new Float64Array(0), warnings: [], lacks: [] }
+
+type AlertingGroup = Readonly<{
+  options: RuleGroup
+  key: string
+  intervalMs: number
+  rules: readonly Rule[]
+  records: GroupRecords
+  warmUp: GroupWarmUp
+  logger: Logger
+  signal: AbortSignal
+  isStopped: () => boolean
+  queryOffsetMs: () => number
+  templateQuery: AlertEvaluation['query']
+}>
+
+export class GroupAlerts {
+  readonly olderSearch: OlderAlertSearch
+  readonly #group: AlertingGroup
+  readonly #environment: RuleEnvironment
+  /** Whether all shards responded in the last slot in which a heartbeat was evaluated. */
+  #probe: Readonly<{ slotMs: number; canRead: boolean }> | null = null
+
+  /** @param mayHaveRun whether an earlier program may have evaluated the group. */
+  constructor(group: AlertingGroup, mayHaveRun: boolean, environment: RuleEnvironment) {
+    this.#group = group
+    this.#environment = environment
+
+    const searched = {
+      ...group,
+      nameOf: (rule: Rule) => this.#nameOf(rule),
+      evaluationOf: (rule: Rule, slotMs: number) => this.#alertEvaluation(rule, slotMs),
+    }
+    this.olderSearch = new OlderAlertSearch(searched, mayHaveRun, environment)
+  }
+
+  /**
+   * Applies a result to the rule's alerts, records them, and sends them. Returns their samples; null if the slot does
+   * not concern them.
+   */
+  async update(rule: Rule, vector: QueryVector, slotMs: number): Promise<RuleSamples | null> {
+    const { flags, store, isMoving, ownAlertmanager, nowMs } = this.#environment
+    const { intervalMs } = this.#group
+    const alerting = rule.alerting!
+
+    // A hive evaluates missed slots for the sake of recording rules. Alerts skip such a slot if they have seen a later
+    // one, or if nothing was scraped at that time.
+    const wasDown = store !== undefined && slotMs < store.resumedMs && store.uptime.downMs(slotMs - 1, slotMs) > 0
+    const doneMs = store === undefined || alerting.slotMs > nowMs() + clockSetMs ? -Infinity : alerting.slotMs
+    if (wasDown || slotMs < doneMs) return null
+
+    if (slotMs > doneMs) {
+      const downMs = alerting.active.size === 0 ? 0 : (store?.uptime.downMs(alerting.slotMs, slotMs) ?? 0)
+      const settings = {
+        toleranceMs: flags.outageToleranceMs,
+        graceMs: flags.forGracePeriodMs,
+        isKept: ownAlertmanager !== undefined,
+      }
+      if (downMs > 0) alerting.skipDowntime(downMs, slotMs, { ...settings, intervalMs })
+      await alerting.evaluate(vector, this.#alertEvaluation(rule, slotMs))
+    }
+
+    const unsent = alerting.takeUnsent(
+      slotMs,
+      flags.resendDelayMs,
+      intervalMs,
+      isMoving === undefined ? slotMs : nowMs(),
+      !rule.isHeartbeat,
+    )
+    if (unsent.length > 0) this.save(rule, slotMs)
+    this.#send(rule, unsent)
+    return alerting.samples()
+  }
+
+  /** Why the result of an alerting rule says nothing, although its query has succeeded; null if it does. */
+  async doubtOf(rule: Rule, slotMs: number): Promise<string | null> {
+    const { store, isMoving, selectLast } = this.#environment
+    const problem = store?.clockProblem(slotMs) ?? null
+    if (problem !== null) return problem
+    if (!rule.isHeartbeat || isMoving === undefined) return null
+
+    // A heartbeat must not hide that other alerts cannot fire, so it depends on all shards.
+    if (this.#probe?.slotMs !== slotMs) {
+      const selection = selectLast(writtenMatchers(rule, 'ALERTS'), slotMs, slotMs, this.#group.signal)
+      this.#probe = { slotMs, canRead: await selection.then(({ lacks }) => lacks === undefined).catch(() => false) }
+    }
+    return this.#probe.canRead ? null : 'some samples of the hive cannot be read'
+  }
+
+  /** Takes the place of an evaluation while the group is paused. Its alerts are unknown, and so stay as they are. */
+  async keep(slotMs: number): Promise<void> {
+    for (const rule of this.#group.rules) {
+      if (rule.alerting === null || this.#group.isStopped()) continue
+      try {
+        const samples = await this.update(rule, noResult, slotMs)
+        if (samples !== null)
+          await rule.written.write(samples, slotMs - this.#group.queryOffsetMs(), this.#environment.appender, 0)
+      } catch (thrown) {
+        this.#group.logger.warn(
+          { name: rule.options.name, err: messageOf(thrown) },
+          'The state of alerts of a paused group cannot be written',
+        )
+      }
+      this.save(rule, slotMs)
+    }
+  }
+
+  /**
+   * Keeps alerts firing while evaluations are late, because they wait for samples or for the first slot after a start.
+   * Those of a rule that fails for another reason expire, as in Prometheus.
+   */
+  sendExpiring(): void {
+    const { flags, nowMs } = this.#environment
+    if (this.#group.isStopped()) return
+
+    for (const rule of this.#group.rules) {
+      const isDoubtfulHeartbeat = rule.isHeartbeat && rule.lackedMs >= rule.alerting!.slotMs
+      if (rule.isBroken || isDoubtfulHeartbeat) continue
+      this.#send(rule, rule.alerting?.takeExpiring(nowMs(), flags.resendDelayMs, this.#group.intervalMs) ?? [])
+    }
+  }
+
+  /** Writes the rule's record. */
+  save(rule: Rule, slotMs: number): void {
+    // An empty record would keep the next owner from searching for the alerts of an earlier program.
+    if (this.olderSearch.isOverFor(rule) || rule.alerting?.active.size !== 0) this.#group.records.save(rule, slotMs)
+  }
+
+  /** Names a rule for the embedded Alertmanager, as release 0.4 does. */
+  #nameOf({ options, labels, namesakes }: Rule): string {
+    const groupName = this.#environment.nameOf?.(this.#group.options) ?? this.#group.key
+    return `${groupName};${JSON.stringify([options.name, labels, namesakes])}`
+  }
+
+  #send(rule: Rule, alerts: readonly SentAlert[]): void {
+    if (alerts.length === 0) return
+    const { notify, store } = this.#environment
+    const send = (): void => notify(rule.query, alerts, this.#nameOf(rule))
+    if (store === undefined) send()
+    else store.whenDurable(send)
+  }
+
+  #alertEvaluation(rule: Rule, slotMs: number): AlertEvaluation & Readonly<{ intervalMs: number }> {
+    const { flags, settings, metrics, monotonicMs } = this.#environment
+    const { options, isSureWhereSeen } = rule
+    return {
+      timeMs: slotMs,
+      intervalMs: this.#group.intervalMs,
+      queryOffsetMs: this.#group.queryOffsetMs(),
+      isSureWhereSeen,
+      ...this.#group.warmUp.effectOn(rule, slotMs),
+      limit: this.#group.options.limit,
+      externalLabels: settings.externalLabels,
+      externalUrl: flags.externalUrl,
+      pathPrefix: pathOf(flags.externalUrl),
+      query: this.#group.templateQuery,
+      signal: this.#group.signal,
+      monotonicMs,
+      pause: this.#environment.slices?.(),
+      expanded: (failure) => {
+        metrics.templateExpansions.inc()
+        if (failure === null) return
+        metrics.templateExpansionFailures.inc()
+        this.#group.logger.warn({ alert: options.name, err: failure }, 'Expanding alert template failed')
+      },
+    }
+  }
+}
