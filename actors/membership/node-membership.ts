@@ -4,7 +4,6 @@ import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import { untilMark, type Timer } from '../../src/ports/clock.ts'
-import { withoutPartial } from '../../cluster/placement/plan-partial.ts'
 import { withWantedShards } from '../../cluster/placement/plan-splits.ts'
 import { planWork, workShares } from '../../cluster/placement/plan-work.ts'
 import type { Bus } from '../../cluster/ports.ts'
@@ -17,7 +16,6 @@ import {
   type Incarnation,
   type TableRow,
 } from '../../protocols/bus/cluster-table.ts'
-import { recordFormats } from '../../protocols/bus/older-members.ts'
 import type { DiskReport, Heartbeat, ScrapeTrouble, SentHeartbeat, SlowPart } from '../../protocols/bus/heartbeat.ts'
 import { subjects } from '../../protocols/bus/subjects.ts'
 import { publish, serve, subscribe } from '../../cluster/messaging.ts'
@@ -27,16 +25,7 @@ import { FullNodes } from './full-nodes.ts'
 import { readEpoch, writeEpoch } from './identity.ts'
 import { isEstablished, memberMachine, needsNoAdmission, type Fence } from './member-machine.ts'
 import { scopedBus } from './scoped-bus.ts'
-import {
-  headBytesOf,
-  join,
-  randomHex,
-  reachedBy,
-  type Joined,
-  type MembershipOptions,
-  type MembershipDependencies,
-  type ReachedBy,
-} from './joining.ts'
+import { join, randomHex, type Joined, type MembershipOptions, type MembershipDependencies } from './joining.ts'
 import { LostTable, type FindOthers } from './lost-table.ts'
 import { Liveness } from './liveness.ts'
 import { isFitForWork, leaderOf, type KnownWork, type Membership } from './membership.ts'
@@ -49,12 +38,13 @@ import type { OwnWork } from './work-share.ts'
 import { busyPollMs, heartbeatEveryMs, lostMs, partitionedMs, unresponsiveMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 import { currentHeartbeat, knowsOfJoin } from './older-nodes.ts'
+import { NodeWarnings } from './node-warnings.ts'
+import { OwnEntry } from './own-entry.ts'
+import { withDemoted, withPartialDropped, withPromoted } from './replica-changes.ts'
 
 const changeDeadlineMs = 30_000
 /** How long the start of a new node waits for a heartbeat that admits it, so that its first writes are not refused. */
 const admissionWaitMs = 3_000
-/** A larger clock skew is logged, because the timestamps of different nodes would not line up. */
-const skewMaxMs = 1_000
 
 export class NodeMembership implements Membership {
   readonly number: NodeId
@@ -78,10 +68,7 @@ export class NodeMembership implements Membership {
   #predecessorUntilMs = -Infinity
   readonly #handlers = new Set<() => void>()
   readonly #endings: (() => void)[]
-  readonly #skewed = new Set<number>()
-  readonly #unresponsive = new Set<number>()
-  /** By node: since when this node has seen it in the table in a state other than `left`. */
-  readonly #listedMs = new Map<NodeId, number>()
+  readonly #warnings: NodeWarnings
   /** Until its storage is open, this node cannot know which nodes have foreign blocks. */
   #isNeeded = (node: NodeId): boolean => this.isAlive(node)
   #diskReport: () => DiskReport | undefined = () => undefined
@@ -93,9 +80,7 @@ export class NodeMembership implements Membership {
   /** When this node ended its work, by the monotonic clock; null while it works. */
   #endedMs: number | null = null
   #timer: Timer | null = null
-  readonly #headBytes: number
-  readonly #reachedBy: () => ReachedBy
-  #isPublishingEntry = false
+  readonly #entry: OwnEntry
   readonly #planner: Planner
   readonly #lost: LostTable
   readonly #unreached: UnreachedNodes
@@ -110,8 +95,6 @@ export class NodeMembership implements Membership {
   ) {
     this.number = number
     this.wasDrained = wasDrained
-    this.#headBytes = headBytesOf(options)
-    this.#reachedBy = () => reachedBy(options)
     this.#deps = deps
     this.#localTable = localTable
     this.#liveness = new Liveness(deps.clock, number)
@@ -119,10 +102,14 @@ export class NodeMembership implements Membership {
     this.#directory = options.directory
     this.#joinedRevision = this.table.revision
     this.bus = scopedBus(deps.bus, scopeOf(this.table))
+
+    this.#entry = new OwnEntry(options, { membership: this, localTable, incarnation: () => this.#incarnation })
+    this.#warnings = new NodeWarnings(this, deps.clock, deps.logger)
     this.#unreached = new UnreachedNodes(deps.clock, deps.logger)
     this.fullNodes = new FullNodes(number, deps.clock, deps.logger)
     this.#slow = new SlowNodes(this, deps.clock, deps.logger)
     localTable.isDiskSlow = () => this.#slow.report().slow === 'disk'
+
     this.#assigner = new WorkAssigner(this, {
       bus: this.bus,
       clock: deps.clock,
@@ -132,6 +119,7 @@ export class NodeMembership implements Membership {
       sendHeartbeat: () => this.#sendHeartbeat(),
     })
     this.work = this.#assigner.work
+
     this.#lost = new LostTable(number, localTable, deps)
     this.#planner = new Planner({
       ...deps,
@@ -141,6 +129,7 @@ export class NodeMembership implements Membership {
       pinned: () => this.#assigner.pinnedSlots,
       isNeeded: (node) => this.#isNeeded(node),
     })
+
     this.#endings = [
       subscribe(this.bus, subjects.heartbeat, (sent) => this.#hear(currentHeartbeat(sent))),
       serve(deps.bus, subjects.anyMember, () => null),
@@ -195,10 +184,11 @@ export class NodeMembership implements Membership {
     const stored = readEpoch(disk, this.#directory)
     // The copy of a running node's disk looks like a crash, and the original may only be suspended or partitioned.
     if (claimed > stored || (stored > 0 && !hasEnded)) this.#predecessorUntilMs = this.#liveness.startMs + partitionedMs
+
     const epoch = Math.max(stored, claimed, newest, Math.floor(clock.nowMs() / 1000)) + 1
     writeEpoch(disk, this.#directory, epoch)
     this.#incarnation = { epoch, id: randomHex(random, 4) }
-    void this.#publishEntry()
+    void this.#entry.publish()
     return epoch
   }
 
@@ -237,9 +227,11 @@ export class NodeMembership implements Membership {
     const own = this.#incarnation
     if (own !== null && claimed !== undefined && claimed.epoch >= own.epoch && claimed.id !== own.id)
       this.#supersede(claimed.epoch)
+
     const { foreign } = this.#localTable
     if (foreign !== null && isOlder(foreign, table))
       this.#fence('displaced', 'an older hive of the same name has returned, and this node joins it')
+
     if (this.#life.send({ type: state }) && this.#life.state === 'joining') this.#joinedRevision = table.revision
     if (
       this.#life.state === 'joining' &&
@@ -343,31 +335,15 @@ export class NodeMembership implements Membership {
   }
 
   promote(shard: ShardId): Promise<void> {
-    const { number } = this
-    return this.#changeRow(shard, ({ ready, learning, ...row }) =>
-      learning.includes(number)
-        ? withoutPartial(
-            { ...row, ready: [...ready, number], learning: learning.filter((node) => node !== number) },
-            number,
-          )
-        : null,
-    )
+    return this.#changeRow(shard, (row) => withPromoted(row, this.number))
   }
 
   demote(shard: ShardId): Promise<void> {
-    const { number } = this
-    return this.#changeRow(shard, ({ ready, learning, ...row }) =>
-      ready.includes(number)
-        ? { ...row, ready: ready.filter((node) => node !== number), learning: [...learning, number] }
-        : null,
-    )
+    return this.#changeRow(shard, (row) => withDemoted(row, this.number))
   }
 
   dropPartial(shard: ShardId): Promise<void> {
-    const { number } = this
-    return this.#changeRow(shard, (row) =>
-      row.partial?.includes(number) === true ? withoutPartial(row, number) : null,
-    )
+    return this.#changeRow(shard, (row) => withPartialDropped(row, this.number))
   }
 
   changeLogs(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void> {
@@ -446,10 +422,7 @@ export class NodeMembership implements Membership {
     this.#localTable.close()
   }
 
-  #changeRow(
-    shard: ShardId,
-    step: (row: ClusterTable['rows'][number]) => ClusterTable['rows'][number] | null,
-  ): Promise<void> {
+  #changeRow(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void> {
     return this.#localTable.change((table) => {
       const row = step(table.rows[shard]!)
       return row === null ? null : { rows: table.rows.with(shard, { ...table.rows[shard], ...row }) }
@@ -461,14 +434,15 @@ export class NodeMembership implements Membership {
     this.#slow.poll()
     this.#sendHeartbeat()
     this.#checkForChanges()
-    this.#logUnresponsive()
+    this.#warnings.checkHeartbeats()
     this.#followTable()
     if (this.fence !== null) return
+
     this.#assigner.poll()
     void this.#lost.poll()
     void this.#fetchTableIfSlow()
     void this.#unreached.poll(this)
-    void this.#publishEntry()
+    void this.#entry.publish()
     void this.#planner.poll()
     this.#timer = this.#deps.clock.after(untilMark(this.#deps.clock, heartbeatEveryMs), () => this.#heartbeat())
   }
@@ -491,6 +465,7 @@ export class NodeMembership implements Membership {
     const disk = this.#diskReport()
     const scrapes = this.scrapeTroubleOf(this.number)
     if (disk !== undefined) this.fullNodes.checkOwnDisk(disk.freeBytes)
+
     const heartbeat: Heartbeat & SentHeartbeat = {
       ...this.clocks.read(),
       ...this.#assigner.report(),
@@ -510,10 +485,12 @@ export class NodeMembership implements Membership {
     // NATS servers without the table may not be the ones that the hive uses, so their heartbeats must not count for
     // liveness.
     if (this.#localTable.isMissing) return this.#lost.hear(heartbeat.number)
+
     const { number, epoch } = heartbeat
     if (number === this.number) this.noteEpoch(epoch ?? 0)
     // Ignore heartbeats of a superseded process: they do not show that the node's current process is alive.
     if ((epoch ?? Infinity) < (nodeOf(this.table, number)?.incarnation?.epoch ?? 0)) return
+
     this.fullNodes.hear(number, heartbeat.isFull === true)
     this.#assigner.hear(heartbeat)
     this.#slow.hear(heartbeat)
@@ -523,19 +500,9 @@ export class NodeMembership implements Membership {
       isEstablished(this.table, number)
     )
       this.#life.send({ type: 'admitted' })
-    this.#unreached.hear(heartbeat.number)
-    const skewMs = this.clocks.skewMs(heartbeat.number)
-    const isSkewed = heartbeat.number !== this.number && Math.abs(skewMs) > skewMaxMs
-    if (isSkewed === this.#skewed.has(heartbeat.number)) return
-    if (!isSkewed) this.#skewed.delete(heartbeat.number)
-    else {
-      this.#skewed.add(heartbeat.number)
-      const name = nodeOf(this.table, heartbeat.number)?.name ?? heartbeat.number
-      this.#deps.logger.warn(
-        { node: name, skew_ms: Math.round(skewMs) },
-        'The clocks of two nodes are more than a second apart',
-      )
-    }
+
+    this.#unreached.hear(number)
+    this.#warnings.checkSkew(number, this.clocks.skewMs(number))
   }
 
   /** Recomputes leadership, and calls the handlers, if anything that `#describeLiveNodes` describes has changed. */
@@ -567,64 +534,5 @@ export class NodeMembership implements Membership {
     const before = this.#ledShards
     this.#ledShards = [...this.table.rows.keys()].filter((shard) => leaderOf(this, shard) === this.number)
     if (!this.#stopped && before.some((shard) => !this.#ledShards.includes(shard))) this.#sendHeartbeat()
-  }
-
-  /**
-   * Logs which nodes have stopped or resumed sending heartbeats. Does nothing on a partitioned node, which receives no
-   * heartbeats.
-   */
-  #logUnresponsive(): void {
-    if (this.isPartitioned) return
-    const nowMs = this.#deps.clock.monotonicMs()
-    for (const node of this.table.nodes) {
-      const { number, name } = node
-      if (hasLeft(node)) this.#listedMs.delete(number)
-      else if (!this.#listedMs.has(number)) this.#listedMs.set(number, nowMs)
-      // The table lists a joining node before its first heartbeat arrives
-      const isUnresponsive = nowMs - (this.#listedMs.get(number) ?? nowMs) > unresponsiveMs && !this.isAlive(number)
-      if (isUnresponsive === this.#unresponsive.has(number)) continue
-      if (isUnresponsive) {
-        this.#unresponsive.add(number)
-        this.#deps.logger.warn({ node: name }, 'A node of the hive is unresponsive: others do its work')
-      } else {
-        this.#unresponsive.delete(number)
-        if (!hasLeft(node)) this.#deps.logger.info({ node: name }, 'A node of the hive has contact again')
-      }
-    }
-  }
-
-  /**
-   * Keeps this node's entry in the table up to date: its incarnation, and the address and certificate by which others
-   * reach it.
-   */
-  async #publishEntry(): Promise<void> {
-    if (this.#isPublishingEntry) return
-    const { address, certificate } = this.#reachedBy()
-    // An older release drops `reads`, `headBytes` and `incarnation` whenever it changes the table.
-    const reads = recordFormats.newest
-    const headBytes = this.#headBytes
-    const change = (table: ClusterTable): Partial<ClusterTable> | null => {
-      const entry = nodeOf(table, this.number)
-      const incarnation = this.#incarnation ?? entry?.incarnation
-      if (entry === undefined || this.fence !== null) return null
-      const isReached = entry.address === address && entry.certificate === certificate
-      if (
-        isReached &&
-        entry.reads === reads &&
-        entry.headBytes === headBytes &&
-        entry.incarnation?.id === incarnation?.id
-      )
-        return null
-      return {
-        nodes: table.nodes.map((node) =>
-          node === entry ? { ...entry, address, certificate, reads, headBytes, incarnation } : node,
-        ),
-      }
-    }
-    if (change(this.table) === null) return
-    this.#isPublishingEntry = true
-    // If NATS is unavailable, the next heartbeat tries again.
-    await this.#localTable.change(change, heartbeatEveryMs).catch(() => {})
-    this.#isPublishingEntry = false
   }
 }

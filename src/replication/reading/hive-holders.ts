@@ -19,15 +19,9 @@ import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
 import { totalOf } from '../../../protocols/bus/cluster-table.ts'
 import type { Gaps } from '../../storage/shared/gaps.ts'
 import { operations, type LocalRead, type Operation, type SeriesHolders } from '../../storage/shared/operations.ts'
-import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
 import type { Peers } from '../peers/peers.ts'
-import {
-  absentPeerMs,
-  longDeadlineMs,
-  partitionedMs,
-  settledMs,
-  viewDeadlineMs,
-} from '../../../actors/membership/timers.ts'
+import { absentPeerMs, longDeadlineMs, partitionedMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import { QueryLosses } from '../repair/query-losses.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
@@ -43,18 +37,14 @@ import type { OwnReplicas } from './replica-responder.ts'
 import { narrowIsolation } from './shard-isolation.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import { assert } from '../../base/assert.ts'
+import { readPartialReplicas } from './partial-reads.ts'
+import { SettledLeaders } from './settled-leaders.ts'
+import { UnavailableShards } from './unavailable-shards.ts'
 
 /** The delay before the poll for the last attempt. Most broken connections are restored within this time. */
 const againMs = 250
 /** How long a query waits for the check whether NATS responds. */
 const probeMs = 500
-/** How often the nodes of an unavailable shard are pinged. */
-const pingEveryMs = 5_000
-/**
- * How long a query waits for the pings of an unavailable shard's nodes. The wait is short, because a request to a dead
- * host takes seconds to fail.
- */
-const pingWaitMs = 250
 
 /**
  * The shards to request from one node. `isOptional`: for some shards, the node was preferred to a leader that could
@@ -69,6 +59,14 @@ type Share = {
   index?: ReadIndex | undefined
 }
 
+type Attempt = Readonly<{
+  /** What the nodes have reported for a last attempt; null in other attempts. */
+  view: HiveView | null
+  signal: Cancellation | undefined
+  /** Set if partial replicas are read. `total` is the number of shards when that read began. */
+  partial?: Readonly<{ total: number | undefined }>
+}>
+
 /**
  * The hive's `SeriesHolders`: lets a query read the series of all nodes in the same way as those of the local storage
  * workers.
@@ -78,14 +76,9 @@ export class HiveHolders implements SeriesHolders {
   readonly #own: OwnReplicas
   readonly #peers: Peers
   readonly #clock: Clock
-  /** By shard: its leader, and when that node became the leader. */
-  readonly #leaders: { node: NodeId; sinceMs: number }[] = []
+  readonly #leaders: SettledLeaders
   readonly #poller: ViewPoller
-  /**
-   * Unavailable shards: all their in-sync replicas failed a query's last attempt. Later queries that accept gaps do not
-   * try these replicas until one of their nodes sends heartbeats or responds to a ping.
-   */
-  readonly #lost = new Set<number>()
+  readonly #unavailable: UnavailableShards
   readonly #choice: ReplicaChoice
   /**
    * Only leaders are read for a while after a follower has failed, because followers keep failing while NATS does not
@@ -97,7 +90,6 @@ export class HiveHolders implements SeriesHolders {
    * work.
    */
   #hasFailedWhileSpooling = false
-  #pingedMs = -Infinity
   #probedMs = -Infinity
   #probing: Promise<void> = Promise.resolve()
 
@@ -108,18 +100,8 @@ export class HiveHolders implements SeriesHolders {
     this.#clock = deps.clock
     this.#poller = new ViewPoller(deps)
     this.#choice = new ReplicaChoice(deps.membership, deps.clock)
-    this.#membership.table.rows.forEach(({ ready }, shard) => {
-      this.#leaders[shard] = { node: ready[0] ?? 0, sinceMs: -Infinity }
-    })
-    // A leader is trusted to have all records only after it has led for `settledMs`. Follow every change of the
-    // membership, so that this time starts again for a leader that was briefly down, even if no query ran during its
-    // absence.
-    this.#membership.onChange(() => {
-      for (const shard of this.#membership.table.rows.keys()) {
-        this.#leaderOf(shard)
-        if (!this.#isLost(shard)) this.#lost.delete(shard)
-      }
-    })
+    this.#leaders = new SettledLeaders(deps)
+    this.#unavailable = new UnavailableShards(deps)
   }
 
   progress(): ShardProgress | null {
@@ -147,10 +129,13 @@ export class HiveHolders implements SeriesHolders {
     const membership = this.#membership
     if (index === undefined) return null
     if (this.#own.quietMs > partitionedMs) await this.#probe()
+
     const shards = [...membership.table.rows.keys()]
     const isWhole = (): boolean =>
       membership.fence === null && shards.every((shard) => owedUntilMs(membership, shard) === -Infinity)
-    if (!this.#mayReadFollowers || this.#isSplitting || !this.#isValid(index, shards) || !isWhole()) return null
+    if (!this.#mayReadFollowers || this.#isSplitting || !this.#leaders.isValidIndex(index, shards) || !isWhole())
+      return null
+
     const about = { shards, total: totalOf(membership.table), offsets: index.offsets, isIndexed: true }
     try {
       const read = await this.#own.prepare({ ...about, isLookedUp: false, isLastAttempt: false }, isolation)
@@ -189,6 +174,7 @@ export class HiveHolders implements SeriesHolders {
     /** Shards that have yet to be read. */
     let open = this.#membership.table.rows.map((_, shard) => shard)
     let total = open.length
+
     /**
      * Adds the children of unread shards that have split. A shard that was read before its split has already returned
      * their series.
@@ -201,15 +187,17 @@ export class HiveHolders implements SeriesHolders {
       if (gaps !== undefined) gaps.shards = total
       return true
     }
+
     if (gaps !== undefined) {
       gaps.shards = open.length
-      if (this.#lost.size > 0) await this.#pingLost()
+      if (this.#unavailable.size > 0) await this.#unavailable.ping()
       appendAll(
         lost,
-        open.filter((shard) => this.#isLost(shard)),
+        open.filter((shard) => this.#unavailable.has(shard)),
       )
       open = open.filter((shard) => !lost.includes(shard))
     }
+
     if (this.#own.quietMs > partitionedMs && !this.#isWithoutLogs) await this.#probe()
     const needsView = this.#isWithoutLogs || (gaps !== undefined && (await this.#needsView()))
     let view: HiveView | null = null
@@ -224,6 +212,7 @@ export class HiveHolders implements SeriesHolders {
         hasRetried = false
       }
       if (gaps !== undefined) open = open.filter((shard) => !this.#isOwed(shard, gaps))
+
       if (!hasRetried && failures.size > 0 && open.some(hasFailed)) {
         hasRetried = true
         this.#hasFailedWhileSpooling = this.#own.isSpooling
@@ -232,15 +221,17 @@ export class HiveHolders implements SeriesHolders {
       } else if (view === null && needsView) view = await this.#prepareLastAttempt(open, failures, gaps)
       else if (this.#isSplitting && open.some(hasFailed)) await this.#poller.poll(open)
       if (total < this.#membership.table.rows.length) continue
+
       const { shares, without } = this.#shares(open, failures, view, losses, index, signal)
       if (without.length > 0) {
         why = this.#unreadable(without[0]!, failures)
         if (gaps === undefined) throw why
-        for (const shard of without) this.#lost.add(shard)
+        for (const shard of without) this.#unavailable.add(shard)
         appendAll(lost, without)
       }
+
       open = []
-      const outcomes = await this.#timed(shares, (share) => this.#request(share, view, operation, request, signal))
+      const outcomes = await this.#timed(shares, (share) => this.#request(share, operation, request, { view, signal }))
       outcomes.forEach((outcome, i) => {
         const { node, shards, isOptional = false } = shares[i]!
         if (outcome.status === 'fulfilled') {
@@ -255,6 +246,7 @@ export class HiveHolders implements SeriesHolders {
           if (gaps !== undefined) for (const shard of shards) view?.noteGaps(gaps, shard, node)
           return appendAll(responses, outcome.value)
         }
+
         const reason: unknown = outcome.reason
         if (losses.note(node, reason)) return appendAll(open, shards)
         // Older releases fail with STORAGE_CORRUPT instead of reporting a loss.
@@ -264,6 +256,7 @@ export class HiveHolders implements SeriesHolders {
           !['UNAVAILABLE', 'STORAGE_CORRUPT'].includes(reason.code)
         )
           throw reason
+
         if (isOptional) this.#leadersOnlyUntilMs = this.#clock.monotonicMs() + absentPeerMs
         // `node` in the error's detail means that the request itself failed (peers.ts), rather than a replica refusing
         // it. A node that was preferred to the leader and only refused is not excluded, because it may still answer for
@@ -273,9 +266,11 @@ export class HiveHolders implements SeriesHolders {
         appendAll(open, shards)
       })
     }
+
     followSplits()
     if (gaps !== undefined && lost.length > 0)
       appendAll(responses, await this.#requestPartial(lost, operation, request, gaps, signal))
+
     // A fenced process must not answer: a newer incarnation of its node may have more samples. No poll would reveal
     // those samples, because both processes have the same node number.
     if (this.#membership.fence !== null)
@@ -328,90 +323,31 @@ export class HiveHolders implements SeriesHolders {
     return gaps.needsWholeRange
   }
 
-  /** Reads from partial replicas the shards whose in-sync replicas are all down, and records the gaps. */
-  async #requestPartial<Q, A>(
+  #requestPartial<Q, A>(
     lost: readonly number[],
     operation: Operation<Q, A>,
     request: Q,
     gaps: Gaps,
     signal?: Cancellation,
   ): Promise<A[]> {
-    const { table, number } = this.#membership
-    const partial = { total: totalOf(table) }
-    const byNode = new Map<number, number[]>()
-    for (const shard of lost) {
-      const node = table.rows[shard]!.partial?.find((one) => one === number || this.#membership.isAlive(one))
-      if (node === undefined) gaps.lacksAll(shard)
-      else byNode.set(node, [...(byNode.get(node) ?? []), shard])
-    }
-    const sendRequest = async ([node, shards]: [number, number[]]): Promise<A[]> => {
-      const lacking = async (): Promise<Map<number, number>> =>
-        new Map(
-          (
-            await this.#request({ node, shards, isLookedUp: true }, null, operations.lacking, null, signal, partial)
-          ).flat(),
-        )
-      try {
-        const before = gaps.needsWholeRange ? await lacking() : new Map<number, number>()
-        const used = shards.filter((shard) => (before.get(shard) ?? -Infinity) <= gaps.startMs)
-        const found =
-          used.length === 0
-            ? []
-            : await this.#request({ node, shards: used, isLookedUp: true }, null, operation, request, signal, partial)
-        const after = await lacking()
-        for (const shard of shards) {
-          if (!used.includes(shard)) gaps.lacksAll(shard)
-          else gaps.lacksBefore(shard, after.get(shard) ?? -Infinity)
-        }
-        return found
-      } catch (thrown) {
-        if (signal?.aborted === true || !(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE')
-          throw thrown
-        for (const shard of shards) gaps.lacksAll(shard)
-        return []
-      }
-    }
-    return (await Promise.all(Array.from(byNode, sendRequest))).flat()
-  }
+    const partial = { total: totalOf(this.#membership.table) }
+    const send = <R, B>(node: NodeId, shards: ShardId[], asked: Operation<R, B>, body: R): Promise<B[]> =>
+      this.#request({ node, shards, isLookedUp: true }, asked, body, { view: null, signal, partial })
 
-  /**
-   * Pings the nodes of unavailable shards. A node without heartbeats may still respond, for example if it uses other
-   * NATS servers now.
-   */
-  async #pingLost(): Promise<void> {
-    const { rows } = this.#membership.table
-    for (const shard of this.#lost) if (!this.#isLost(shard)) this.#lost.delete(shard)
-    if (this.#lost.size === 0 || this.#clock.monotonicMs() - this.#pingedMs < pingEveryMs) return
-    this.#pingedMs = this.#clock.monotonicMs()
-    const ping = async (node: NodeId): Promise<void> => {
-      await this.#peers.request(node, { kind: 'ping' }, viewDeadlineMs)
-      for (const shard of this.#lost) if (rows[shard]!.ready.includes(node)) this.#lost.delete(shard)
-    }
-    const unresponsive = new Set([...this.#lost].flatMap((shard) => rows[shard]!.ready))
-    await Promise.race([Promise.allSettled(Array.from(unresponsive, ping)), this.#clock.sleep(pingWaitMs)])
-  }
-
-  /**
-   * Whether a shard is still unavailable (see `#lost`). Always false on a partitioned node, which cannot know who is
-   * alive.
-   */
-  #isLost(shard: ShardId): boolean {
-    const { ready } = this.#membership.table.rows[shard]!
-    const { number, isPartitioned } = this.#membership
-    return (
-      !isPartitioned &&
-      this.#lost.has(shard) &&
-      !ready.some((node) => node === number || this.#membership.isAlive(node))
-    )
+    return readPartialReplicas(lost, {
+      membership: this.#membership,
+      gaps,
+      signal,
+      read: (node, shards) => send(node, shards, operation, request),
+      lacking: async (node, shards) => new Map((await send(node, shards, operations.lacking, null)).flat()),
+    })
   }
 
   #request<Q, A>(
     { node, shards, isLookedUp, accepted, index }: Share,
-    view: HiveView | null,
     operation: Operation<Q, A>,
     request: Q,
-    signal?: Cancellation,
-    partial?: Readonly<{ total: number | undefined }>,
+    { view, signal, partial }: Attempt,
   ): Promise<A[]> {
     const offsets = shards.map((shard) => {
       const stuckAt = view?.stuckAt(shard, node)
@@ -428,6 +364,7 @@ export class HiveHolders implements SeriesHolders {
       isPartial: partial !== undefined,
       ...(accepted !== undefined && { accepted }),
     }
+
     if (node === this.#membership.number) return this.#own.request(operation, request, about, signal)
     const whole = operationRequest(operation, request, about)
     const mayNarrow = allRead(this.#membership.table, recordFormats.shardIsolation)
@@ -476,7 +413,8 @@ export class HiveHolders implements SeriesHolders {
     const shares = new Map<number, Share>()
     const without: number[] = []
     const hasChoice = view === null && failures.size === 0 && this.#mayReadFollowers
-    const isIndexed = hasChoice && this.#isValid(index, shards)
+    const isIndexed = hasChoice && this.#leaders.isValidIndex(index, shards)
+
     const defaults = new Map<ShardId, NodeId>()
     const candidates = new Map<ShardId, readonly NodeId[]>()
     for (const shard of shards) {
@@ -498,6 +436,7 @@ export class HiveHolders implements SeriesHolders {
           left.filter((node) => membership.isAlive(node) && this.#poller.isReached(node)),
         )
     }
+
     const chosen = this.#choice.choose(
       candidates,
       isIndexed && reservationOf(signal)?.rank.priority === priorities.rule,
@@ -506,25 +445,18 @@ export class HiveHolders implements SeriesHolders {
       const node = chosen.get(shard) ?? best
       const share: Share = shares.get(node) ?? { node, shards: [], isLookedUp: false }
       shares.set(node, share)
+
       const accepted = losses.accept(shard, node)
       if (accepted === null) continue
       if (accepted.length > 0) share.accepted = [...(share.accepted ?? []), ...accepted]
       share.shards.push(shard)
       if (node !== best) share.isOptional = true
       // The poll has just asked NATS for the end of the log, and the gaps say what follows if it has not responded
-      if (this.#isLeader(shard, node) || view?.acceptsGaps === true) continue
+      if (this.#leaders.isLeader(shard, node) || view?.acceptsGaps === true) continue
       if (isIndexed) share.index = index
       else share.isLookedUp = true
     }
     return { shares: [...shares.values()], without }
-  }
-
-  /** Whether the nodes that vouch for a read index certainly lead these shards. */
-  #isValid(index: ReadIndex | undefined, shards: readonly ShardId[]): boolean {
-    return (
-      index?.revision === this.#membership.table.revision &&
-      shards.every((shard) => this.#isLeader(shard, index.leaders[shard] ?? -1))
-    )
   }
 
   #unreadable(shard: ShardId, failures: ReadonlyMap<number, string>): PromhiveError {
@@ -553,41 +485,6 @@ export class HiveHolders implements SeriesHolders {
       !this.#membership.isPartitioned &&
       this.#own.quietMs <= partitionedMs &&
       this.#clock.monotonicMs() >= this.#leadersOnlyUntilMs
-    )
-  }
-
-  #leaderOf(shard: ShardId): Readonly<{ node: NodeId; sinceMs: number }> {
-    const known = this.#leaders[shard]
-    const node = leaderOf(this.#membership, shard)
-    return known?.node === node ? known : (this.#leaders[shard] = { node, sinceMs: this.#clock.monotonicMs() })
-  }
-
-  /**
-   * Whether the planner may soon replace `node` as the shard's leader, because replicas are moving. If the leader were
-   * partitioned at that moment, it would not learn of the change, and would answer without the records that its
-   * successor acks.
-   */
-  #mayMove(shard: ShardId, node: NodeId): boolean {
-    const { rows, nodes, copies: replicas } = this.#membership.table
-    const { ready, learning } = rows[shard]!
-    return (
-      learning.length > 0 ||
-      ready.length > replicas ||
-      nodes.find(({ number }) => number === node)?.state === 'draining'
-    )
-  }
-
-  /**
-   * Whether the node has certainly led the shard for `settledMs`, so that it need not fetch the end of the log before
-   * it responds.
-   */
-  #isLeader(shard: ShardId, node: NodeId): boolean {
-    const leader = this.#leaderOf(shard)
-    if (this.#own.quietMs > partitionedMs || this.#mayMove(shard, node)) return false
-    // After a recent partition, this node cannot know whether another node was the leader meanwhile.
-    return (
-      node === leader.node &&
-      Math.min(this.#clock.monotonicMs() - leader.sinceMs, this.#membership.connectedForMs) > settledMs
     )
   }
 }

@@ -1,0 +1,65 @@
+// Logs when another node becomes unresponsive, returns, or has a skewed clock. Each change is logged once.
+import { hasLeft } from '../../protocols/http/node-states.ts'
+import { nodeOf } from '../../protocols/bus/cluster-table.ts'
+import type { Membership } from './membership.ts'
+import { unresponsiveMs } from './timers.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+
+/** A larger clock skew is logged, because the timestamps of different nodes would not line up. */
+const skewMaxMs = 1_000
+
+export class NodeWarnings {
+  readonly #membership: Membership
+  readonly #clock: Clock
+  readonly #logger: Logger
+  readonly #skewed = new Set<number>()
+  readonly #unresponsive = new Set<number>()
+  /** By node: since when this node has seen it in the table in a state other than `left`. */
+  readonly #listedMs = new Map<NodeId, number>()
+
+  constructor(membership: Membership, clock: Clock, logger: Logger) {
+    this.#membership = membership
+    this.#clock = clock
+    this.#logger = logger
+  }
+
+  checkSkew(node: NodeId, skewMs: number): void {
+    const isSkewed = node !== this.#membership.number && Math.abs(skewMs) > skewMaxMs
+    if (!isSkewed) this.#skewed.delete(node)
+    if (!isSkewed || this.#skewed.has(node)) return
+
+    this.#skewed.add(node)
+    const name = nodeOf(this.#membership.table, node)?.name ?? node
+    this.#logger.warn(
+      { node: name, skew_ms: Math.round(skewMs) },
+      'The clocks of two nodes are more than a second apart',
+    )
+  }
+
+  /** Does nothing on a partitioned node, which receives no heartbeats. */
+  checkHeartbeats(): void {
+    if (this.#membership.isPartitioned) return
+
+    const nowMs = this.#clock.monotonicMs()
+    for (const node of this.#membership.table.nodes) {
+      const { number, name } = node
+      if (hasLeft(node)) this.#listedMs.delete(number)
+      else if (!this.#listedMs.has(number)) this.#listedMs.set(number, nowMs)
+
+      // The table lists a joining node before its first heartbeat arrives
+      const listedForMs = nowMs - (this.#listedMs.get(number) ?? nowMs)
+      const isUnresponsive = listedForMs > unresponsiveMs && !this.#membership.isAlive(number)
+      if (isUnresponsive === this.#unresponsive.has(number)) continue
+
+      if (isUnresponsive) {
+        this.#unresponsive.add(number)
+        this.#logger.warn({ node: name }, 'A node of the hive is unresponsive: others do its work')
+      } else {
+        this.#unresponsive.delete(number)
+        if (!hasLeft(node)) this.#logger.info({ node: name }, 'A node of the hive has contact again')
+      }
+    }
+  }
+}

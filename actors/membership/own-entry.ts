@@ -1,0 +1,61 @@
+// Keeps this node's entry in the table up to date: its incarnation, its memory, the formats that it reads, and the address and certificate by which others reach it.
+import { nodeOf, type ClusterTable, type Incarnation } from '../../protocols/bus/cluster-table.ts'
+import { recordFormats } from '../../protocols/bus/older-members.ts'
+import { headBytesOf, reachedBy, type MembershipOptions, type ReachedBy } from './joining.ts'
+import type { Membership } from './membership.ts'
+import type { LocalTable } from './local-table.ts'
+import { heartbeatEveryMs } from './timers.ts'
+
+type OwnEntryDependencies = Readonly<{
+  membership: Pick<Membership, 'number' | 'table' | 'fence'>
+  localTable: LocalTable
+  /** Null until the storage is open. The entry keeps its previous incarnation until then. */
+  incarnation: () => Incarnation | null
+}>
+
+export class OwnEntry {
+  readonly #options: MembershipOptions
+  readonly #deps: OwnEntryDependencies
+  readonly #headBytes: number
+  #isPublishing = false
+
+  constructor(options: MembershipOptions, deps: OwnEntryDependencies) {
+    this.#options = options
+    this.#deps = deps
+    this.#headBytes = headBytesOf(options)
+  }
+
+  /** Writes the entry if it is outdated. If NATS is unavailable, the next call tries again. */
+  async publish(): Promise<void> {
+    if (this.#isPublishing) return
+    const { membership, localTable } = this.#deps
+    const reached = reachedBy(this.#options)
+    if (this.#update(membership.table, reached) === null) return
+
+    this.#isPublishing = true
+    await localTable.change((table) => this.#update(table, reached), heartbeatEveryMs).catch(() => {})
+    this.#isPublishing = false
+  }
+
+  /** The change that brings the entry up to date; null if none is needed or allowed. */
+  #update(table: ClusterTable, { address, certificate }: ReachedBy): Partial<ClusterTable> | null {
+    const { number, fence } = this.#deps.membership
+    const entry = nodeOf(table, number)
+    if (entry === undefined || fence !== null) return null
+
+    // An older release drops `reads`, `headBytes` and `incarnation` whenever it changes the table.
+    const reads = recordFormats.newest
+    const headBytes = this.#headBytes
+    const incarnation = this.#deps.incarnation() ?? entry.incarnation
+    const isCurrent =
+      entry.address === address &&
+      entry.certificate === certificate &&
+      entry.reads === reads &&
+      entry.headBytes === headBytes &&
+      entry.incarnation?.id === incarnation?.id
+    if (isCurrent) return null
+
+    const updated = { ...entry, address, certificate, reads, headBytes, incarnation }
+    return { nodes: table.nodes.map((node) => (node === entry ? updated : node)) }
+  }
+}

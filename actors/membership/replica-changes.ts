@@ -1,0 +1,20 @@
+// How a node changes the state of its own replica in a shard's row of the table. Null means that nothing changes.
+import { withoutPartial } from '../../cluster/placement/plan-partial.ts'
+import type { TableRow } from '../../protocols/bus/cluster-table.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+
+/** Makes a replica that was catching up an in-sync replica. */
+export function withPromoted({ ready, learning, ...row }: TableRow, node: NodeId): TableRow | null {
+  if (!learning.includes(node)) return null
+  return withoutPartial({ ...row, ready: [...ready, node], learning: learning.filter((other) => other !== node) }, node)
+}
+
+/** Makes an in-sync replica catch up again. */
+export function withDemoted({ ready, learning, ...row }: TableRow, node: NodeId): TableRow | null {
+  if (!ready.includes(node)) return null
+  return { ...row, ready: ready.filter((other) => other !== node), learning: [...learning, node] }
+}
+
+export function withPartialDropped(row: TableRow, node: NodeId): TableRow | null {
+  return row.partial?.includes(node) === true ? withoutPartial(row, node) : null
+}
