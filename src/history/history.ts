@@ -8,37 +8,35 @@ import { labelsEqual, type Labels } from '../model/labels.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
 import { blockNames } from '../tsdb/block/directory.ts'
-import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import type { Bucket } from './buckets/bucket.ts'
-import { readCatalog, readServers, writeCatalog, writeServers, type KnownServers } from './catalog-file.ts'
-import { type Catalog, CatalogReader, emptyCatalog, withRecords, type Records } from './catalog.ts'
+import { type Catalog, CatalogReader, withRecords, type Records } from './catalog.ts'
 import { FetchedFiles } from './fetched-files.ts'
 import { Fetcher } from './fetcher.ts'
-import { GuardedBucket, type Traffic } from './buckets/guarded.ts'
+import { GuardedBucket } from './buckets/guarded.ts'
 import { withMountCheck } from './buckets/mounted.ts'
-import { Maintenance, type HaltedBlocks, type MaintenanceOptions } from './maintenance.ts'
+import { Maintenance, type MaintenanceOptions } from './maintenance.ts'
 import { groupsOf, overlaps } from './overview.ts'
 import { Uploader } from './uploader.ts'
 import { prepareUpload, type CollectedWindow } from './window.ts'
-import { holdersOf } from './identity/claims.ts'
 import { HistoryReader } from './reader.ts'
 import type { Reading, ReadScope, Unlisted } from './reading.ts'
-import { kindOf, type HistoryIdentity, type SourceExtent } from './sources.ts'
-import { deletionsBefore, withPresentOwner } from './identity/own-deletions.ts'
+import { kindOf, type HistoryIdentity } from './sources.ts'
+import { withPresentOwner } from './identity/own-deletions.ts'
 import { openQuestions, possibleDuplicates, type Duplicate } from './identity/questions.ts'
-import { lineageOf, type Lineage, type SharedPast } from './identity/lineage.ts'
+import { lineageOf } from './identity/lineage.ts'
 import { holding, type Standing } from './identity/standing.ts'
 import { rangeOf, touches } from './ranges.ts'
-import { pastsOf, renamed, withSharedPast } from './identity/renamed-catalog.ts'
 import { storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
 import { isPatch, withPatches } from './blocks/patches.ts'
 import { checkBlock, type CheckRequest, type CheckResult } from './blocks/check.ts'
-import { noRemovals, removeBlocks, type RemovalCounts } from './blocks/remove.ts'
+import { noRemovals, removeBlocks } from './blocks/remove.ts'
 import type { Comparison } from './coverage.ts'
-import type { BucketBlock } from './lost-blocks.ts'
 import { putDeletion } from './deletions.ts'
 import { unlistedBlocks } from './unlisted.ts'
 import { extractShard, type BucketExtraction } from './extract.ts'
+import { deletionsForStorage, emptyView, endOfBlocksMs, ownBlocksOf, viewOf } from './identity/catalog-view.ts'
+import { SavedCatalog } from './saved-catalog.ts'
+import type { HistoryStatus } from './status.ts'
 
 export type HistoryOptions = Readonly<{
   /** Directory for data read from the bucket, and for blocks that wait for their upload. */
@@ -65,46 +63,6 @@ export type HistoryDependencies = Readonly<{
   listed?: (status: HistoryStatus) => void
 }>
 
-export type HistoryStatus = Readonly<{
-  bucket: string
-  /** Why the bucket could not be used the last time; null: it could. */
-  trouble: string | null
-  /** When the bucket was last listed; null: never yet. */
-  listedMs: number | null
-  /** Whether the list is older than it should be. */
-  isOutdated: boolean
-  blocks: number
-  partialBlocks: number
-  problems: readonly string[]
-  unconfirmedRenames: number
-  standing: Standing
-  /** The servers whose blocks may repeat this one's samples. */
-  duplicates: readonly SourceExtent[]
-  /** Time up to which this server itself has uploaded samples. */
-  uploadedUntilMs: number
-  ownBlocks: readonly BucketBlock[]
-  /** The bucket's deletions that are meant for the storage's samples, and those for which that is not proven yet. */
-  deletions: readonly Deletion[]
-  unprovenDeletions: readonly Deletion[]
-  /** Those under its labels from before they were reused, or while they are another server's. */
-  unrelatedDeletions: readonly Deletion[]
-  /** Those of its replicas. */
-  partnerDeletions: readonly Deletion[]
-  unlisted: readonly Unlisted[]
-  /** The servers of the last list, which may be that of an earlier run; null if there is none. */
-  lastSources: readonly SourceExtent[] | null
-  /** The servers with blocks in the bucket, and how this one is identified among them. */
-  sources: readonly SourceExtent[]
-  identity: HistoryIdentity
-  cachedBytes: number
-  uploads: Readonly<{ done: number; failed: number }>
-  compactions: Readonly<{ done: number; failed: number; halted: HaltedBlocks }>
-  /** Whether the last attempt at each task has failed. */
-  failing: Readonly<Record<'claim' | 'compaction' | 'cleanup', boolean>>
-  removals: Readonly<RemovalCounts>
-  traffic: Traffic
-}>
-
 /** Where blocks wait for their upload. */
 export function waitingDirectory(directory: string): string {
   return `${directory}/waiting`
@@ -115,9 +73,6 @@ export function waitingDirectory(directory: string): string {
  * longer have.
  */
 export const outdatedMs = 60_000
-/** A block that begins further ahead of the clock than this was written by a wrong clock. */
-const futureMsMax = 86_400_000
-const newBlocksToSave = 20
 /** Wait before the bucket is listed again after a failure. */
 const retryMs = 15_000
 /** How long a query waits for the first list. */
@@ -136,26 +91,17 @@ export class History {
   #standing: Standing
   /** See identity/older-labels.ts. */
   #unnamedMs = 0
-  /** The last list: as it is, with the present labels of each block's owner, and as this server reads it. */
-  #listed: Catalog = emptyCatalog
-  #confirmed: Catalog = emptyCatalog
-  #catalog: Catalog = emptyCatalog
-  #lineage: Lineage = lineageOf(emptyCatalog, 0)
-  /** Those that this server reads as its own. */
-  #pasts: readonly SharedPast[] = []
+  #view = emptyView()
   /** What this server has read or written since the running list began, which may therefore lack it. */
   #noted: Records[] = []
   /** What the operator has to say about renames. */
   #questions: readonly string[] = []
-  /** These are guesses, so they raise no alert. */
+  /** Servers whose blocks may repeat this one's samples. These are guesses, so they raise no alert. */
   #duplicates: readonly Duplicate[] = []
   #listedMs: number | null = null
-  #servers: KnownServers | null
-  #savedServers = ''
+  readonly #saved: SavedCatalog
   /** The storage's deletions, which the last list may lack. */
   #deletions: readonly Deletion[] = []
-  /** How many of the descriptions read since the start are saved in the file. */
-  #savedBlocks = 0
   readonly #maintenance: Maintenance
   /** Why the last upload failed; '': it did not. */
   #uploadTrouble = ''
@@ -167,12 +113,13 @@ export class History {
     const { clock, disk } = deps
     this.#options = options
     this.#deps = deps
-    const hadBlocks = (): boolean => this.#servers?.bucket === deps.bucket.name
+
+    const hadBlocks = (): boolean => this.#saved.servers?.bucket === deps.bucket.name
     this.#bucket = new GuardedBucket(withMountCheck(withPatches(deps.bucket), hadBlocks), clock)
     this.#catalogs = new CatalogReader(this.#bucket, clock, options.maintenance?.deleteDelayMs, deps.bucket)
-    this.#catalogs.remember(readCatalog(disk, this.#catalogFile))
-    this.#servers = readServers(disk, this.#serversFile)
+    this.#saved = new SavedCatalog(options.directory, this.#catalogs, deps)
     this.#files = new FetchedFiles(disk, `${options.directory}/fetched`, options.cacheBytes)
+
     this.#identity = options.identity
     this.#standing = holding(options.identity.externalLabels)
     this.#maintenance = new Maintenance(options.maintenance ?? { compacts: 'off' }, {
@@ -192,15 +139,17 @@ export class History {
       directory: waitingDirectory(options.directory),
       labelsOf: (meta) => {
         // A patch can only be merged into a block with the same labels
-        const patched = this.#confirmed.blocks.find(
+        const patched = this.#view.confirmed.blocks.find(
           (block) => this.#isOwn(block) && touches([rangeOf(block)], rangeOf(meta)),
         )
         return isPatch(meta.ulid) && patched !== undefined ? storedLabelsOf(patched) : this.#identity.externalLabels
       },
       list: async () => {
         await this.listAgain()
-        const raw = this.#ownBlocks().filter(({ resolutionMs, state }) => resolutionMs === 0 && state !== 'damaged')
-        const names = this.#catalog.entries.map(({ block }) => block.ulid)
+        const raw = ownBlocksOf(this.#view, this.#identity).filter(
+          ({ resolutionMs, state }) => resolutionMs === 0 && state !== 'damaged',
+        )
+        const names = this.#view.catalog.entries.map(({ block }) => block.ulid)
         return { names: new Set(names), sources: new Set(raw.flatMap(({ sources }) => [...sources])) }
       },
     })
@@ -229,7 +178,7 @@ export class History {
       waitingDirectory(directory),
       {
         ...this.#deps,
-        catalog: this.#catalog,
+        catalog: this.#view.catalog,
         open: (block) => this.#reader.open(block),
         labels: this.#identity.externalLabels,
         node,
@@ -241,7 +190,7 @@ export class History {
 
   /** Marks a damaged block whose samples were all uploaded again. Throws as the bucket does. */
   async discard(ulid: string): Promise<void> {
-    const damage = this.#confirmed.damaged.find(({ block }) => block.ulid === ulid && this.#isOwn(block))?.why
+    const damage = this.#view.confirmed.damaged.find(({ block }) => block.ulid === ulid && this.#isOwn(block))?.why
     if (damage === undefined) return
     await removeBlocks({ ...this.#deps, bucket: this.#bucket, removals: this.#removals }, [
       { ulid, reason: 'replaced', damage },
@@ -255,11 +204,12 @@ export class History {
    */
   async check({ ulid, ageMsMax }: CheckRequest): Promise<CheckResult> {
     // The block as it is stored: a copy reads only a part of its time
-    const block = this.#listed.entries.find((entry) => entry.block.ulid === ulid)?.block
+    const block = this.#view.listed.entries.find((entry) => entry.block.ulid === ulid)?.block
     if (block === undefined) return { kind: 'unknown' }
+
     const isOwn =
       this.#standing.state === 'held' &&
-      labelsEqual(this.#lineage.presentOf(block.labels), this.#identity.externalLabels)
+      labelsEqual(this.#view.lineage.presentOf(block.labels), this.#identity.externalLabels)
     const result = await checkBlock(block, { ageMsMax, isOwn }, { ...this.#deps, bucket: this.#bucket })
     if (result.kind === 'damaged') await this.listAgain()
     return result
@@ -274,7 +224,7 @@ export class History {
     const deletions = this.#reader.deletions.map((one) => ({ ...one, ofAllServers: false }))
     return extractShard(request, {
       ...this.#deps,
-      catalog: this.#catalog,
+      catalog: this.#view.catalog,
       open: (block) => this.#reader.open(block),
       labels,
       deletions,
@@ -289,23 +239,25 @@ export class History {
 
   #hideDeleted(): void {
     const own = this.#identity.externalLabels
-    // The bucket may have one under other labels: those of the original, or of another node of the hive
-    const stored = new Set(this.#catalog.deletions.flatMap(({ id, owner }) => (labelsEqual(owner, own) ? [id] : [])))
+    // The bucket may have a deletion under other labels: those of the original, or of another node of the hive
+    const stored = new Set(
+      this.#view.catalog.deletions.flatMap(({ id, owner }) => (labelsEqual(owner, own) ? [id] : [])),
+    )
     this.#reader.deletions = [
-      ...this.#catalog.deletions,
+      ...this.#view.catalog.deletions,
       ...this.#owned(this.#deletions.filter(({ id }) => !stored.has(id))),
     ]
   }
 
   /** Those of the storage's deletions that the bucket lacks and may have. */
   unlistedDeletions(): Deletion[] {
-    const listed = new Set(this.#catalog.deletions.map(({ id }) => id))
+    const listed = new Set(this.#view.catalog.deletions.map(({ id }) => id))
     return this.#owned(this.#deletions).filter(({ id, isInherited }) => !listed.has(id) && isInherited !== true)
   }
 
   /** The bucket's deletions of the servers with these labels that the storage has not applied. */
   unappliedDeletions(servers: readonly Labels[]): Deletion[] {
-    const { presentOf } = lineageOf(this.#listed, this.#deps.clock.nowMs())
+    const { presentOf } = lineageOf(this.#view.listed, this.#deps.clock.nowMs())
     const owners = new Set(servers.map(presentOf))
     // The ledger drops a deletion when a later one covers it
     const isApplied = ({ id, matchers, startMs, endMs }: Deletion): boolean =>
@@ -316,7 +268,7 @@ export class History {
           one.endMs >= endMs &&
           JSON.stringify(one.matchers) === JSON.stringify(matchers),
       )
-    return this.#listed.deletions.filter((one) => owners.has(presentOf(one.owner)) && !isApplied(one))
+    return this.#view.listed.deletions.filter((one) => owners.has(presentOf(one.owner)) && !isApplied(one))
   }
 
   /** Writes the unlisted deletions to the bucket. Throws as the bucket does. */
@@ -328,21 +280,22 @@ export class History {
   }
 
   #owned(deletions: readonly Deletion[]): Deletion[] {
-    return deletions.map((one) => withPresentOwner(one, this.#identity.externalLabels, this.#lineage))
+    return deletions.map((one) => withPresentOwner(one, this.#identity.externalLabels, this.#view.lineage))
   }
 
   /** The last list as the bucket has it; null before the first one. */
   get listed(): Catalog | null {
-    return this.#listedMs === null ? null : this.#listed
+    return this.#listedMs === null ? null : this.#view.listed
   }
 
   /** Adds to the last list what was read or written since. */
   note(records: Records): void {
     if (this.#listing !== null) this.#noted.push(records)
-    const listed = withRecords(this.#listed, records)
+    const listed = withRecords(this.#view.listed, records)
     // Most calls only bring renewed claims, which change nothing else
-    const isSame = this.#listed.renames.length === 0 && records.renames === undefined && records.deletions === undefined
-    if (isSame) this.#listed = listed
+    const isSame =
+      this.#view.listed.renames.length === 0 && records.renames === undefined && records.deletions === undefined
+    if (isSame) this.#view = { ...this.#view, listed }
     else this.#use(listed)
   }
 
@@ -368,21 +321,15 @@ export class History {
   identify(identity: HistoryIdentity): void {
     this.#identity = identity
     this.#reader.identity = identity
-    this.#use(this.#listed)
+    this.#use(this.#view.listed)
     // The next start must not take the old labels for those of another server
     if (this.#listedMs !== null) this.#saveCatalog()
     this.#deps.listed?.(this.status())
   }
 
   #use(listed: Catalog): void {
-    const own = this.#identity.externalLabels
-    this.#listed = listed
-    // Reading can be undone, so it does not wait until a change of labels is final
-    this.#lineage = lineageOf(listed, Infinity, own)
-    this.#pasts = pastsOf(this.#lineage.shared, this.#identity).filter(({ to }) => labelsEqual(to, own))
-    this.#confirmed = renamed(listed, lineageOf(listed, this.#deps.clock.nowMs(), own))
-    this.#catalog = withSharedPast(renamed(listed, this.#lineage), this.#lineage, this.#identity)
-    this.#reader.use(this.#catalog.blocks, this.#catalog.damaged)
+    this.#view = viewOf(listed, this.#identity, this.#deps.clock.nowMs())
+    this.#reader.use(this.#view.catalog.blocks, this.#view.catalog.damaged)
     this.#hideDeleted()
     this.#noteQuestions()
   }
@@ -390,32 +337,16 @@ export class History {
   /** Finds the labels about which the operator has to decide, and logs the new ones. */
   #noteQuestions(): void {
     const logged = new Set(this.#labelProblems())
-    const view = { listed: this.#listed, lineage: this.#lineage, identity: this.#identity }
-    this.#questions = openQuestions(this.#pasts, view)
+    const view = { listed: this.#view.listed, lineage: this.#view.lineage, identity: this.#identity }
+    this.#questions = openQuestions(this.#view.pasts, view)
     this.#duplicates = possibleDuplicates(this.#reader.extents(), {
       ...view,
       unnamedMs: this.#unnamedMs,
       isInHive: this.#options.node !== undefined,
     })
+
     for (const problem of this.#labelProblems())
       if (!logged.has(problem)) this.#deps.logger.warn({ problem }, 'a change of external labels needs a decision')
-  }
-
-  #deletionsForStorage(): Pick<HistoryStatus, 'deletions' | 'unprovenDeletions' | 'unrelatedDeletions'> {
-    const { state, deletionsUntilMs } = this.#standing
-    const { deletions } = this.#catalog
-    const own = deletions.filter(({ owner }) => labelsEqual(owner, this.#identity.externalLabels))
-    const related = this.#pasts.filter(({ isRelated }) => isRelated)
-    const undecided = this.#pasts.filter(({ isRelated, kind }) => !isRelated && kind === 'open')
-    const proven = [...own, ...deletionsBefore(related, deletions)]
-    const unproven = deletionsBefore(undecided, deletions)
-    const { due = [], later = [] } = Object.groupBy(proven, ({ id }) =>
-      deletionsUntilMs === null || ulidTimeMs(id) <= deletionsUntilMs ? 'due' : 'later',
-    )
-    if (state === 'refused') return { deletions: due, unprovenDeletions: [], unrelatedDeletions: own }
-    const reusedMs = holdersOf(this.#identity.externalLabels, this.#listed.claims)[0]?.reusedMs ?? 0
-    const unrelatedDeletions = own.filter(({ id }) => ulidTimeMs(id) <= reusedMs)
-    return { deletions: due, unprovenDeletions: [...later, ...unproven], unrelatedDeletions }
   }
 
   #labelProblems(): string[] {
@@ -467,14 +398,17 @@ export class History {
   async compact(): Promise<boolean> {
     // Uploads report why the claim is not held
     if (['unchecked', 'waiting', 'refused'].includes(this.#standing.state)) return false
-    if (this.#listedMs === null || !(await this.#maintenance.run(this.#confirmed, this.#identity.externalLabels)))
-      return false
+    if (this.#listedMs === null) return false
+
+    const hasWorked = await this.#maintenance.run(this.#view.confirmed, this.#identity.externalLabels)
+    if (!hasWorked) return false
+
     await this.listAgain()
     return true
   }
 
   status(): HistoryStatus {
-    const { blocks, partial, problems } = this.#catalog
+    const { blocks, partial, problems } = this.#view.catalog
     return {
       bucket: this.#bucket.name,
       trouble: this.#bucket.trouble,
@@ -487,11 +421,11 @@ export class History {
       standing: this.#standing,
       duplicates: this.#duplicates,
       uploadedUntilMs: this.#uploadedUntilMs(),
-      ownBlocks: this.#ownBlocks(),
-      ...this.#deletionsForStorage(),
-      partnerDeletions: this.#catalog.deletions.filter(({ owner }) => kindOf(owner, this.#identity) === 'partner'),
+      ownBlocks: ownBlocksOf(this.#view, this.#identity),
+      ...deletionsForStorage(this.#view, this.#identity, this.#standing),
+      partnerDeletions: this.#view.catalog.deletions.filter(({ owner }) => kindOf(owner, this.#identity) === 'partner'),
       unlisted: this.#unlisted(),
-      lastSources: this.#servers?.extents ?? null,
+      lastSources: this.#saved.servers?.extents ?? null,
       sources: this.#reader.extents(),
       identity: this.#identity,
       cachedBytes: this.#files.bytes,
@@ -499,7 +433,7 @@ export class History {
       compactions: {
         done: this.#maintenance.done,
         failed: this.#maintenance.failed,
-        halted: this.#maintenance.halted(this.#confirmed, this.#identity.externalLabels),
+        halted: this.#maintenance.halted(this.#view.confirmed, this.#identity.externalLabels),
       },
       failing: {
         claim: this.#standing.state === 'unclaimed',
@@ -513,7 +447,7 @@ export class History {
 
   /** For the status page: the contents of the bucket, and problems. */
   overview(): Omit<HistoryOverview, 'waiting'> {
-    const { entries, blocks, partial, problems } = this.#catalog
+    const { entries, blocks, partial, problems } = this.#view.catalog
     const { trouble, name: bucket } = this.#bucket
     const uploadedUntilMs = this.#uploadedUntilMs()
     const failures = new Set(
@@ -521,6 +455,7 @@ export class History {
         (why) => why !== '',
       ),
     )
+
     return {
       bucket,
       listedMs: this.#listedMs,
@@ -531,30 +466,15 @@ export class History {
         ...failures,
         ...this.#labelProblems(),
         ...problems,
-        ...this.#maintenance.problems(this.#confirmed, this.#identity.externalLabels),
+        ...this.#maintenance.problems(this.#view.confirmed, this.#identity.externalLabels),
         ...overlaps(blocks),
       ],
     }
   }
 
-  /**
-   * Time up to which this server itself has uploaded samples.
-   * Blocks of its replicas do not count, nor do blocks that a wrong clock has dated in the future.
-   */
+  /** Time up to which this server itself has uploaded samples. Blocks of its replicas do not count. */
   #uploadedUntilMs(): number {
-    const latestMs = this.#deps.clock.nowMs() + futureMsMax
-    return this.#ownBlocks().reduce(
-      (end, { minTime, maxTime }) => (minTime > latestMs ? end : Math.max(end, maxTime)),
-      -Infinity,
-    )
-  }
-
-  #ownBlocks(): BucketBlock[] {
-    return [...this.#catalog.entries, ...this.#catalog.damaged].flatMap((entry) => {
-      const { ulid, minTime, maxTime, resolutionMs, sources } = entry.block
-      const state = 'why' in entry ? 'damaged' : entry.markedForDeletionMs === null ? 'intact' : 'marked'
-      return this.#isOwn(entry.block) ? [{ ulid, minTime, maxTime, resolutionMs, sources, state }] : []
-    })
+    return endOfBlocksMs(ownBlocksOf(this.#view, this.#identity), this.#deps.clock.nowMs())
   }
 
   async close(): Promise<void> {
@@ -583,7 +503,7 @@ export class History {
       own: this.#identity.externalLabels,
       nowMs: this.#deps.clock.nowMs(),
     }
-    return unlistedBlocks(this.#servers, state).map((extent) => ({ ...extent, why }))
+    return unlistedBlocks(this.#saved.servers, state).map((extent) => ({ ...extent, why }))
   }
 
   async #list(): Promise<void> {
@@ -593,7 +513,9 @@ export class History {
       this.#noted = []
       const catalog = await this.#catalogs.read()
       for (const problem of catalog.problems)
-        if (!this.#catalog.problems.includes(problem)) logger.error({ problem }, 'a block in the bucket is left out')
+        if (!this.#view.catalog.problems.includes(problem))
+          logger.error({ problem }, 'a block in the bucket is left out')
+
       this.#use(this.#noted.reduce(withRecords, catalog))
       if (this.#listedMs === null || before !== null)
         logger.info({ bucket: this.#bucket.name, blocks: catalog.blocks.length }, 'the bucket is listed')
@@ -609,33 +531,13 @@ export class History {
     }
   }
 
-  /**
-   * Saves the servers, and the descriptions of blocks once enough are new; after a restart, the others are read again.
-   */
   #saveCatalog(): void {
-    const { disk, logger } = this.#deps
-    const bucket = this.#catalog.entries.some(({ markedForDeletionMs }) => markedForDeletionMs === null)
-      ? this.#bucket.name
-      : ''
-    this.#servers = { listedMs: Math.round(this.#listedMs!), bucket, extents: this.#reader.extents() }
-    try {
-      const content = JSON.stringify([bucket, this.#servers.extents])
-      if (content !== this.#savedServers) writeServers(disk, this.#serversFile, this.#servers)
-      this.#savedServers = content
-      if (this.#catalogs.fetched - this.#savedBlocks < newBlocksToSave) return
-      writeCatalog(disk, this.#catalogFile, this.#catalogs.known)
-      this.#savedBlocks = this.#catalogs.fetched
-    } catch (thrown) {
-      logger.warn({ err: messageOf(thrown) }, 'cannot keep the list of blocks: it will be read from the bucket again')
-    }
-  }
-
-  get #catalogFile(): string {
-    return `${this.#options.directory}/blocks.jsonl`
-  }
-
-  get #serversFile(): string {
-    return `${this.#options.directory}/servers.json`
+    const hasBlocks = this.#view.catalog.entries.some(({ markedForDeletionMs }) => markedForDeletionMs === null)
+    this.#saved.save({
+      listedMs: Math.round(this.#listedMs!),
+      bucket: hasBlocks ? this.#bucket.name : '',
+      extents: this.#reader.extents(),
+    })
   }
 
   /** Waits a while for the first list, unless it has failed. */

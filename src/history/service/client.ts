@@ -3,7 +3,7 @@
 import type { Cancellation } from '../../base/cancel.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import type { HistoryStatus } from '../history.ts'
+import type { HistoryStatus } from '../status.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { failureOf, PendingCalls } from './pending-calls.ts'
 import type { Compute, RunningWorker, WorkerEntry } from '../../ports/compute.ts'

@@ -7,7 +7,7 @@
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { doubted } from '../coverage.ts'
-import type { HistoryStatus } from '../history.ts'
+import type { HistoryStatus } from '../status.ts'
 import { missedRenewalsMax } from '../identity/claims.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { HistoryState } from './state.ts'

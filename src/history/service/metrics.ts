@@ -1,6 +1,6 @@
 import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
 import { operationNames } from '../buckets/guarded.ts'
-import type { HistoryStatus } from '../history.ts'
+import type { HistoryStatus } from '../status.ts'
 
 /** @param failing the tasks of the main thread, as in the status. */
 export function historyMetrics(

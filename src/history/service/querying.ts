@@ -23,7 +23,7 @@ import { stepsWithin, type Resolution } from './leaf-selector.ts'
 import type { HistoryCalls, HistoryLeaf, LocalStorage, QueryScope, SeriesRequest } from './protocol.ts'
 import { scopeOfRule } from './read-scope.ts'
 import { before, difference, intersection, rangeOf, touches, union } from '../ranges.ts'
-import type { HistoryStatus } from '../history.ts'
+import type { HistoryStatus } from '../status.ts'
 
 export type HistoryQueriesDependencies = Readonly<{
   client: Pick<HistoryClient, 'call' | 'status'>

@@ -6,7 +6,7 @@ import { operations, type SeriesHolders } from '../../storage/shared/operations.
 import { largest, smallest } from '../../base/extremes.ts'
 import type { TimeRange } from '../cover.ts'
 import { uncoveredBy, type LocalBlock } from '../coverage.ts'
-import type { HistoryStatus } from '../history.ts'
+import type { HistoryStatus } from '../status.ts'
 import { before, difference, intersection, union } from '../ranges.ts'
 import type { ReadScope } from '../reading.ts'
 import { kindOf } from '../sources.ts'

@@ -4,7 +4,7 @@
 //   observe both sides ─▶ a pending window ─▶ blocks of all shards ─▶ what the bucket lacks of them ─▶ bucket ─▶ record
 import type { TimeRange } from '../cover.ts'
 import { compared, neverMs, observed, type Comparison, type Observation } from '../coverage.ts'
-import type { HistoryStatus } from '../history.ts'
+import type { HistoryStatus } from '../status.ts'
 import { markedAmong } from '../lost-blocks.ts'
 import { before, difference, intersection, rangeOf, touches } from '../ranges.ts'
 import type { CollectedWindow } from '../window.ts'

@@ -1,0 +1,86 @@
+// A list of the bucket as one server sees it, after changes of external labels are applied: which blocks and deletions
+// are its own.
+import { labelsEqual } from '../../model/labels.ts'
+import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
+import { type Catalog, emptyCatalog } from '../catalog.ts'
+import { holdersOf } from './claims.ts'
+import type { HistoryIdentity } from '../sources.ts'
+import { deletionsBefore } from './own-deletions.ts'
+import { lineageOf, type Lineage, type SharedPast } from './lineage.ts'
+import type { Standing } from './standing.ts'
+import { pastsOf, renamed, withSharedPast } from './renamed-catalog.ts'
+import type { BucketBlock } from '../lost-blocks.ts'
+import type { HistoryStatus } from '../status.ts'
+
+/** A block that begins further ahead of the clock than this was written by a wrong clock. */
+const futureMsMax = 86_400_000
+
+export type CatalogView = Readonly<{
+  /** The list as the bucket has it. */
+  listed: Catalog
+  /** The list with only those changes of labels that are final. Whatever changes the bucket must use this one. */
+  confirmed: Catalog
+  /** The list as this server reads it. */
+  catalog: Catalog
+  lineage: Lineage
+  /** The pasts of other labels that this server reads as its own. */
+  pasts: readonly SharedPast[]
+}>
+
+export function emptyView(): CatalogView {
+  const lineage = lineageOf(emptyCatalog, 0)
+  return { listed: emptyCatalog, confirmed: emptyCatalog, catalog: emptyCatalog, lineage, pasts: [] }
+}
+
+export function viewOf(listed: Catalog, identity: HistoryIdentity, nowMs: number): CatalogView {
+  const own = identity.externalLabels
+  // Reading can be undone, so it does not wait until a change of labels is final
+  const lineage = lineageOf(listed, Infinity, own)
+  return {
+    listed,
+    lineage,
+    pasts: pastsOf(lineage.shared, identity).filter(({ to }) => labelsEqual(to, own)),
+    confirmed: renamed(listed, lineageOf(listed, nowMs, own)),
+    catalog: withSharedPast(renamed(listed, lineage), lineage, identity),
+  }
+}
+
+/** The server's own blocks, including damaged ones and those that are marked for deletion. */
+export function ownBlocksOf({ catalog }: CatalogView, identity: HistoryIdentity): BucketBlock[] {
+  return [...catalog.entries, ...catalog.damaged].flatMap((entry) => {
+    const { ulid, minTime, maxTime, resolutionMs, sources } = entry.block
+    const state = 'why' in entry ? 'damaged' : entry.markedForDeletionMs === null ? 'intact' : 'marked'
+    const isOwn = labelsEqual(entry.block.labels, identity.externalLabels)
+    return isOwn ? [{ ulid, minTime, maxTime, resolutionMs, sources, state }] : []
+  })
+}
+
+/** Time up to which these blocks have samples. Ignores blocks that a wrong clock has dated in the future. */
+export function endOfBlocksMs(blocks: readonly BucketBlock[], nowMs: number): number {
+  const latestMs = nowMs + futureMsMax
+  return blocks.reduce((end, { minTime, maxTime }) => (minTime > latestMs ? end : Math.max(end, maxTime)), -Infinity)
+}
+
+/** Sorts the bucket's deletions by whether they are meant for the samples in the local storage. */
+export function deletionsForStorage(
+  { listed, catalog, pasts }: CatalogView,
+  identity: HistoryIdentity,
+  standing: Standing,
+): Pick<HistoryStatus, 'deletions' | 'unprovenDeletions' | 'unrelatedDeletions'> {
+  const { state, deletionsUntilMs } = standing
+  const { deletions } = catalog
+  const own = deletions.filter(({ owner }) => labelsEqual(owner, identity.externalLabels))
+  const related = pasts.filter(({ isRelated }) => isRelated)
+  const undecided = pasts.filter(({ isRelated, kind }) => !isRelated && kind === 'open')
+
+  const proven = [...own, ...deletionsBefore(related, deletions)]
+  const unproven = deletionsBefore(undecided, deletions)
+  const { due = [], later = [] } = Object.groupBy(proven, ({ id }) =>
+    deletionsUntilMs === null || ulidTimeMs(id) <= deletionsUntilMs ? 'due' : 'later',
+  )
+  if (state === 'refused') return { deletions: due, unprovenDeletions: [], unrelatedDeletions: own }
+
+  const reusedMs = holdersOf(identity.externalLabels, listed.claims)[0]?.reusedMs ?? 0
+  const unrelatedDeletions = own.filter(({ id }) => ulidTimeMs(id) <= reusedMs)
+  return { deletions: due, unprovenDeletions: [...later, ...unproven], unrelatedDeletions }
+}

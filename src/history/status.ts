@@ -1,0 +1,49 @@
+// What the history reports to the main thread, which bases metrics, notices, retention and query plans on it.
+import type { Deletion } from '../../protocols/bus/history-messages.ts'
+import type { Traffic } from './buckets/guarded.ts'
+import type { HaltedBlocks } from './maintenance.ts'
+import type { Unlisted } from './reading.ts'
+import type { HistoryIdentity, SourceExtent } from './sources.ts'
+import type { Standing } from './identity/standing.ts'
+import type { RemovalCounts } from './blocks/remove.ts'
+import type { BucketBlock } from './lost-blocks.ts'
+
+export type HistoryStatus = Readonly<{
+  bucket: string
+  /** Why the bucket could not be used the last time; null: it could. */
+  trouble: string | null
+  /** When the bucket was last listed; null: never yet. */
+  listedMs: number | null
+  /** Whether the list is older than it should be. */
+  isOutdated: boolean
+  blocks: number
+  partialBlocks: number
+  problems: readonly string[]
+  unconfirmedRenames: number
+  standing: Standing
+  /** The servers whose blocks may repeat this one's samples. */
+  duplicates: readonly SourceExtent[]
+  /** Time up to which this server itself has uploaded samples. */
+  uploadedUntilMs: number
+  ownBlocks: readonly BucketBlock[]
+  /** The bucket's deletions that are meant for the storage's samples, and those for which that is not proven yet. */
+  deletions: readonly Deletion[]
+  unprovenDeletions: readonly Deletion[]
+  /** Deletions under this server's labels from before it reused them, or while another server holds them. */
+  unrelatedDeletions: readonly Deletion[]
+  /** The deletions of this server's replicas. */
+  partnerDeletions: readonly Deletion[]
+  unlisted: readonly Unlisted[]
+  /** The servers of the last list, which may be that of an earlier run; null if there is none. */
+  lastSources: readonly SourceExtent[] | null
+  /** The servers with blocks in the bucket, and how this one is identified among them. */
+  sources: readonly SourceExtent[]
+  identity: HistoryIdentity
+  cachedBytes: number
+  uploads: Readonly<{ done: number; failed: number }>
+  compactions: Readonly<{ done: number; failed: number; halted: HaltedBlocks }>
+  /** Whether the last attempt at each task has failed. */
+  failing: Readonly<Record<'claim' | 'compaction' | 'cleanup', boolean>>
+  removals: Readonly<RemovalCounts>
+  traffic: Traffic
+}>
