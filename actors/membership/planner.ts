@@ -28,7 +28,7 @@ export type PlannerDependencies = Pick<MembershipDependencies, 'clock' | 'logger
 /**
  * How often the balance of work and disk space is checked while neither the table nor the set of live nodes changes.
  */
-const levelEveryMs = 30_000
+const balanceEveryMs = 30_000
 /**
  * Planning pauses for this long after a NATS outage: a node that was isolated together with its NATS server kept
  * receiving its own heartbeats, and considers all other nodes lost until their heartbeats arrive again.
@@ -47,19 +47,18 @@ export class Planner {
 
   /** To be called with every heartbeat. Never rejects. */
   async poll(): Promise<void> {
-    const { membership, localTable, pinned, isNeeded, clock, logger } = this.#deps
+    const { membership, localTable, clock, logger } = this.#deps
     if (this.#isPlanning || !this.#mayPlan || !isPlanner(membership)) return
+
     const { table } = membership
-    const space = diskSpaceOf(membership)
-    const liveness = table.nodes.map(
-      ({ number }) => `${membership.isAlive(number)} ${this.#isThere(number)} ${space.isFull(number)}`,
-    )
-    const slow = table.nodes.map(({ number }) => membership.slowPartOf(number))
-    const held = table.nodes.filter(({ number, state }) => state === 'draining' && isNeeded(number))
-    const inputs = [table.revision, pinned().size, held.length, ...liveness, ...slow].join()
+const inputs = this.#describeInputs()
     if (this.#settled?.inputs === inputs && clock.monotonicMs() < this.#settled.untilMs) return
     if (this.#next(table) === null)
-      return void (this.#settled = { inputs, untilMs: clock.monotonicMs() + levelEveryMs })
+{
+this.#settled = { inputs, untilMs: clock.monotonicMs() + balanceEveryMs }
+return
+}
+
     this.#isPlanning = true
     try {
       await localTable.change((newest) => (this.#mayPlan ? this.#next(newest) : null), heartbeatEveryMs)
@@ -72,11 +71,26 @@ export class Planner {
     }
   }
 
+/** What a plan depends on, as a string that is easy to compare. */
+#describeInputs(): string {
+const { membership, pinned, isNeeded } = this.#deps
+    const { table } = membership
+    const space = diskSpaceOf(membership)
+
+    const liveness = table.nodes.map(
+      ({ number }) => `${membership.isAlive(number)} ${this.#isThere(number)} ${space.isFull(number)}`,
+    )
+    const slow = table.nodes.map(({ number }) => membership.slowPartOf(number))
+    const heldDrains = table.nodes.filter(({ number, state }) => state === 'draining' && isNeeded(number))
+return [table.revision, pinned().size, heldDrains.length, ...liveness, ...slow].join()
+}
+
   get #mayPlan(): boolean {
     const { membership, localTable } = this.#deps
     return !membership.isPartitioned && membership.isAdmitted && localTable.answeringMs >= listenMs
   }
 
+/** False once a node has been unresponsive for so long that it counts as lost. */
   readonly #isThere = (node: NodeId): boolean => this.#deps.membership.sinceHeartbeatMs(node) <= lostMs
 
   /** The next change of the table that improves the distribution of shards and work; null if none is needed. */
@@ -86,12 +100,13 @@ export class Planner {
     const rows = planPartial(table, plannedRows(membership, table), isAlive, this.#isThere)
     assertPlan(table, rows)
     const work = planWork(table, (node) => isFitForWork(membership, node), weights(), { pinned: pinned() })
-    const isEmpty = ({ number, state }: ClusterNode): boolean =>
+
+    const isDrained = ({ number, state }: ClusterNode): boolean =>
       state === 'draining' &&
       !isEstablished({ ...table, rows, work }, number) &&
       !isNeeded(number) &&
       !runsNats(table.nats, number)
-    if (rows === table.rows && work === table.work && !table.nodes.some(isEmpty)) return null
-    return { rows, work, nodes: table.nodes.map((node) => (isEmpty(node) ? { ...node, state: 'left' } : node)) }
+    if (rows === table.rows && work === table.work && !table.nodes.some(isDrained)) return null
+    return { rows, work, nodes: table.nodes.map((node) => (isDrained(node) ? { ...node, state: 'left' } : node)) }
   }
 }

@@ -24,28 +24,36 @@ export function planPartial(
   const members = new Set(table.nodes.filter(({ state }) => state === 'member').map(({ number }) => number))
   // nodes that are being drained count, too: they may have samples that no other node has
   const remaining = new Set(currentNodes(table).map(({ number }) => number))
-  const held = new Map(hosts.map((node) => [node, 0]))
+
+  const replicaCounts = new Map(hosts.map((node) => [node, 0]))
   for (const { ready, learning, partial = [] } of rows)
-    for (const node of [...ready, ...learning, ...partial]) if (held.has(node)) held.set(node, held.get(node)! + 1)
+    for (const node of [...ready, ...learning, ...partial]) if (replicaCounts.has(node)) replicaCounts.set(node, replicaCounts.get(node)! + 1)
+
   const planned = rows.map((row): TableRow => {
     const { ready, partial = [] } = row
-    const kept = partial.filter(isHost)
+    const livePartial = partial.filter(isHost)
     if (ready.length === 0) return row
+
     // A node drops its partial replica itself, once an in-sync replica responds. An unresponsive node stays listed,
     // because it may have records that NATS has lost since.
-    const named = partial.filter((node) => remaining.has(node))
-    if (ready.some(isAlive)) return named.length === partial.length ? row : withPartial(row, named)
-    if (kept.length > 0 && !ready.some((node) => members.has(node) || isThere(node)))
-      return { ...withPartial(row, []), ready: kept, learning: [] }
-    if (kept.length > 0 || hosts.length === 0) return kept.length === partial.length ? row : withPartial(row, kept)
+    const listedPartial = partial.filter((node) => remaining.has(node))
+    if (ready.some(isAlive)) return listedPartial.length === partial.length ? row : withPartial(row, listedPartial)
+
+const mayReturn = (node: NodeId): boolean => members.has(node) || isThere(node)
+if (livePartial.length > 0 && !ready.some(mayReturn))
+      return { ...withPartial(row, []), ready: livePartial, learning: [] }
+    if (livePartial.length > 0 || hosts.length === 0) return livePartial.length === partial.length ? row : withPartial(row, livePartial)
+
+// The shard needs a new partial replica, which goes to the node with the fewest replicas.
     // Learners are avoided: one may still hold its replica of a lost log, and cannot hold a partial replica as well.
     const free = hosts.filter((node) => !row.learning.includes(node))
     const emptiest = (free.length > 0 ? free : hosts).reduce((least, node) =>
-      held.get(node)! < held.get(least)! ? node : least,
+      replicaCounts.get(node)! < replicaCounts.get(least)! ? node : least,
     )
-    held.set(emptiest, held.get(emptiest)! + 1)
+    replicaCounts.set(emptiest, replicaCounts.get(emptiest)! + 1)
     return withPartial(row, [emptiest])
   })
+
   return planned.some((row, shard) => row !== rows[shard]) ? planned : rows
 }
 

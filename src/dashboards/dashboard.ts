@@ -23,6 +23,7 @@ export function dashboardOf(
   const byId = new Map(
     panels.flatMap((panel) => (numberOf(panel['id']) === null ? [] : [[numberOf(panel['id'])!, panel] as const])),
   )
+
   const context = {
     sourceOf,
     byId,
@@ -34,16 +35,8 @@ export function dashboardOf(
     variableRemarks: variableRemarksOf(file, sourceOf),
   }
   const converted = panels.map((panel) => panelOf(panel, context))
+
   const calendar = calendarOf(file)
-  const remarks = [
-    ...(isZone(calendar.zone) ? [] : [`the time zone ${calendar.zone}`]),
-    ...recordsOf(recordOf(file['templating'])['list']).flatMap(({ type, name, enableGroupBy }) =>
-      type === 'groupby' || enableGroupBy === true ? [`the grouping by $${textOf(name)}`] : [],
-    ),
-    ...converted.flatMap(({ kind, title, missing }) =>
-      kind === 'row' && missing !== '' ? [`${missing.replace('not shown: ', '')} (row ${title})`] : [],
-    ),
-  ]
   const time = recordOf(file['time'])
   return {
     uid,
@@ -56,7 +49,7 @@ export function dashboardOf(
     refresh: file['refresh'] === false ? '' : textOf(file['refresh']),
     calendar,
     nowDelay: textOf(recordOf(file['timepicker'])['nowDelay']),
-    missing: missingText(remarks),
+    missing: missingText(remarksOf(file, calendar, converted)),
     variables: variablesOf(file, sourceOf),
     annotations: annotationsOf(file, sourceOf),
     panels: converted,
@@ -66,11 +59,30 @@ export function dashboardOf(
   }
 }
 
+/** The dashboard's own settings that are not supported. Rows cannot show theirs, so these are listed too. */
+function remarksOf(file: Json, calendar: CalendarData, panels: DashboardData['panels']): string[] {
+const remarks: string[] = []
+if (!isZone(calendar.zone)) remarks.push(`the time zone ${calendar.zone}`)
+
+for (const { type, name, enableGroupBy } of recordsOf(recordOf(file['templating'])['list']))
+if (type === 'groupby' || enableGroupBy === true) remarks.push(`the grouping by $${textOf(name)}`)
+
+for (const { kind, title, missing } of panels)
+if (kind === 'row' && missing !== '') remarks.push(`${missing.replace('not shown: ', '')} (row ${title})`)
+return remarks
+}
+
+/** The day as `Date` numbers it. The default is Monday. */
+function weekStartOf(name: unknown): CalendarData['weekStart'] {
+if (name === 'sunday') return 0
+return name === 'saturday' ? 6 : 1
+}
+
 function calendarOf({ timezone, weekStart, fiscalYearStartMonth }: Json): CalendarData {
   return {
     // Most files say `browser`, which must not override the zone that the viewer has chosen
     zone: /^(browser|default)$/i.test(textOf(timezone)) ? '' : textOf(timezone),
-    weekStart: weekStart === 'sunday' ? 0 : weekStart === 'saturday' ? 6 : 1,
+weekStart: weekStartOf(weekStart),
     fiscalMonth: numberOf(fiscalYearStartMonth) ?? 0,
   }
 }

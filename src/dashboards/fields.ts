@@ -2,6 +2,7 @@
 import type { FieldData, LinkData, MappingData, OverrideData } from '../../protocols/http/dashboards.ts'
 import { defined, listOf, numberOf, recordOf, recordsOf, textOf, textsOf, type Json } from './json.ts'
 
+/** A setting that the file lacks stays undefined, so that an override changes only what it names. */
 export function fieldOf(from: Json): FieldData {
   const custom = recordOf(from['custom'])
   const text = (value: unknown): string | undefined => textOf(value) || undefined
@@ -12,6 +13,10 @@ export function fieldOf(from: Json): FieldData {
   const color = recordOf(from['color'])
   const cell = recordOf(custom['cellOptions'])
   const footer = textsOf(recordOf(custom['footer'])['reducers'])
+const thresholds = recordOf(from['thresholds'])
+const lineFill = recordOf(custom['lineStyle'])['fill']
+const logBase = scale['type'] === 'log' ? (numberOf(scale['log']) ?? 10) : 0
+
   return defined<FieldData>({
     unit: text(from['unit']),
     decimals: number(from['decimals']),
@@ -19,21 +24,16 @@ export function fieldOf(from: Json): FieldData {
     max: number(from['max']),
     displayName: text(from['displayName']),
     noValue: text(from['noValue']),
-    thresholds:
-      'thresholds' in from && Object.keys(recordOf(from['thresholds'])).length > 0
-        ? thresholdsOf(recordOf(from['thresholds']))
-        : undefined,
+thresholds: Object.keys(thresholds).length > 0 ? thresholdsOf(thresholds) : undefined,
     mappings: listOf(from['mappings']).length > 0 ? recordsOf(from['mappings']).flatMap(mappingsOf) : undefined,
     colorMode: text(color['mode']),
     color: text(color['fixedColor']),
     links: listOf(from['links']).length > 0 ? recordsOf(from['links']).map(linkOf) : undefined,
+
     drawStyle: text(custom['drawStyle']),
     lineWidth: number(custom['lineWidth']),
     fillOpacity: number(custom['fillOpacity']),
-    isDashed:
-      'lineStyle' in custom
-        ? recordOf(custom['lineStyle'])['fill'] === 'dash' || recordOf(custom['lineStyle'])['fill'] === 'dot'
-        : undefined,
+isDashed: 'lineStyle' in custom ? lineFill === 'dash' || lineFill === 'dot' : undefined,
     isStepped: 'lineInterpolation' in custom ? textOf(custom['lineInterpolation']).startsWith('step') : undefined,
     points: text(custom['showPoints']),
     // a number is the longest gap that the line spans
@@ -41,12 +41,14 @@ export function fieldOf(from: Json): FieldData {
     stacking: 'stacking' in custom ? textOf(stacking['mode'], 'none') : undefined,
     stackGroup: text(stacking['group']),
     isNegative: custom['transform'] === 'negative-Y' ? true : undefined,
+
     axis: text(custom['axisPlacement']),
     axisLabel: text(custom['axisLabel']),
-    logBase: 'scaleDistribution' in custom ? (scale['type'] === 'log' ? (numberOf(scale['log']) ?? 10) : 0) : undefined,
+logBase: 'scaleDistribution' in custom ? logBase : undefined,
     axisMin: number(custom['axisSoftMin']),
     axisMax: number(custom['axisSoftMax']),
     thresholdsStyle: text(recordOf(custom['thresholdsStyle'])['mode']),
+
     isHidden: hides['viz'] === true || (typeof custom['hidden'] === 'boolean' ? custom['hidden'] : undefined),
     isOutOfLegend: hides['legend'] === true ? true : undefined,
     width: number(custom['width']),
@@ -77,6 +79,7 @@ export function mappingsOf(from: Json): readonly MappingData[] {
     text: textOf(result['text']),
     color: textOf(result['color']),
   } as const
+
   if (from['type'] === 'value')
     return Object.entries(options).map(([match, one]) => ({
       ...mapping,
@@ -89,6 +92,8 @@ export function mappingsOf(from: Json): readonly MappingData[] {
   if (from['type'] === 'regex') return [{ ...mapping, kind: 'regex', match: textOf(options['pattern']) }]
   if (from['type'] === 'special') return [{ ...mapping, kind: 'special', match: textOf(options['match']) }]
   if (typeof from['type'] === 'string' && numberOf(from['type']) === null) return []
+
+// The format before Grafana 8, in which type 1 is a value and type 2 a range
   const text = textOf(from['text'])
   if (from['from'] === 'null') return [{ ...mapping, kind: 'special', match: 'null', text }]
   if (numberOf(from['type']) === 2)
@@ -143,12 +148,15 @@ export function overrideOf(from: Json): OverrideData | null {
   const options = matcher['options']
   const comparison = recordOf(options)
   if (id === undefined || isSavedSelection(from)) return null
+
   const properties = propertiesOf(from)
   const field = fieldOf(properties)
   const cleared = clearable.filter((name) => name in properties && !(name in field))
+const match = id === 'byNames' ? textsOf(comparison['names']) : [textOf(options)]
+
   return {
     matcher: id === 'byNames' && comparison['mode'] === 'exclude' ? 'byOtherNames' : id,
-    match: id === 'byNames' ? textsOf(comparison['names']) : id === 'byValue' ? [] : [textOf(options)],
+match: id === 'byValue' ? [] : match,
     value:
       id === 'byValue'
         ? {

@@ -5,16 +5,18 @@ import { numberOf, recordOf, recordsOf, textOf, textsOf, type Json } from './jso
 /** Converts a panel of an old kind; returns other panels unchanged. */
 export function migratedPanel(panel: Json): Json {
   const type = textOf(panel['type'])
-  const isNew = 'fieldConfig' in panel
+  const hasFieldConfig = 'fieldConfig' in panel
   if (type === 'graph') return graph(panel)
   if (type === 'singlestat' || type === 'grafana-singlestat-panel') return singleStat(panel)
+
   const options = recordOf(panel['options'])
   // Grafana 7 added an empty `fieldConfig` to old tables
   const hasOnlyStyles =
-    !isNew || (!('showHeader' in options) && recordsOf(recordOf(panel['fieldConfig'])['overrides']).length === 0)
+    !hasFieldConfig || (!('showHeader' in options) && recordsOf(recordOf(panel['fieldConfig'])['overrides']).length === 0)
   if ((type === 'table' || type === 'table-old') && 'styles' in panel && hasOnlyStyles) return table(panel)
+
   if ('fieldOptions' in options && !('reduceOptions' in options)) return withFieldConfig(panel, options)
-  if (type === 'heatmap' && (!isNew || 'dataFormat' in panel) && !('calculate' in recordOf(panel['options'])))
+  if (type === 'heatmap' && (!hasFieldConfig || 'dataFormat' in panel) && !('calculate' in recordOf(panel['options'])))
     return heatMap(panel)
   if (type === 'grafana-piechart-panel') return pie(panel)
   if (type === 'grafana-polystat-panel') return polygons(panel)
@@ -54,7 +56,7 @@ function polygons(panel: Json): Json {
   const options = recordOf(panel['options'])
   const config = recordOf(panel['fieldConfig'])
   const steps = recordsOf(options['globalThresholdsConfig']).map(({ color, value }) => ({ color, value }))
-  const ground = { color: options['globalFillColor'], value: null }
+  const baseStep = { color: options['globalFillColor'], value: null }
   return {
     ...panel,
     type: 'stat',
@@ -68,7 +70,7 @@ function polygons(panel: Json): Json {
       defaults: {
         unit: options['globalUnitFormat'],
         decimals: options['globalDecimals'],
-        thresholds: { mode: 'absolute', steps: [ground, ...steps] },
+        thresholds: { mode: 'absolute', steps: [baseStep, ...steps] },
         ...recordOf(config['defaults']),
       },
     },
@@ -95,16 +97,18 @@ function withFieldConfig(panel: Json, options: Json): Json {
   }
 }
 
-function graph(panel: Json): Json {
-  const [left = {}, right = {}] = recordsOf(panel['yaxes'])
+/** What an old graph says about single series. @param right the settings of the right axis. */
+function graphOverrides(panel: Json, right: Json): Json[] {
   const legend = recordOf(panel['legend'])
   const overrides: Json[] = []
   for (const [alias, color] of Object.entries(recordOf(panel['aliasColors']))) {
     if (typeof color === 'string')
       overrides.push(override('byName', alias, { color: { mode: 'fixed', fixedColor: color } }))
   }
+
   for (const series of recordsOf(panel['seriesOverrides']))
     overrides.push(byAlias(textOf(series['alias']), seriesProperties(series, right)))
+
   for (const [option, reducer] of Object.entries({ hideZero: 'allIsZero', hideEmpty: 'allIsNull' }))
     if (legend[option] === true)
       overrides.push(
@@ -114,22 +118,42 @@ function graph(panel: Json): Json {
           { 'custom.hideFrom': { legend: true, tooltip: true, viz: false } },
         ),
       )
+return overrides
+}
+
+/** The panel that replaces a graph whose x-axis has this mode. */
+function graphType(mode: string): string {
+if (mode === 'series') return 'barchart'
+return mode === 'histogram' ? 'histogram' : 'timeseries'
+}
+
+function stackingMode({ stack, percentage }: Json): string {
+if (stack !== true) return 'none'
+return percentage === true ? 'percent' : 'normal'
+}
+
+function graph(panel: Json): Json {
+  const [left = {}, right = {}] = recordsOf(panel['yaxes'])
+const overrides = graphOverrides(panel, right)
   const mode = textOf(recordOf(panel['xaxis'])['mode'])
   const thresholds = recordsOf(panel['thresholds']).filter((one) => numberOf(one['value']) !== null)
   const custom = {
     ...drawn(panel),
-    stacking: { mode: panel['stack'] === true ? (panel['percentage'] === true ? 'percent' : 'normal') : 'none' },
+stacking: { mode: stackingMode(panel) },
     ...axis(left),
     spanNulls: panel['nullPointMode'] === 'connected',
     ...(thresholds.length > 0 && { thresholdsStyle: { mode: thresholdsStyle(thresholds) } }),
   }
+
+  const legend = recordOf(panel['legend'])
   const sortBy = legendHeadings.get(textOf(legend['sort']))
   const calcs = ['min', 'max', 'avg', 'current', 'total']
     .filter((name) => legend[name] === true)
     .map((name) => reducers[name])
+
   return {
     ...panel,
-    type: mode === 'series' ? 'barchart' : mode === 'histogram' ? 'histogram' : 'timeseries',
+type: graphType(mode),
     fieldConfig: {
       defaults: {
         unit: panel['percentage'] === true ? 'percent' : (left['format'] ?? 'short'),
@@ -169,16 +193,23 @@ function thresholdSteps(thresholds: readonly Json[]): readonly Json[] {
   const sorted = thresholds.toSorted((a, b) => numberOf(a['value'])! - numberOf(b['value'])!)
   const colorOf = ({ colorMode, fillColor, lineColor }: Json): string =>
     (colorMode === 'custom' ? textOf(fillColor ?? lineColor) : thresholdColors[textOf(colorMode)]) || 'red'
-  return [undefined, ...sorted].map((below, i) => {
-    const above = sorted[i]
-    const cause = below !== undefined && below['op'] !== 'lt' ? below : above?.['op'] === 'lt' ? above : null
-    return { value: numberOf(below?.['value']), color: cause === null ? 'transparent' : colorOf(cause) }
-  })
+const colorBetween = (below: Json | undefined, above: Json | undefined): string => {
+if (below !== undefined && below['op'] !== 'lt') return colorOf(below)
+return above?.['op'] === 'lt' ? colorOf(above) : 'transparent'
+}
+
+return [undefined, ...sorted].map((below, i) => ({ value: numberOf(below?.['value']), color: colorBetween(below, sorted[i]) }))
+}
+
+/** Undefined for lines, which are the default. */
+function drawStyleOf({ bars, lines, points }: Json): string | undefined {
+if (bars === true) return 'bars'
+return lines === false && points === true ? 'points' : undefined
 }
 
 /** Options for drawing lines. `fill` is the opacity in tenths. */
 const drawn = (from: Json): Json => ({
-  drawStyle: from['bars'] === true ? 'bars' : from['lines'] === false && from['points'] === true ? 'points' : 'line',
+drawStyle: drawStyleOf(from) ?? 'line',
   lineWidth: from['lines'] === false && from['bars'] !== true && from['points'] !== true ? 0 : (from['linewidth'] ?? 1),
   fillOpacity: from['bars'] === true ? 100 : (numberOf(from['fill']) ?? 1) * 10,
   lineInterpolation: from['steppedLine'] === true ? 'stepAfter' : 'linear',
@@ -192,17 +223,16 @@ const axis = (from: Json): Json => ({
 })
 
 function seriesProperties(series: Json, right: Json): Json {
-  const set = <T>(name: string, value: T): T | undefined => (name in series ? value : undefined)
+  const ifGiven = <T>(name: string, value: T): T | undefined => (name in series ? value : undefined)
   const isRight = numberOf(series['yaxis']) === 2
   return {
-    'custom.fillOpacity': set('fill', (numberOf(series['fill']) ?? 0) * 10),
+    'custom.fillOpacity': ifGiven('fill', (numberOf(series['fill']) ?? 0) * 10),
     'custom.lineWidth':
-      series['lines'] === false && series['bars'] !== true ? 0 : set('linewidth', series['linewidth']),
-    'custom.drawStyle':
-      series['bars'] === true ? 'bars' : series['points'] === true && series['lines'] === false ? 'points' : undefined,
+      series['lines'] === false && series['bars'] !== true ? 0 : ifGiven('linewidth', series['linewidth']),
+'custom.drawStyle': drawStyleOf(series),
     'custom.lineStyle': series['dashes'] === true ? { fill: 'dash' } : undefined,
     'custom.lineInterpolation': series['steppedLine'] === true ? 'stepAfter' : undefined,
-    'custom.stacking': set('stack', { mode: series['stack'] === false ? 'none' : 'normal' }),
+    'custom.stacking': ifGiven('stack', { mode: series['stack'] === false ? 'none' : 'normal' }),
     'custom.transform': series['transform'],
     'custom.hideFrom':
       series['legend'] === false || series['hiddenSeries'] === true
@@ -244,22 +274,34 @@ function oldMappings(from: Json): readonly Json[] {
   return numberOf(from['mappingType']) === 2 ? ranges : values
 }
 
+/** The unit that shows the text after or before a value. */
+function affixUnit(panel: Json): string {
+  const prefix = textOf(panel['prefix'])
+  const postfix = textOf(panel['postfix']).trim()
+if (postfix !== '') return `suffix:${postfix}`
+return prefix === '' ? 'none' : `prefix:${prefix}`
+}
+
+function colorModeOf({ colorBackground, colorValue }: Json): string {
+if (colorBackground === true) return 'background'
+return colorValue === true ? 'value' : 'none'
+}
+
 function singleStat(panel: Json): Json {
   const gauge = recordOf(panel['gauge'])
   const isGauge = gauge['show'] === true
   const column = recordsOf(panel['targets']).some(({ format }) => format === 'table')
     ? textOf(panel['tableColumn'])
     : ''
-  const prefix = textOf(panel['prefix'])
-  const postfix = textOf(panel['postfix']).trim()
-  const affix = postfix !== '' ? `suffix:${postfix}` : prefix !== '' ? `prefix:${prefix}` : 'none'
-  const isColored = panel['colorBackground'] === true || panel['colorValue'] === true
+const colorMode = colorModeOf(panel)
+const isColored = colorMode !== 'none'
+
   return {
     ...panel,
     type: isGauge ? 'gauge' : 'stat',
     fieldConfig: {
       defaults: {
-        unit: panel['format'] === 'none' ? affix : panel['format'],
+        unit: panel['format'] === 'none' ? affixUnit(panel) : panel['format'],
         decimals: panel['decimals'],
         noValue: panel['nullText'] ?? undefined,
         thresholds: isColored || isGauge ? oldThresholds(panel['thresholds'], textsOf(panel['colors'])) : undefined,
@@ -273,7 +315,7 @@ function singleStat(panel: Json): Json {
         calcs: [reducerOf(panel['valueName'], 'mean')],
         ...(column !== '' && { fields: `/^${column}$/` }),
       },
-      colorMode: panel['colorBackground'] === true ? 'background' : panel['colorValue'] === true ? 'value' : 'none',
+colorMode,
       graphMode: recordOf(panel['sparkline'])['show'] === true ? 'area' : 'none',
       textMode: panel['valueName'] === 'name' ? 'name' : 'value',
     },
@@ -296,11 +338,13 @@ function table(panel: Json): Json {
       },
     ],
   }
+
   const sort = recordOf(panel['sort'])
   // The style for all columns is a default, so the others must override it
   const styles = recordsOf(panel['styles']).toSorted(
     (a, b) => Number(b['pattern'] === '/.*/') - Number(a['pattern'] === '/.*/'),
   )
+
   return {
     ...panel,
     transformations: [
@@ -312,15 +356,18 @@ function table(panel: Json): Json {
   }
 }
 
+/** Converts the style of an old table's columns to an override. */
 function style(from: Json): Json {
   const type = textOf(from['type'])
   const thresholds = oldThresholds(from['thresholds'], textsOf(from['colors']))
   const colorMode = textOf(from['colorMode'])
   const pattern = textOf(from['pattern'])
   const isLink = from['link'] === true && textOf(from['linkUrl']) !== ''
+const numberUnit = type === 'number' ? from['unit'] : undefined
+
   return byAlias(pattern, {
     displayName: textOf(from['alias']) === '' ? undefined : from['alias'],
-    unit: type === 'date' ? 'dateTimeAsIso' : type === 'number' ? from['unit'] : undefined,
+unit: type === 'date' ? 'dateTimeAsIso' : numberUnit,
     decimals: type === 'number' ? from['decimals'] : undefined,
     'custom.hidden': type === 'hidden',
     'custom.align': textOf(from['align']) === 'auto' ? undefined : from['align'],

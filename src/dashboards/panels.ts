@@ -62,6 +62,7 @@ export function panelOf(
   const options = recordOf(panel['options'])
   const config = recordOf(panel['fieldConfig'])
   const kind = Object.hasOwn(kinds, type) ? kinds[type]! : 'none'
+
   const {
     queries,
     sources,
@@ -74,10 +75,12 @@ export function panelOf(
     .flatMap((one) => (one['id'] === 'labelsToFields' && schemaVersion < 31 ? [one, { id: 'merge' }] : [one]))
     .map(checkedTransformation)
   const transformations = checked.flatMap(({ applied }) => applied)
+
   const { condition, remarks: ofCondition } = conditionOf(panel)
   const field = fieldOf(recordOf(config['defaults']))
   const overrides = recordsOf(config['overrides']).flatMap((one) => overrideOf(one) ?? [])
-  const isLost = kind === 'none' || (others.length > 0 && queries.every(({ isHidden }) => isHidden))
+
+// The settings in which variables are replaced
   const texts = [
     panel['title'],
     panel['interval'],
@@ -86,7 +89,9 @@ export function panelOf(
     transformations,
     queries.filter(({ isHidden }) => !isHidden),
   ]
-  const remarks = isLost
+
+  const isUnsupported = kind === 'none' || (others.length > 0 && queries.every(({ isHidden }) => isHidden))
+  const remarks = isUnsupported
     ? [notShown(type, kind, others)]
     : [
         ...(others.length > 0 ? [`what it asks ${others.join(', ')}`] : []),
@@ -102,11 +107,12 @@ export function panelOf(
         ...unknownMatchers(recordsOf(config['overrides'])).map((id) => `the override ${id}`),
         ...unsupportedOptions(kind, options, [field, ...overrides.map((one) => one.field)]),
       ]
+
   const place = recordOf(panel['gridPos'])
   return {
     id: numberOf(panel['id']) ?? 0,
     path: pathOf(given),
-    kind: isLost ? 'none' : kind,
+    kind: isUnsupported ? 'none' : kind,
     title: textOf(panel['title']),
     description: textOf(panel['description']),
     place: [
@@ -117,9 +123,7 @@ export function panelOf(
     ],
     repeat: textOf(panel['repeat']),
     isRepeatedDown: panel['repeatDirection'] === 'v',
-    maxPerRow:
-      numberOf(panel['maxPerRow']) ??
-      (numberOf(panel['minSpan']) === null ? 4 : Math.max(1, Math.floor(24 / numberOf(panel['minSpan'])!))),
+maxPerRow: maxPerRowOf(panel),
     isCollapsed: panel['collapsed'] === true,
     isTransparent: panel['transparent'] === true,
     ...(kind === 'row' && typeof panel['depth'] === 'number' && { depth: Math.max(0, panel['depth']) }),
@@ -134,11 +138,18 @@ export function panelOf(
     transformations,
     field,
     overrides,
-    options: isLost ? {} : optionsOf(kind, options, panel),
+    options: isUnsupported ? {} : optionsOf(kind, options, panel),
     links: recordsOf(panel['links'])
       .map(linkOf)
       .filter(({ url }) => url !== ''),
   }
+}
+
+/** How many repetitions of a panel fit into a row. Old files give their least width instead, out of 24 columns. */
+function maxPerRowOf(panel: Json): number {
+const minSpan = numberOf(panel['minSpan'])
+const fitting = minSpan === null ? 4 : Math.max(1, Math.floor(24 / minSpan))
+return numberOf(panel['maxPerRow']) ?? fitting
 }
 
 /** Kinds of panels that draw no element for a single series, which could carry its links. */
@@ -152,15 +163,13 @@ function unsupportedOptions(kind: PanelKind, options: Json, fields: readonly Fie
   const color = recordOf(options['color'])
   const hasUnknownScheme =
     color['mode'] !== 'opacity' && textOf(color['scheme']) !== '' && heatColorsOf(color).scheme === undefined
-  return [
-    ...(withoutDataLinks.includes(kind) && fields.some(({ links }) => links !== undefined) ? ['data links'] : []),
-    ...(kind === 'heat' && hasUnknownScheme ? [`the colour scheme ${textOf(color['scheme'])}`] : []),
-    ...(kind === 'table'
-      ? new Set(
-          fields.flatMap(({ cell = '' }) => (Object.hasOwn(unsupportedCells, cell) ? [unsupportedCells[cell]!] : [])),
-        )
-      : []),
-  ]
+
+const remarks = new Set<string>()
+if (withoutDataLinks.includes(kind) && fields.some(({ links }) => links !== undefined)) remarks.add('data links')
+if (kind === 'heat' && hasUnknownScheme) remarks.add(`the colour scheme ${textOf(color['scheme'])}`)
+if (kind === 'table')
+for (const { cell = '' } of fields) if (Object.hasOwn(unsupportedCells, cell)) remarks.add(unsupportedCells[cell]!)
+return [...remarks]
 }
 
 function heatColorsOf(color: Json): HeatColors {
@@ -177,9 +186,8 @@ function heatColorsOf(color: Json): HeatColors {
 function notShown(type: string, kind: PanelKind, others: readonly string[]): string {
   if (type === 'logs') return `log lines from ${others[0] ?? 'another data source'}`
   if (type === 'library-panel') return "a library panel, which lives in Grafana's database"
-  return others.length > 0
-    ? `it asks ${others.join(', ')}, not this server`
-    : `panels of the kind ${kind === 'none' ? type || 'without a name' : type}`
+if (others.length > 0) return `it asks ${others.join(', ')}, not this server`
+return `panels of the kind ${kind === 'none' ? type || 'without a name' : type}`
 }
 
 /** Only the options that this kind of panel reads. */
@@ -187,12 +195,8 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
   const reduce = recordOf(options['reduceOptions'])
   const legend = recordOf(options['legend'])
   const text = (value: unknown): string | undefined => textOf(value) || undefined
-  const sort = recordsOf(options['sortBy'])[0]
-  const footer = recordOf(options['footer'])
-  const [footerReducer = 'sum'] = textsOf(footer['reducer'])
-  const mode = textOf(legend['displayMode'], 'list')
   const calcs = textsOf(reduce['calcs'])
-  const oldSort = recordOf(options['oldSort'])
+
   return defined<PanelOptions>({
     ...(calcs.length > 0 && { calcs }),
     ...(reduce['values'] === true && { showsRows: true }),
@@ -203,34 +207,8 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
     colorMode: text(options['colorMode']),
     graphMode: text(options['graphMode']),
     textMode: text(options['textMode']),
-    ...('legend' in options && {
-      legend: {
-        isShown: legend['showLegend'] !== false && legend['show'] !== false && mode !== 'hidden',
-        mode,
-        placement: textOf(legend['placement'], 'bottom'),
-        calcs: textsOf(legend['calcs']),
-      },
-      sortBy:
-        textOf(legend['sortBy']) === ''
-          ? undefined
-          : { name: textOf(legend['sortBy']), isDescending: legend['sortDesc'] === true },
-    }),
-    ...(kind === 'table' && {
-      sortBy:
-        sort === undefined ? undefined : { name: textOf(sort['displayName']), isDescending: sort['desc'] === true },
-      ...(numberOf(oldSort['col']) !== null && {
-        sortBy: { name: `#${numberOf(oldSort['col'])}`, isDescending: oldSort['desc'] === true },
-      }),
-      footer:
-        footer['show'] === true
-          ? {
-              reducer: footerReducer === 'count' && footer['countRows'] === true ? 'countAll' : footerReducer,
-              fields: textsOf(footer['fields']),
-            }
-          : undefined,
-      tableIndex: Math.max(0, Math.floor(numberOf(options['frameIndex']) ?? 0)) || undefined,
-      hidesHeader: options['showHeader'] === false ? true : undefined,
-    }),
+...('legend' in options && legendOptions(legend)),
+...(kind === 'table' && tableOptions(options)),
     ...(kind === 'text' && {
       // old files have these options beside the title
       content: textOf(options['content']) || textOf(panel['content']),
@@ -265,4 +243,47 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
       mergesValues: panel['type'] === 'state-timeline' && options['mergeValues'] !== false,
     }),
   })
+}
+
+function legendOptions(legend: Json) {
+  const mode = textOf(legend['displayMode'], 'list')
+return {
+      legend: {
+        isShown: legend['showLegend'] !== false && legend['show'] !== false && mode !== 'hidden',
+        mode,
+        placement: textOf(legend['placement'], 'bottom'),
+        calcs: textsOf(legend['calcs']),
+      },
+      sortBy:
+        textOf(legend['sortBy']) === ''
+          ? undefined
+          : { name: textOf(legend['sortBy']), isDescending: legend['sortDesc'] === true },
+}
+}
+
+function tableOptions(options: Json) {
+  const footer = recordOf(options['footer'])
+  const [footerReducer = 'sum'] = textsOf(footer['reducer'])
+return {
+sortBy: tableOrder(options),
+      footer:
+        footer['show'] === true
+          ? {
+              reducer: footerReducer === 'count' && footer['countRows'] === true ? 'countAll' : footerReducer,
+              fields: textsOf(footer['fields']),
+            }
+          : undefined,
+      tableIndex: Math.max(0, Math.floor(numberOf(options['frameIndex']) ?? 0)) || undefined,
+      hidesHeader: options['showHeader'] === false ? true : undefined,
+}
+}
+
+/** An old table names the column by its number. */
+function tableOrder(options: Json): PanelOptions['sortBy'] {
+  const oldSort = recordOf(options['oldSort'])
+const column = numberOf(oldSort['col'])
+if (column !== null) return { name: `#${column}`, isDescending: oldSort['desc'] === true }
+
+  const sort = recordsOf(options['sortBy'])[0]
+return sort && { name: textOf(sort['displayName']), isDescending: sort['desc'] === true }
 }

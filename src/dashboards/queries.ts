@@ -13,38 +13,55 @@ export type PanelQueries = Readonly<{
   transformations: readonly Json[]
 }>
 
+/** Panels may reuse each other's results in a circle. */
+const reuseDepthMax = 3
+/** Where the queries of SQL databases, InfluxDB, Graphite and others have their text. */
+const foreignQueryKeys = ['query', 'rawSql', 'measurement', 'target']
+
 export function queriesOf(panel: Json, sourceOf: SourceOf, byId: ReadonlyMap<number, Json>, depth = 0): PanelQueries {
   const source = sourceOf(panel['datasource'])
   const sources = new Set<string>()
   const others = new Set<string>()
   let transformations = recordsOf(panel['transformations'])
+
   const queries = recordsOf(panel['targets']).flatMap((target, i): readonly QueryData[] => {
     const given = 'datasource' in target ? sourceOf(target['datasource']) : source
-    const { kind, name } = given.kind === '' || (given.kind === 'mixed' && source.kind !== 'mixed') ? source : given
+const inherits = given.kind === '' || (given.kind === 'mixed' && source.kind !== 'mixed')
+const { kind, name } = inherits ? source : given
+
     if (kind === 'panel') {
       const other = byId.get(numberOf(target['panelId']) ?? -1)
-      if (other === undefined || depth > 3) return []
+      if (other === undefined || depth > reuseDepthMax) return []
       const borrowed = queriesOf(other, sourceOf, byId, depth + 1)
       for (const one of borrowed.sources) sources.add(one)
       for (const one of borrowed.others) others.add(one)
       if (target['withTransforms'] === true) transformations = [...borrowed.transformations, ...transformations]
       return borrowed.queries
     }
+
     if (kind === 'other') {
       if (target['hide'] !== true) others.add(name)
       return []
     }
+
     const expr = textOf(target['expr'])
     if (expr.trim() === '') {
-      if (kind === '' && Object.keys(target).some((key) => ['query', 'rawSql', 'measurement', 'target'].includes(key)))
+      if (kind === '' && Object.keys(target).some((key) => foreignQueryKeys.includes(key)))
         others.add('another data source')
       return []
     }
+
     // The data source of a panel takes precedence over those that are left in its queries
     if (target['hide'] !== true) sources.add((source.kind !== 'other' && source.name) || given.name)
+return [queryOf(target, expr, i)]
+  })
+  return { queries, sources: [...sources], others: [...others], transformations }
+}
+
+/** @param i the position of the query in its panel, which gives it a name if it has none. */
+function queryOf(target: Json, expr: string, i: number): QueryData {
     const isInstant = target['instant'] === true
-    return [
-      {
+return {
         ref: textOf(target['refId']) || 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'[i % 26]!,
         expr,
         legend: textOf(target['legendFormat']),
@@ -55,8 +72,5 @@ export function queriesOf(panel: Json, sourceOf: SourceOf, byId: ReadonlyMap<num
         format: textOf(target['format'], 'time_series'),
         isHidden: target['hide'] === true,
         ...(target['exemplar'] === true && { showsExemplars: true }),
-      },
-    ]
-  })
-  return { queries, sources: [...sources], others: [...others], transformations }
+}
 }

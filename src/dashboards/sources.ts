@@ -1,7 +1,7 @@
 // Finds the data source of a panel. Every Prometheus data source stands for this server; other sources are named.
 import { recordOf, recordsOf, textOf, type Json } from './json.ts'
 
-const own = /prometheus|victoriametrics-(metrics-)?datasource|mimir|thanos|cortex/i
+const prometheusTypes = /prometheus|victoriametrics-(metrics-)?datasource|mimir|thanos|cortex/i
 const names: Readonly<Record<string, string>> = {
   loki: 'Loki',
   elasticsearch: 'Elasticsearch',
@@ -16,8 +16,8 @@ const names: Readonly<Record<string, string>> = {
 }
 
 /**
- * `kind` '': unknown, so it is guessed from the query. For that kind and `own`, `name` is as in the file, or
- * `$variable`.
+ * Kinds: `own` is this server, `mixed` leaves the choice to each query, `panel` reuses another panel's result, and '' is
+ * unknown, so that it is guessed from the query. For `own` and '', `name` is as in the file, or `$variable`.
  */
 export type Source = Readonly<{ kind: '' | 'own' | 'mixed' | 'panel' | 'other'; name: string }>
 
@@ -29,31 +29,35 @@ export function sourcesOf(dashboard: Json): SourceOf {
   for (const input of recordsOf(dashboard['__inputs'])) variables.set(textOf(input['name']), textOf(input['pluginId']))
   for (const { type, name, query } of recordsOf(recordOf(dashboard['templating'])['list']))
     if (type === 'datasource') variables.set(textOf(name), textOf(query))
+
   return (datasource) => {
     const isText = typeof datasource === 'string'
     const uid = isText ? datasource : textOf(recordOf(datasource)['uid'])
     const type = isText ? '' : textOf(recordOf(datasource)['type'])
     if (uid === '-- Mixed --') return { kind: 'mixed', name: '' }
     if (uid === '-- Dashboard --') return { kind: 'panel', name: '' }
+
+const declaredType = type === 'datasource' ? '' : type
     const variable = /^\$\{?(\w+)/.exec(uid)?.[1] ?? /^\[\[(\w+)/.exec(uid)?.[1]
-    const kind =
-      (type !== 'datasource' && type) ||
-      (variable !== undefined
-        ? (variables.get(variable) ?? '')
-        : /^-- Grafana --$|^grafana$/.test(uid)
-          ? 'grafana'
-          : '')
-    const name = variable === undefined ? uid : variables.has(variable) ? `$${variable}` : ''
-    if (kind === '') {
+if (variable !== undefined) {
+const name = variables.has(variable) ? `$${variable}` : ''
+return classify(declaredType || (variables.get(variable) ?? ''), uid, name)
+}
+
+const isGrafana = uid === '-- Grafana --' || uid === 'grafana'
+return classify(declaredType || (isGrafana ? 'grafana' : ''), uid, uid)
+}
+}
+
+/** @param type the id of Grafana's plugin; '' if the file does not name it. */
+function classify(type: string, uid: string, name: string): Source {
+if (prometheusTypes.test(type)) return { kind: 'own', name }
+if (type !== '') return { kind: 'other', name: names[type] ?? type.replace(/^grafana-|-datasource$/g, '') }
+
       // older files have the user's name for the data source
       const named = Object.keys(names).find((one) => uid.toLowerCase().includes(one))
       return named === undefined ? { kind: '', name } : { kind: 'other', name: names[named]! }
     }
-    return own.test(kind)
-      ? { kind: 'own', name }
-      : { kind: 'other', name: names[kind] ?? kind.replace(/^grafana-|-datasource$/g, '') }
-  }
-}
 
 /**
  * The Prometheus data sources that a dashboard tells apart, so that this server cannot stand for all of them: several
@@ -61,10 +65,14 @@ export function sourcesOf(dashboard: Json): SourceOf {
  */
 export function distinctSources(used: readonly string[], dashboard: Json): ReadonlySet<string> {
   const inputs = recordsOf(dashboard['__inputs']).map(({ name }) => `$${textOf(name)}`)
-  const formOf = (name: string): string =>
-    inputs.includes(name) ? 'input' : name.startsWith('$') ? 'variable' : 'fixed'
+const formOf = (name: string): string => {
+if (inputs.includes(name)) return 'input'
+return name.startsWith('$') ? 'variable' : 'fixed'
+}
+
   const forms = Map.groupBy(new Set(used.filter((name) => name !== '' && name !== 'default')), formOf)
   const ofOneForm = [...forms.values()].filter((all) => new Set(all.map((name) => name.toLowerCase())).size > 1).flat()
+
   const fixed = forms.get('fixed') ?? []
   const hasOtherForms = used.some((name) => !fixed.includes(name))
   return new Set([...ofOneForm, ...fixed.filter((name) => hasOtherForms && !isMainSource(name, dashboard))])

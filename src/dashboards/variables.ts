@@ -14,11 +14,14 @@ const kinds: Readonly<Record<string, VariableData['kind']>> = {
   adhoc: 'filters',
 }
 
+/** The value of `hide` that hides the whole variable, and not only its label. */
+const hidesVariable = 2
+
 const queryOf = ({ query }: Json): string => textOf(typeof query === 'object' ? recordOf(query)['query'] : query)
 
 /**
- * A variable that queries another data source keeps its saved values. Only labels are asked for in the same words
- * everywhere.
+ * A variable that queries another data source keeps its saved values. `label_values` is the exception, because it means
+ * the same in PromQL.
  */
 export const keepsSavedValues = (from: Json, sourceOf: SourceOf): boolean =>
   from['type'] === 'query' && sourceOf(from['datasource']).kind === 'other' && !/^\s*label_values\(/.test(queryOf(from))
@@ -32,18 +35,18 @@ export function variableOf(from: Json, sourceOf: SourceOf): VariableData | null 
   const name = textOf(from['name'])
   if (kind === undefined || name === '') return null
   if (kind === 'filters' && isElsewhere) return null
+
   const order = from['staticOptionsOrder']
   const value = recordOf(from['current'])['value']
   const text = isSaved ? '' : queryOf(from)
-  const current = (
-    Array.isArray(value) ? textsOf(value) : value === undefined || value === null ? [] : [textOf(value)]
-  ).filter((one) => one !== '' || kind === 'text')
+const current = selectedValues(value).filter((one) => one !== '' || kind === 'text')
+const savedOptions = isSaved ? current.map((one) => ({ text: one, value: one })) : recordsOf(from['options'])
+
   return {
     name,
     label: textOf(from['label']),
     kind,
-    // exported files also have the query in `definition`
-    query: text || (kind === 'query' ? textOf(from['definition']) : kind === 'constant' ? (current[0] ?? '') : ''),
+query: text || fallbackQuery(from, kind, current),
     pattern: textOf(from['regex']),
     sort: numberOf(from['sort']) ?? 0,
     isMulti: from['multi'] === true,
@@ -52,21 +55,33 @@ export function variableOf(from: Json, sourceOf: SourceOf): VariableData | null 
     current: kind === 'filters' ? filtersOf(from['filters']) : current,
     ...(kind === 'filters' && { fixed: filtersOf(from['baseFilters']) }),
     ...(from['isOfSection'] === true && { isOfSection: true }),
-    options:
-      kind === 'filters'
-        ? namedOptions(recordsOf(from['defaultKeys']))
-        : from['valuesFormat'] === 'json'
-          ? jsonOptions(text)
-          : kind === 'custom' || kind === 'interval'
-            ? optionsOf(text, isSaved ? current.map((one) => ({ text: one, value: one })) : recordsOf(from['options']))
-            : namedOptions(recordsOf(from['staticOptions'])),
+options: offeredOptions(from, kind, text, savedOptions),
     ...((order === 'after' || order === 'sorted') && { optionsOrder: order }),
     auto:
       from['auto'] === true
         ? { count: numberOf(from['auto_count']) ?? 30, min: textOf(from['auto_min'], '10s') }
         : null,
-    isHidden: numberOf(from['hide']) === 2 || kind === 'constant',
+    isHidden: numberOf(from['hide']) === hidesVariable || kind === 'constant',
   }
+}
+
+function selectedValues(value: unknown): readonly string[] {
+if (Array.isArray(value)) return textsOf(value)
+return value === undefined || value === null ? [] : [textOf(value)]
+}
+
+function fallbackQuery(from: Json, kind: VariableData['kind'], current: readonly string[]): string {
+    // exported files also have the query in `definition`
+if (kind === 'query') return textOf(from['definition'])
+return kind === 'constant' ? (current[0] ?? '') : ''
+}
+
+/** The options that are known without running a query. */
+function offeredOptions(from: Json, kind: VariableData['kind'], query: string, saved: readonly Json[]): readonly OptionData[] {
+if (kind === 'filters') return namedOptions(recordsOf(from['defaultKeys']))
+if (from['valuesFormat'] === 'json') return jsonOptions(query)
+if (kind === 'custom' || kind === 'interval') return optionsOf(query, saved)
+return namedOptions(recordsOf(from['staticOptions']))
 }
 
 /** Parses options such as `1m,5m` or `Name : value, …`; a backslash escapes a comma within an option. */

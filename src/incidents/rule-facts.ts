@@ -19,6 +19,7 @@ export const ruleKeyOf = ({ id, identity }: EvaluatedRule['record']): string => 
 export function* recordRule(store: IncidentStore, rule: EvaluatedRule, tenantLabel: string): Steps {
   const ruleKey = ruleKeyOf(rule.record)
   const current = new Set<IndexEntry | undefined>()
+/** By the hash of a series: the start of its latest incident, which also ends the earlier ones. */
   const successors = new Map<string, number>()
   for (const latest of rule.alerts) {
     for (const alert of latest.replaced === undefined ? [latest] : [latest.replaced, latest]) {
@@ -30,10 +31,13 @@ export function* recordRule(store: IncidentStore, rule: EvaluatedRule, tenantLab
     }
     yield
   }
-  // A pending alert ends without a trace. A firing one does so only if the rule has lost it
+
+// End the incidents whose alerts are gone. That is how a pending alert ends; a firing one was lost by its rule.
   for (const entry of store.index.activeOf(ruleKey).difference(current)) {
     // Another node may have evaluated a later slot
-    if (entry.endMs !== null || (entry.startMs > rule.slotMs && entry.startMs <= store.options.clock.nowMs())) continue
+const isOfLaterSlot = entry.startMs > rule.slotMs && entry.startMs <= store.options.clock.nowMs()
+if (entry.endMs !== null || isOfLaterSlot) continue
+
     const atMs = Math.min(rule.slotMs, successors.get(entry.series.hash) ?? Infinity)
     setEnd(store, entry, { reason: entry.firedMs === null ? 'resolved' : 'unknown', atMs })
     yield
@@ -56,6 +60,7 @@ function duplicatesOf(entry: IndexEntry, { seenAtMs }: Alert, ruleKey: string): 
 
 type Context = Readonly<{ rule: EvaluatedRule; ruleKey: string; tenantLabel: string }>
 
+/** Creates or updates the incident of an alert. Writes nothing if the incident is up to date. */
 function recordAlert(
   store: IncidentStore,
   alert: Alert,
@@ -65,18 +70,22 @@ function recordAlert(
   const startMs = alert.beganAtMs
   const entry = store.index.find(hashOfLabels(labels), startMs)
   const end: IncidentEnd | null = resolvedAtMs === null ? null : { reason: 'resolved', atMs: resolvedAtMs }
+
   const rank = firedMs === null ? detailRanks.ofPendingAlert : detailRanks.ofFiringAlert
   const isOutdated = entry === undefined || hasOutdatedStatus(entry, alert, rule.slotMs, store.options.clock.nowMs())
   if (!isOutdated && entry.traits.detailRank >= rank) return entry
+
   const { expr, forMs, group, file } = rule
   const ofRule = { expr: shortened(expr, exprCharactersMax), forMs, group, file, value: formatSampleValue(alert.value) }
   const known = entry && store.read(entry)
   const status = known && !isOutdated ? known.status : nextStatus(entry, end, ruleKey)
+
   // The annotations and the value change with each evaluation, and the first ones of each rank are kept
   const hasDetails = known && known.details.rank >= rank
   const details = hasDetails
     ? known.details
     : { rank, annotations: keptAnnotations(alert.annotations), generatorUrl: '', rule: ofRule }
+
   const tenant = labelValue(labels, tenantLabel)
   return store.put({ labels, startMs, source: 'rule', tenant, firedMs, status, details, ...withoutEvents }, 'own')
 }
@@ -89,9 +98,11 @@ function hasOutdatedStatus(
 ): boolean {
   if (endMs === null) return resolvedAtMs !== null || traits.ruleKey === ''
   if (traits.endReason === 'duplicate') return false
+
   // A rule that fails repeats its last slot, and its alerts expire. An end in the future is from before the clock was
   // set back
   if (traits.endReason === 'unknown') return resolvedAtMs !== null || slotMs > endMs || endMs > nowMs
+
   // An alert that its rule has seen since has not ended then, whatever the Alertmanager or another node has concluded
   return seenAtMs > endMs && resolvedAtMs !== endMs
 }

@@ -19,6 +19,7 @@ export function listedIncident(record: IncidentRecord, scope: Scope | null): Lis
   // The clock may have been set back
   const endMs = status.end && Math.max(status.end.atMs, firedMs ?? startMs)
   const acknowledged = events.findLast((event): event is SilenceEvent => event.kind === 'acknowledged')
+
   return {
     id: printIncidentId(hashOfTexts(labels), record.startMs),
     source,
@@ -41,15 +42,20 @@ export function wholeIncident(record: IncidentRecord, scope: Scope | null, nowMs
   const listed = listedIncident(record, scope)
   const { startMs, firedMs, endMs, endReason } = listed
   const { rule, generatorUrl } = record.details
-  const timeline: IncidentEvent[] = [
-    ...(firedMs === null || firedMs > startMs ? [{ kind: 'pending', atMs: startMs } as const] : []),
-    ...(firedMs === null ? [] : [{ kind: 'fired', atMs: firedMs } as const]),
-    ...(endMs === null ? [] : [{ kind: 'ended', atMs: endMs, reason: endReason! } as const]),
+
+const stateChanges: IncidentEvent[] = []
+if (firedMs === null || firedMs > startMs) stateChanges.push({ kind: 'pending', atMs: startMs })
+if (firedMs !== null) stateChanges.push({ kind: 'fired', atMs: firedMs })
+if (endMs !== null) stateChanges.push({ kind: 'ended', atMs: endMs, reason: endReason! })
+
+const isFirstOfCause = (event: RecordedEvent, i: number): boolean =>
+!record.events.slice(0, i).some((earlier) => hasSameCause(earlier, event))
+const timeline = [
+...stateChanges,
     ...silenceEvents(record.events, scope, endMs ?? nowMs),
-    ...record.events.flatMap((event, i) =>
-      record.events.slice(0, i).some((one) => hasSameCause(one, event)) ? [] : shown(event, scope),
-    ),
-  ]
+...record.events.filter(isFirstOfCause).flatMap((event) => shown(event, scope)),
+]
+
   return {
     ...listed,
     rule: rule && { expr: rule.expr, forMs: rule.forMs, group: rule.group, file: rule.file },
@@ -69,9 +75,12 @@ function shown(event: RecordedEvent, scope: Scope | null): IncidentEvent[] {
   if (kind === 'inhibited')
     return [{ kind, atMs, by: scope?.includes(event.by) === false ? {} : labelsToObject(event.by) }]
   if (kind !== 'notified') return []
+
   const { receiver, integration, status, outcome, reason, alerts } = event
+// The error of a notification with several alerts may quote those of another tenant
   const error = scope === null || alerts === 1 ? event.error : ''
-  const detail = outcome === 'failed' ? error : error === '' ? reason : `${reason}, as plain text after: ${error}`
+const success = error === '' ? reason : `${reason}, as plain text after: ${error}`
+const detail = outcome === 'failed' ? error : success
   return [{ kind, atMs, receiver, integration, status, outcome, detail }]
 }
 
@@ -81,11 +90,13 @@ function silenceEvents(events: readonly RecordedEvent[], scope: Scope | null, un
     events.filter((event) => 'silenceId' in event),
     ({ silenceId }) => silenceId,
   )
+
   return [...bySilence].flatMap(([silenceId, versions]): IncidentEvent[] => {
     const last = versions.reduce((a, b) => (b.updatedMs > a.updatedMs ? b : a))
     const { atMs } = versions[0]!
     const { untilMs } = last
     const { name, note } = textsOf(last, scope)
+
     const begin: IncidentEvent =
       last.kind === 'silenced'
         ? { kind: 'silenced', atMs, silenceId, createdBy: name, comment: note, untilMs }
@@ -94,7 +105,7 @@ function silenceEvents(events: readonly RecordedEvent[], scope: Scope | null, un
   })
 }
 
-/** As in the API of silences, a tenant sees only those that name it. */
+/** As in the API of silences, a tenant sees the author and the comment only of silences that name that tenant. */
 function textsOf({ name, note, named }: SilenceEvent, scope: Scope | null): Readonly<{ name: string; note: string }> {
   return (scope?.matchers ?? []).every((matcher) => named.includes(matcher.name))
     ? { name, note }

@@ -1,4 +1,5 @@
-// What a warm-up (warm-up.ts) means for the rules of one group.
+// After a downtime, queries lack recent samples for a while, which could end alerts that should keep firing. This file
+// applies that period, the warm-up (warm-up.ts), to the rules of one group.
 import type { AlertEvaluation } from './alerting-rule.ts'
 import type { RuleEnvironment } from './environment.ts'
 import { lastWrittenMs } from './last-slot.ts'
@@ -18,15 +19,19 @@ export class GroupWarmUp {
     this.#environment = environment
   }
 
+/** The warm-up that affects the queries of this slot; null if there is none. */
   at(slotMs: number): WarmUp | null {
     return this.#environment.warmUpAt?.(slotMs - this.#group.queryOffsetMs()) ?? null
   }
 
+/** Alerts from before the end of a downtime, or from before the rule last lacked samples, must not end yet. */
   effectOn(rule: Rule, slotMs: number): Pick<AlertEvaluation, 'keepsBeforeMs' | 'mayBeOutdated'> {
     const warmUp = this.at(slotMs)
     const offsetMs = this.#group.queryOffsetMs()
     const resumedMs = (warmUp?.downtime.endMs ?? -Infinity) + offsetMs
-    const beforeMs = Math.max(resumedMs, slotMs <= this.#recoveredMs(rule) ? rule.lackedMs + 1 : -Infinity)
+const afterGapMs = slotMs <= this.#recoveredMs(rule) ? rule.lackedMs + 1 : -Infinity
+const beforeMs = Math.max(resumedMs, afterGapMs)
+
     return {
       keepsBeforeMs: beforeMs === -Infinity ? undefined : beforeMs,
       mayBeOutdated: warmUp !== null && !rule.isHeartbeat && this.#mayBeOutdated(warmUp, slotMs - offsetMs),
@@ -54,7 +59,9 @@ export class GroupWarmUp {
     const { rules, queryOffsetMs } = this.#group
     const nowMs = this.#environment.nowMs()
     const warmUp = this.at(nowMs)
-    const afterDowntimeMs = warmUp === null ? 0 : warmUp.untilMs === Infinity ? nowMs + warmUp.lengthMs : warmUp.untilMs
+let afterDowntimeMs = 0
+if (warmUp !== null) afterDowntimeMs = warmUp.untilMs === Infinity ? nowMs + warmUp.lengthMs : warmUp.untilMs
+
     const untilMs = rules
       .filter(({ alerting, health }) => alerting !== null && health !== 'err')
       .reduce((ms, rule) => Math.max(ms, afterDowntimeMs + queryOffsetMs(), this.#recoveredMs(rule)), 0)
@@ -71,12 +78,17 @@ export class GroupWarmUp {
     const { rules, intervalMs, queryOffsetMs } = this.#group
     const warmUp = this.at(nowMs())
     if (warmUp === null || warmUp.untilMs === this.#decidedMs) return false
+
     const range = { sinceMs: lastSlotMs - queryOffsetMs(), untilMs: nowMs() - queryOffsetMs() }
     const scrapedMs = warmUp.untilMs - catchUpMs
-    if (range.untilMs < scrapedMs || rules.every(({ alerting }) => alerting !== null)) return false
+const hasRecordingRules = rules.some(({ alerting }) => alerting === null)
+if (range.untilMs < scrapedMs || !hasRecordingRules) return false
+
     this.#decidedMs = warmUp.untilMs
     const isAffected = warmUp.downtime.startMs < range.sinceMs && range.sinceMs < scrapedMs
-    if (!isAffected || range.sinceMs + intervalMs < warmUp.untilMs) return false
+const isNextSlotInTime = range.sinceMs + intervalMs < warmUp.untilMs
+if (!isAffected || isNextSlotInTime) return false
+
     // After such a gap, a slot before the new scrapes has only some of its series, for example no rates
     if (warmUp.downtime.endMs - warmUp.downtime.startMs >= intervalMs) return true
     return (await lastWrittenMs(rules, range, selectLast, signal).catch(() => null)) === null

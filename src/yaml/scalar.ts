@@ -9,6 +9,7 @@ export type Resolved =
   | Readonly<{ tag: '!!float'; value: number }>
   | Readonly<{ tag: '!!str' | '!!timestamp'; value: string }>
 
+const nullTexts = ['', '~', 'null', 'Null', 'NULL']
 const booleans = new Map<string, boolean>([
   ...['y', 'Y', 'yes', 'Yes', 'YES', 'on', 'On', 'ON', 'true', 'True', 'TRUE'].map((text) => [text, true] as const),
   ...['n', 'N', 'no', 'No', 'NO', 'off', 'Off', 'OFF', 'false', 'False', 'FALSE'].map((text) => [text, false] as const),
@@ -20,10 +21,8 @@ const specialFloats = new Map<string, number>([
 ])
 
 export function isNull(node: YamlNode): boolean {
-  return (
-    node.kind === 'scalar' &&
-    (node.tag === '!!null' || (node.tag === '' && node.plain && ['', '~', 'null', 'Null', 'NULL'].includes(node.text)))
-  )
+if (node.kind !== 'scalar') return false
+return node.tag === '!!null' || (node.tag === '' && node.plain && nullTexts.includes(node.text))
 }
 
 export function resolveScalar(node: YamlScalar): Resolved {
@@ -43,13 +42,15 @@ export function resolveTyped(node: YamlScalar): Resolved {
 
 /** The value of unquoted text. */
 export function resolvePlain(text: string): Resolved {
-  if (['', '~', 'null', 'Null', 'NULL'].includes(text)) return { tag: '!!null' }
+if (nullTexts.includes(text)) return { tag: '!!null' }
   const truth = booleans.get(text)
   if (truth !== undefined) return { tag: '!!bool', value: truth }
   const special = specialFloats.get(text)
   if (special !== undefined) return { tag: '!!float', value: special }
+
   if (!/^[-+.0-9]/.test(text)) return { tag: '!!str', value: text }
   if (timestamp.test(text)) return { tag: '!!timestamp', value: text }
+
   const plain = text.startsWith('.') ? text : text.replaceAll('_', '')
   const int = parseInteger(plain)
   if (int !== null) return { tag: '!!int', value: int }
@@ -67,16 +68,12 @@ const timestamp = /^\d{4}-\d{1,2}-\d{1,2}([Tt ]\d{1,2}:\d{1,2}:\d{1,2}(\.\d+)?(Z
  * into 64 bits.
  */
 function parseInteger(text: string): bigint | null {
-  const match = /^([-+]?)(?:0[xX]([0-9a-fA-F]+)|0[bB]([01]+)|0[oO]?([0-7]+)|(0|[1-9][0-9]*))$/.exec(text)
+const match = /^([-+]?)(0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]*)$/.exec(text)
   if (match === null) return null
-  const [, sign, hex, binary, octal, decimal] = match
-  const size = hex
-    ? BigInt(`0x${hex}`)
-    : binary
-      ? BigInt(`0b${binary}`)
-      : octal
-        ? BigInt(`0o${octal}`)
-        : BigInt(decimal!)
+
+const [, sign, digits] = match
+// BigInt knows all these prefixes, except for the bare 0 of an octal number
+const size = BigInt(digits!.replace(/^0(?=\d)/, '0o'))
   if (size > 0xffffffffffffffffn || (sign === '-' && size > 0x8000000000000000n)) return null
   return sign === '-' ? -size : size
 }

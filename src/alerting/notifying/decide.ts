@@ -48,6 +48,7 @@ export function decide(view: DecisionView): Decision {
   const { first, snapshot, entry, attempts, sendResolved } = view
   const byOther = entry !== null && entry.sentMonotonicMs > first.monotonicMs
   const end = (outcome: Outcome, why: string): Decision => ({ kind: 'end', outcome, why, byOther })
+
   const reason = reasonOf(view, snapshot)
   if (reason === 'held') return { kind: 'hold' }
   if (reason === 'none')
@@ -55,13 +56,17 @@ export function decide(view: DecisionView): Decision {
       'settled',
       entry === null ? 'resolved before anyone was told' : 'nothing new since the last notification',
     )
+
   // The first snapshot may be outdated. Only a first attempt with alerts that the other peer did not know continues.
   if (byOther && (attempts > 0 || view.isBackup === true || reason === 'all alerts resolved'))
     return end('failed', 'another peer has sent the notification; further changes wait for the next flush')
+
+// What was not due before this peer's wait is left to the next flush, in which the earlier peers have their turn.
   const firstReason = first === snapshot ? reason : reasonOf(view, first)
   if (firstReason === 'none')
     return end('earlier', 'another peer has sent the notification; later changes wait for the next flush')
   if (firstReason === 'held') return end('earlier', 'changes since this peer began to wait follow at the next flush')
+
   const kind = !sendResolved && hashesOf(snapshot).firing.length === 0 ? 'record' : 'send'
   return { kind, reason: reason === 'all alerts resolved' && view.staysOpen === true ? 'some alerts resolved' : reason }
 }
@@ -76,8 +81,11 @@ function reasonOf(
   const isHeldBack =
     due === 'repeat interval elapsed' && notifiable.every((alert) => isResolved(alert, atMs) || isHeld(alert, atMs))
   if (due !== 'none' && !isHeldBack) return due
+
   // No flush has seen the end of the acknowledged incident, so the log does not show that the next one is new
   if (entry !== null && entry.sentAtMs < snapshot.refiredAtMs) return 'new alerts added'
+
+// The log gives no reason, but a failed notification may have left the receiver with an outdated state.
   const reason = isHeldBack ? 'held' : 'none'
   if (unsure === undefined || isReplaced(unsure, entry)) return reason
   if (firing.some((hash) => unsure.resolved.has(hash))) return 'new alerts added'

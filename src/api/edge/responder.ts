@@ -20,18 +20,25 @@ const streaming = { level, chunkSize: 64 << 10 }
 /** @param progress is updated while the client reads a streamed body. */
 export function send(reply: FastifyReply, response: ApiResponse, progress: Progress = { takenBytes: 0 }): void {
   const { status, contentType, body, rest, headers = {} } = response
-  const parts = typeof body !== 'string' ? body : body === '' ? [] : [utf8Bytes(body)]
+const parts = partsOf(body)
   const bytes = byteLength(parts)
+
   // `reply.header` would write names in lower case, and scripts search for the spelling of Go's servers.
   const { raw } = reply.code(status)
   for (const name in headers) raw.setHeader(name, headers[name]!)
   if (contentType !== '') raw.setHeader('Content-Type', contentType)
   if (status !== 204 && rest === undefined) raw.setHeader('Content-Length', bytes)
+
   if (bytes >= sliceBytes || rest !== undefined)
     reply.send(Readable.from(slices(parts, rest, progress), { highWaterMark: 1 }))
   else if (bytes === 0) reply.send()
   // Fastify does not recognize shared memory as bytes, so that is copied even if it is the only part.
   else reply.send(parts.length === 1 && parts[0]!.buffer instanceof ArrayBuffer ? parts[0] : Buffer.concat(parts))
+}
+
+function partsOf(body: ApiResponse['body']): readonly Uint8Array[] {
+if (typeof body !== 'string') return body
+return body === '' ? [] : [utf8Bytes(body)]
 }
 
 export function byteLength(parts: readonly Uint8Array[]): number {
@@ -51,7 +58,10 @@ async function* slices(
       progress.takenBytes += length
     }
   }
+
   for (const part of parts) yield* sliced(part)
+
+// Short texts are collected until they fill a slice, or until bytes follow.
   let text = ''
   for await (const piece of rest ?? []) {
     if (typeof piece === 'string') text += piece
@@ -67,11 +77,14 @@ async function* slices(
 export const compress: onSendHookHandler = (request, reply, payload, next) => {
   const isLarge = payload instanceof Readable || (payload instanceof Uint8Array && payload.length >= compressBytesMin)
   if (!isLarge || request.routeOptions.config.compress !== true || reply.hasHeader('Content-Encoding')) return next()
+
   const accepted = (request.headers['accept-encoding'] ?? '').split(',').map((name) => name.trim())
   const encoding = accepted.find((name) => name === 'gzip' || name === 'deflate')
   if (encoding === undefined) return next()
+
   reply.removeHeader('Content-Length').raw.setHeader('Content-Encoding', encoding)
   if (!(payload instanceof Readable)) return compressBody(payload, encoding, next)
+
   const compressor = (encoding === 'gzip' ? createGzip : createDeflate)(streaming)
   // The pipeline passes errors on to the compressor, where Fastify handles them.
   pipeline(payload, compressor, () => {})

@@ -24,12 +24,14 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
   const argument = parseArgument(text)
   const files = new TargetFiles(flags.directory, io)
   const kind = argument.kind === 'site' ? 'sites' : 'machines'
+
   // The starter rules tell sites from exporters by this label
   if (flags.job !== undefined && (kind === 'sites' || flags.job === sitesJob))
     throw new PromhiveError(
       'BAD_REQUEST',
       `cannot use --job=${flags.job}: all web sites, and only they, have the job ${sitesJob}`,
     )
+
   const job = files.jobOf(kind)
   // In a hive, the name says which node scrapes a loopback address
   const nodeName = kind === 'machines' && isLoopbackUrl(argument.url.href) ? files.nodeName : null
@@ -38,29 +40,38 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
     kind === 'sites'
       ? [await checkedSite(addressOf(argument), job, flags)]
       : await checkedExporters(argument, named, io)
+
   const listed = files.list()
   for (const target of targets) {
     const { instance, __metrics_path__: path = '' } = target.labels
     const isOfOtherNode = (other: ListedTarget): boolean =>
       nodeName !== null && files.isAdded(other) && ![instance, other.address].includes(other.instance)
-    const same = listed
+    const existing = listed
       .filter((other) => !isOfOtherNode(other))
       .find(({ address, metricsPath }) => address === target.address && metricsPath === path)
     const namesake = listed.find((other) => other.instance === instance)
-    if (same !== undefined) io.print(`${same.instance} is already in ${same.file}`)
+
+if (existing !== undefined) reportExisting(existing, instance, flags, io)
     else if (namesake === undefined) io.print(`Added ${instance} (${target.detail}) in ${files.write(kind, target)}`)
     else
       throw new PromhiveError(
         'BAD_REQUEST',
         `cannot add ${instance}: it is the name of ${namesake.address} in ${namesake.file}. If this is another target, give another --name`,
       )
-    if (same !== undefined && flags.name !== undefined && same.instance !== instance)
-      io.printError(`${same.instance} keeps its name. To rename it, remove it first.`)
-    if (same !== undefined && flags.job !== undefined && same.job !== flags.job)
-      io.printError(`${same.instance} keeps its job. To change it, remove it first.`)
-    for (const line of describeDisks(same?.instance ?? instance, target.disks ?? null)) io.printError(line)
+
+    for (const line of describeDisks(existing?.instance ?? instance, target.disks ?? null)) io.printError(line)
   }
+
   if (kind === 'sites') await warnOfExporter(argument.url, io)
+}
+
+/** Says that the target is listed already, and which of the flags therefore have no effect. */
+function reportExisting(existing: ListedTarget, instance: string, flags: AddFlags, io: ToolIo): void {
+io.print(`${existing.instance} is already in ${existing.file}`)
+    if (flags.name !== undefined && existing.instance !== instance)
+      io.printError(`${existing.instance} keeps its name. To rename it, remove it first.`)
+    if (flags.job !== undefined && existing.job !== flags.job)
+      io.printError(`${existing.instance} keeps its job. To change it, remove it first.`)
 }
 
 /** Exporters have a start page, whose URL people copy from the browser. It passes the check of a site. */
@@ -82,17 +93,20 @@ async function checkedSite(address: string, job: ScrapeJob, flags: AddFlags): Pr
   return { address, labels: { instance: flags.name ?? address }, detail: isUp ? detail : 'down' }
 }
 
+/** Finds the exporter at an address, or those on the usual ports of a machine. */
 async function checkedExporters(argument: Argument, flags: AddFlags, io: ToolIo): Promise<CheckedTarget[]> {
   const isMachine = argument.kind === 'machine'
   const urls = isMachine
     ? Array.from(new Set(flags.ports), (port) => new URL(`http://${argument.url.host}:${port}/metrics`))
     : [argument.url]
   if (urls.length === 0) throw new PromhiveError('BAD_REQUEST', '--ports names no port')
+
   const results = await Promise.all(
     urls.map(async (url) => ({ url, ...(await identifyExporter(url, toolPorts.http)) })),
   )
   const found = results.filter((result) => 'job' in result)
   const advice = 'On that machine, install prometheus-node-exporter, and let this machine reach its port.'
+
   if (found.length === 0) {
     const failures = results.filter((result) => 'problem' in result)
     const { url, problem } = failures.find((one) => Number(one.url.port) === nodeExporterPort) ?? failures[0]!
@@ -101,11 +115,14 @@ async function checkedExporters(argument: Argument, flags: AddFlags, io: ToolIo)
         addressOf(argument),
         `${problem}\n${isMachine ? `${advice} ` : ''}For a web site, give its URL.`,
       )
+
     const job = flags.job ?? knownExporters.find(({ port }) => port === Number(url.port))?.job ?? `port-${portOf(url)}`
     return [{ ...exporterTarget(url, job, flags.name), detail: `${job}, down` }]
   }
+
   if (isMachine && !found.some(({ job }) => job === 'node' || job === 'windows'))
     io.printError(`No node exporter was found. ${advice}`)
+
   const usable = found.filter(({ job }) => job !== 'pushgateway')
   const refusal = 'cannot add the Pushgateway: it needs a job with honor_labels in prometheus.yml'
   if (usable.length === 0) throw new PromhiveError('BAD_REQUEST', refusal)
@@ -114,6 +131,7 @@ async function checkedExporters(argument: Argument, flags: AddFlags, io: ToolIo)
     const addresses = usable.map(({ url }) => url.host).join(', ')
     throw new PromhiveError('BAD_REQUEST', `cannot use --job for several exporters: add one of ${addresses}`)
   }
+
   return usable.map(({ url, job, disks }) => ({
     ...exporterTarget(url, flags.job ?? job, flags.name),
     detail: flags.job ?? job,
@@ -137,9 +155,10 @@ export function remove(text: string, directory: string | undefined, io: ToolIo):
   const names = argument === null ? [text] : [text, addressOf(argument)]
   const isMachine = argument === null || argument.kind === 'machine'
   const path = argument?.kind === 'exporter' && text.includes('://') ? argument.url.pathname : null
-  const isMeant = ({ address, instance, metricsPath }: ListedTarget): boolean =>
+  const isMatching = ({ address, instance, metricsPath }: ListedTarget): boolean =>
     [address, instance].some((name) => names.includes(isMachine ? name.replace(/:\d+$/, '') : name)) &&
     (path === null || path === (metricsPath || '/metrics'))
+
   const files = new TargetFiles(directory, io)
   const listed = files.list()
   // In a hive, several nodes may have a target at this loopback address
@@ -147,18 +166,22 @@ export function remove(text: string, directory: string | undefined, io: ToolIo):
     argument !== null && argument.kind !== 'site' && isLoopbackUrl(argument.url.href) ? files.nodeName : null
   const isOwn = ({ address, instance }: ListedTarget): boolean =>
     nodeName === null || instance === address || instance.startsWith(`${nodeName}:`)
-  const meant = listed.filter(isMeant).filter(isOwn)
-  if (meant.length === 0)
+
+  const matching = listed.filter(isMatching).filter(isOwn)
+  if (matching.length === 0)
     throw new PromhiveError('NOT_FOUND', `cannot remove ${text}: ${files.configFile} and its files have no such target`)
-  const shared = meant.find(
-    (target) => !files.isAdded(target) || listed.some((other) => other.file === target.file && !isMeant(other)),
+
+// Whole files are removed, so each must come from `promhive add` and have no other targets
+  const shared = matching.find(
+    (target) => !files.isAdded(target) || listed.some((other) => other.file === target.file && !isMatching(other)),
   )
   if (shared !== undefined)
     throw new PromhiveError(
       'BAD_REQUEST',
       `cannot remove ${shared.instance}: \`promhive add\` has not written it. Edit ${shared.file}`,
     )
-  for (const { instance, file } of meant) {
+
+  for (const { instance, file } of matching) {
     files.remove(file)
     io.print(`Removed ${instance}`)
   }

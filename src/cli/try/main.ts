@@ -38,6 +38,7 @@ export async function trial(argv: readonly string[]): Promise<number> {
   }
 }
 
+/** Connects to Prometheus, starts the trial's server in a temporary directory, and compares the two until the end. */
 async function run(commandLine: CommandLine): Promise<void> {
   const unknownFlags = commandLine.given.unknown.map(({ name }) => name)
   for (const name of unknownFlags) say(`Promhive has no flag --${name}. The trial goes on without it.`)
@@ -90,6 +91,7 @@ async function sayRemedies({ prometheus, facts }: Sources): Promise<void> {
     say(`${name}: ${detail} ${remedy}`)
 }
 
+/** Prints the reports and new findings until `ended` settles. Ends the trial with an error if its disk is too full. */
 async function compareUntil(
   ended: PromiseWithResolvers<void>,
   running: RunningTrial,
@@ -105,7 +107,9 @@ async function compareUntil(
   })
 
   try {
-    const isComplete = await Promise.race([running.trial.start().then(() => true), ended.promise.then(() => false)])
+const firstRound = running.trial.start().then(() => true)
+const interruption = ended.promise.then(() => false)
+const isComplete = await Promise.race([firstRound, interruption])
     if (isComplete) terminal.printFirstReport(running.trial.report())
     await ended.promise
   } finally {

@@ -93,6 +93,7 @@ export class Claimant {
     this.#startedMs = Math.ceil(clock.nowMs())
     this.#olderBucket = readServers(disk, `${directory}/servers.json`)?.bucket ?? ''
     this.#identity = new DirectoryIdentity(options.origin, deps)
+
     const last = this.#identity.hasLabels ? this.#identity.stored.labels : labels
     this.#standing = { ...holding(last), state: 'unchecked', deletionsUntilMs: -Infinity }
     this.#stand(this.#standing)
@@ -117,15 +118,17 @@ export class Claimant {
    */
   async require(write: 'samples' | 'removals' | 'deletions'): Promise<void> {
     const isRecent = this.#deps.clock.monotonicMs() - this.#renewal.atMs < 2 * this.#options.renewEveryMs
-    if (write === 'deletions' || !isRecent)
-      await this.#check('write').catch((thrown) => write === 'samples' || Promise.reject(thrown))
+if (write === 'deletions' || !isRecent) {
+await this.#check('write').catch((thrown: unknown) => {
+// An upload destroys nothing, so it may rely on the last known standing
+if (write !== 'samples') throw thrown
+})
+}
+
     const { state, problem } = this.#standing
-    if (
-      state === 'held' ||
-      (state === 'recovering' && write !== 'deletions') ||
-      (state === 'unclaimed' && write === 'samples')
-    )
-      return
+if (state === 'held') return
+if (state === 'recovering' && write !== 'deletions') return
+if (state === 'unclaimed' && write === 'samples') return
     throw new PromhiveError(
       'UNAVAILABLE',
       problem || `the claim on the labels ${printLabels(this.#wanted)} is being checked`,
@@ -152,13 +155,14 @@ export class Claimant {
       const { history } = this.#deps
       this.#failure = ''
       if (history.listed === null) await history.list()
+
       const listed = new Set(history.listed!.renames.map(renameKey))
       for (const rename of this.#identity.stored.renames)
         if (!listed.has(renameKey(rename))) await this.#putRename(rename)
+
       const previous = this.#previousLabels()
-      this.#stand(
-        await (labelsEqual(previous, this.#wanted) ? this.#take(previous, occasion) : this.#move(previous, occasion)),
-      )
+const taking = labelsEqual(previous, this.#wanted) ? this.#take(previous, occasion) : this.#move(previous, occasion)
+this.#stand(await taking)
     })
   }
 
@@ -187,6 +191,7 @@ export class Claimant {
     const isOwner = old.all.length > 0 && old.rivals.length === 0
     const standing = await this.#take(to, occasion, { from, old, isOwner })
     if (standing.state === 'held' || standing.state === 'unclaimed' || !isOwner) return standing
+
     const problem = `${standing.problem}. Meanwhile this server keeps the labels ${printLabels(from)}`
     return { ...(await this.#take(from, occasion)), problem, isRefused: standing.isRefused }
   }
@@ -199,6 +204,7 @@ export class Claimant {
       this.#identity.update({ renewedMs: Math.ceil(this.#deps.clock.nowMs()) })
       return holding(labels)
     }
+
     const successors = isRenewal ? [] : await this.#successorsOf(labels, holders)
     const rivals = [...holders.rivals, ...successors]
     const obstacle = isRenewal ? null : await this.#obstacle(labels, holders, rivals, move)
@@ -206,8 +212,10 @@ export class Claimant {
       if (move?.isOwner !== true) this.#held = null
       return obstacle
     }
+
     await this.#claim({ labels, isStopped: occasion === 'stop' }, holders, rivals, move)
     if (successors.length > 0) await this.#putRename({ ...this.#rename(successors[0]!.labels, labels), finalMs: 0 })
+
     const problem = `this server deletes nothing in the bucket until it can renew its claim: ${this.#failure}`
     if (this.#failure !== '')
       return { ...holding(labels), state: 'unclaimed', deletionsUntilMs: this.#startedMs, problem }
@@ -225,11 +233,12 @@ export class Claimant {
     const own = all.find((claim) => this.#identity.hasWritten(claim))
     if (own === undefined || own.isStopped || own.isReleased || this.#standing.state !== 'held' || this.#failure !== '')
       return true
-    const apart = claims.filter(
+
+    const ofOtherLabels = claims.filter(
       ({ hive, labels }) => hive !== '' && hive === own.hive && !labelsEqual(labels, own.labels),
     )
     const hasNewRecords = claims.length + renames.length !== this.#renewal.records
-    return hasNewRecords || runningAmong(apart, own.renewedMs) !== undefined || isProbed(this.#deps.bucket, own)
+    return hasNewRecords || runningAmong(ofOtherLabels, own.renewedMs) !== undefined || isProbed(this.#deps.bucket, own)
   }
 
   /**
@@ -244,30 +253,39 @@ export class Claimant {
   ): Promise<void> {
     const { seed, hive, node } = this.#options
     const { bucket, clock, history } = this.#deps
-    const { id: known, renewedMs: knownMs } = this.#identity.stored
+    const { id: storedId, renewedMs: storedRenewalMs } = this.#identity.stored
     const isFork = move !== undefined && !move.isOwner
-    const id = (rivals[0] ?? holders.all[0])?.id || (isFork || known === '' ? derivedId(known, hive || seed) : known)
+
+// A claim continues the id of its predecessor. Without one, a new storage or a fork gets an id of its own.
+const needsNewId = isFork || storedId === ''
+const id = (rivals[0] ?? holders.all[0])?.id || (needsNewId ? derivedId(storedId, hive || seed) : storedId)
+
+// A renewal, or a claim by another node of the hive, stays in the same term. A replacement begins the next.
     const allies = holders.all.filter((claim) => claim.hive === hive && (hive !== '' || holders.rivals.length === 0))
     const term = allies[0]?.term ?? (holders.all[0]?.term ?? 0) + 1
     const earlier = [...holders.all, ...rivals].flatMap((claim) => claim.replaced)
     const replaced = [...new Set([...earlier, ...rivals.map(({ token }) => token)])].slice(-replacedMax)
     const renewedMs = largest([Math.ceil(clock.nowMs()), ...holders.all.map((claim) => claim.renewedMs + 1)])
+
     const rename = move && this.#renameOf(move, labels, rivals)
     if (!this.#identity.hasLabels)
       this.#identity.update({
         labels: move?.from ?? labels,
-        unnamedMs: knownMs === 0 && !hasBlocks(labels, history.listed!) ? renewedMs : 0,
+        unnamedMs: storedRenewalMs === 0 && !hasBlocks(labels, history.listed!) ? renewedMs : 0,
       })
+
     const token = this.#identity.newToken(seed, history.listed!.claims)
-    const isReuse = known !== '' && rivals.some((rival) => rival.isReleased && familyOf(rival.id) !== familyOf(known))
+    const isReuse = storedId !== '' && rivals.some((rival) => rival.isReleased && familyOf(rival.id) !== familyOf(storedId))
     const reusedMs = isReuse ? renewedMs : (holders.all[0]?.reusedMs ?? 0)
     const claim = { labels, id, hive, node, term, token, renewedMs, isStopped, isReleased: false, replaced, reusedMs }
+
     if (this.#failure === '')
       await this.#putClaim(claim).catch((thrown: unknown) => (this.#failure = messageOf(thrown)))
     if (rename) await this.#putRename(rename)
-    // Its token stays, because the original of a copy must still recognize it
+// The claim on the old labels keeps its token, because the original of a copy must still recognize that claim
     for (const old of move?.old.all ?? [])
       if (this.#identity.hasWritten(old)) await putClaim(bucket, { ...old, isStopped: true }).catch(() => {})
+
     this.#renewal = {
       atMs: clock.monotonicMs(),
       records: history.listed!.claims.length + history.listed!.renames.length,
@@ -306,11 +324,13 @@ export class Claimant {
     const refused = (): Standing =>
       refusal(labels, this.#deps.history.unappliedDeletions([labels, ...rivals.map((rival) => rival.labels)]))
     const renames = move === undefined ? [] : renamesBetween(move.from, labels, listed)
+
     if (all.length + rivals.length === 0) {
       // Thanos' sidecar and releases before 0.5 make no claims
       const isKnown = move === undefined || renames.length + renamesBetween(labels, move.from, listed).length > 0
       return isKnown || !hasBlocks(labels, listed) ? null : refused()
     }
+
     if (rivals.length === 0) {
       // After a crash, the last token is here. It also is in a copy of a running server's directory, until that server
       // renews its claim.
@@ -319,13 +339,16 @@ export class Claimant {
         ? { ...holding(labels), state: 'recovering' }
         : null
     }
+
     if (rivals.every(({ isReleased }) => isReleased)) return null
     const haveExpired = await this.#haveExpired(labels, rivals)
     if (!this.#mayReplace(labels, rivals, renames, move)) return refused()
+
     const { id, tokens, startedMs } = this.#identity.stored
     const haveStopped = rivals.every(({ isStopped }) => isStopped)
     // An empty disk may also be a new server that has these labels by mistake, and starts while their owner restarts
     if (haveExpired || (haveStopped && (id !== '' || this.#identity.hasLabels))) return null
+
     // A directory with tokens may be the original, whose samples its copy's deletions would destroy. A backup is not.
     const isRestored = tokens.length === 0 && (id !== '' || this.#identity.hasLabels)
     return waiting(labels, isRestored ? startedMs || this.#startedMs : -Infinity)
@@ -342,10 +365,13 @@ export class Claimant {
     // A newer backup may replace an earlier copy of the same original
     const isSame = (rival: Claim): boolean =>
       rival.id === id || (renames.length > 0 && familyOf(rival.id) === familyOf(id))
-    if (!isConfirmed && !(id === '' ? move === undefined : rivals.every(isSame))) return false
+const isSuccessor = id === '' ? move === undefined : rivals.every(isSame)
+if (!isConfirmed && !isSuccessor) return false
+
     const isEmpty = id === '' && !this.#identity.hasLabels
     const hasRunBeside = rivalRenewals > (isEmpty ? overlappingRenewalsMax : 0)
     if (!rivals.some((rival) => this.#identity.wasReplacedBy(rival))) return !hasRunBeside
+
     // This is the original. The other one may have had its labels by mistake, and have got its own since.
     const hasMoved = !labelsEqual(lineageOf(history.listed!, Infinity).presentOf(labels), labels)
     const haveLeft = hasMoved && rivals.every((rival) => labelsEqual(rival.labels, labels))
@@ -358,9 +384,11 @@ export class Claimant {
     const versions = JSON.stringify(claims.map(({ token, renewedMs }) => [token, renewedMs]))
     const before = this.#watched.get(labelsKey(labels))
     let watched = before?.versions === versions ? before : { versions, sinceMs: clock.monotonicMs() }
+
     const { rivalRenewals } = this.#identity.stored
     if (before && before !== watched && rivalRenewals <= overlappingRenewalsMax)
       this.#identity.update({ rivalRenewals: rivalRenewals + 1 })
+
     // A server that cannot write a probe cannot take the claim either, so the expiry only lets it upload
     if (!watched.isProbed && (await probe(bucket, claims).catch(() => false)))
       watched = { versions, sinceMs: clock.monotonicMs(), isProbed: true }
@@ -372,6 +400,7 @@ export class Claimant {
   #renameOf({ from, old, isOwner }: Move, to: Labels, rivals: readonly Claim[]): Rename | null {
     const { id, renewedMs, startedMs, tokens } = this.#identity.stored
     const rename = this.#rename(from, to)
+
     // A data directory was copied before its original's next renewal, and a backup says when it was made
     const copiedMs = renewedMs === 0 ? Infinity : renewedMs + (tokens.length === 0 ? 0 : this.#options.renewEveryMs)
     const forkedMs = startedMs || rename.atMs
@@ -380,11 +409,12 @@ export class Claimant {
       forkedMs,
       sharedUntilMs: Math.ceil(Math.min(this.#deps.clock.nowMs(), forkedMs, copiedMs)),
     }
+
     if (isOwner) return { ...shared, isRelated: true, finalMs: this.#startedMs + renameFinalAfterMs }
     if (id !== '') return old.all[0]?.id === id && rivals[0]?.id !== id ? { ...shared, isRelated: true } : null
-    return hasBlocks(from, this.#deps.history.listed!) && ['', this.#deps.bucket.name].includes(this.#olderBucket)
-      ? shared
-      : null
+
+const mayBeSameBucket = this.#olderBucket === '' || this.#olderBucket === this.#deps.bucket.name
+return hasBlocks(from, this.#deps.history.listed!) && mayBeSameBucket ? shared : null
   }
 
   #rename(from: Labels, to: Labels): Rename {
@@ -400,18 +430,16 @@ export class Claimant {
       this.#failure = messageOf(thrown)
       return listed
     })
+
     // A node that joins may bring a rename. And only a whole list tells a bucket without claims from a disk that is not
     // mounted.
     const hasNewNode = this.#held !== null && holdersOf(labels, claims).length > listed.length && listed.length > 0
     if (hasNewNode || (claims.length === 0 && listed.length > 0)) await history.list()
     history.note({ claims })
+
     const all = holdersOf(labels, claims)
-    return {
-      all,
-      rivals: all.filter(
-        (claim) => !this.#identity.hasWritten(claim) && (hive === '' || claim.hive !== hive || claim.node === node),
-      ),
-    }
+const isOfOtherNode = (claim: Claim): boolean => hive !== '' && claim.hive === hive && claim.node !== node
+return { all, rivals: all.filter((claim) => !this.#identity.hasWritten(claim) && !isOfOtherNode(claim)) }
   }
 
   async #putClaim(claim: Claim): Promise<void> {

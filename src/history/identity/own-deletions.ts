@@ -1,4 +1,4 @@
-// Relates the deletions of a storage to those in the bucket. It stores its own under the labels whose claim it holds
+// Relates the deletions of a storage to those in the bucket. A storage writes its deletions under the labels whose claim it holds
 // (claims.ts).
 import { labelsEqual, type Labels } from '../../model/labels.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
@@ -25,11 +25,10 @@ export function withPresentOwner(deletion: Deletion, own: Labels, { presentOf }:
  */
 export function deletionsOfOrigin({ labels, id }: Origin, own: Labels, catalog: Catalog): Deletion[] {
   const { presentOf } = lineageOf(catalog, Infinity)
-  const last = id
-    ? lastLabelsOf(id, catalog.claims)
-    : labels.length > 0 && presentOf(labels) === presentOf(own)
-      ? labels
-      : undefined
+const hasOwnLabels = (): boolean => labels.length > 0 && presentOf(labels) === presentOf(own)
+if (!id && !hasOwnLabels()) return []
+
+const last = id ? lastLabelsOf(id, catalog.claims) : labels
   return last === undefined ? [] : catalog.deletions.filter(({ owner }) => presentOf(owner) === presentOf(last))
 }
 

@@ -9,10 +9,10 @@ import type { Shipping } from './shipping.ts'
 
 /** How often new blocks are looked for, to upload them. */
 const uploadEveryMsUsual = 30_000
-/** The same after the start, during a backlog, and when this becomes the work of this node of a hive. */
+/** The wait after the start, during a backlog, and when uploads become the work of this node of a hive. */
 const firstUploadMs = 3_000
-/** The same after a failure in a hive: often a node has only just joined or left. */
-const againMs = 10_000
+/** The wait after a failure in a hive. It is short, because often a node has only just joined or left. */
+const hiveRetryMs = 10_000
 
 const failureMessages = {
   upload: 'Blocks cannot be uploaded now: they stay here until they are',
@@ -60,61 +60,71 @@ export function startUploadLoop({
   /** Whether this node uploads and compacts now. */
   let isAtWork = hive === null
   let timer: Timer
+  let isClosed = false
+  let isRunning = false
+  let dueMs = 0
+
   const troubles = { upload: '', deletion: '' }
-  const note = (task: keyof typeof troubles, why = ''): void => {
-    if (why !== '' && why !== troubles[task] && !closed) logger.warn({ err: why }, failureMessages[task])
+  const setTrouble = (task: keyof typeof troubles, why = ''): void => {
+    if (why !== '' && why !== troubles[task] && !isClosed) logger.warn({ err: why }, failureMessages[task])
     troubles[task] = why
   }
+
   const isClockDoubted = (): boolean => hive?.membership.clocks.isDoubted ?? false
   const mayWrite = (): boolean => !['waiting', 'refused'].includes(client.status!.standing.state)
+
   /** Returns whether more windows are due at once. */
   const upload = async (): Promise<boolean> => {
     try {
       await hive?.exchange.pull()
       isAtWork = hive === null || (await hive.turns.isAtWork())
       await (isAtWork ? deleting.repeatMissed() : deleting.skipUnrelated())
+
       if (!mayWrite()) {
         // Queries and retention need the record, and the history itself reports the reason
         if (isAtWork) await shipping.observe()
-        note('upload')
-        note('deletion')
+        setTrouble('upload')
+        setTrouble('deletion')
         return false
       }
+
       if (client.status!.standing.state !== 'recovering')
-        note('deletion', await client.call('uploadDeletions', null).then(() => '', messageOf))
+        setTrouble('deletion', await client.call('uploadDeletions', null).then(() => '', messageOf))
+
       await client.call(isAtWork ? 'upload' : 'drop', null)
       const hasMore = isAtWork && (await shipping.run())
       if (isAtWork) await hive?.exchange.announce()
-      note('upload')
+      setTrouble('upload')
       return hasMore
     } catch (thrown) {
       if (thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL')
         await client.call('emptyCache', null).catch(() => {})
-      note('upload', messageOf(thrown))
+      setTrouble('upload', messageOf(thrown))
       return false
     }
   }
+
   const compact = async (): Promise<void> => {
     // a backlog is worked off job by job, until it is time for uploads again
     const untilMs = clock.monotonicMs() + uploadEveryMs
     try {
-      for (let hasMore = isAtWork; hasMore && !closed && !isClockDoubted() && clock.monotonicMs() < untilMs;)
+let hasMore = isAtWork
+while (hasMore && !isClosed && !isClockDoubted() && clock.monotonicMs() < untilMs)
         hasMore = await client.call('compact', null)
     } catch (thrown) {
-      if (!closed)
+      if (!isClosed)
         logger.warn(
           { err: messageOf(thrown) },
           'Blocks in the bucket are not compacted now: it is tried again in an hour',
         )
     }
   }
-  let closed = false
-  let isRunning = false
-  let dueMs = 0
+
   const uploadAfter = (delayMs: number): void => {
     dueMs = clock.monotonicMs() + delayMs
-    if (!closed) timer = clock.after(delayMs, () => void run())
+    if (!isClosed) timer = clock.after(delayMs, () => void run())
   }
+
   const uploadJump = new ClockJump(clock, trustAfterMs.uploads)
   const retentionJump = new ClockJump(clock, trustAfterMs.retention)
   const run = async (): Promise<void> => {
@@ -125,18 +135,23 @@ export function startUploadLoop({
     // block only once.
     if (!retentionJump.check() && !hasMore) await compact()
     isRunning = false
-    uploadAfter(hasMore ? firstUploadMs : hive !== null && troubles.upload !== '' ? againMs : uploadEveryMs)
+
+if (hasMore) uploadAfter(firstUploadMs)
+else if (hive !== null && troubles.upload !== '') uploadAfter(hiveRetryMs)
+else uploadAfter(uploadEveryMs)
   }
+
   uploadAfter(firstUploadMs)
   const unwatch = hive?.membership.work.onChange(() => {
     if (isRunning || isAtWork || dueMs <= clock.monotonicMs() + firstUploadMs) return
     timer.cancel()
     uploadAfter(firstUploadMs)
   })
+
   return {
     troubles,
     stop() {
-      closed = true
+      isClosed = true
       repair.stop()
       timer.cancel()
       unwatch?.()

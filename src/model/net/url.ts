@@ -24,6 +24,7 @@ function parse(text: string): GoUrl {
   const fail = (problem: string): GoUrl => ({ ...none, problem })
   // oxlint-disable-next-line no-control-regex
   if (/[\x00-\x1f\x7f]/.test(text)) return fail('net/url: invalid control character in URL')
+
   const hash = text.indexOf('#')
   let rest = hash < 0 ? text : text.slice(0, hash)
   if (rest.startsWith(':')) return fail('missing protocol scheme')
@@ -31,12 +32,14 @@ function parse(text: string): GoUrl {
   if (scheme !== null) rest = rest.slice(scheme[0].length)
   const question = rest.indexOf('?')
   if (question >= 0) rest = rest.slice(0, question)
+
   if (scheme !== null && !rest.startsWith('/')) {
     return { problem: null, scheme: scheme[1]!.toLowerCase(), host: '', path: '' } // an opaque URL, such as mailto:
   }
   if (scheme === null && !rest.startsWith('/') && rest.split('/')[0]!.includes(':')) {
     return fail('first path segment in URL cannot contain colon')
   }
+
   let host = ''
   let path = rest
   if (rest.startsWith('//')) {
@@ -46,19 +49,31 @@ function parse(text: string): GoUrl {
     const at = authority.lastIndexOf('@')
     if (at >= 0 && !/^[A-Za-z0-9\-._:~!$&'()*+,;=%@]*$/.test(authority.slice(0, at)))
       return fail('net/url: invalid userinfo')
+
     host = authority.slice(at + 1)
-    const bracket = host.startsWith('[') ? host.lastIndexOf(']') : -1
-    if (host.startsWith('[') && bracket < 0) return fail("missing ']' in host")
-    const port = bracket >= 0 ? host.slice(bracket + 1) : host.includes(':') ? host.slice(host.lastIndexOf(':')) : ''
-    if (port !== '' && !/^:\d*$/.test(port)) return fail(`invalid port ${quote(port)} after host`)
-    const odd = /[ "<>\\^`{|}]/.exec(host)
-    if (odd !== null) return fail(`invalid character ${quote(odd[0])} in host name`)
-    const escape = badEscape(host)
-    if (escape !== null) return fail(`invalid URL escape ${quote(escape)}`)
+const problem = hostProblem(host)
+if (problem !== null) return fail(problem)
   }
+
   const escape = badEscape(path)
   if (escape !== null) return fail(`invalid URL escape ${quote(escape)}`)
   return { problem: null, scheme: scheme === null ? '' : scheme[1]!.toLowerCase(), host, path }
+}
+
+/** Checks a host with its optional port. */
+function hostProblem(host: string): string | null {
+const isIpv6 = host.startsWith('[')
+if (isIpv6 && !host.includes(']')) return "missing ']' in host"
+
+const portStart = isIpv6 ? host.lastIndexOf(']') + 1 : host.lastIndexOf(':')
+const port = portStart < 0 ? '' : host.slice(portStart)
+if (port !== '' && !/^:\d*$/.test(port)) return `invalid port ${quote(port)} after host`
+
+    const odd = /[ "<>\\^`{|}]/.exec(host)
+if (odd !== null) return `invalid character ${quote(odd[0])} in host name`
+
+    const escape = badEscape(host)
+return escape === null ? null : `invalid URL escape ${quote(escape)}`
 }
 
 function badEscape(text: string): string | null {
@@ -74,8 +89,10 @@ function splitAtUserinfo(text: string): Readonly<{ before: string; userinfo: str
   const before = /^\s*(?:[a-z][a-z0-9+.-]*:)?\/\/(?:[\w.-]+\/\/)?/i.exec(text)?.[0] ?? ''
   const rest = text.slice(before.length)
   const authority = rest.split(/[/?#]/, 1)[0]!
+
   // An unescaped / ? or # in a password ends the authority early, and makes it invalid
-  const at = (parse(`//${authority}`).problem === null && !authority.endsWith(':') ? authority : rest).lastIndexOf('@')
+const isValid = parse(`//${authority}`).problem === null && !authority.endsWith(':')
+const at = (isValid ? authority : rest).lastIndexOf('@')
   return at < 0 ? null : { before, userinfo: rest.slice(0, at), after: rest.slice(at + 1) }
 }
 

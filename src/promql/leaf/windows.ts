@@ -9,6 +9,7 @@ export function stepsReading(leaf: Leaf, startMs: number, endMs: number): [from:
   const { steps, stepMs } = leaf.grid
   if (startMs > endMs || startMs > leaf.endMs || endMs < leaf.startMs) return [0, 0]
   if (leaf.fixedMs !== null || steps === 1) return [0, steps]
+
   const from = steps - 1 - Math.floor((leaf.endMs - startMs) / stepMs)
   const to = Math.floor((endMs - leaf.startMs) / stepMs) + 1
   return [Math.max(0, from), Math.min(steps, to)]
@@ -37,6 +38,7 @@ export function notingCoverage(source: SeriesSource, leaf: Leaf, coverage: Uint8
         set.read(index, into)
         if (into.length > 0) noteCoverage(leaf, into, coverage)
       }
+
       const { length, isInCreationOrder = false } = set
       return {
         length,
@@ -64,8 +66,13 @@ function noteCoverage(leaf: Leaf, { times, values, bits, length }: SampleColumns
   const mark = (flag: number, from: number, to: number): void => {
     for (let k = from; k < to; k++) coverage[k]! |= flag
   }
-  const distanceAt = (i: number): number =>
-    i > 0 && i < length ? times[i]! - times[i - 1]! : length > 2 ? Infinity : intervalMsDefault
+/** The time between sample `i` and the one before it. */
+const distanceAt = (i: number): number => {
+if (i > 0 && i < length) return times[i]! - times[i - 1]!
+return length > 2 ? Infinity : intervalMsDefault
+}
+
+// A gap lies where staleness markers were skipped, or where a distance is much longer than one of its neighbours.
   let last = -1
   for (let i = 0; i < length; i++) {
     if (values[i] !== values[i] && isStaleAt(bits, i)) continue
@@ -74,6 +81,8 @@ function noteCoverage(leaf: Leaf, { times, values, bits, length }: SampleColumns
     last = i
   }
   if (last < 0) return
+
+// The series spans the windows between its first and its last sample, with a margin unless it has ended as stale.
   const marginMs = gapIntervals * (length === 1 ? intervalMsDefault : Math.min(distanceAt(1), distanceAt(length - 1)))
   const { steps } = leaf.grid
   // A selector needs only the newest sample of its window
@@ -81,6 +90,7 @@ function noteCoverage(leaf: Leaf, { times, values, bits, length }: SampleColumns
     leaf.work.kind === 'lookback'
       ? stepsReading(leaf, times[0]!, Infinity)[0]
       : stepsReading(leaf, -Infinity, times[0]! - marginMs)[1]
-  const [late, end] = stepsReading(leaf, times[last]! + (last < length - 1 ? 1 : marginMs), Infinity)
+const hasEndedStale = last < length - 1
+const [late, end] = stepsReading(leaf, times[last]! + (hasEndedStale ? 1 : marginMs), Infinity)
   mark(spanned, from, late < end ? late : steps)
 }

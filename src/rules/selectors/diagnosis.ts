@@ -31,6 +31,7 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
   const targetLabels = await stored.targetLabels()
   const ofTargets = narrowedTo(selector, ({ name }) => name === metricNameLabel || targetLabels.has(name))
   const metric = narrowedTo(ofTargets, ({ name }) => name === metricNameLabel)
+
   // `empty` becomes the widest of the three without series, and `current` the next wider one
   let empty = selector
   let current: Selector | null = null
@@ -39,19 +40,25 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
     if (await stored.isCurrent(wider)) current = wider
     else empty = wider
   }
+
   const lastOfEmptyMs = await stored.lastSampleMs(empty)
   const premises = {
     empty,
     sinceMs: lastOfEmptyMs === null ? stored.nowMs - stored.lookbackMs : lastOfEmptyMs + precisionMs,
     current,
   }
+
   // Other jobs may have had the same metric for longer
   const ended = empty === metric ? ofTargets : empty
   const lastMs = ended === empty || lastOfEmptyMs === null ? lastOfEmptyMs : await stored.lastSampleMs(ended)
   const sources = lastMs === null ? [] : await expectedSources(stored, ended, lastMs)
   const found = { lastSampleMs: lastMs ?? lastOfEmptyMs, sources, premises }
+
+// The metric has series, but none with these labels
   if (current !== null && sources.length === 0 && (lastMs === null || current === ofTargets))
     return { ...found, reason: 'labels', message: await mismatchOf(stored, selector, current) }
+
+// The series existed once
   if (found.lastSampleMs !== null) {
     const suggestion = suggestionOf(sources[0]?.newNames ?? [])
     return {
@@ -60,6 +67,8 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
       message: `${selectorText(lastMs === null ? empty : ended)} has ended.${suggestion}`,
     }
   }
+
+// The storage has never had such a series
   const name = exactName(selector)
   const suggestion = name === '' ? '' : suggestionOf(renamedNames(name, await stored.metricNames()))
   return {
@@ -91,12 +100,14 @@ async function mismatchOf(stored: StoredSeries, selector: Selector, current: Sel
     const others = selector.filter((matcher) => matcher !== suspect)
     if (await stored.isCurrent(others)) return exclusionText(suspect, others, await stored.values(suspect.name, others))
   }
+
   // Several matchers are wrong, as when a wrong job has left a dashboard's variable empty. The job is then the cause
   for (const suspect of suspects.toSorted((a, b) => Number(a.value === '') - Number(b.value === ''))) {
     const values = await stored.values(suspect.name, current)
     if (values.length > 0 && !(await stored.isCurrent([...current, suspect])))
       return exclusionText(suspect, current, values)
   }
+
   return `No series of ${selectorText(current)} has ${suspects.map((matcher) => printMatcher(matcher)).join(' and ')}.`
 }
 
@@ -104,7 +115,8 @@ function exclusionText(suspect: Matcher, others: Selector, values: readonly stri
   const shown = values.slice(0, valuesShown).map((value) => quote(value.slice(0, valueLengthMax)))
   const had =
     values.length === 0 ? `They have no label ${suspect.name}` : `Their label ${suspect.name} is ${shown.join(' or ')}`
-  return `${printMatcher(suspect)} excludes every series of ${selectorText(others)}. ${had}${values.length > valuesShown ? ', among others' : ''}.`
+const more = values.length > valuesShown ? ', among others' : ''
+return `${printMatcher(suspect)} excludes every series of ${selectorText(others)}. ${had}${more}.`
 }
 
 export function selectorText(selector: Selector): string {

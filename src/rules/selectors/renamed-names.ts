@@ -1,3 +1,4 @@
+// Suggests the new name of a metric that a rule no longer finds, for example after an upgrade of its exporter.
 import { nearNames } from '../../../protocols/http/similar-names.ts'
 
 const namesMax = 10
@@ -16,9 +17,11 @@ export function renamedNames(name: string, all: readonly string[]): string[] {
   const longest = [...words].reduce((a, b) => (b.length > a.length ? b : a), '')
   const reworded = names.filter((other) => {
     if (other === name || !other.includes(longest)) return false
+
     const others = wordsOf(other)
     const shared = words.intersection(others).size
-    return shared >= 2 && shared === Math.min(words.size, others.size) && Math.abs(words.size - others.size) <= 2
+const isSubset = shared === Math.min(words.size, others.size)
+return shared >= 2 && isSubset && Math.abs(words.size - others.size) <= 2
   })
   return [...new Set([...nearNames(name, names), ...reworded])].slice(0, namesMax)
 }

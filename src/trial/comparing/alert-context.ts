@@ -2,9 +2,12 @@
 import type { AlertStatus, RuleGroupStatus } from '../../../protocols/bus/status.ts'
 import { largest } from '../../base/extremes.ts'
 import { parseDuration } from '../../model/duration.ts'
-import { labelPairs, labelValue, withoutLabels, type Labels } from '../../model/labels.ts'
+import { labelPairs, labelValue, withoutLabels } from '../../model/labels.ts'
 import type { AlertContext } from './alerts.ts'
 import { impairedRules, whySeriesAreMissing, type ScrapingState } from './scraping-state.ts'
+
+const showsServerAddress = /\{\{.*\b([eE]xternalURL|pathPrefix)\b/s
+const toleranceMarginMs = 10_000
 
 /** Removes the labels whose templates show the address of the server, which is another one in a trial. */
 export function withoutServerAddress(
@@ -14,7 +17,7 @@ export function withoutServerAddress(
   const byRule = new Map<string, Set<string>>()
   for (const rule of groups.flatMap(({ rules }) => rules))
     for (const [name, template] of labelPairs(rule.labels))
-      if (/\{\{.*\b([eE]xternalURL|pathPrefix)\b/s.test(template))
+if (showsServerAddress.test(template))
         byRule.set(rule.name, new Set(byRule.get(rule.name)).add(name))
 
   return alerts.map((alert) => {
@@ -24,31 +27,40 @@ export function withoutServerAddress(
 }
 
 export function alertContext(state: ScrapingState): AlertContext {
-  const { groups, facts } = state
-  const targets = state.targets.flatMap(({ own }) => own ?? [])
-  const rules = Map.groupBy(
-    groups.flatMap(({ rules: own, intervalMs }) => own.map(({ name }) => ({ name, intervalMs }))),
-    ({ name }) => name,
-  )
-  const rulesOf = (labels: Labels) => rules.get(labelValue(labels, 'alertname')) ?? []
-  const jobs = new Map(
+const targets = state.targets.flatMap(({ own }) => own ?? [])
+const intervalsByJob = new Map(
     targets.map(({ labels, scrapeInterval }) => [labelValue(labels, 'job'), parseDuration(scrapeInterval).ms]),
   )
-  const slowestMs = Math.min(facts.lookbackMs, largest([facts.scrapeIntervalMs, ...jobs.values()]))
+return { toleranceMs: toleranceOf(state, intervalsByJob), handicap: handicapOf(state, intervalsByJob) }
+}
+
+/** How much earlier or later than in Prometheus an alert may change its state. */
+function toleranceOf({ groups, facts }: ScrapingState, intervalsByJob: ReadonlyMap<string, number>): AlertContext['toleranceMs'] {
+const rules = groups.flatMap((group) => group.rules.map(({ name }) => ({ name, intervalMs: group.intervalMs })))
+const rulesByName = Map.groupBy(rules, ({ name }) => name)
+const slowestScrapeMs = Math.min(facts.lookbackMs, largest([facts.scrapeIntervalMs, ...intervalsByJob.values()]))
+
+return (labels) => {
+const scrapeMs = intervalsByJob.get(labelValue(labels, 'job')) ?? slowestScrapeMs
+const alertRules = rulesByName.get(labelValue(labels, 'alertname')) ?? []
+const evaluationMs = largest([facts.evaluationIntervalMs, ...alertRules.map(({ intervalMs }) => intervalMs)])
+
+    // A scrape may run until its timeout, and a recording rule may stand between it and the alert
+return 2 * scrapeMs + 2 * evaluationMs + toleranceMarginMs
+}
+}
+
+/** Why the trial may have lacked the samples for an alert; '' if it had them. */
+function handicapOf(state: ScrapingState, intervalsByJob: ReadonlyMap<string, number>): AlertContext['handicap'] {
   const impaired = impairedRules(state)
   const whyMissing = whySeriesAreMissing(state)
   const skippedJobs = new Set(state.skipped.map(({ labels }) => labelValue(labels, 'job')))
 
-  return {
-    // A scrape may run until its timeout, and a recording rule may stand between it and the alert
-    toleranceMs: (labels) =>
-      2 * (jobs.get(labelValue(labels, 'job')) ?? slowestMs) +
-      2 * largest([facts.evaluationIntervalMs, ...rulesOf(labels).map(({ intervalMs }) => intervalMs)]) +
-      10_000,
-    handicap(labels) {
+return (labels) => {
       if (impaired.has(labelValue(labels, 'alertname'))) return 'The trial lacked earlier samples that its rule needs.'
+
       const job = labelValue(labels, 'job')
-      return jobs.has(job) && !skippedJobs.has(job) ? '' : whyMissing
-    },
-  }
+const isFullyScraped = intervalsByJob.has(job) && !skippedJobs.has(job)
+return isFullyScraped ? '' : whyMissing
+}
 }

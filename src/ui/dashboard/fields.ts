@@ -147,19 +147,8 @@ export function requestPatterns({ options }: PanelData, items: readonly Item[]):
   }
 }
 
-/**
- * @param index index of the field among all fields, for the colours of the palette.
- * @param ratio contrast of the colour: 4.5 if it is used for text.
- */
-export function shownValue(
-  value: Cell,
-  display: FieldData,
-  range: Range,
-  index: number,
-  theme: Theme,
-  ratio = 4.5,
-  kind: Field['kind'] = 'number',
-): ShownValue {
+/** The text and the colour of a value. */
+export function shownValue(value: Cell, display: FieldData, { range, index, theme, ratio = 1, kind = 'number' }: ValueContext): ShownValue {
   const mapping = mappingFor(value, display.mappings ?? [])
   const color = visible(
     mapping?.color || colorFor(amountOf(value, display), display, range, index, theme),
@@ -168,6 +157,16 @@ export function shownValue(
   )
   return { text: valueText(value, display, kind), color }
 }
+
+type ValueContext = Readonly<{
+range: Range
+/** The position of the series, which chooses its colour in a palette. */
+index: number
+theme: Theme
+/** The least contrast ratio between the colour and the background. Default: any. */
+ratio?: number
+kind?: Field['kind']
+}>
 
 /** Whether the file hides this value by its colour, as timelines do with the state "off". */
 export function isTransparent(value: Cell, display: FieldData, range: Range): boolean {
@@ -194,7 +193,10 @@ export function rangeOf(display: FieldData, fields: readonly Field[]): Range {
   for (const { kind, values } of fields) {
     if (kind !== 'number') continue
     for (const value of values)
-      if (typeof value === 'number' && Number.isFinite(value)) [min, max] = [Math.min(min, value), Math.max(max, value)]
+{
+min = Math.min(min, value)
+max = Math.max(max, value)
+}
   }
   return { min: display.min ?? (min === Infinity ? 0 : min), max: display.max ?? (max === -Infinity ? 100 : max) }
 }

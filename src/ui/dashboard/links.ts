@@ -15,6 +15,17 @@ export type Row = Readonly<{
   labels: Readonly<Record<string, string>>
 }>
 
+/** Fields and labels are named as `.name` or `["name"]`. A format such as `:raw` is accepted, but has no effect. */
+const references = {
+name: /\$\{__(?:series\.name|field\.name|field\.displayName)(?::\w+)?\}/g,
+time: /\$\{__value\.time(?::\w+)?\}/g,
+field:
+      /\$\{__data\.fields(?:\.(\w+)|\[["']?([^\]"']+)["']?\])(?:\.\w+)?(?::\w+)?\}/g,
+label: /\$\{__field\.labels(?:\.(\w+)|\[["']?([^\]"']+)["']?\])(?::\w+)?\}/g,
+numberedCell: /\$\{?__cell_(\d+)(?::\w+)?\}?/g,
+value: /\$\{?__cell(?::\w+)?\}?|\$\{__value\.(?:raw|text|numeric)(?::\w+)?\}/g,
+}
+
 /** Replaces references such as `${__field.labels.pod}`. */
 export function ofRow(
   template: string,
@@ -22,23 +33,15 @@ export function ofRow(
   escape: (text: string) => string,
 ): string {
   const text = (found: string | undefined): string => escape(found ?? '')
-  return template
-    .replace(/\$\{__(?:series\.name|field\.name|field\.displayName)(?::\w+)?\}/g, () => text(name))
-    .replace(/\$\{__value\.time(?::\w+)?\}/g, () => String(timeMs ?? ''))
-    .replace(
-      /\$\{__data\.fields(?:\.(\w+)|\[["']?([^\]"']+)["']?\])(?:\.\w+)?(?::\w+)?\}/g,
-      (_, a?: string, b?: string) => {
-        const name = a ?? b ?? ''
-        return text(
-          (cells.find((cell) => cell.name === name || cell.originalName === name) ?? cells[Number(name)])?.text,
-        )
-      },
-    )
-    .replace(/\$\{__field\.labels(?:\.(\w+)|\[["']?([^\]"']+)["']?\])(?::\w+)?\}/g, (_, a?: string, b?: string) =>
-      text(labels[a ?? b ?? '']),
-    )
-    .replace(/\$\{?__cell_(\d+)(?::\w+)?\}?/g, (_, at: string) => text(cells[Number(at)]?.text))
-    .replace(/\$\{?__cell(?::\w+)?\}?|\$\{__value\.(?:raw|text|numeric)(?::\w+)?\}/g, () => text(value))
+const cellOf = (key: string) => cells.find((cell) => cell.name === key || cell.originalName === key) ?? cells[Number(key)]
+
+return template
+.replace(references.name, () => text(name))
+.replace(references.time, () => String(timeMs ?? ''))
+.replace(references.field, (_, dotted?: string, indexed?: string) => text(cellOf(dotted ?? indexed ?? '')?.text))
+.replace(references.label, (_, dotted?: string, indexed?: string) => text(labels[dotted ?? indexed ?? '']))
+.replace(references.numberedCell, (_, at: string) => text(cells[Number(at)]?.text))
+.replace(references.value, () => text(value))
 }
 
 const variablesOf = (scope: Scope): string =>
@@ -56,18 +59,20 @@ export function followed(link: LinkData, scope: Scope, time: string, row?: Row):
   const all = { ...scope, __url_time_range: time, __all_variables: variablesOf(scope) }
   const own = row === undefined ? link.url : ofRow(link.url, row, encodeURIComponent)
   let url = inAddress(own, all).trim()
+
   const added = [...(link.keepsTime ? [time] : []), ...(link.keepsVariables ? [variablesOf(scope)] : [])]
     .filter((part) => part !== '')
     .join('&')
   if (added !== '') url += `${url.includes('?') ? '&' : '?'}${added}`
+
   const title = (row === undefined ? link.title : ofRow(link.title, row, String)) || 'Open'
   const dashboard = /^(?:\.?\/)?(?:grafana\/)?d\/([^/?#]+)[^?]*(?:\?(.*))?$/.exec(url)
-  if (dashboard !== null)
-    return {
-      title,
-      href: `dashboard?uid=${dashboard[1]!}${dashboard[2] === undefined ? '' : `&${dashboard[2]}`}`,
-      isElsewhere: false,
-    }
+if (dashboard !== null) {
+const [, uid, query] = dashboard
+const parameters = query === undefined ? '' : `&${query}`
+return { title, href: `dashboard?uid=${uid!}${parameters}`, isElsewhere: false }
+}
+
   const href = webLink(url)
   return href === null ? null : { title, href, isElsewhere: true }
 }

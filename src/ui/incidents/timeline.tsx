@@ -15,7 +15,7 @@ import styles from './incident-timeline.module.css'
 function withDeployments(
   found: readonly ShownEvent[],
   { deployments = [] }: Incident,
-  isRelated: boolean,
+  { isRelated }: Readonly<{ isRelated: boolean }>,
 ): ShownEvent[] {
   const missing = deployments.filter(
     (one) => one.isRelated === isRelated && !found.some((other) => isSameEvent(one, other)),
@@ -25,31 +25,36 @@ function withDeployments(
   )
 }
 
+/** Says which part of a long incident was not searched for nearby events. */
+function skippedTimeNotes(incident: Incident, now: number): string[] {
+const { startMs, endMs } = incident
+const [first, last] = rangesAround(incident)
+if ((endMs ?? now) <= first!.endMs) return []
+
+const from = exactClock(first!.endMs, startMs)
+const until = last === undefined ? 'on' : `to ${exactClock(last.startMs, startMs)}`
+return [`Restarts, deployments and other alerts from ${from} ${until} are not listed.`]
+}
+
 export function Timeline({ incident, now }: { incident: Incident; now: number }) {
   const { id, labels, startMs, endMs, source } = incident
   const flags = useFlags()
   const ranges = rangesAround(incident)
   const nearby = useNearby({ id, labels }, ranges, now)
   const { notes: limits = [], gaps = [] } = nearby.answer ?? {}
-  const related = withDeployments(nearby.answer?.related ?? [], incident, true)
-  const elsewhere = withDeployments(nearby.answer?.elsewhere ?? [], incident, false)
+
+  const related = withDeployments(nearby.answer?.related ?? [], incident, { isRelated: true })
+  const elsewhere = withDeployments(nearby.answer?.elsewhere ?? [], incident, { isRelated: false })
   const recorded = recordedEvents(incident, showsAlertmanager(flags))
   const events: ShownEvent[] = [...related, ...recorded].sort((a, b) => a.atMs - b.atMs)
   const before = events.filter(({ atMs }) => atMs < startMs)
   const after = endMs === null ? [] : events.filter(({ atMs }) => atMs > recorded.at(-1)!.atMs)
-  const first = ranges[0]!
-  const last = ranges[1]
-  const skipped = `from ${exactClock(first.endMs, startMs)}${last === undefined ? ' on' : ` to ${exactClock(last.startMs, startMs)}`}`
-  const notes = [
-    ...limits,
-    ...((endMs ?? now) > first.endMs ? [`Restarts, deployments and other alerts ${skipped} are not listed.`] : []),
-    ...(source === 'samples'
-      ? ['This incident began before incidents were recorded, so only its labels and times are known.']
-      : []),
-    ...(source === 'rule' && flags !== null && !hasAlertmanager(flags)
-      ? ['Notifications and silences are not listed, because this server has no Alertmanager of its own.']
-      : []),
-  ]
+
+const notes = [...limits, ...skippedTimeNotes(incident, now)]
+if (source === 'samples') notes.push('This incident began before incidents were recorded, so only its labels and times are known.')
+if (source === 'rule' && flags !== null && !hasAlertmanager(flags))
+notes.push('Notifications and silences are not listed, because this server has no Alertmanager of its own.')
+
   const isComplete = nearby.state === 'current' && gaps.length === 0
   const markdown = (): string => {
     const missing = isComplete
@@ -59,6 +64,7 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
     const url = new URL(incidentLink(id), location.href).href
     return markdownOf(incident, formatWith(timeText), url, { related, elsewhere, notes: [zone, ...notes, ...missing] })
   }
+
   return (
     <>
       <CopyButton class={styles.copy} isSmall text={markdown} children="Copy as Markdown" />

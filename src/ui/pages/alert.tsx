@@ -44,17 +44,19 @@ import { alertValue, receiversOf } from './alerts/alert-rows.ts'
 const hourMs = 3_600_000
 const parent = { link: 'alerts', name: 'All alerts' }
 
+const labelCount = ({ labels }: Readonly<{ labels: LabelSet }>): number => Object.keys(labels).length
+
 export default function AlertPage() {
   const { __at: at = '', __from: _from, __to: _to, ...labels } = Object.fromEntries(useAddress().parameters)
   const stored = useStoredLabels(labels)
+
   const isLinked = /^\d+$/.test(at)
   const filter = { 'match[]': selectorOf(stored ?? {}), ...inSeconds({ startMs: Number(at), endMs: Number(at) }) }
   const linked = useApi<IncidentList>(isLinked && stored !== null ? incidentsApi : '', filter)
   // Other alerts may have the same labels and more
-  const id = linked.answer?.data.incidents.toSorted(
-    (a, b) => Object.keys(a.labels).length - Object.keys(b.labels).length,
-  )[0]?.id
+const id = linked.answer?.data.incidents.toSorted((a, b) => labelCount(a) - labelCount(b))[0]?.id
   useEffect(() => void (id !== undefined && goTo(incidentLink(id), true)), [id])
+
   if ((labels['alertname'] ?? '') === '')
     return (
       <>
@@ -65,6 +67,7 @@ export default function AlertPage() {
       </>
     )
   if (isLinked && (linked.state === 'loading' || id !== undefined)) return null
+
   return (
     <>
       {isLinked && isReliable(linked) && (
@@ -78,18 +81,20 @@ export default function AlertPage() {
 function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }) {
   const name = labels['alertname']!
   const rules = useApi<RulesData>('api/v1/rules', { type: 'alert', 'rule_name[]': name }, 10_000)
-  const all = (rules.answer?.data.groups ?? [])
+  const alertingRules = (rules.answer?.data.groups ?? [])
     .flatMap((group) => group.rules)
     .filter((rule) => rule.type === 'alerting')
-  const siblings = all.flatMap(({ alerts }) => alerts ?? [])
+  const siblings = alertingRules.flatMap(({ alerts }) => alerts ?? [])
+
   // links of an Alertmanager also contain external labels
   const alert = siblings
     .filter((one) => hasLabels(labels, one.labels))
-    .sort((a, b) => Object.keys(b.labels).length - Object.keys(a.labels).length)[0]
-  const hasMore = alert !== undefined && Object.keys(alert.labels).length < Object.keys(labels).length
+.sort((a, b) => labelCount(b) - labelCount(a))[0]
+const hasExtraLabels = alert !== undefined && labelCount(alert) < labelCount({ labels })
   useEffect(() => {
-    if (hasMore) go('alert', new URLSearchParams(alert.labels), true)
-  }, [hasMore])
+    if (hasExtraLabels) go('alert', new URLSearchParams(alert.labels), true)
+  }, [hasExtraLabels])
+
   const now = useNow(30_000)
   const start = String(Math.floor(now / hourMs) * 3_600 - occurrenceDays * 86_400)
   const filter = { 'match[]': selectorOf(stored ?? {}), limit: '200' }
@@ -99,18 +104,20 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
     alert === undefined
       ? (incidents.find(({ endMs }) => endMs === null) ?? incidents[0])
       : incidents.find((one) => one.endMs === null && areSameLabels(one.labels, alert.labels))
+
+// Several rules may have this name
   const rule =
-    all.find(({ alerts }) => alerts?.some((one) => one === alert)) ??
-    all.find((one) => hasLabels(latest?.labels ?? labels, one.labels)) ??
-    all[0]
+    alertingRules.find(({ alerts }) => alerts?.some((one) => one === alert)) ??
+    alertingRules.find((one) => hasLabels(latest?.labels ?? labels, one.labels)) ??
+    alertingRules[0]
   const annotations = alert?.annotations ?? latest?.annotations ?? {}
   const state = alert?.state ?? (latest?.endMs === null ? latest.state : null)
   const around = latest ?? (alert && { startMs: Date.parse(alert.activeAt), endMs: null })
   const unit = useUnit(rule === undefined ? [] : [rule.query])
   const { known, hasAlerts, isAcknowledged, reload } = useKnown()
   const sent = finderOf(known.alerts)(labels)
-  const kind =
-    state === 'firing' ? levelOf(labels) : state !== null ? 'waiting' : rule?.health === 'ok' ? 'good' : 'off'
+
+const kind = stateKind(state, labels, rule?.health)
   const isStateKnown = state !== null || (isReliable(rules) && list.state !== 'loading')
   const isUneventful = isStateKnown && isReliable(list) && (alert ?? latest ?? sent) === undefined
   const figures = [
@@ -118,6 +125,7 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
     alert !== undefined && (['Value', valueText(alertValue(alert.value), unit), 'now'] as const),
     sent !== undefined && (['Receiver', receiversOf(sent)] as const),
   ]
+
   const ShortlyBefore = useLater(
     latest !== undefined,
     async () => (await import('../incidents/shortly-before.tsx')).ShortlyBefore,
@@ -144,6 +152,7 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
       <Occurrences list={list} labels={stored ?? labels} now={now} />
     </Section>
   )
+
   return (
     <>
       <PageHeader
@@ -187,6 +196,13 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
       </DetailsLayout>
     </>
   )
+}
+
+/** @param state null if the alert is not active, which is good news only if its rule works. */
+function stateKind(state: string | null, labels: LabelSet, ruleHealth: string | undefined) {
+if (state === 'firing') return levelOf(labels)
+if (state !== null) return 'waiting'
+return ruleHealth === 'ok' ? 'good' : 'off'
 }
 
 function timesOf(incident: ListedIncident | undefined): (Figure | false)[] {

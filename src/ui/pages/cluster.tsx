@@ -39,32 +39,30 @@ export default function ClusterPage() {
       </>
     )
   }
+
   const status = answer.data
   const members = currentNodes(status)
   const down = members.filter(isDown)
+
   const shards = shardHealth(status, replicas)
   const count = (state: string): number => shards.filter((shard) => shard.state === state).length
   const lost = count('unavailable')
   const short = count('short')
   const damaged = count('damaged')
   const healthy = count('healthy')
+
   const { natsServers = [], machineLoss } = status
   const natsTroubled = troubledNatsServers(status).length
-  const isRelieved = members.some(({ slow, scrapes }) => slow !== undefined || scrapes === 'handed-over')
-  const isDegraded = down.length > 0 || healthy < shards.length || natsTroubled > 0 || isRelieved
+  const hasHandedOverWork = members.some(({ slow, scrapes }) => slow !== undefined || scrapes === 'handed-over')
+  const isDegraded = down.length > 0 || healthy < shards.length || natsTroubled > 0 || hasHandedOverWork
   const liveReplicas = replicas.filter(({ node }) => members.some(({ number, alive }) => number === node && alive))
+
   return (
     <>
       <PageHeader
         title="Hive"
         about={`${status.hive}, as seen by ${status.node}`}
-        aside={
-          !status.cutOff && (
-            <State of={isDegraded ? 'bad' : status.settled ? 'good' : 'waiting'} isBadge>
-              {isDegraded ? 'Degraded' : status.settled ? 'Healthy' : 'Rebalancing'}
-            </State>
-          )
-        }
+aside={!status.cutOff && <HealthBadge isDegraded={isDegraded} isSettled={status.settled} />}
       />
       {status.natsFull !== null && (
         <Notice kind="bad" manual={manualTopics.natsFull}>
@@ -86,10 +84,8 @@ export default function ClusterPage() {
           <b>
             {down.length > 0 ? `No response from ${down.map(({ name }) => name).join(', ')}.` : 'Replicas are missing.'}
           </b>{' '}
-          {lost > 0 &&
-            `${lost === 1 ? '1 shard has' : `${lost} shards have`} no live replica, so query results are incomplete. `}
-          {short > 0 &&
-            `${short} ${lost > 0 ? 'more' : `of ${shards.length} shards`} ${short === 1 ? 'has' : 'have'} fewer than ${status.copies} live replicas.`}
+{lost > 0 && lostShardsText(lost)}
+{short > 0 && shortShardsText({ short, lost }, status)}
         </Notice>
       )}
       {status.warnings?.map((text) => (
@@ -147,4 +143,20 @@ export default function ClusterPage() {
       <Moves status={status} replicas={replicas} />
     </>
   )
+}
+
+function HealthBadge({ isDegraded, isSettled }: { isDegraded: boolean; isSettled: boolean }) {
+if (isDegraded) return <State of="bad" isBadge children="Degraded" />
+if (!isSettled) return <State of="waiting" isBadge children="Rebalancing" />
+return <State of="good" isBadge children="Healthy" />
+}
+
+function lostShardsText(lost: number): string {
+const subject = lost === 1 ? '1 shard has' : `${lost} shards have`
+return `${subject} no live replica, so query results are incomplete. `
+}
+
+function shortShardsText({ short, lost }: { short: number; lost: number }, { shards, copies }: ClusterStatus): string {
+const subject = lost > 0 ? `${short} more` : `${short} of ${shards.length} shards`
+return `${subject} ${short === 1 ? 'has' : 'have'} fewer than ${copies} live replicas.`
 }

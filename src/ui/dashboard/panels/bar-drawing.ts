@@ -21,11 +21,14 @@ export function barsOf(plot: uPlot, lines: readonly Line[]): DrawnBar[] {
   const slotOf = (line: Line): Line | string => (isStacked(line) ? line.scale : line)
   const slots = [...new Set(lines.map(slotOf))]
   const width = (groupShare * plot.bbox.width) / plot.data[0].length / slots.length
+
   return lines.flatMap((line) => {
     const yOf = (value: number): number => Math.max(top, Math.min(top + height, plot.valToPos(value, line.scale, true)))
     const offset = (slots.indexOf(slotOf(line)) - slots.length / 2) * width
     return line.column.flatMap((value, group) => {
       if (typeof value !== 'number') return []
+
+// A stacked bar begins on the nearest line below that has a value in this group
       let below = lines[line.below]
       while (below !== undefined && typeof below.column[group] !== 'number') below = lines[below.below]
       const base = below?.column[group] ?? Math.max(0, plot.scales[line.scale]!.min!)
@@ -39,28 +42,48 @@ export function drawBars({ ctx }: uPlot, bars: readonly DrawnBar[], colors: Page
   const px = devicePixelRatio
   const range = rangeOf({}, [...new Set(bars.map(({ line }) => line.item.field))])
   const byGroup = Map.groupBy(bars, ({ group }) => group)
+
   ctx.save()
   ctx.font = axisFont.replace(/\d+/, (size) => String(Number(size) * px))
   ctx.textAlign = 'center'
   ctx.textBaseline = 'middle'
-  for (const { line, group, left, width, base, end } of bars) {
+
+for (const bar of bars) {
+const { line, group, left, width, base, end } = bar
     const { display, index } = line.item
     const own = { min: display.min ?? range.min, max: display.max ?? range.max }
-    const { text, color } = shownValue(line.values[group] ?? null, display, own, index, colors.theme, 1)
+const { text, color } = shownValue(line.values[group] ?? null, display, { range: own, index, theme: colors.theme })
+
     const gap = width > 6 * px ? px : 0
     ctx.fillStyle = visible(color, colors.theme, ratios.area) || line.color
     ctx.fillRect(left + gap, Math.min(base, end), Math.max(px, width - 2 * gap), Math.max(px, Math.abs(base - end)))
+
     if (showValue === 'never' || width < textPx * px) continue
-    const textWidth = ctx.measureText(text).width
     const isInside = isStacked(line) && byGroup.get(group)!.length > 1
-    if ((showValue !== 'always' && textWidth > width) || (isInside && Math.abs(base - end) < textPx * px)) continue
-    const x = left + width / 2
-    const y = isInside ? (base + end) / 2 : Math.min(base, end) - (textPx * px) / 2
-    // No colour of text is legible on all bars
-    ctx.fillStyle = '#0009'
-    if (isInside) ctx.fillRect(x - textWidth / 2 - 3 * px, y - (textPx * px) / 2, textWidth + 6 * px, textPx * px)
-    ctx.fillStyle = isInside ? '#fff' : colors.quiet
-    ctx.fillText(text, x, y)
+drawValue(ctx, bar, { text, color: isInside ? '#fff' : colors.quiet, isInside, mayOverflow: showValue === 'always' })
   }
   ctx.restore()
+}
+
+type ValueLabel = Readonly<{ text: string; color: string; isInside: boolean; mayOverflow: boolean }>
+
+/** Writes a value above or inside its bar, if there is room. */
+function drawValue(ctx: CanvasRenderingContext2D, { left, width, base, end }: DrawnBar, label: ValueLabel): void {
+const { text, color, isInside, mayOverflow } = label
+    const textWidth = ctx.measureText(text).width
+const textHeight = textPx * devicePixelRatio
+if (textWidth > width && !mayOverflow) return
+if (isInside && Math.abs(base - end) < textHeight) return
+
+    const x = left + width / 2
+const y = isInside ? (base + end) / 2 : Math.min(base, end) - textHeight / 2
+if (isInside) {
+// No colour of text is legible on all bars, so the text gets a dark background
+const padding = 3 * devicePixelRatio
+    ctx.fillStyle = '#0009'
+ctx.fillRect(x - textWidth / 2 - padding, y - textHeight / 2, textWidth + 2 * padding, textHeight)
+}
+
+ctx.fillStyle = color
+    ctx.fillText(text, x, y)
 }

@@ -36,7 +36,7 @@ export default function GaugePanel({ panel, answer, linking }: PanelProps) {
               ? { max: 1, min: 0, ...item.display }
               : item.display
           const all = { min: display.min ?? 0, max: display.max ?? Math.max(100, largestByUnit.get(display.unit)!) }
-          const { text, color } = shownValue(value, display, all, item.index, colors.theme, 1)
+          const { text, color } = shownValue(value, display, { range: all, index: item.index, theme: colors.theme })
           const share =
             typeof value === 'number' && Number.isFinite(value) ? (value - all.min) / (all.max - all.min || 1) : 0
           return (

@@ -6,7 +6,8 @@ import type { PanelProps } from './props.ts'
 
 type Heat = Readonly<{
   times: readonly number[]
-  /** From bottom to top. */ rows: readonly Readonly<{ name: string; counts: readonly number[] }>[]
+/** From bottom to top. */
+rows: readonly Readonly<{ name: string; counts: readonly number[] }>[]
   /** The upper bound of each row; none if the rows are not ranges of values. */
   edges: readonly number[]
 }>
@@ -14,7 +15,7 @@ type Heat = Readonly<{
 /** `isNumeric`: the edge is a whole text, not the beginning of a name such as `2xx`. */
 type Bucket = Readonly<{ edge: number; isNumeric: boolean; name: string; histogram: string; counts: readonly number[] }>
 
-const spans = 24
+const rangeCount = 24
 
 const edgeOf = (name: string): number => (/\binf(inity)?\b/i.test(name) ? Infinity : Number.parseFloat(name))
 const countOf = (value: unknown): number => (typeof value === 'number' && Number.isFinite(value) ? value : 0)
@@ -48,7 +49,9 @@ export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>):
   const { times, columns, fields } = joined([...new Set(items.map(({ frame }) => frame))])
   const seconds = times.map((ms) => ms / 1000)
   const unit = panel.options.yUnit ?? items[0]?.display.unit
-  if (panel.options.countsItself !== true) {
+if (panel.options.countsItself === true) return countedValues(columns, seconds, unit)
+
+// Each series is a bucket
     const nameOf = new Map(items.map((item): [Item['field'], string] => [item.field, item.shortName]))
     const rows = fields.map(({ field, frame }, i): Bucket => {
       const { le, ...labels } = field.labels
@@ -62,6 +65,7 @@ export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>):
         counts: columns[i]!.map(countOf),
       }
     })
+
     const isSorted = rows.every(({ edge }) => !Number.isNaN(edge))
     if (isSorted) rows.sort(byEdge)
     const isCumulative =
@@ -69,26 +73,35 @@ export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>):
       fields.every(({ field }) => 'le' in field.labels) &&
       panel.queries.some(({ format }) => format === 'heatmap')
     const buckets = isCumulative ? nonCumulative(rows) : rows
+
     const own = buckets.map(({ edge, isNumeric, name, counts }) => ({
       name: isSorted && isNumeric ? withUnit(edge, unit) : name,
       counts,
     }))
     return { times: seconds, rows: own, edges: isSorted ? buckets.map(({ edge }) => edge) : [] }
   }
+
+/** Divides the span of all values into equal ranges, and counts the values in each at each time. */
+function countedValues(columns: ReturnType<typeof joined>['columns'], times: readonly number[], unit: string | undefined): Heat {
   let low = Infinity
   let high = -Infinity
   for (const column of columns)
     for (const value of column)
       if (typeof value === 'number' && Number.isFinite(value))
-        [low, high] = [Math.min(low, value), Math.max(high, value)]
-  const step = (high - low) / spans || 1
-  const counts = Array.from({ length: spans }, () => new Array<number>(times.length).fill(0))
+{
+low = Math.min(low, value)
+high = Math.max(high, value)
+}
+
+  const step = (high - low) / rangeCount || 1
+  const counts = Array.from({ length: rangeCount }, () => new Array<number>(times.length).fill(0))
   for (const column of columns)
     for (const [i, value] of column.entries())
       if (typeof value === 'number' && Number.isFinite(value))
-        counts[Math.min(spans - 1, Math.floor((value - low) / step))]![i]!++
+        counts[Math.min(rangeCount - 1, Math.floor((value - low) / step))]![i]!++
+
   return {
-    times: seconds,
+times,
     rows: counts.map((own, at) => ({ name: withUnit(low + at * step, unit), counts: own })),
     edges: counts.map((_, at) => low + (at + 1) * step),
   }

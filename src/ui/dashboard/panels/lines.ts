@@ -27,48 +27,37 @@ export type Lines = Readonly<{
   scales: ReadonlyMap<string, FieldData>
 }>
 
+type Series = Pick<Line, 'item' | 'values'>
+
 /** Values with the same unit share an axis, unless the file puts some of them on the other side. */
 const scaleOf = ({ unit = '', axis = '', logBase = 0 }: FieldData): string =>
   `${axis === 'right' ? 'right ' : ''}${unit} ${logBase}`
 
+const lineContrast = 3
+/** uPlot's number for a logarithmic scale. */
+const logarithmic = 3
+
 export function linesOf(items: readonly Item[], theme: Theme): Lines {
   const numbers = new Map(items.map((item) => [item.field, item]))
   const { times, columns, fields } = joined([...new Set(items.map(({ frame }) => frame))])
+const shown = fields.flatMap(({ field }, at): Series[] => {
+    const item = numbers.get(field)
+    if (item === undefined || item.display.isHidden === true) return []
+if (item.display.isConstant !== true) return [{ item, values: columns[at]! }]
+return [{ item, values: new Array<Cell>(times.length).fill(reduced(field.values, 'firstNotNull')) }]
+})
+const totals = percentTotals(shown, times.length)
+
   const lines: Line[] = []
   const scales = new Map<string, FieldData>()
   /** By group of stacked lines: the sums so far, and the last line. */
   const stacks = new Map<string, { sums: Float64Array; last: number }>()
-  const totals = new Map<string, Float64Array>()
-  const shown = fields.flatMap(({ field }, at) => {
-    const item = numbers.get(field)
-    if (item === undefined || item.display.isHidden === true) return []
-    return [
-      {
-        item,
-        values:
-          item.display.isConstant === true
-            ? new Array<Cell>(times.length).fill(reduced(field.values, 'firstNotNull'))
-            : columns[at]!,
-      },
-    ]
-  })
-  /** Negative values are stacked downwards, separately from positive ones. */
-  const groupOf = ({ display }: Item, values: readonly (Cell | undefined)[]): string => {
-    const isBelow = values.some((value) => typeof value === 'number' && value < 0) !== (display.isNegative === true)
-    return [scaleOf(display), display.stackGroup ?? 'A', display.drawStyle === 'bars', isBelow].join(' ')
-  }
-  for (const { item, values } of shown) {
-    if (item.display.stacking !== 'percent') continue
-    const sums = totals.get(groupOf(item, values)) ?? new Float64Array(times.length)
-    totals.set(groupOf(item, values), sums)
-    for (const [i, value] of values.entries())
-      if (typeof value === 'number' && Number.isFinite(value)) sums[i]! += value
-  }
   for (const { item, values } of shown) {
     const { display } = item
     const scale = scaleOf(display)
     if (!scales.has(scale))
       scales.set(scale, display.stacking === 'percent' ? { ...display, unit: 'percent', min: 0, max: 100 } : display)
+
     const sign = display.isNegative === true ? -1 : 1
     const total = display.stacking === 'percent' ? totals.get(groupOf(item, values)) : undefined
     let column = values.map((value, i) => {
@@ -76,6 +65,7 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
       if ((display.logBase ?? 0) > 0 && value <= 0) return null
       return (sign * value) / (total === undefined ? 1 : total[i]! / 100 || 1)
     })
+
     let below = -1
     if (display.stacking === 'normal' || display.stacking === 'percent') {
       const stack = stacks.get(groupOf(item, values)) ?? { sums: new Float64Array(times.length), last: -1 }
@@ -85,35 +75,50 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
       // At a gap in this line, the next one is stacked on the lines below
       column = column.map((value, i) => (typeof value === 'number' ? (stack.sums[i]! += value) : value))
     }
-    const range =
-      display.colorMode?.startsWith('continuous') === true ? rangeOf(display, [item.field]) : { min: 0, max: 100 }
-    const mode =
-      display.colorMode === undefined || (display.colorMode === 'thresholds' && display.thresholds === undefined)
-        ? 'palette-classic'
-        : display.colorMode
-    const color = visible(
-      colorFor(reduced(item.field.values, 'lastNotNull'), { ...display, colorMode: mode }, range, item.index, theme),
-      theme,
-      3,
-    )
-    lines.push({ item, color: color || '#888888', values, column, scale, below })
+
+lines.push({ item, color: colorOf(item, theme), values, column, scale, below })
   }
   return { times: times.map((ms) => ms / 1000), lines, scales }
 }
 
+/** The key of a line's stack. Negative values are stacked downwards, separately from positive ones. */
+function groupOf({ display }: Item, values: Line['values']): string {
+    const isBelow = values.some((value) => typeof value === 'number' && value < 0) !== (display.isNegative === true)
+    return [scaleOf(display), display.stackGroup ?? 'A', display.drawStyle === 'bars', isBelow].join(' ')
+  }
+
+/** For each stack of percentages, the sum of its values at each time. */
+function percentTotals(shown: readonly Series[], length: number): ReadonlyMap<string, Float64Array> {
+  const totals = new Map<string, Float64Array>()
+  for (const { item, values } of shown) {
+    if (item.display.stacking !== 'percent') continue
+const sums = totals.get(groupOf(item, values)) ?? new Float64Array(length)
+    totals.set(groupOf(item, values), sums)
+    for (const [i, value] of values.entries())
+      if (typeof value === 'number' && Number.isFinite(value)) sums[i]! += value
+  }
+return totals
+}
+
+function colorOf({ display, field, index }: Item, theme: Theme): string {
+const range = display.colorMode?.startsWith('continuous') === true ? rangeOf(display, [field]) : { min: 0, max: 100 }
+const lacksThresholds = display.colorMode === 'thresholds' && display.thresholds === undefined
+const colorMode = display.colorMode === undefined || lacksThresholds ? 'palette-classic' : display.colorMode
+
+const color = colorFor(reduced(field.values, 'lastNotNull'), { ...display, colorMode }, range, index, theme)
+return visible(color, theme, lineContrast) || '#888888'
+}
+
 export function scalesOfLines({ lines, scales }: Lines): uPlot.Scales {
   return Object.fromEntries(
-    Array.from(scales, ([name, display]) => {
+Array.from(scales, ([name, display]): [string, uPlot.Scale] => {
+const { logBase = 0 } = display
+if (logBase > 0) return [name, { distr: logarithmic, log: logBase === 2 ? 2 : 10 }]
+
       const own = lines.filter(({ scale }) => scale === name)
       // Bars and stacks are compared by their heights. A line from 66,600 to 67,000 would look flat above zero
-      const hasGround = own.some(({ item, below }) => below >= 0 || item.display.drawStyle === 'bars')
-      const log = display.logBase ?? 0
-      return [
-        name,
-        log > 0
-          ? { distr: 3 as const, log: log === 2 ? (2 as const) : (10 as const) }
-          : { range: (_: uPlot, min: number | null, max: number | null) => axisRange(display, hasGround, min, max) },
-      ]
+      const includesZero = own.some(({ item, below }) => below >= 0 || item.display.drawStyle === 'bars')
+return [name, { range: (_, min, max) => axisRange(display, includesZero, min, max) }]
     }),
   )
 }
@@ -122,33 +127,36 @@ export function scalesOfLines({ lines, scales }: Lines): uPlot.Scales {
  * The range of an axis: with some space around the lines, beginning at zero if they are near it, and within the limits
  * of the file.
  */
-function axisRange(display: FieldData, hasGround: boolean, min: number | null, max: number | null): [number, number] {
+function axisRange(display: FieldData, includesZero: boolean, min: number | null, max: number | null): [number, number] {
   const finite = [min, max].filter((value): value is number => value !== null && Number.isFinite(value))
-  let [low, high] =
-    finite.length === 0
-      ? [0, 1]
-      : [
-          Math.min(smallest(finite), smallest(hasGround ? [0] : [])),
-          Math.max(largest(finite), largest(hasGround ? [0] : [])),
-        ]
+const included = includesZero ? [...finite, 0] : finite
+let low = finite.length === 0 ? 0 : smallest(included)
+let high = finite.length === 0 ? 1 : largest(included)
   if (display.axisMin !== undefined) low = Math.min(low, display.axisMin)
   if (display.axisMax !== undefined) high = Math.max(high, display.axisMax)
-  if (low === high) [low, high] = low === 0 ? [0, 1] : low > 0 ? [0, high * 1.2] : [low * 1.2, 0]
+if (low === high) [low, high] = rangeOfFlatLine(low)
+
   const room = (high - low) * 0.06
   low = display.min ?? (low >= 0 && low - room < 0 ? 0 : low - (low === 0 ? 0 : room))
   high = display.max ?? high + (high === 0 ? 0 : room)
   return low < high ? [low, high] : [low, low + 1]
 }
 
+function rangeOfFlatLine(value: number): [number, number] {
+if (value === 0) return [0, 1]
+return value > 0 ? [0, value * 1.2] : [value * 1.2, 0]
+}
+
 /** Labels of an axis, with as many digits as are needed to distinguish them. */
 export function axisTexts(ticks: readonly (number | null)[], { unit, decimals }: FieldData): string[] {
   const texts = (digits?: number): string[] => ticks.map((tick) => (tick === null ? '' : withUnit(tick, unit, digits)))
-  const isClear = (found: readonly string[]): boolean => new Set(found).size === found.length
+  const areDistinct = (found: readonly string[]): boolean => new Set(found).size === found.length
   const plain = durationTicks(ticks, unit) ?? texts()
-  if (isClear(plain) || ticks.includes(null)) return plain
+  if (areDistinct(plain) || ticks.includes(null)) return plain
+
   for (let digits = decimals ?? 1; digits <= 6; digits++) {
     const found = texts(digits)
-    if (isClear(found)) return found
+    if (areDistinct(found)) return found
   }
   return plain
 }

@@ -54,6 +54,9 @@ const ChosenLinks = later(async () => (await import('./menu.tsx')).ChosenLinks)
 const narrowPx = 640
 /** Numbers and gauges of at most this many columns stay side by side there. */
 const smallColumnsMax = 8
+const gridColumns = 24
+const paddingPx = 24
+const widthPxMin = 100
 
 const nothing: PanelAnswer = { requests: [], frames: [], items: [], problems: [], gaps: [], isCut: false }
 
@@ -79,16 +82,19 @@ export function Panel(props: Props) {
   const { place: element, isInView } = useInView()
   const wasSeen = useRef(false)
   wasSeen.current ||= isInView
-  const widthPx = Math.max(
-    100,
-    Math.round(isAlone || pageWidthPx < narrowPx ? pageWidthPx : (pageWidthPx * place[2]) / 24) - 24,
-  )
+
+  const [x, y, width, height] = place
+const outerPx = isAlone || pageWidthPx < narrowPx ? pageWidthPx : (pageWidthPx * width) / gridColumns
+const widthPx = Math.max(widthPxMin, Math.round(outerPx) - paddingPx)
+
   const loaded = usePanelAnswer({ panel, shown, time, widthPx, scrapeMs, scope }, isInView)
   const isLoading = isInView && loaded.state !== 'current' && loaded.problem === ''
   const isStale = loaded.answer !== null && (loaded.state === 'outdated' || isOffline) && panel.queries.length > 0
+
   const header = useRef<HTMLElement>(null)
   const [links, setLinks] = useState<Readonly<{ choice: LinkChoice; anchor: HTMLElement }> | null>(null)
   const linking: Linking = { scope, time, choose: (choice, anchor = header.current!) => setLinks({ choice, anchor }) }
+
   const Body = useBody(panel.kind, wasSeen.current)
   const own = timeOfPanel(panel, shown, scope)
   const hasOwnTime = (panel.timeFrom !== '' || panel.timeShift !== '') && own.startMs !== shown.startMs
@@ -97,8 +103,39 @@ export function Panel(props: Props) {
   const happened = marksFor(marks, found?.requests ?? [], panel.kind)
   const allMarks = useMarksOfPanel(annotations, panel.id, happened.marks)
   const needsHeader = title.trim() !== '' || isAlone || Boolean(props.tools) || (found?.gaps.length ?? 0) > 0
-  const [x, y, width, height] = place
   const style = { '--x': String(x + 1), '--y': String(y + 1), '--w': String(width), '--h': String(height) }
+
+const content = (): ComponentChildren => {
+if (panel.kind === 'none') return null
+if (loaded.state === 'failed') return <LoadBoundary of={[loaded]} />
+if (found === null || Body === null) return (
+        wasSeen.current && <p class={classes(styles.loading, 'late')}>Loading …</p>
+)
+
+if (!hasNoQueries(panel.kind) && isEmpty(found) && !mapsNoData(panel, found)) return emptyMessage(panel, found, own)
+if (panel.kind === 'graph' && hasNoNumbers(found)) return (
+        <Message title="No numbers">
+          All values are NaN, for example because there were no observations in this time.
+        </Message>
+)
+
+return (
+        <LoadBoundary>
+          <Body
+            panel={panel}
+            answer={found}
+            shown={own}
+            scope={scope}
+            zoom={zoom}
+            marks={allMarks}
+            time={time}
+            linking={linking}
+            widthPx={widthPx}
+          />
+        </LoadBoundary>
+)
+}
+
   return (
     <section
       ref={element}
@@ -166,40 +203,17 @@ export function Panel(props: Props) {
         <Problem key={text} text={text} />
       ))}
       {found?.isCut === true && <p class={styles.remark}>The first 1,000 series are shown.</p>}
-      {panel.kind === 'none' ? null : loaded.state === 'failed' ? (
-        <LoadBoundary of={[loaded]} />
-      ) : found === null || Body === null ? (
-        wasSeen.current && <p class={classes(styles.loading, 'late')}>Loading …</p>
-      ) : !hasNoQueries(panel.kind) && isEmpty(found) && !mapsNoData(panel, found) ? (
-        found.problems.length === 0 &&
-        (panel.queries.length === 0 ? (
-          <Message title="No query" />
-        ) : panel.field.noValue !== undefined ? (
-          <Message title={panel.field.noValue} />
-        ) : (
-          <WhyEmpty answer={found} shown={own} />
-        ))
-      ) : panel.kind === 'graph' && hasNoNumbers(found) ? (
-        <Message title="No numbers">
-          All values are NaN, for example because there were no observations in this time.
-        </Message>
-      ) : (
-        <LoadBoundary>
-          <Body
-            panel={panel}
-            answer={found}
-            shown={own}
-            scope={scope}
-            zoom={zoom}
-            marks={allMarks}
-            time={time}
-            linking={linking}
-            widthPx={widthPx}
-          />
-        </LoadBoundary>
-      )}
+{content()}
     </section>
   )
+}
+
+/** Says why a panel has no values, unless its problems do that already. */
+function emptyMessage(panel: PanelProps['panel'], answer: PanelAnswer, shown: Shown): ComponentChildren {
+if (answer.problems.length > 0) return null
+if (panel.queries.length === 0) return <Message title="No query" />
+if (panel.field.noValue !== undefined) return <Message title={panel.field.noValue} />
+return <WhyEmpty answer={answer} shown={shown} />
 }
 
 /** Such as `24h`, or `24h −1w` with a shift. */

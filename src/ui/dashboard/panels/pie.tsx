@@ -15,7 +15,7 @@ export default function PiePanel({ panel, answer, linking, widthPx }: PanelProps
   const slices = singles.flatMap(({ name, shortName, value, item }, i) => {
     if (typeof value !== 'number' || !(value > 0)) return []
     const display = { colorMode: 'palette-classic', ...item.display }
-    const { text, color } = shownValue(value, display, { min: 0, max: 100 }, i, colors.theme, 1)
+    const { text, color } = shownValue(value, display, { range: { min: 0, max: 100 }, index: i, theme: colors.theme })
     return [{ name, shortName, value, item, text, color: visible(color, colors.theme, ratios.area) || colors.main }]
   })
   const { sliceOrder } = panel.options

@@ -18,6 +18,8 @@ const largeTextPx = 20
 const namePx = 18
 /** What a name above a value needs. */
 const namedCell = { width: 72, height: 44 }
+/** The preferred width of a cell, divided by its height. */
+const cellAspect = 2.2
 
 export default function StatPanel({ panel, answer, linking }: PanelProps) {
   const colors = usePageColors()
@@ -25,25 +27,27 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
   const { singles, count } = singlesOf(panel, answer.frames)
   const { orientation, colorMode = 'value', graphMode = 'area', textMode = 'auto', showsChange = false } = panel.options
   const isFilled = colorMode.startsWith('background')
+
   const needsName =
     singles.length > 1 ||
     panel.field.displayName !== undefined ||
     (panel.title === '' && hasOwnName(singles[0]!.item, panel))
   const showsName = textMode === 'value_and_name' || (textMode === 'auto' && needsName)
+
   const rangeOf = rangesOf(answer.items)
   const stats = singles.map((single) => {
     const { value, item } = single
-    const { text, color } = shownValue(value, item.display, rangeOf(item), item.index, colors.theme, 1, item.field.kind)
-    const large = textMode === 'name' ? single.shortName : textMode === 'none' ? '' : text
+const context = { range: rangeOf(item), index: item.index, theme: colors.theme, kind: item.field.kind }
+const { text, color } = shownValue(value, item.display, context)
+const content = textMode === 'name' ? single.shortName : text
+const large = textMode === 'none' ? '' : content
     return { ...single, text: large.slice(0, 300), color: colorMode === 'none' ? '' : color }
   })
+
+const isFlat = size.height < namedCell.height && size.width > 2 * namedCell.width
   // In a list, each name stands beside its value
-  const isList =
-    showsName &&
-    (stats.length > 1
-      ? orientation === 'horizontal'
-      : size.height < namedCell.height && size.width > 2 * namedCell.width)
-  const cell = compactCellsOf(size, stats.length, 2.2, {
+const isList = showsName && (stats.length > 1 ? orientation === 'horizontal' : isFlat)
+  const cell = compactCellsOf(size, stats.length, cellAspect, {
     width: isList ? Infinity : namedCell.width,
     height: showsName && !isList ? namedCell.height : 24,
   })
@@ -55,32 +59,33 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
       }
   const fontPx = fontSizeOf(room, largest(stats.map(({ text }) => lengthOf(text))))
   const isTiny = cell.width < namedCell.width
-  const isScrolled =
-    size.height > 0 &&
-    stats.length > cell.columns &&
-    (Math.ceil(stats.length / cell.columns) - 0.5) * cell.height > size.height
+
+const rows = Math.ceil(stats.length / cell.columns)
+const isScrolled = size.height > 0 && stats.length > cell.columns && (rows - 0.5) * cell.height > size.height
   const style = {
     '--columns': String(cell.columns),
     '--cell': `${Math.floor(cell.height)}px`,
     '--stacked': stackedHeight(stats.length, isList ? 1 : 3, isList ? 24 : 56),
   }
+
   return (
     <>
       <div ref={place} class={styles.cells} style={style} tabIndex={stats.length > 1 ? 0 : undefined}>
         {stats.map(({ name, shortName, value, item, text, color }, i) => {
           const ink = visible(color, colors.theme, fontPx >= largeTextPx ? ratios.largeText : ratios.text)
-          const hasGround = isFilled && color !== ''
+          const hasBackground = isFilled && color !== ''
+const isWrapped = textWidthPx(lengthOf(text), fontPx) > room.width && room.height > 2.3 * fontPx
+const hasSparkline = graphMode === 'area' && !isList && room.height >= 48 && item.field.values.length > 2
+
           return (
             <div
               key={i}
               class={styles.stat}
-              style={hasGround ? { background: color, color: inkOn(color) } : {}}
+              style={hasBackground ? { background: color, color: inkOn(color) } : {}}
               data-value
-              data-filled={hasGround || undefined}
+              data-filled={hasBackground || undefined}
               data-tiny={isTiny || undefined}
-              data-wrapped={
-                (textWidthPx(lengthOf(text), fontPx) > room.width && room.height > 2.3 * fontPx) || undefined
-              }
+data-wrapped={isWrapped || undefined}
               data-list={isList || undefined}
             >
               {showsName && (
@@ -88,16 +93,16 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
                   {isTiny ? shortName.slice(0, 200) : nameWithin(shortName, room.width)}
                 </span>
               )}
-              <b style={{ fontSize: `${fontPx}px`, color: hasGround ? '' : ink }} title={text}>
+              <b style={{ fontSize: `${fontPx}px`, color: hasBackground ? '' : ink }} title={text}>
                 <Linked choice={choiceOf(item, value)} linking={linking} {...(text === '' && { label: name })}>
                   {text === '' && item.display.links !== undefined ? <Icon of={Link} /> : <ValueText text={text} />}
                 </Linked>
               </b>
               {showsChange && <small>{changeText(item.field.values)}</small>}
-              {graphMode === 'area' && !isList && room.height >= 48 && item.field.values.length > 2 && (
+{hasSparkline && (
                 <Sparkline
                   values={item.field.values}
-                  color={hasGround ? 'white' : visible(color || 'blue', colors.theme, ratios.area)}
+                  color={hasBackground ? 'white' : visible(color || 'blue', colors.theme, ratios.area)}
                 />
               )}
             </div>
@@ -123,13 +128,19 @@ function Sparkline({ values, color }: { values: readonly Cell[]; color: string }
     typeof value === 'number' && Number.isFinite(value) ? [[i, value] as const] : [],
   )
   if (numbers.length < 2) return null
+
   let low = Infinity
   let high = -Infinity
-  for (const [, value] of numbers) [low, high] = [Math.min(low, value), Math.max(high, value)]
+for (const [, value] of numbers) {
+low = Math.min(low, value)
+high = Math.max(high, value)
+}
+
   const y = (value: number): number =>
     high === low ? height / 2 : height - 5 - ((value - low) / (high - low)) * (height - 7)
   const x = (i: number): string => ((i / (values.length - 1)) * width).toFixed(1)
   const points = numbers.map(([i, value]) => `${x(i)},${y(value).toFixed(1)}`)
+
   return (
     <svg viewBox={`0 0 ${width} ${height}`} preserveAspectRatio="none" aria-hidden="true">
       <polygon

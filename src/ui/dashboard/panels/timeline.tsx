@@ -88,7 +88,7 @@ function spansOf(item: Item, merges: boolean, theme: Theme): readonly Span[] {
   for (const [i, value] of field.values.entries()) {
     if (value === null) continue
     const ms = Number(times[i])
-    const { text, color: opaque } = shownValue(value, display, range, index, theme, 1)
+    const { text, color: opaque } = shownValue(value, display, { range, index, theme })
     const color = isTransparent(value, display, range) ? 'transparent' : opaque
     const last = spans.at(-1)
     if (last !== undefined && merges && last.text === text && last.color === color && ms - last.toMs <= stepMs / 2)

@@ -30,7 +30,7 @@ const inputsOf = (names: readonly string[], frame: Frame): readonly Field[] =>
     names.some((name) => name !== '') ? isNamed(names, field, frame) : field.kind === 'number',
   )
 
-const call = (name: string, argument: string): string => (argument === '' ? name : `${name}(${argument})`)
+const callText = (name: string, argument: string): string => (argument === '' ? name : `${name}(${argument})`)
 
 /** One side of a binary operation: the name of a column, or a number. Older files have it as a plain text. */
 const sideOf = (side: unknown): string =>
@@ -51,6 +51,7 @@ function binary(
   const sign = text(operator) || '+'
   const right = operandOf(side, frame)
   if (left === undefined || right === undefined) return null
+
   return columnOf(`${leftName} ${sign} ${sideOf(side)}`, rowsOf(frame), (i) => {
     const result = operators[sign]!(numberAt(left, i), numberAt(right, i))
     return Number.isNaN(result) && (left.values[i] === null || right.values[i] === null) ? null : result
@@ -66,12 +67,11 @@ const modes: Readonly<Record<string, (frame: Frame, options: Options) => Field |
     const empty = nullValueMode === 'null as zero' ? 0 : null
     // Unlike elsewhere, Grafana counts empty cells here
     const used = reducer === 'count' && nullValueMode !== 'connected' ? 'countAll' : reducer
-    return columnOf(reducerTitle(reducer), rowsOf(frame), (i) =>
-      reduced(
-        inputs.map(({ values }) => values[i] ?? empty),
-        used,
-      ),
-    )
+
+return columnOf(reducerTitle(reducer), rowsOf(frame), (i) => {
+const cells = inputs.map(({ values }) => values[i] ?? empty)
+return reduced(cells, used)
+})
   },
   binary(frame, options) {
     const own = record(options['binary'])
@@ -82,8 +82,9 @@ const modes: Readonly<Record<string, (frame: Frame, options: Options) => Field |
     const name = text(operator) || 'abs'
     const input = shownAs(text(fieldName), frame)
     if (input?.kind !== 'number') return null
+
     const total = Number(reduced(input.values.filter(Number.isFinite), 'sum'))
-    return columnOf(call(name, text(fieldName)), rowsOf(frame), (i) =>
+    return columnOf(callText(name, text(fieldName)), rowsOf(frame), (i) =>
       Number.isNaN(numberAt(input, i)) ? input.values[i] : functions[name]!(numberAt(input, i), total),
     )
   },
@@ -91,8 +92,9 @@ const modes: Readonly<Record<string, (frame: Frame, options: Options) => Field |
     const { field, reducer = 'sum' } = record(options['cumulative'])
     const [input] = inputsOf([text(field)], frame)
     if (input === undefined) return null
+
     let total = 0
-    return columnOf(call(`cumulative ${text(reducer)}`, text(field)), rowsOf(frame), (i) => {
+    return columnOf(callText(`cumulative ${text(reducer)}`, text(field)), rowsOf(frame), (i) => {
       total += Number(input.values[i])
       return reducer === 'mean' ? total / (i + 1) : total
     })
@@ -107,14 +109,14 @@ const modes: Readonly<Record<string, (frame: Frame, options: Options) => Field |
     } = record(options['window'])
     const [input] = inputsOf([text(field)], frame)
     if (input === undefined) return null
+
     const size = Math.ceil((number(windowSize) ?? 0.1) * (windowSizeMode === 'fixed' ? 1 : input.values.length))
     const before = windowAlignment === 'centered' ? Math.floor(size / 2) : size - 1
-    const name = call(`${text(windowAlignment)} moving ${text(reducer)}`, text(field))
-    return columnOf(
-      name,
-      rowsOf(frame),
-      (i) => reduced(input.values.slice(Math.max(0, i - before), i - before + size), text(reducer)) ?? 0,
-    )
+    const name = callText(`${text(windowAlignment)} moving ${text(reducer)}`, text(field))
+return columnOf(name, rowsOf(frame), (i) => {
+const cells = input.values.slice(Math.max(0, i - before), i - before + size)
+return reduced(cells, text(reducer)) ?? 0
+})
   },
   index(frame, options) {
     const rows = rowsOf(frame)
@@ -128,25 +130,27 @@ export const calculateField: Transform = (frames, options) => {
   const alias = text(options['alias'])
   const usesTime = options['timeSeries'] !== false
   const replaces = boolean(options['replaceFields'])
+
   const operation = mode === 'binary' ? record(options['binary']) : {}
   const hasConstant = number(record(operation['right'])['fixed'] ?? operation['right']) !== null
   const isForAllNumbers = record(record(operation['left'])['matcher'])['id'] === 'byType'
-  return (usesTime && !hasConstant ? joinedByTime(frames) : frames).flatMap((frame) => {
+
+const inputs = usesTime && !hasConstant ? joinedByTime(frames) : frames
+return inputs.flatMap((frame) => {
     const time = usesTime && mode !== 'index' ? frame.fields.filter(isTime).slice(0, 1) : []
     if (isForAllNumbers) {
-      const fields = frame.fields.flatMap((field) => {
-        const made = field.kind === 'number' ? binary(frame, field, field.name, operation) : null
-        return [
-          ...(replaces || field === time[0] ? [] : [field]),
-          ...(made === null ? [] : [{ ...field, name: made.name, values: made.values }]),
-        ]
-      })
+const fields: Field[] = []
+for (const field of frame.fields) {
+if (!replaces && field !== time[0]) fields.push(field)
+        const calculated = field.kind === 'number' ? binary(frame, field, field.name, operation) : null
+if (calculated !== null) fields.push({ ...field, name: calculated.name, values: calculated.values })
+}
       return fields.length === 0 ? [] : [{ ...frame, fields: [...time, ...fields] }]
     }
-    const made = modes[mode]!(frame, options)
-    if (made === null) return replaces ? [] : [frame]
-    return [
-      { ...frame, fields: [...(replaces ? time : frame.fields), { ...made, name: alias || made.name, title: alias }] },
-    ]
+
+    const calculated = modes[mode]!(frame, options)
+    if (calculated === null) return replaces ? [] : [frame]
+const kept = replaces ? time : frame.fields
+return [{ ...frame, fields: [...kept, { ...calculated, name: alias || calculated.name, title: alias }] }]
   })
 }

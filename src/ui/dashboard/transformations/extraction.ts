@@ -6,16 +6,20 @@ import { columnOf, type Transform } from './columns.ts'
 import { boolean, text, type Options } from './options.ts'
 import { withinColumnLimit } from './reshaping.ts'
 
-const cellOf = (value: unknown): Cell =>
-  typeof value === 'number' || typeof value === 'string' || value === null || value === undefined
-    ? (value ?? null)
-    : JSON.stringify(value)
+/** `name=value` or `name: value`, where the value may be in quotes. */
+const keyValuePair = /([\w.-]+)\s*[=:]\s*(?:"([^"]*)"|([^,;\s}]*))/g
+
+function cellOf(value: unknown): Cell {
+if (value === null || value === undefined) return null
+return typeof value === 'number' || typeof value === 'string' ? value : JSON.stringify(value)
+}
 
 /** Reads the parts of `{"a": 1}`, `[1, 2]` or labels such as `a="1", b=2`, or the named groups of a pattern. */
 function partsOf(source: Cell, { format, regExp }: Options): readonly (readonly [string, Cell])[] {
   const words = String(source ?? '')
   if (format === 'regexp')
     return Object.entries(findsOf(text(regExp), words)[0]?.groups ?? {}).map(([name, part]) => [name, part ?? null])
+
   if (format !== 'kvp') {
     try {
       const value = JSON.parse(words) as unknown
@@ -25,20 +29,20 @@ function partsOf(source: Cell, { format, regExp }: Options): readonly (readonly 
       // it is no JSON
     }
   }
+
   if (format === 'json') return []
-  return Array.from(words.matchAll(/([\w.-]+)\s*[=:]\s*(?:"([^"]*)"|([^,;\s}]*))/g), ([, name, quoted, bare]) => [
-    name!,
-    quoted ?? bare ?? null,
-  ])
+return Array.from(words.matchAll(keyValuePair), ([, name, quoted, bare]) => [name!, quoted ?? bare ?? null])
 }
 
 export const extractFields: Transform = (frames, options) =>
   frames.map((frame) => {
     const from = frame.fields.find((field) => isNamed([text(options['source'])], field, frame))
     if (from === undefined) return frame
+
     const rows = from.values.map((value) => new Map(partsOf(value, options)))
     const names = withinColumnLimit([...new Set(rows.flatMap((row) => [...row.keys()]))])
     const columns = names.map((name) => columnOf(name, rows, (row) => row.get(name)))
+
     const kept = boolean(options['replace'])
       ? frame.fields.filter(({ kind }) => kind === 'time' && boolean(options['keepTime']))
       : frame.fields

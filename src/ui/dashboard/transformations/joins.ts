@@ -6,6 +6,8 @@ import { text, texts } from './options.ts'
 
 /** Repeated keys multiply rows, which must not freeze the page. */
 const joinedRowsMax = 1_000_000
+/** Stands for the row of a table that lacks a key. Its cells are empty. */
+const noRow = -1
 
 /** Adds each row to all earlier rows that it does not contradict, and appends it if there is none. */
 export function merged(frames: readonly Frame[]): readonly Frame[] {
@@ -18,6 +20,7 @@ export function merged(frames: readonly Frame[]): readonly Frame[] {
     tables.every(({ fields }) => fields.some((field) => field.name === name)),
   )
   if (frames.length < 2 || common.length === 0) return frames
+
   const columns = new Map(Array.from(byName.keys(), (name): [string, Cell[]] => [name, []]))
   const rowsByKey = new Map<string, number[]>()
   let count = 0
@@ -28,9 +31,10 @@ export function merged(frames: readonly Frame[]): readonly Frame[] {
       const key = JSON.stringify(keys.map(({ values }) => values[i]))
       const candidates = rowsByKey.get(key) ?? []
       rowsByKey.set(key, candidates)
-      const rows = candidates.filter((row) =>
-        own.every(({ values, cells }) => (cells[row] ?? null) === null || cells[row] === values[i]),
-      )
+
+const isCompatible = (row: number): boolean =>
+own.every(({ values, cells }) => (cells[row] ?? null) === null || cells[row] === values[i])
+const rows = candidates.filter(isCompatible)
       if (rows.length === 0) {
         candidates.push(count)
         rows.push(count++)
@@ -38,6 +42,7 @@ export function merged(frames: readonly Frame[]): readonly Frame[] {
       for (const row of rows) for (const { values, cells } of own) cells[row] = values[i] ?? null
     }
   }
+
   const fields = Array.from(columns, ([name, cells]): Field => ({
     ...byName.get(name)![0]!,
     labels: {},
@@ -57,21 +62,18 @@ type Keyed = readonly [key: Field, ...rest: Field[]]
 function aligned(tables: readonly Keyed[]): readonly Field[] {
   const first = tables[0]![0]
   const order = (a: Cell, b: Cell): number => Number(a) - Number(b)
-  if (
-    tables.every(
-      ([{ values }]) => values.length === first.values.length && values.every((value, i) => value === first.values[i]),
-    )
-  ) {
+const hasSameKeys = ([{ values }]: Keyed): boolean => values.length === first.values.length && values.every((value, i) => value === first.values[i])
+
+if (tables.every(hasSameKeys)) {
     const frame = { ref: '', fields: [first, ...tables.flatMap((table) => table.slice(1))] }
-    return withRows(
-      frame,
-      rowsOf(frame).sort((a, b) => order(first.values[a]!, first.values[b]!)),
-    ).fields
+const sortedRows = rowsOf(frame).sort((a, b) => order(first.values[a]!, first.values[b]!))
+return withRows(frame, sortedRows).fields
   }
+
   const values = [...new Set(tables.flatMap(([key]) => key.values))].sort(order)
   const others = tables.flatMap(([key, ...rest]) => {
     const rowOf = new Map(key.values.map((value, i) => [value, i]))
-    const rows = values.map((value) => rowOf.get(value) ?? -1)
+    const rows = values.map((value) => rowOf.get(value) ?? noRow)
     return rest.map((field) => atRows(field, rows))
   })
   return [{ ...first, values }, ...others]
@@ -80,20 +82,23 @@ function aligned(tables: readonly Keyed[]): readonly Field[] {
 /** As in SQL, has a row for each pair of rows with the same key. */
 function paired([leftKey, ...left]: Keyed, [rightKey, ...right]: Keyed, isOuter: boolean): Keyed {
   const partners = Map.groupBy(rightKey.values.keys(), (i) => rightKey.values[i] ?? null)
-  const [leftRows, rightRows]: [number[], number[]] = [[], []]
+const leftRows: number[] = []
+const rightRows: number[] = []
   const add = (leftRow: number, rightRow: number): void => {
     if (leftRows.length === joinedRowsMax)
       throw new Error(`cannot join by ${leftKey.name}: the result has more than ${joinedRowsMax} rows`)
     leftRows.push(leftRow)
     rightRows.push(rightRow)
   }
+
   const matched = new Set(leftKey.values.filter((key) => key !== null && partners.has(key)))
   for (const [i, key] of leftKey.values.entries())
     if (matched.has(key)) for (const row of partners.get(key)!) add(i, row)
   if (isOuter) {
-    for (const [i, key] of leftKey.values.entries()) if (!matched.has(key)) add(i, -1)
-    for (const [key, rows] of partners) if (!matched.has(key)) for (const row of rows) add(-1, row)
+    for (const [i, key] of leftKey.values.entries()) if (!matched.has(key)) add(i, noRow)
+    for (const [key, rows] of partners) if (!matched.has(key)) for (const row of rows) add(noRow, row)
   }
+
   const picked = (fields: readonly Field[], rows: readonly number[]): Field[] =>
     fields.map((field) => ({ ...atRows(field, rows), isEmptyZero: true }))
   const values = leftRows.map((row, i) => leftKey.values[row] ?? rightKey.values[rightRows[i]!] ?? null)
@@ -102,6 +107,7 @@ function paired([leftKey, ...left]: Keyed, [rightKey, ...right]: Keyed, isOuter:
 
 export const joinByField: Transform = (frames, options) => {
   if (frames.length < 2) return frames
+
   const by = text(options['byField'])
   const mode = text(options['mode']) || 'outer'
   const tables = frames.flatMap((frame): Keyed[] => {
@@ -109,6 +115,7 @@ export const joinByField: Transform = (frames, options) => {
     return key === undefined ? [] : [[key, ...frame.fields.filter((field) => field !== key)]]
   })
   if (tables.length === 0) return []
+
   const fields =
     mode === 'outer' ? aligned(tables) : tables.reduce((left, right) => paired(left, right, mode === 'outerTabular'))
   const frame = { ref: refOf('joinByField', frames), fields }
@@ -126,13 +133,12 @@ export const joinByLabels: Transform = (frames, options) => {
   const all = [...new Set(series.flatMap(({ labels }) => Object.keys(labels)))]
   const by = given.length > 0 ? given : all.filter((name) => ![value, '__name__'].includes(name))
   const rows = [...Map.groupBy(series, ({ labels }) => JSON.stringify(by.map((name) => labels[name]))).values()]
-  const fields = [
-    ...by.map((name) => columnOf(name, rows, ([first]) => first!.labels[name] ?? '')),
-    ...Array.from(new Set(series.map(({ labels }) => labels[value]!)), (name) =>
+
+const keyColumns = by.map((name) => columnOf(name, rows, ([first]) => first!.labels[name] ?? ''))
+const valueColumns = Array.from(new Set(series.map(({ labels }) => labels[value]!)), (name) =>
       columnOf(name, rows, (row) => row.find(({ labels }) => labels[value] === name)?.values.at(-1)),
-    ),
-  ]
-  return [{ ref: refOf('joinByLabels', frames), fields }]
+)
+return [{ ref: refOf('joinByLabels', frames), fields: [...keyColumns, ...valueColumns] }]
 }
 
 /** Puts the columns of all frames side by side. */

@@ -13,16 +13,19 @@ const labelNamesOf = (fields: readonly Field[]): string[] => [
   ...new Set(fields.flatMap(({ labels }) => Object.keys(labels))),
 ]
 
+/** A row for each combination of values in the key columns, and a column for each aggregation. */
 export const groupBy: Transform = (frames, options) => {
   const rules = record(options['fields'])
   const names = Object.keys(rules).filter((name) => record(rules[name])['operation'] === 'groupby')
   if (names.length === 0) return frames
+
   return frames.flatMap((frame) => {
     const keys = frame.fields.filter((field) => isNamed(names, field, frame))
     if (keys.length === 0) return []
-    const groups = [
-      ...Map.groupBy(rowsOf(frame), (i) => JSON.stringify(keys.map(({ values }) => values[i] ?? ''))).values(),
-    ]
+
+const keyOf = (row: number): string => JSON.stringify(keys.map(({ values }) => values[row] ?? ''))
+const groups = [...Map.groupBy(rowsOf(frame), keyOf).values()]
+
     const results = frame.fields.flatMap((field) => {
       // Among several frames, Grafana does not use the legends here
       const name = frames.length > 1 ? field.title || field.name : nameOf(field, frame)
@@ -37,6 +40,7 @@ export const groupBy: Transform = (frames, options) => {
         ),
       )
     })
+
     const firstRows = groups.map(([first]) => first!)
     return [{ ...frame, fields: [...keys.map((key) => atRows(key, firstRows)), ...results] }]
   })
@@ -45,6 +49,8 @@ export const groupBy: Transform = (frames, options) => {
 export const reduce: Transform = (frames, options) => {
   const reducers = texts(options['reducers'] ?? ['max'])
   if (reducers.length === 0) return frames
+
+// Each frame keeps its columns, and has one row
   if (options['mode'] === 'reduceFields') {
     const results = (field: Field): Field[] =>
       reducers.map((reducer) => {
@@ -59,6 +65,8 @@ export const reduce: Transform = (frames, options) => {
     const isWanted = (field: Field): boolean => !isTime(field) || boolean(options['includeTimeField'])
     return frames.map((frame) => ({ ...frame, fields: frame.fields.filter(isWanted).flatMap(results) }))
   }
+
+// One table, with a row for each field and a column for each reducer
   const hasLabels = boolean(options['labelsToFields'])
   const rows = frames.flatMap((frame) =>
     frame.fields
@@ -77,6 +85,7 @@ export const reduce: Transform = (frames, options) => {
 export const timeSeriesTable: Transform = (frames, options) =>
   [...Map.groupBy(frames, ({ ref }) => ref)].flatMap(([ref, own]) => {
     if (own.some(({ fields }) => fields.some(({ kind }) => kind === 'string'))) return own
+
     const rows = own.flatMap(({ fields }) => fields.filter(({ kind }) => kind === 'number'))
     const reducer = text(record(options[ref])['stat']) || 'lastNotNull'
     const names = labelNamesOf(rows).filter((name) => name !== '__name__')

@@ -7,7 +7,7 @@ import { boolean, records, text, texts } from './options.ts'
 
 const columnsMax = 1_000
 
-/** @throws if a column for each of them would freeze the page. */
+/** @throws if a column for each source would freeze the page. */
 export function withinColumnLimit<T>(sources: readonly T[]): readonly T[] {
   if (sources.length > columnsMax) throw new Error(`cannot make ${sources.length} columns: the limit is ${columnsMax}`)
   return sources
@@ -19,10 +19,16 @@ const hasLabels = ({ labels }: Field): boolean => Object.keys(labels).length > 0
 export const labelsToFields: Transform = (frames, options) => {
   const kept = texts(options['keepLabels'])
   const valueLabel = text(options['valueLabel'])
-  if (options['mode'] === 'rows') {
+if (options['mode'] === 'rows') return labelsAsRows(frames, kept)
+return frames.map((frame) => labelsAsColumns(frame, kept, valueLabel))
+}
+
+/** A table for each series, with a row for each label. An empty `kept` keeps all labels. */
+function labelsAsRows(frames: readonly Frame[], kept: readonly string[]): Frame[] {
     const series = frames.flatMap((frame) =>
       frame.fields.filter(hasLabels).map((field) => ({ ...field, ref: frame.ref, name: nameOf(field, frame) })),
     )
+
     return series.map(({ ref, name, labels }) => {
       const keys = kept.length > 0 ? kept : Object.keys(labels)
       const fields = [column('label', keys), columnOf('value', keys, (key) => labels[key], 'string')]
@@ -32,20 +38,26 @@ export const labelsToFields: Transform = (frames, options) => {
       }
     })
   }
+
+/** Moves labels into columns of their own. The value of `valueLabel` becomes the name of its field instead. */
+function labelsAsColumns(frame: Frame, kept: readonly string[], valueLabel: string): Frame {
   const isKept = (name: string): boolean => kept.length === 0 || kept.includes(name)
-  return frames.map((frame) => {
+
     const pairs = frame.fields
       .flatMap(({ labels }) => Object.entries(labels))
       .filter(([name]) => name !== valueLabel && isKept(name))
-    const added = [...Map.groupBy(pairs, ([name]) => name)].flatMap(([name, own]) =>
-      Array.from(new Set(own.map(([, value]) => value)), (value) =>
-        columnOf(name, rowsOf(frame), () => value, 'string'),
-      ),
-    )
-    const bare = (field: Field): Field =>
-      column((isKept(valueLabel) ? field.labels[valueLabel] : null) ?? field.name, field.values, field.kind)
-    return { ...frame, fields: [...frame.fields.map((field) => (hasLabels(field) ? bare(field) : field)), ...added] }
-  })
+const pairsByName = Map.groupBy(pairs, ([name]) => name)
+const labelColumns = [...pairsByName].flatMap(([name, ofName]) => {
+const values = new Set(ofName.map(([, value]) => value))
+return Array.from(values, (value) => columnOf(name, rowsOf(frame), () => value, 'string'))
+})
+
+const unlabelled = frame.fields.map((field) => {
+if (!hasLabels(field)) return field
+const name = isKept(valueLabel) ? field.labels[valueLabel] : undefined
+return column(name ?? field.name, field.values, field.kind)
+})
+return { ...frame, fields: [...unlabelled, ...labelColumns] }
 }
 
 /** One table with time, name and value, the newest first. */
@@ -53,9 +65,12 @@ export const seriesToRows: Transform = (all) => {
   const frames = all.filter((frame) => rowsOf(frame).length > 0)
   const isTimeAxis = (field: Field): boolean =>
     isTime(field) && field.values.every((ms, i) => i === 0 || ms! > field.values[i - 1]!)
-  if (!frames.every(({ fields }) => fields.some(isTimeAxis) && fields.some(({ kind }) => kind === 'number')))
-    return frames
-  const [times, names, values]: [Cell[], Cell[], Cell[]] = [[], [], []]
+const isSeries = ({ fields }: Frame): boolean => fields.some(isTimeAxis) && fields.some(({ kind }) => kind === 'number')
+if (!frames.every(isSeries)) return frames
+
+const times: Cell[] = []
+const names: Cell[] = []
+const values: Cell[] = []
   for (const frame of frames) {
     const time = frame.fields.find(isTime)!
     const others = frame.fields.filter((field) => !isTime(field))
@@ -66,39 +81,41 @@ export const seriesToRows: Transform = (all) => {
       values.push(others[0]!.values[i]!)
     }
   }
+
   const table = {
     ref: refOf('seriesToRows', frames),
     fields: [column('Time', times, 'time'), column('Metric', names), column('Value', values)],
   }
-  return [
-    withRows(
-      table,
-      rowsOf(table).sort((a, b) => Number(times[b]) - Number(times[a])),
-    ),
-  ]
+const newestFirst = rowsOf(table).sort((a, b) => Number(times[b]) - Number(times[a]))
+return [withRows(table, newestFirst)]
 }
 
 /** A row for each value of one column, and a column for each value of another. */
 export const groupingToMatrix: Transform = (frames, options) => {
   const [frame] = frames
   if (frame === undefined || frames.length > 1) return frames
-  const names = [
-    text(options['rowField']) || 'Time',
-    text(options['columnField']) || 'Time',
-    text(options['valueField']) || 'Value',
-  ]
-  const [rows, columns, cells] = names.map((name) => frame.fields.find((field) => isNamed([name], field, frame)))
+
+const fieldNamed = (name: string) => frame.fields.find((field) => isNamed([name], field, frame))
+const rowsName = text(options['rowField']) || 'Time'
+const columnsName = text(options['columnField']) || 'Time'
+const rows = fieldNamed(rowsName)
+const columns = fieldNamed(columnsName)
+const cells = fieldNamed(text(options['valueField']) || 'Value')
   if (rows === undefined || columns === undefined || cells === undefined) return frames
+
   const keys = [...new Set(rows.values)]
-  const made = withinColumnLimit([...Map.groupBy(rowsOf(frame), (i) => String(columns.values[i] ?? 'Value'))]).map(
-    ([name, own]) => {
-      const byKey = new Map(own.map((i) => [rows.values[i], cells.values[i]]))
-      return columnOf(name, keys, (key) => byKey.get(key) ?? emptyValues[text(options['emptyValue'])], cells.kind)
-    },
-  )
-  return [{ ref: '', fields: [{ ...rows, name: names.slice(0, 2).join('\\'), values: keys }, ...made] }]
+const emptyValue = emptyValues[text(options['emptyValue'])]
+const rowsByColumn = Map.groupBy(rowsOf(frame), (i) => String(columns.values[i] ?? 'Value'))
+const newColumns = withinColumnLimit([...rowsByColumn]).map(([name, sourceRows]) => {
+const byKey = new Map(sourceRows.map((i) => [rows.values[i], cells.values[i]]))
+return columnOf(name, keys, (key) => byKey.get(key) ?? emptyValue, cells.kind)
+})
+
+const keyColumn = { ...rows, name: `${rowsName}\\${columnsName}`, values: keys }
+return [{ ref: '', fields: [keyColumn, ...newColumns] }]
 }
 
+/** Swaps rows and columns. A first column that has no numbers labels the new columns. */
 export const transpose: Transform = (frames, options) =>
   frames.map((frame) => {
     const header = frame.fields[0]?.kind === 'number' ? undefined : frame.fields[0]
@@ -106,23 +123,23 @@ export const transpose: Transform = (frames, options) =>
     const kind = new Set(rows.map((field) => field.kind)).size === 1 ? rows[0]!.kind : 'string'
     const asText = (value: Cell = null): Cell | undefined =>
       value === null ? emptyValues[text(options['emptyValue'])] : String(value)
-    const made = withinColumnLimit(rowsOf(frame)).map((i) => ({
-      ...columnOf(
-        text(options['restFieldsName']) || 'Value',
-        rows,
-        ({ values }) => (kind === 'string' ? asText(values[i]) : values[i]),
-        kind,
-      ),
-      labels: header === undefined ? { row: String(i + 1) } : { [header.name]: String(asText(header.values[i]) ?? '') },
-    }))
+
+const name = text(options['restFieldsName']) || 'Value'
+const newColumns = withinColumnLimit(rowsOf(frame)).map((i) => {
+const cellOf = ({ values }: Field) => (kind === 'string' ? asText(values[i]) : values[i])
+const labels = header === undefined ? { row: String(i + 1) } : { [header.name]: String(asText(header.values[i]) ?? '') }
+return { ...columnOf(name, rows, cellOf, kind), labels }
+})
+
     const names = columnOf(text(options['firstFieldName']) || 'Field', rows, (field) => nameOf(field, frame))
-    return { ref: refOf('transpose', [frame]), fields: [names, ...made] }
+    return { ref: refOf('transpose', [frame]), fields: [names, ...newColumns] }
   })
 
 /** A frame for each combination of values in the key columns, which become labels. */
-function partitioned(frame: Frame, keys: readonly Field[], keepsKeys: boolean): readonly Frame[] {
+function partitioned(frame: Frame, keys: readonly Field[], { keepsKeys }: Readonly<{ keepsKeys: boolean }>): readonly Frame[] {
   const rest = { ...frame, fields: frame.fields.filter((field) => keepsKeys || !keys.includes(field)) }
   const groups = [...Map.groupBy(rowsOf(frame), (i) => JSON.stringify(keys.map(({ values }) => values[i]))).values()]
+
   return withinColumnLimit(groups).map((rows) => {
     const labels = Object.fromEntries(keys.map(({ name, values }) => [name, String(values[rows[0]!] ?? '')]))
     const labelled = (field: Field): Field =>
@@ -134,43 +151,40 @@ function partitioned(frame: Frame, keys: readonly Field[], keepsKeys: boolean): 
 export const partitionByValues: Transform = (frames, options) =>
   frames.flatMap((frame) => {
     const keys = frame.fields.filter((field) => isNamed(texts(options['fields']), field, frame))
-    return partitioned(frame, keys, boolean(options['keepFields']))
+    return partitioned(frame, keys, { keepsKeys: boolean(options['keepFields']) })
   })
 
+/** Turns tables into time series: all in one frame for the format `wide`, and otherwise a frame for each. */
 export const prepareTimeSeries: Transform = (frames, options) => {
-  const series = frames.flatMap((frame) =>
-    isTimeSeries(frame)
-      ? [frame]
-      : partitioned(
-          frame,
-          frame.fields.filter(({ kind }) => kind === 'string'),
-          false,
-        ),
-  )
+const series = frames.flatMap((frame) => {
+if (isTimeSeries(frame)) return [frame]
+const textFields = frame.fields.filter(({ kind }) => kind === 'string')
+return partitioned(frame, textFields, { keepsKeys: false })
+})
   if ((options['format'] ?? 'wide') === 'wide') return joinedByTime(series)
+
   return series.flatMap(({ ref, fields }) => {
     const time = fields.find(isTime)
-    return time === undefined
-      ? []
-      : fields.filter(({ kind }) => kind === 'number').map((field) => ({ ref, fields: [time, field] }))
+if (time === undefined) return []
+return fields.filter(({ kind }) => kind === 'number').map((field) => ({ ref, fields: [time, field] }))
   })
 }
 
 /** A column for each row: one cell gives its name, one its value, and the other texts its labels. */
 export const rowsToFields: Transform = (frames, options) =>
   frames.map((frame) => {
-    const mapped = (use: string): Field[] =>
-      records(options['mappings']).flatMap((one) =>
-        one['handlerKey'] === use ? (shownAs(text(one['fieldName']), frame) ?? []) : [],
-      )
-    const fields = frame.fields.filter((field) => !mapped('__ignore').includes(field))
-    const names = mapped('field.name')[0] ?? fields.find(({ kind }) => kind === 'string')
-    const values = mapped('field.value')[0] ?? fields.find(({ kind }) => kind === 'number')
+const fieldsWithRole = (role: string): Field[] =>
+records(options['mappings']).filter(({ handlerKey }) => handlerKey === role).flatMap(({ fieldName }) => shownAs(text(fieldName), frame) ?? [])
+
+    const fields = frame.fields.filter((field) => !fieldsWithRole('__ignore').includes(field))
+    const names = fieldsWithRole('field.name')[0] ?? fields.find(({ kind }) => kind === 'string')
+    const values = fieldsWithRole('field.value')[0] ?? fields.find(({ kind }) => kind === 'number')
     if (names === undefined || values === undefined) return frame
+
     const labels = fields.filter((field) => field.kind === 'string' && field !== names && field !== values)
-    const made = withinColumnLimit(rowsOf(frame)).map((i) => ({
+    const newColumns = withinColumnLimit(rowsOf(frame)).map((i) => ({
       ...column(String(names.values[i]), [values.values[i]!], values.kind),
       labels: Object.fromEntries(labels.map((field) => [nameOf(field, frame), String(field.values[i] ?? '')])),
     }))
-    return { ...frame, fields: made }
+    return { ...frame, fields: newColumns }
   })

@@ -5,18 +5,29 @@ import { isPresent, type Cell } from '../reduce.ts'
 import { numberAt, rowsOf, shownAs, withRows, type Transform } from './columns.ts'
 import { boolean, number, record, records, text, type Options } from './options.ts'
 
-/** Empty cells and NaN come last in both directions. @param isNatural `a2` precedes `a10`. */
+/**
+ * The numbers of the rows, in sorted order. Empty cells and NaN come last in both directions.
+ * @param isNatural `a2` precedes `a10`.
+ */
 export function orderOf(values: readonly Cell[], isDescending: boolean, isNatural = true): readonly number[] {
   const collator = new Intl.Collator('en', { sensitivity: 'base', numeric: isNatural })
+const ascending = (a: Cell, b: Cell): number => {
+if (typeof a === 'number' && typeof b === 'number') return a - b
+const emptyTextLast = Number(a === '') - Number(b === '')
+return emptyTextLast || collator.compare(String(a), String(b))
+}
   const compare = (a: Cell, b: Cell): number => {
     if (!isPresent(a) || !isPresent(b)) return Number(isPresent(b)) - Number(isPresent(a))
-    const found =
-      typeof a === 'number' && typeof b === 'number'
-        ? a - b
-        : Number(a === '') - Number(b === '') || collator.compare(String(a), String(b))
-    return isDescending ? -found : found
+return isDescending ? -ascending(a, b) : ascending(a, b)
   }
+
   return values.map((_, i) => i).sort((a, b) => compare(values[a]!, values[b]!) || a - b)
+}
+
+/** The value by which an empty cell of this column is sorted. */
+function emptyValueOf({ kind, isEmptyZero }: Field): Cell {
+if (kind === 'string') return ''
+return isEmptyZero === true ? 0 : null
 }
 
 export const sortBy: Transform = (frames, options) => {
@@ -24,15 +35,9 @@ export const sortBy: Transform = (frames, options) => {
   return frames.map((frame) => {
     const by = frame.fields[number(index) ?? -1] ?? shownAs(text(field), frame)
     if (by === undefined) return frame
-    const empty = by.kind === 'string' ? '' : by.isEmptyZero === true ? 0 : null
-    return withRows(
-      frame,
-      orderOf(
-        by.values.map((value) => value ?? empty),
-        boolean(desc),
-        false,
-      ),
-    )
+
+const values = by.values.map((value) => value ?? emptyValueOf(by))
+return withRows(frame, orderOf(values, boolean(desc), false))
   })
 }
 
@@ -73,10 +78,11 @@ export const filterByValue: Transform = (frames, options) =>
       config: record(config),
     }))
     if (filters.length === 0) return frame
-    const matches = (row: number): boolean =>
-      filters[options['match'] === 'all' ? 'every' : 'some'](({ field, config }) => meets(field, row, config))
-    return withRows(
-      frame,
-      rowsOf(frame).filter((row) => matches(row) !== (options['type'] === 'exclude')),
-    )
+
+const matches = (row: number): boolean => {
+const isMet = ({ field, config }: (typeof filters)[number]): boolean => meets(field, row, config)
+return options['match'] === 'all' ? filters.every(isMet) : filters.some(isMet)
+}
+const isKept = (row: number): boolean => (options['type'] === 'exclude' ? !matches(row) : matches(row))
+return withRows(frame, rowsOf(frame).filter(isKept))
   })

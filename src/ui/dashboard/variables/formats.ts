@@ -6,6 +6,7 @@ import { dateText } from '../../time/date-format.ts'
 export type Values = Readonly<{ name: string; values: readonly string[]; isList: boolean }>
 type Format = (given: Values, parameters: readonly string[]) => string
 
+/** Also encodes the reserved characters of RFC 3986 that JavaScript leaves as they are. */
 const strictly = (encoded: string): string =>
   encoded.replace(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`)
 const component = (text: string): string => strictly(encodeURIComponent(text))
@@ -45,6 +46,8 @@ export const formats: Readonly<Record<Exclude<VariableFormat, 'text'>, Format>> 
     const ms = Number.parseInt(values.join())
     const pattern = parameters.join(':') || 'iso'
     if (pattern === 'iso') return new Date(ms).toJSON() ?? 'NaN'
-    return pattern === 'ms' ? String(ms) : pattern === 'seconds' ? String(Math.round(ms / 1000)) : dateText(ms, pattern)
+if (pattern === 'ms') return String(ms)
+if (pattern === 'seconds') return String(Math.round(ms / 1000))
+return dateText(ms, pattern)
   },
 }

@@ -22,6 +22,7 @@ export type Held = Readonly<{
 export type Scope = Readonly<Record<string, Held | string>>
 
 /**
+ * The selected values: those of the page's address, or else those saved in the file, or else the first option.
  * @param address values in the address; null if there are none.
  * @param mustExist ignores values of the address that are not among the options,
  *   because a variable that determines the options has changed.
@@ -33,26 +34,26 @@ export function chosenOf(
   mustExist = false,
 ): readonly string[] {
   const { kind, current, hasAll, isMulti } = variable
-  if (kind === 'text' || kind === 'constant')
-    return [
-      (kind === 'text' ? (address?.[0] ?? (current[0] || undefined)) : undefined) ??
-        (variable.query || (current[0] ?? '')),
-    ]
-  const isThere = (value: string): boolean =>
-    value === allValue
-      ? hasAll
-      : value.startsWith('$__auto')
-        ? variable.auto !== null
-        : options.some((one) => one.value === value)
+if (kind === 'text') return [address?.[0] ?? (current[0] || variable.query)]
+if (kind === 'constant') return [variable.query || (current[0] ?? '')]
   if (kind === 'filters') return address === null ? current : address.filter((value) => value !== '')
+
+const isOffered = (value: string): boolean => {
+if (value === allValue) return hasAll
+if (value.startsWith('$__auto')) return variable.auto !== null
+return options.some((option) => option.value === value)
+}
+
   if (address !== null && address.length > 0) {
     if (address.some((value) => value === allValue || value === 'All') && hasAll) return [allValue]
-    const kept = mustExist ? address.filter(isThere) : address
+    const kept = mustExist ? address.filter(isOffered) : address
     if (kept.length > 0) return isMulti ? kept : kept.slice(0, 1)
   }
-  const known = current.filter(isThere)
+
+  const known = current.filter(isOffered)
   if (known.includes(allValue)) return [allValue]
   if (known.length > 0) return isMulti ? known : known.slice(0, 1)
+
   if (hasAll) return [allValue]
   return options.slice(0, 1).map(({ value }) => value)
 }
@@ -74,13 +75,11 @@ export const valuesOf = ({ options, chosen }: Held): readonly string[] =>
 
 /** The filters of the dashboard and of these variables of sections, in the form of addresses. */
 export const allFilters = (scope: Scope, ofSections: readonly string[]): readonly string[] =>
-  Object.values(scope).flatMap((held) =>
-    typeof held === 'string' ||
-    held.variable.kind !== 'filters' ||
-    (held.variable.isOfSection && !ofSections.includes(held.variable.name))
-      ? []
-      : held.chosen,
-  )
+Object.values(scope).flatMap((held) => {
+if (typeof held === 'string' || held.variable.kind !== 'filters') return []
+const isOfOtherSection = held.variable.isOfSection && !ofSections.includes(held.variable.name)
+return isOfOtherSection ? [] : held.chosen
+})
 
 /** The value as it is shown to users. */
 export function shownText(held: Held | string): string {
@@ -92,16 +91,18 @@ export function shownText(held: Held | string): string {
 
 /** Names of all variables that a text uses. */
 export const namesIn = (text: string): readonly string[] =>
-  Array.from(text.matchAll(reference), ([, a, b, , c]) => (a ?? b ?? c)!)
+  Array.from(text.matchAll(reference), ([, bare, bracketed, , braced]) => (bare ?? bracketed ?? braced)!)
 
 /** Replaces variables. Unknown ones stay unchanged. @param plain for those without a format. */
 function replaced(text: string, scope: Scope, plain: (held: Held) => string): string {
+// The three forms are `$name`, `[[name:format]]` and `${name.field:format}`
   return text.replace(
     reference,
-    (whole: string, a?: string, b?: string, format1?: string, c?: string, field?: string, format2?: string) => {
-      const name = `${c}.${field}` in scope ? `${c}.${field}` : (a ?? b ?? c)!
-      const format = format1 ?? format2
+    (whole: string, bare?: string, bracketed?: string, bracketedFormat?: string, braced?: string, field?: string, bracedFormat?: string) => {
+      const name = `${braced}.${field}` in scope ? `${braced}.${field}` : (bare ?? bracketed ?? braced)!
+      const format = bracketedFormat ?? bracedFormat
       if (!Object.hasOwn(scope, name)) return whole
+
       if (format !== undefined) return formatted(name, format, scope)
       const held = scope[name]!
       return typeof held === 'string' ? held : plain(held)
@@ -149,8 +150,10 @@ function forRegex(held: Held, scope: Scope, quote: string): string {
   const { variable, chosen } = held
   if (chosen[0] === allValue && variable.allValue !== '')
     return interpolated(variable.allValue, without(scope, variable.name), quote)
+
   const values = valuesOf(held).map((value) => escapedText(escapedRegex(value), quote))
-  return values.length === 1 ? values[0]! : values.length === 0 && chosen.length === 0 ? '' : `(${values.join('|')})`
+if (values.length === 0 && chosen.length === 0) return ''
+return values.length === 1 ? values[0]! : `(${values.join('|')})`
 }
 
 const without = (scope: Scope, name: string): Scope =>
@@ -167,11 +170,13 @@ const onlyVariable = /^(?:\$\w+|\$\{\w+\}|\[\[\w+\]\])$/
 export function inExpression(text: string, scope: Scope): string {
   return text.replace(tokens, (token: string, operator: string = '', space: string = '', literal?: string) => {
     if (literal === undefined) return interpolated(token, scope, '')
+
     const quote = literal[0]!
     const content = literal.slice(1, -1)
     const printed = (comparison: string, value: string): string => `${comparison}${space}${quote}${value}${quote}`
     const held = operator !== '' && onlyVariable.test(content) ? scope[namesIn(content)[0]!] : undefined
     if (typeof held !== 'object' || !isForRegex(held)) return printed(operator, interpolated(content, scope, quote))
+
     // Grafana escapes even a single value as a pattern, so it would find nothing if the value has a dot
     if (held.chosen[0] !== allValue && held.chosen.length === 1)
       return printed(operator, escapedText(held.chosen[0]!, quote))
@@ -193,12 +198,15 @@ function formatted(name: string, format: string, scope: Scope): string {
   const held = scope[name]!
   const [id = '', ...parameters] = format.split(':')
   if (id === 'text') return name === '__from' || name === '__to' ? timeText(Number(held)) : shownText(held)
+
   const known = Object.hasOwn(formats, id) ? (id as keyof typeof formats) : 'glob'
   const write = (values: readonly string[], isList = false): string =>
     formats[known]({ name, values, isList }, parameters)
+
   // The parameters of an address are encoded already
   if (typeof held === 'string') return name === '__url_time_range' || name === '__all_variables' ? held : write([held])
   if (id === 'queryparam') return write(held.chosen)
+
   const isAll = held.chosen[0] === allValue
   if (!isAll || held.variable.allValue === '') return write(valuesOf(held), isAll || held.variable.isMulti)
   const custom = inExpression(held.variable.allValue, without(scope, name))

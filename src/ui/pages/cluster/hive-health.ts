@@ -33,10 +33,27 @@ export function shardHealth(
 ): readonly ShardHealth[] {
   const members = currentNodes({ nodes })
   const reportsByShard = Map.groupBy(reports, ({ shard }) => shard)
+
   return shards.map(({ ready, copying }, number) => {
     const own = reportsByShard.get(number) ?? []
-    const replicaOn = ({ name, number: id, alive }: ClusterNodeStatus): Omit<ReplicaHealth, 'node'> => {
-      const report = own.find(({ node }) => node === id)
+    const holders = members.filter(({ name }) => ready.includes(name) || copying.includes(name))
+    const liveCount = holders.filter(({ name, alive }) => alive && ready.includes(name)).length
+const replicas = holders.map((holder) => {
+const report = own.find(({ node }) => node === holder.number)
+return { node: holder.name, ...replicaHealth(holder, ready, report) }
+})
+return { number, state: shardState(liveCount, copies, own), liveCount, replicas }
+})
+}
+
+function shardState(liveCount: number, wantedCount: number, reports: readonly ReplicaStatus[]): ShardHealth['state'] {
+if (liveCount === 0) return 'unavailable'
+if (liveCount < wantedCount) return 'short'
+return reports.some(({ isDamaged }) => isDamaged === true) ? 'damaged' : 'healthy'
+}
+
+/** @param ready the names of the nodes with an in-sync replica. */
+function replicaHealth({ name, alive }: ClusterNodeStatus, ready: readonly string[], report: ReplicaStatus | undefined): Omit<ReplicaHealth, 'node'> {
       if (!alive) return { kind: 'bad', note: 'down' }
       if (report?.isDamaged === true) return { kind: 'bad', note: 'needs a repair' }
       if (!ready.includes(name)) return { kind: 'waiting', note: 'copying' }
@@ -45,14 +62,3 @@ export function shardHealth(
         ? { kind: 'good', note: '' }
         : { kind: 'waiting', note: `${countText(report.behind)} behind` }
     }
-    const holders = members.filter(({ name }) => ready.includes(name) || copying.includes(name))
-    const liveCount = holders.filter(({ name, alive }) => alive && ready.includes(name)).length
-    const isDamaged = own.some((report) => report.isDamaged === true)
-    return {
-      number,
-      state: liveCount === 0 ? 'unavailable' : liveCount < copies ? 'short' : isDamaged ? 'damaged' : 'healthy',
-      liveCount,
-      replicas: holders.map((node) => ({ node: node.name, ...replicaOn(node) })),
-    }
-  })
-}

@@ -54,7 +54,7 @@ it.each([
   ],
   ['nothing', null, { noValue: '–' }, { text: '–' }],
 ])('%s', (_, value, display, expected) => {
-  expect(shownValue(value, display, { min: 0, max: 30 }, 0, 'light', 1)).toMatchObject(expected)
+  expect(shownValue(value, display, { range: { min: 0, max: 30 }, index: 0, theme: 'light' })).toMatchObject(expected)
 })
 
 it.each(['light', 'dark'])('the colours of series need no correction in the %s theme', (theme) => {
