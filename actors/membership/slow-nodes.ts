@@ -10,6 +10,7 @@ import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Membership } from './membership.ts'
 import { RoundTrips } from './round-trips.ts'
+import { nextWaitMs } from '../../src/base/back-off.ts'
 
 type LocalNode = Pick<Membership, 'number' | 'table' | 'isAlive' | 'isPartitioned'>
 
@@ -106,7 +107,7 @@ export class SlowNodes {
     if (this.#slowChecks >= checksLeast) {
       if (this.#ownPart === undefined) {
         const isRelapse = nowMs - this.#recoveredMs < recoveryMs.max
-        this.#recoveryMs = isRelapse ? Math.min(2 * this.#recoveryMs, recoveryMs.max) : recoveryMs.first
+        this.#recoveryMs = isRelapse ? nextWaitMs(this.#recoveryMs, recoveryMs.max) : recoveryMs.first
         this.#logger.warn(
           { part, recovery_ms: this.#recoveryMs },
           'This node is much slower than the others, and offers them its work',

@@ -19,6 +19,7 @@ import { isNoResponse, type NatsLink } from './link.ts'
 import { refusal } from './problem.ts'
 import { decodeRecord, recordMessageBytesMax } from './record.ts'
 import { errorCodeOf } from './streams.ts'
+import { nextWaitMs } from '../../src/base/back-off.ts'
 
 export type FeedOptions = Readonly<{
   link: NatsLink
@@ -226,7 +227,7 @@ export class Feed {
       round.missingMs = isMissing ? round.missingMs + (isLate ? 0 : pollEveryMs) : 0
       const isUnresponsive = nowMs - round.heardMs >= (round.isIdle ? idleUnresponsiveMsMax : unresponsiveMsMax)
       if (round.left === 0 || (!isUnresponsive && round.missingMs < this.#missingMsMax)) return this.#listen(round)
-      this.#missingMsMax = Math.min(missingMsMost, this.#missingMsMax * 2)
+      this.#missingMsMax = nextWaitMs(this.#missingMsMax, missingMsMost)
       this.#begin()
     })
   }

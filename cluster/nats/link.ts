@@ -25,6 +25,7 @@ import { FullStorage } from './full-storage.ts'
 import { hiveNames } from './names.ts'
 import { connectionProblem } from './problem.ts'
 import { connectToNats } from './transport.ts'
+import { nextWaitMs } from '../../src/base/back-off.ts'
 
 /** Oldest supported version of the server: it has direct reads, and consumers with names. Debian 12 has 2.9.10. */
 const versionMin = [2, 9] as const
@@ -111,7 +112,7 @@ export class NatsLink {
   async request<T>(request: (manager: JetStreamManager) => Promise<T>): Promise<T> {
     const { clock } = this.options
     const startMs = clock.monotonicMs()
-    for (let waitMs = 20; ; waitMs *= 2) {
+    for (let waitMs = 20; ; waitMs = nextWaitMs(waitMs)) {
       try {
         return await request(this.manager)
       } catch (thrown) {
@@ -159,7 +160,7 @@ export class NatsLink {
   async store(subject: string, message: Uint8Array, headers?: MsgHdrs): Promise<StoreResponse | null> {
     const { clock } = this.options
     const startMs = clock.monotonicMs()
-    for (let waitMs = 20; this.connected; waitMs *= 2) {
+    for (let waitMs = 20; this.connected; waitMs = nextWaitMs(waitMs)) {
       const response = await this.#responses!.request(subject, message, responseMs, headers)
       if (response !== null) {
         const result = response.json<StoreResponse>()

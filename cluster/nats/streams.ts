@@ -12,6 +12,7 @@ import {
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { isNoResponse, type NatsLink } from './link.ts'
 import { refusal } from './problem.ts'
+import { nextWaitMs } from '../../src/base/back-off.ts'
 
 const streamNotFound = 10059
 /** The error code if another stream has the subjects, or if two nodes create the same stream at the same time. */
@@ -131,7 +132,7 @@ export class Streams {
     let why: unknown = new Error('it has no leader yet')
     let config = wanted
     try {
-      for (let waitMs = 10; ; waitMs = Math.min(waitMs * 2, 250)) {
+      for (let waitMs = 10; ; waitMs = nextWaitMs(waitMs, 250)) {
         const { streams } = this.#link.manager
         const found = await orNull(streams.info(name))
         if (found !== null && (found.cluster === undefined || (found.cluster.leader ?? '') !== '')) {

@@ -1,12 +1,24 @@
-// How long to wait before a failed actor is started again: the wait doubles from failure to failure up to a cap, with
-// jitter, so that actors that failed together do not restart together.
+// How long to wait before another attempt: the wait doubles from failure to failure, up to a cap.
 import type { Rng } from './rng.ts'
+
+/** Without `maxMs`, the caller limits the attempts or their total time. */
+export type BackOff = Readonly<{ firstMs: number; maxMs?: number }>
 
 /** After `quietMs` without a failure the next one counts as the first. */
 export type RestartPolicy = Readonly<{ firstMs: number; maxMs: number; quietMs: number }>
 export const restartDefault: RestartPolicy = { firstMs: 250, maxMs: 60_000, quietMs: 60_000 }
 
-/** Returns between half and all of the doubled wait. @param failures failures in a row before this one. */
-export function backOffMs(policy: RestartPolicy, failures: number, random: Pick<Rng, 'next'>): number {
-  return Math.min(policy.maxMs, policy.firstMs * 2 ** failures) * (0.5 + random.next() / 2)
+/** The wait without jitter. @param failures failures in a row before this one. */
+export function doubledWaitMs({ firstMs, maxMs = Infinity }: BackOff, failures: number): number {
+return Math.min(maxMs, firstMs * 2 ** failures)
+}
+
+/** For callers that keep the last wait instead of a count, for example because a `Retry-After` may replace it. */
+export function nextWaitMs(lastMs: number, maxMs = Infinity): number {
+return Math.min(maxMs, lastMs * 2)
+}
+
+/** Between half and all of the doubled wait, so that actors that failed together do not restart together. */
+export function backOffMs(policy: BackOff, failures: number, random: Pick<Rng, 'next'>): number {
+return doubledWaitMs(policy, failures) * (0.5 + random.next() / 2)
 }

@@ -9,6 +9,7 @@ import type { Clock } from '../ports/clock.ts'
 import type { HttpResponse, HttpClient, HttpRequest } from '../ports/http.ts'
 import { redactUrl } from '../model/net/url.ts'
 import { pause } from '../ports/pause.ts'
+import { doubledWaitMs } from '../base/back-off.ts'
 
 type More = Partial<Pick<HttpRequest, 'method' | 'headers' | 'body' | 'unixSocket' | 'timeoutMs'>>
 
@@ -83,7 +84,7 @@ function retryWaitMs({ status, headers }: HttpResponse, retries: number, nowMs: 
     retryAfterMs(headers['retry-after'] ?? '', nowMs)
   if (waitMs > retryWaitMsMax) return null
   if (waitMs > 0) return waitMs
-  return status === 429 ? firstWaitMs * 2 ** retries : null
+  return status === 429 ? doubledWaitMs(backOff, retries) : null
 }
 
 /** Parses a response as JSON without checking that it is a T. Throws DISCOVERY, with `whose` in the message. */
@@ -101,7 +102,7 @@ export function parseJson<T>(body: Uint8Array, whose: string): T {
 }
 
 const triesMax = 3
-const firstWaitMs = 500
+const backOff = { firstMs: 500 }
 
 /** Retries with increasing waits if a server fails, or limits the rate with a status of its own. */
 export async function withRetries<T>(clock: Clock, attempt: () => Promise<T>): Promise<T> {
@@ -113,7 +114,7 @@ export async function withRetries<T>(clock: Clock, attempt: () => Promise<T>): P
       const isBusy = status >= 500 || (status === 400 && /throttl|too ?many ?requests/i.test(messageOf(thrown)))
       if (!isBusy || tries === triesMax) throw thrown
     }
-    await clock.sleep(firstWaitMs * 2 ** (tries - 1))
+    await clock.sleep(doubledWaitMs(backOff, tries - 1))
   }
 }
 

@@ -6,6 +6,7 @@ import { labelsFrom } from '../model/labels.ts'
 import type { MetricType } from '../model/metadata.ts'
 import { encodeWriteV1, type SentMetadata } from '../../protocols/remote/write-encode.ts'
 import type { MetricRegistry } from './client/registry.ts'
+import { doubledWaitMs } from '../base/back-off.ts'
 
 export type SendOptions = Readonly<{
   headers?: Readonly<Record<string, string>>
@@ -141,7 +142,7 @@ export class RemoteWriter {
         const isRetryable =
           thrown instanceof SendError && (thrown.status === 0 || thrown.status === 429 || thrown.status >= 500)
         if (!isRetryable || tried === retriesMax) throw thrown
-        await new Promise((resolve) => setTimeout(resolve, 100 * 2 ** tried))
+        await new Promise((resolve) => setTimeout(resolve, doubledWaitMs({ firstMs: 100 }, tried)))
       }
     }
   }

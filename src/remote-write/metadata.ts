@@ -8,6 +8,7 @@ import { encodeWriteV1, type SentMetadata } from '../../protocols/remote/write-e
 import type { EndpointMetrics } from './endpoint-metrics.ts'
 import { post, type PostDependencies } from './post.ts'
 import { Wake } from './wake.ts'
+import { nextWaitMs } from '../base/back-off.ts'
 
 export type MetadataDependencies = PostDependencies &
   Readonly<{
@@ -67,7 +68,7 @@ export class MetadataSender {
       metrics.of(all.metadataRetried).inc(entries.length)
       const waitMs = outcome.afterMs > 0 ? outcome.afterMs : backOffMs
       await this.#wake.wait(waitMs)
-      backOffMs = Math.min(maxBackoffMs, waitMs * 2)
+      backOffMs = nextWaitMs(waitMs, maxBackoffMs)
     }
   }
 

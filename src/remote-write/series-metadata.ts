@@ -4,6 +4,7 @@
 import type { MetricType } from '../model/metadata.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { SentMetadata } from '../../protocols/remote/write-encode.ts'
+import { nextWaitMs } from '../base/back-off.ts'
 
 /** The suffixes that series may have in addition to their family's name. */
 const suffixes: Readonly<Record<string, readonly MetricType[]>> = {
@@ -100,7 +101,7 @@ export class SeriesMetadata {
     const done = (): void => {
       this.#asking = null
       this.#askedMs = clock.monotonicMs()
-      this.#waitMs = Math.min(everyMs, this.#waitMs * 2)
+      this.#waitMs = nextWaitMs(this.#waitMs, everyMs)
     }
     this.#asking ??= metadata().then((all) => {
       for (const one of all) {

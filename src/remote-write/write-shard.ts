@@ -25,6 +25,7 @@ import { spanMs, type Pace } from './pace.ts'
 import { later, type Mark, type Positions } from './positions.ts'
 import { post } from './post.ts'
 import { Wake } from './wake.ts'
+import { nextWaitMs } from '../base/back-off.ts'
 
 /**
  * The requests of a batch, in the order in which they are sent. `old` samples are far behind other series, but in order
@@ -351,7 +352,7 @@ export class WriteShard {
       if (this.#stopping) return false
       await this.#hurry.wait(waitMs)
       if (this.#stopping) return false
-      backOffMs = Math.min(maxBackoffMs, waitMs * 2)
+      backOffMs = nextWaitMs(waitMs, maxBackoffMs)
     }
     return false
   }

@@ -4,6 +4,7 @@ import { refusedRetryMs, type AppendResult } from '../model/appender.ts'
 import { causeText } from '../model/series-limits.ts'
 import type { BodyBuffer } from '../ports/body-buffer.ts'
 import { BodyWatch, type ScrapeMemory } from './scrape-memory.ts'
+import { nextWaitMs } from '../base/back-off.ts'
 
 /**
  * In a rollout, room appears a few scrapes after the first refusal, when the old targets have ended. So the wait begins
@@ -52,7 +53,7 @@ export class TargetLimits {
       this.refusal = causeText(firstOverLimit.cause)
       if (this.#retryMs === Infinity) {
         this.#retryMs = nowMs + this.#waitMs
-        this.#waitMs = Math.min(2 * this.#waitMs, refusedRetryMs)
+        this.#waitMs = nextWaitMs(this.#waitMs, refusedRetryMs)
       }
       this.#setRefused(overLimit)
     } else if (!pending) {

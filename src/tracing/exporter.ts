@@ -14,6 +14,7 @@ import { defaultHttpClientOptions, defaultTlsOptions } from '../model/http-optio
 import { redactUrl } from '../model/net/url.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { Http, HttpClient } from '../ports/http.ts'
+import { nextWaitMs } from '../base/back-off.ts'
 
 export type ExporterDependencies = Readonly<{
   clock: Clock
@@ -116,7 +117,7 @@ export class SpanExporter {
     const { clock, logger, counts, resource } = this.#deps
     const body = encodeSpans(resource, scope, batch)
     const startedMs = clock.monotonicMs()
-    for (let waitMs = firstWaitMs; ; waitMs = Math.min(waitMs * 2, waitMsMax)) {
+    for (let waitMs = firstWaitMs; ; waitMs = nextWaitMs(waitMs, waitMsMax)) {
       const failure = await this.#post(body).catch((thrown: unknown): Failure => ({
         why: messageOf(thrown),
         mayRetry: true,

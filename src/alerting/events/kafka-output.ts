@@ -10,6 +10,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { KafkaFailure, KafkaProducer, KafkaRecord, OpenKafkaProducer } from '../../ports/kafka.ts'
 import { eventProtobuf } from './event-protobuf.ts'
 import type { EventOutput, KafkaOutputOptions } from './output.ts'
+import { doubledWaitMs } from '../../base/back-off.ts'
 
 /** Wait before a batch is sent, because events often come in groups. */
 const lingerMs = 5
@@ -102,7 +103,7 @@ export class KafkaOutput implements EventOutput {
       if (failure.isPermanent || this.#isOver) return onLost(records.length, failure)
       onRetry(failure)
       logger.warn({ output: this.name, attempt, err: failure.message }, 'Events cannot be sent, will retry later')
-      await clock.sleep(Math.min(retryMs * 2 ** (attempt - 1), retryMsMax))
+      await clock.sleep(doubledWaitMs({ firstMs: retryMs, maxMs: retryMsMax }, attempt - 1))
       if (this.#isOver) return onLost(records.length, failure)
     }
   }

@@ -11,6 +11,7 @@ import type { Clock, Timer } from '../../ports/clock.ts'
 import type { Http, HttpClient } from '../../ports/http.ts'
 import { withoutCredentials } from '../../model/net/url.ts'
 import type { EventOutput, WebhookOutputOptions } from './output.ts'
+import { doubledWaitMs } from '../../base/back-off.ts'
 
 /** Most events that wait, unless one batch takes more. */
 const waitingMax = 1_024
@@ -112,7 +113,7 @@ export class WebhookOutput implements EventOutput {
       if (problem === null) return
       if (attempt >= attemptsMax || this.#over.aborted) return this.#onLost(this.name, events.length, problem)
       this.#deps.logger.warn({ output: this.name, attempt, err: problem }, 'Events cannot be sent, will retry later')
-      await this.#deps.clock.sleep(Math.min(retryMs * 2 ** (attempt - 1), retryMsMax))
+      await this.#deps.clock.sleep(doubledWaitMs({ firstMs: retryMs, maxMs: retryMsMax }, attempt - 1))
     }
   }
 

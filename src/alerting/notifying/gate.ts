@@ -5,6 +5,7 @@
 import type { Cancellation } from '../../base/cancel.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import { assert } from '../../base/assert.ts'
+import { doubledWaitMs } from '../../base/back-off.ts'
 
 /** Notifications sent at a time, so that a thousand groups that are due together do not open a thousand connections. */
 const inFlightMax = 64
@@ -101,7 +102,7 @@ export class Gate {
 
   /** The receiver asks for a pause. @param forMs length of the pause; null if the receiver does not say. */
   close(forMs: number | null): void {
-    const ownMs = Math.min(closedMsOwnMax, closedMsFirst * 2 ** this.#consecutivePauses)
+    const ownMs = doubledWaitMs({ firstMs: closedMsFirst, maxMs: closedMsOwnMax }, this.#consecutivePauses)
     const untilMs = this.#clock.monotonicMs() + Math.min(closedMsMax, forMs ?? ownMs)
     this.#closedUntilMs = Math.max(this.#closedUntilMs, untilMs)
     if (!this.#isClosed && this.#passed === 0) this.#consecutivePauses++

@@ -27,6 +27,7 @@ import {
 import { statusText } from '../../scrape/status-text.ts'
 import { serverOf } from './api-client.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
+import { doubledWaitMs } from '../../base/back-off.ts'
 
 export type PushOptions = Readonly<{
   url: string
@@ -147,7 +148,8 @@ async function send(
         : new Error(`server returned HTTP status ${statusText(response.status)}: ${decodeJsonText(response.body)}`)
     }
     const retryAfterMs = response instanceof Error ? 0 : (Number(response.headers['retry-after'] ?? 0) || 0) * 1000
-    await io.sleep(Math.min(longestRetryMs, firstRetryMs * 2 ** attempt) + Math.min(retryAfterMs, retryAfterMaxMs))
+    const waitMs = doubledWaitMs({ firstMs: firstRetryMs, maxMs: longestRetryMs }, attempt)
+await io.sleep(waitMs + Math.min(retryAfterMs, retryAfterMaxMs))
   }
 }
 

@@ -17,6 +17,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { HttpClient } from '../../ports/http.ts'
 import { pause } from '../../ports/pause.ts'
 import { LineReader } from './json-lines.ts'
+import { nextWaitMs } from '../../base/back-off.ts'
 
 /** The fields that every object of the API has. */
 export type RawObject = Readonly<{
@@ -163,7 +164,7 @@ export class Collection<T> {
       if (clock.monotonicMs() - started >= steadyMs) retryMs = retryMsMin
       else {
         await pause(clock, retryMs, signal)
-        retryMs = Math.min(retryMsMax, retryMs * 2)
+        retryMs = nextWaitMs(retryMs, retryMsMax)
       }
     }
   }

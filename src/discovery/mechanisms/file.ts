@@ -16,6 +16,7 @@ import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
 import { glob } from '../glob.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { parseTargetGroups } from '../target-file.ts'
+import { nextWaitMs } from '../../base/back-off.ts'
 
 const pattern = /^[^*]*(\*[^/]*)?\.(json|yml|yaml|JSON|YML|YAML)$/
 
@@ -165,7 +166,7 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
         isRetrying = true
         timer?.cancel()
         timer = clock.after(Math.min(retryMs, options.refreshIntervalMs), round)
-        retryMs *= 2
+        retryMs = nextWaitMs(retryMs)
       }
       const changed = (): void => {
         settle ??= clock.after(settleMs, () => {

@@ -15,6 +15,7 @@ import type { Found } from '../zookeeper/tree.ts'
 import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { hostPort, keyed, targetLabels } from '../meta-labels.ts'
 import { pause } from '../../ports/pause.ts'
+import { nextWaitMs } from '../../base/back-off.ts'
 
 const fields = { servers: always(list(address())), paths: always(list(text())), timeout: field(duration(), 10_000) }
 const check =
@@ -179,7 +180,7 @@ function zookeeperDiscovery(
         failed('', messageOf(thrown), 'Error following ZooKeeper')
       }
       await pause(clock, waitMs, stopped.signal)
-      waitMs = Math.min(retryMsMax, waitMs * 2)
+      waitMs = nextWaitMs(waitMs, retryMsMax)
     }
   }
   return { start: (emit) => void run(emit), stop: () => stopped.abort() }

@@ -6,6 +6,7 @@ import { redactUrl } from '../../model/net/url.ts'
 import type { BucketTransport } from '../../config/objstore/http.ts'
 import type { HttpResponse, HttpClient, HttpRequest } from '../../ports/http.ts'
 import { errorIn, readTimeoutMs, type BucketPorts, type ObjectRequest } from './requests.ts'
+import { doubledWaitMs } from '../../base/back-off.ts'
 
 type Operation = Readonly<{
   /** For messages: `cannot ‹verb› ‹what›`. */
@@ -92,7 +93,7 @@ export class BucketClient {
       } catch (thrown) {
         failure = failureOfTransport(thrown)
       }
-      const waitMs = Math.min(delayMs * 2 ** (attempt - 1), delayMsMax)
+      const waitMs = doubledWaitMs({ firstMs: delayMs, maxMs: delayMsMax }, attempt - 1)
       if (!failure.isTransient || attempt++ >= attempts || this.#isClosed || clock.monotonicMs() + waitMs >= untilMs)
         throw new PromhiveError(failure.code, `cannot ${verb} ${what}: ${failure.why}`, failure.detail, failure.cause)
       await untilCancelled(clock.sleep(waitMs), request.signal)

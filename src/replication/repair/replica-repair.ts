@@ -21,6 +21,7 @@ import { repairOperations } from '../../storage/shared/repair-operations.ts'
 import type { BlockImports, BlockImportsDependencies } from './block-imports.ts'
 import { ReplicaComparison, type ReplicaComparisonDependencies } from './replica-comparison.ts'
 import { repairingNodes } from '../../../protocols/bus/older-members.ts'
+import { doubledWaitMs } from '../../base/back-off.ts'
 
 export type ReplicaRepairDependencies = BlockImportsDependencies &
   ReplicaComparisonDependencies &
@@ -165,7 +166,7 @@ export class ReplicaRepair {
     }
     progress.attempts = isDone ? 0 : progress.attempts + 1
     progress.dueMs =
-      clock.monotonicMs() + (isDone ? compareEveryMs : Math.min(retryMsMax, 2 ** progress.attempts * (pollEveryMs / 4)))
+      clock.monotonicMs() + (isDone ? compareEveryMs : doubledWaitMs({ firstMs: pollEveryMs / 4, maxMs: retryMsMax }, progress.attempts))
     progress.isBusy = false
   }
 
