@@ -10,6 +10,8 @@ import type { Loss, RepairRequest, TimeSpan } from './repair-messages.ts'
 import type { VerificationAction } from '../http/verification-responses.ts'
 import type { HiddenAppends } from './append-report.ts'
 import type { BatchDeletion, DeletionRequest } from './batch-parts.ts'
+import { queryFailureDetail, type QueryFailureDetail } from '../../src/base/query-failure.ts'
+import { olderFailureDetail } from './older-failures.ts'
 
 /** Relative to the node's route prefix. */
 export const peerPath = '/promhive/peer'
@@ -272,7 +274,7 @@ export const decodePeerRequest = (bytes: Uint8Array) => decodePeerMessage(bytes)
  * `isWaitingForMemory`: the request may succeed once other queries on that node have ended. `losses`: why a replica
  * refuses.
  */
-export type PeerFailure = Readonly<{ code: ErrorCode; message: string; isWaitingForMemory?: boolean; losses?: unknown }>
+export type PeerFailure = Readonly<{ code: ErrorCode; message: string; isWaitingForMemory?: boolean; losses?: unknown }> & QueryFailureDetail
 
 export function encodeFailure(thrown: unknown): Uint8Array {
   const code = thrown instanceof PromhiveError ? thrown.code : 'INTERNAL'
@@ -283,10 +285,11 @@ export function encodeFailure(thrown: unknown): Uint8Array {
     message: messageOf(thrown),
     ...(losses !== undefined && { losses }),
     ...(isWaitingForMemory && { isWaitingForMemory }),
+...queryFailureDetail(thrown),
   } satisfies PeerFailure)
 }
 
 export function decodeFailure(bytes: Uint8Array): PromhiveError {
   const { code, message, ...detail } = decodePeerMessage(bytes) as PeerFailure
-  return new PromhiveError(code, message, detail)
+  return new PromhiveError(code, message, { ...olderFailureDetail(code, message), ...detail })
 }

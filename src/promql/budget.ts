@@ -1,6 +1,7 @@
 // Limits the samples, the memory and the time of a query, and notices when it is cancelled.
 import { PromhiveError } from '../base/errors.ts'
 import type { MemoryAccount } from '../base/query-memory/account.ts'
+import type { QueryFailure } from '../base/query-failure.ts'
 
 export type BudgetOptions = Readonly<{
   /** --query.max-samples: samples in memory at the same time. */
@@ -131,11 +132,11 @@ export class Budget {
   /** Checks the number of series that the query's selectors have found, together or alone. */
   checkSeries(count: number): void {
     const { seriesMax = 0 } = this.#options
-    if (seriesMax > 0 && count > seriesMax) throw overCost('load too many series into memory')
+    if (seriesMax > 0 && count > seriesMax) throw overCost('seriesLimit', 'load too many series into memory')
   }
   checkSamplesRead(count: number): void {
     const { samplesReadMax = 0 } = this.#options
-    if (samplesReadMax > 0 && count > samplesReadMax) throw overCost('read too many samples')
+    if (samplesReadMax > 0 && count > samplesReadMax) throw overCost('samplesLimit', 'read too many samples')
   }
   /**
    * To be called in every long loop, with about the number of samples read since the last call.
@@ -170,11 +171,16 @@ function tooManySamples(): PromhiveError {
   return new PromhiveError('QUERY_LIMIT', 'query processing would load too many samples into memory in query execution')
 }
 
-function overCost(what: string): PromhiveError {
-  return new PromhiveError('QUERY_COST_LIMIT', `query would ${what} in query execution`)
+function overCost(queryFailure: QueryFailure, what: string): PromhiveError {
+  return new PromhiveError('QUERY_COST_LIMIT', `query would ${what} in query execution`, { queryFailure })
 }
 
 /** An error of a valid query that cannot be evaluated with these samples. The text is Prometheus' own. */
 export function executionError(text: string): PromhiveError {
   return new PromhiveError('PROMQL_EXECUTION', text)
+}
+
+/** An execution error because series that must differ have the same labels. */
+export function duplicateError(text: string): PromhiveError {
+return new PromhiveError('PROMQL_EXECUTION', text, { queryFailure: 'duplicateSeries' satisfies QueryFailure })
 }

@@ -13,7 +13,7 @@ import {
 } from '../model/labels.ts'
 import type { Annotations } from './annotations.ts'
 import type { BinaryOp, Span, VectorMatching } from './ast.ts'
-import { executionError, type Budget } from './budget.ts'
+import { type Budget, duplicateError } from './budget.ts'
 import { changesMetric, histogramOperation, isComparison, scalarOperation } from './operators.ts'
 import {
   absent,
@@ -118,7 +118,7 @@ class ResultRows {
     return row
   }
   claim(cell: number): void {
-    if (this.vector.presence[cell] !== absent) throw executionError(duplicateText)
+    if (this.vector.presence[cell] !== absent) throw duplicateError(duplicateText)
   }
   setHistogram(row: number, step: number, histogram: NonNullable<HistogramRow[number]>): void {
     const { vector } = this
@@ -390,7 +390,7 @@ class Join {
     const group = printLabels(this.#matchLabels(labels[b]!))
     const [first, second] = [printLabels(labels[a]!), printLabels(labels[b]!)].sort()
     const side = this.#swapped ? 'left' : 'right'
-    throw executionError(
+throw duplicateError(
       `found duplicate series for the match group ${group} on the ${side} hand-side of the operation: [${first}, ${second}]` +
         ';many-to-many matching not allowed: matching labels must be unique on one side',
     )
@@ -484,12 +484,12 @@ class Join {
     const cell = target.matchedBase + k
     if (target.inserted === null) {
       if (this.#matched[cell] === 1)
-        throw executionError(
+throw duplicateError(
           'multiple matches for labels: many-to-one matching must be explicit (group_left/group_right)',
         )
     } else {
       if (target.inserted[k] === 1)
-        throw executionError('multiple matches for labels: grouping labels must ensure unique matches')
+        throw duplicateError('multiple matches for labels: grouping labels must ensure unique matches')
       target.inserted[k] = 1
     }
     this.#matched[cell] = 1

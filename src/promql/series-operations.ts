@@ -3,7 +3,7 @@
 // errors wherever it runs.
 import { multiply } from '../model/histogram-arithmetic.ts'
 import type { BinaryOp, Span, VectorMatching } from './ast.ts'
-import { executionError, type Budget } from './budget.ts'
+import { type Budget, duplicateError } from './budget.ts'
 import { clamp, floatFunction, labelJoin, labelReplace, mapFloats, mapHistograms, round } from './functions/instant.ts'
 import { histogramFunctions } from './functions/quantile.ts'
 import { isRowFunction } from './leaf/row-operations.ts'
@@ -73,7 +73,7 @@ export function withDistinctSeries(vector: Vector, budget: Budget, isStrict = fa
   if (!vector.namesPending || vector.distinctWithoutNames) return vector
   settleNames(vector)
   if (!isStrict && vector.steps !== 1) return mergeDuplicates(vector, budget)
-  if (hasDuplicates(vector, budget)) throw executionError(duplicateText)
+  if (hasDuplicates(vector, budget)) throw duplicateError(duplicateText)
   return vector
 }
 

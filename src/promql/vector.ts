@@ -6,7 +6,6 @@
 //   series 1  values[K … 2K−1]             histograms[series]![step] where presence is 2
 //
 // Rows without samples are removed. A finished vector never changes, so nodes of a plan may share it.
-import { PromhiveError } from '../base/errors.ts'
 import { freeColumn } from '../base/short-lived-columns.ts'
 import { IdList, LabelIds } from '../model/label-ids.ts'
 import { LabelSets } from '../model/label-sets.ts'
@@ -14,6 +13,7 @@ import { labelsKey, type Labels } from '../model/labels.ts'
 import type { Histogram } from '../model/histogram.ts'
 import type { Budget } from './budget.ts'
 import { histogramSize } from '../model/histogram-arithmetic.ts'
+import { duplicateError } from './budget.ts'
 
 export const absent = 0
 export const floatSample = 1
@@ -251,7 +251,7 @@ export function mergeDuplicates(vector: Vector, budget: Budget): Vector {
     for (let k = 0; k < steps; k++) {
       const kind = vector.presence[from + k]!
       if (kind === absent) continue
-      if (out.presence[base + k] !== absent) throw new PromhiveError('PROMQL_EXECUTION', duplicateText)
+      if (out.presence[base + k] !== absent) throw duplicateError(duplicateText)
       out.presence[base + k] = kind
       out.values[base + k] = vector.values[from + k]!
       if (kind === histogramSample) {

@@ -4,6 +4,7 @@ import { PromhiveError } from '../base/errors.ts'
 import type { HistogramMetric, MetricsRegistry, Numbers } from '../base/metrics.ts'
 import type { CostLimits } from './cost-limits.ts'
 import type { SampleCounts } from '../storage/shared/query-protocol.ts'
+import { queryFailureOf } from '../base/query-failure.ts'
 
 const powersOfFour = (first: number): number[] => Array.from({ length: 12 }, (_, i) => first * 4 ** i)
 
@@ -39,7 +40,7 @@ export class CostMetrics {
   failed(thrown: unknown, limits: CostLimits, timeoutMs: number): void {
     if (!(thrown instanceof PromhiveError)) return
     if (thrown.code === 'QUERY_COST_LIMIT')
-      this.#rejected.labels(thrown.message.includes('series') ? 'max_series' : 'max_samples_read').inc()
+      this.#rejected.labels(queryFailureOf(thrown) === 'seriesLimit' ? 'max_series' : 'max_samples_read').inc()
     else if (thrown.code === 'QUERY_TIMEOUT' && limits.durationMaxMs > 0 && timeoutMs === limits.durationMaxMs)
       this.#rejected.labels('max_duration').inc()
   }

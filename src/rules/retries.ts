@@ -1,8 +1,9 @@
 // Repeats the query of a rule whose problem usually ends within seconds. The rule is then evaluated late, but at its
 // original timestamp. A problem that lasts delays its group only once, so that the later alerts of the group keep
 // working.
-import { messageOf, PromhiveError } from '../base/errors.ts'
+import { PromhiveError } from '../base/errors.ts'
 import type { QueryFunction } from './querying.ts'
+import { queryFailureOf } from '../base/query-failure.ts'
 
 type Clock = Readonly<{ sleep(delayMs: number): Promise<void>; monotonicMs(): number }>
 type RetryPolicy = Readonly<{
@@ -19,7 +20,7 @@ type RetryPolicy = Readonly<{
  */
 export const onDuplicates: RetryPolicy = {
   isTransient: (thrown) =>
-    /found duplicate series|multiple matches for labels|metrics with the same labelset/.test(messageOf(thrown)),
+queryFailureOf(thrown) === 'duplicateSeries',
   retriesPartial: false,
   // Together a little longer than senders hold samples back by default (`batch_send_deadline`)
   pauseMs: (attempt) => [250, 750, 1_000, 2_000, 2_500][attempt],

@@ -82,9 +82,9 @@ export type ExpandOptions<E> = Readonly<{
 
 /**
  * The text, or the reason why there is none. `message` starts with `template: …` if the error has a position in the
- * template.
+ * template. `isTooLong`: the output has exceeded its limit, so the template may work with less data.
  */
-export type Expansion = Readonly<{ kind: 'ok'; text: string } | { kind: 'failed'; message: string }>
+export type Expansion = Readonly<{ kind: 'ok'; text: string } | { kind: 'failed'; message: string; isTooLong?: true }>
 
 /** Expands without waiting. Returns null if the template asks a question; then `expand` must be used. */
 export function expandNow<E>(template: Template<E>, options: Omit<ExpandOptions<E>, 'answer'>): Expansion | null {
@@ -147,7 +147,7 @@ function run<E>(
     return { kind: 'ok', text: execution.run(options.data) }
   } catch (thrown) {
     if (thrown instanceof Unanswered) return { kind: 'unanswered', question: thrown.question }
-    if (thrown instanceof ExecutionError) return { kind: 'failed', message: thrown.message }
+    if (thrown instanceof ExecutionError) return { kind: 'failed', message: thrown.message, ...(execution.isTooLong && { isTooLong: true }) }
     // The stack of the process ended before the depth limit was reached
     if (thrown instanceof RangeError)
       return { kind: 'failed', message: `template: ${template.name}: exceeded maximum template depth` }

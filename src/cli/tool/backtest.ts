@@ -168,8 +168,10 @@ function sourceOf(client: ApiClient): Source {
         (await client.request('POST', stepMs === 0 ? '/api/v1/query' : '/api/v1/query_range', parameters)).data,
       )
     } catch (thrown) {
-      const [, why] = /^(?:execution|cost_limit): (.*)/s.exec(messageOf(thrown)) ?? []
-      throw why === undefined ? thrown : new PromhiveError('PROMQL_EXECUTION', why)
+if (!(thrown instanceof PromhiveError)) throw thrown
+const { errorType, error } = thrown.detail
+const isOfQuery = errorType === 'execution' || errorType === 'cost_limit'
+throw isOfQuery ? new PromhiveError('PROMQL_EXECUTION', String(error)) : thrown
     }
   }
 }

@@ -275,7 +275,7 @@ class Hive {
     try {
       return (await this.#client.request('GET', '/api/v1/cluster', [])).data as ClusterStatus
     } catch (thrown) {
-      if (!(thrown instanceof PromhiveError) || !/\b404\b|not found/i.test(thrown.message)) throw thrown
+      if (!(thrown instanceof PromhiveError) || thrown.detail['httpStatus'] !== 404) throw thrown
       throw new PromhiveError(
         'NOT_FOUND',
         'this server is not a member of a hive: it runs without --cluster.nats',

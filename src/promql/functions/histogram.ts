@@ -18,7 +18,7 @@ import {
   withoutMetadata,
   type Vector,
 } from '../vector.ts'
-import { executionError } from '../budget.ts'
+import { duplicateError } from '../budget.ts'
 import type { FunctionContext } from './instant.ts'
 import { ClassicBuckets, nativeFraction, nativeQuantile } from './quantile.ts'
 import type { Histogram } from '../../model/histogram.ts'
@@ -124,7 +124,7 @@ class Output {
   }
   set(row: number, step: number, value: number): void {
     const cell = row * this.vector.steps + step
-    if (this.vector.presence[cell] !== absent) throw executionError(duplicateText)
+    if (this.vector.presence[cell] !== absent) throw duplicateError(duplicateText)
     this.vector.presence[cell] = floatSample
     this.vector.values[cell] = value
   }

@@ -4,7 +4,7 @@
 import { keyPart, labelsKey, labelValue, metricName, printLabels, withLabel, type Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../../model/matching.ts'
-import { executionError } from '../budget.ts'
+import { executionError, duplicateError } from '../budget.ts'
 import {
   absent,
   dropsName,
@@ -75,7 +75,7 @@ export function addInfo(base: Vector, info: Vector, matchers: readonly Matcher[]
         } else row = known
       }
       const target = row * steps + k
-      if (out.presence[target] !== absent) throw executionError(duplicateText)
+      if (out.presence[target] !== absent) throw duplicateError(duplicateText)
       out.presence[target] = kind
       out.values[target] = base.values[cell]!
       if (kind === histogramSample) {
@@ -143,7 +143,7 @@ class InfoSeries {
       const own = values[row * steps + step]!
       const before = values[best * steps + step]!
       if (own === before)
-        throw executionError(
+throw duplicateError(
           `found duplicate series for info metric: existing ${printLabels(labels[best]!)} @ ${before * 1000}, new ${printLabels(labels[row]!)} @ ${own * 1000}`,
         )
       if (own > before) best = row

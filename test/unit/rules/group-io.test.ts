@@ -6,6 +6,7 @@ import { onDuplicates, onIncomplete, onUnavailable, withRetries } from '../../..
 import { WrittenSeriesSet } from '../../../src/rules/written-series.ts'
 import { RecordingAppender, vectorOf } from '../../support/rules.ts'
 import { VirtualClock } from '../../support/virtual-clock.ts'
+import { duplicateError } from '../../../src/promql/budget.ts'
 
 describe('queries', () => {
   function start(given, { places = null, fails = false } = {}) {
@@ -59,7 +60,7 @@ describe('queries', () => {
     {
       name: 'after duplicate series',
       policy: onDuplicates,
-      fail: () => Promise.reject(new Error('found duplicate series')),
+      fail: () => Promise.reject(duplicateError('found duplicate series')),
       waitMs: 6_500,
     },
     { name: 'not after other errors', policy: onDuplicates, fail: () => Promise.reject(new Error('other')), waitMs: 0 },

@@ -43,5 +43,5 @@ export function countedDial(lookup: HostLookup, counts: DialCounts | undefined):
 function reasonOf(error: Error & { code?: string; syscall?: string }): DialFailure {
   if (error.syscall === 'getaddrinfo') return 'resolution'
   if (error.code === 'ECONNREFUSED') return 'refused'
-  return error.code === 'ETIMEDOUT' || error.message.endsWith('i/o timeout') ? 'timeout' : 'unknown'
+  return error.code === 'ETIMEDOUT' ? 'timeout' : 'unknown'
 }
