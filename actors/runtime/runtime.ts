@@ -77,7 +77,9 @@ export class ActorRuntime {
     const { clock, random, logger } = this.#deps
     const { running, messages, refused, restarts, snapshotFailures } = this.#metrics
     snapshotFailures.labels(kind)
-    const [taken, turnedAway, again] = [messages, refused, restarts].map((metric) => metric.labels(kind))
+    const taken = messages.labels(kind)
+const turnedAway = refused.labels(kind)
+const again = restarts.labels(kind)
     return {
       clock,
       machineClock: this.#machineClock,

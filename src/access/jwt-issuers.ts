@@ -89,7 +89,10 @@ class IssuerKeys {
     const known = await lookUp()
     const nowMs = this.#deps.clock.monotonicMs()
     const asksNow = nowMs - this.#askedMs >= (known === null ? fetchEveryMsMin : refreshEveryMs)
-    if (asksNow) [this.#askedMs, this.#isRead] = [nowMs, this.#read()]
+    if (asksNow) {
+this.#askedMs = nowMs
+this.#isRead = this.#read()
+}
     if (known !== null) return known
     const isRead = await this.#isRead
     const key = await lookUp()

@@ -24,11 +24,10 @@ export function allPanels(dashboard: Json): readonly Json[] {
 }
 
 function byPlace(a: Json, b: Json): number {
-  const [one, other] = [a, b].map(({ gridPos }) => gridPos as Json | undefined)
-  const [y, x] = ['y', 'x'].map((name) => (numberOf(one?.[name]) ?? 0) - (numberOf(other?.[name]) ?? 0)) as [
-    number,
-    number,
-  ]
+  const one = a['gridPos'] as Json | undefined
+const other = b['gridPos'] as Json | undefined
+  const y = (numberOf(one?.['y']) ?? 0) - (numberOf(other?.['y']) ?? 0)
+const x = (numberOf(one?.['x']) ?? 0) - (numberOf(other?.['x']) ?? 0)
   return y === 0 ? x : y
 }
 

@@ -154,7 +154,8 @@ class OutageFinder {
       if (replica === this.#other) taken.push([filled.columns.length, filled.columns.length + to - from])
       filled.append(replica, from, to)
     }
-    ;[this.#merged, this.#spare] = [filled, this.#merged]
+    this.#spare = this.#merged
+this.#merged = filled
     const times = filled.columns.times.subarray(0, filled.columns.length)
     return taken.map(([from, to]) => ({
       afterMs: times[from - 1] ?? -Infinity,

@@ -86,7 +86,7 @@ export async function incidentsFromSamples(
   let toMs = Math.min(newestMs, range.endMs + gapMs)
   if (fromMs > toMs) return []
   // Samples are usually kept for a much shorter time than incidents, so the pieces grow where there are none
-  for (let [atMs, lengthMs] = [toMs, pieceMs]; atMs >= fromMs;) {
+  for (let atMs = toMs, lengthMs = pieceMs; atMs >= fromMs;) {
     const count = await read(Math.max(fromMs, atMs - lengthMs + 1), atMs, null)
     atMs -= lengthMs
     lengthMs = count === 0 ? 2 * lengthMs : pieceMs

@@ -113,26 +113,23 @@ function termToJson(term: DurationExpr): JsonValue {
     case 'paren': {
       // Prometheus marks the inner node; a bare number is put into a unary plus that has the mark
       const inner = termToJson(term.inner) as JsonObject
-      return term.inner.kind === 'constant' ? durationNode('+', null, inner, true) : { ...inner, wrapped: true }
+      return term.inner.kind === 'constant' ? durationNode('+', { rhs: inner, wrapped: true }) : { ...inner, wrapped: true }
     }
     case 'step':
     case 'range':
-      return durationNode(term.kind, null, null, false)
+      return durationNode(term.kind)
     case 'unary':
-      return durationNode(term.op, null, termToJson(term.operand), false)
+      return durationNode(term.op, { rhs: termToJson(term.operand) })
     case 'minOf':
     case 'maxOf':
-      return durationNode(
-        term.kind === 'minOf' ? 'min_of' : 'max_of',
-        termToJson(term.left),
-        termToJson(term.right),
-        false,
-      )
+return durationNode(term.kind === 'minOf' ? 'min_of' : 'max_of', { lhs: termToJson(term.left), rhs: termToJson(term.right) })
     case 'binary':
-      return durationNode(term.op, termToJson(term.left), termToJson(term.right), false)
+      return durationNode(term.op, { lhs: termToJson(term.left), rhs: termToJson(term.right) })
   }
 }
 
-function durationNode(op: string, lhs: JsonValue, rhs: JsonValue, wrapped: boolean): JsonObject {
+type DurationParts = Readonly<{ lhs?: JsonValue; rhs?: JsonValue; wrapped?: boolean }>
+
+function durationNode(op: string, { lhs = null, rhs = null, wrapped = false }: DurationParts = {}): JsonObject {
   return { type: 'durationExpr', op, lhs, rhs, wrapped }
 }

@@ -57,7 +57,7 @@ class Writer {
     if (value instanceof DumpMap) return yield* this.#map(value, indent, where)
     if (isList(value)) return yield* this.#list(value, indent, where)
     if (where !== 'root') this.#write(' ')
-    this.#scalar(value, indent, false)
+    this.#scalar(value, indent, 'block')
   }
   *#map(map: DumpMap, indent: number, where: 'root' | 'value' | 'item'): Steps {
     if (map.entries.length === 0) return this.#write(where === 'root' ? '{}' : ' {}')
@@ -65,7 +65,7 @@ class Writer {
     for (const [i, [key, value]] of map.entries.entries()) {
       if (where === 'item' && i === 0) this.#write(' ')
       else this.#newLine(inner)
-      this.#scalar(key, inner, true)
+      this.#scalar(key, inner, 'key')
       this.#write(':')
       yield* this.node(value, inner, 'value')
     }
@@ -90,16 +90,19 @@ class Writer {
       if (i > 0) this.#write(',')
       if (this.#column > widthMax) this.#newLine(indent + 2)
       else if (i > 0) this.#write(' ')
-      this.#scalar(item, indent, false, true)
+      this.#scalar(item, indent, 'flow')
     })
     this.#write(']')
   }
-  #scalar(value: string | number | bigint | boolean | null, indent: number, isKey: boolean, inFlow = false): void {
+#scalar(value: string | number | bigint | boolean | null, indent: number, position: 'key' | 'block' | 'flow'): void {
     if (typeof value !== 'string')
       return this.#write(value === null ? 'null' : typeof value === 'number' ? printFloat(value) : String(value))
     const resolved = resolvePlain(value)
     // The fast path, for keys and names
     if (resolved.tag === '!!str' && /^\w+$/.test(value)) return this.#write(value)
+
+const isKey = position === 'key'
+const inFlow = position === 'flow'
     const facts = analyse(value)
     const canBePlain = resolved.tag === '!!str' && !/^[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+(?:\.[0-9_]*)?$/.test(value)
     if (value.includes('\n')) {

@@ -506,7 +506,8 @@ function printedValue({ values, histograms }: SeriesColumns, i: number): string 
 function firstDifference(one: string, other: string): string {
   const lines = other.split('\n')
   const at = one.split('\n').findIndex((line, i) => line !== lines[i])
-  const [a = '', b = ''] = [one.split('\n')[at], lines[at]]
+  const a = one.split('\n')[at] ?? ''
+const b = lines[at] ?? ''
   const from = Math.max(0, a.split('').findIndex((letter, i) => letter !== b[i]) - 20)
   return `${a.split(' ')[0]}: …${a.slice(from, from + 80)} and …${b.slice(from, from + 80)}`
 }

@@ -156,12 +156,10 @@ export function sprintf(format: string, args: readonly unknown[]): string {
     else if (badIndex) out += `%!${verb}(BADINDEX)`
     else if (next >= args.length) out += `%!${verb}(MISSING)`
     else {
-      const [plus, sharp, space, zero] = ['+', '#', ' ', '0'].map((sign) => signs.includes(sign)) as [
-        boolean,
-        boolean,
-        boolean,
-        boolean,
-      ]
+      const plus = signs.includes('+')
+const sharp = signs.includes('#')
+const space = signs.includes(' ')
+const zero = signs.includes('0')
       out += printVerb(args[next++], { plus, minus, sharp, space, zero: zero && !minus, width, precision }, verb, 0)
     }
   }

@@ -81,7 +81,9 @@ function silenceJson({
   annotations,
 }: Silence): Json {
   const sets = matcherSets.map((set) => ({ matchers: set.map(matcherJson) }))
-  const [startsAt, endsAt, updatedAt] = [startsAtMs, endsAtMs, updatedAtMs].map((ms) => timestamp(momentOf(ms)))
+  const startsAt = timestamp(momentOf(startsAtMs))
+const endsAt = timestamp(momentOf(endsAtMs))
+const updatedAt = timestamp(momentOf(updatedAtMs))
   const notes = Object.keys(annotations).length === 0 ? undefined : annotations
   return filled({
     id,
@@ -147,7 +149,8 @@ export function notified({
   index,
   atMs,
 }: SentNotification): EventData {
-  const [firing, resolved] = [false, true].map((isOver) => alerts.filter((alert) => isResolved(alert, atMs) === isOver))
+  const firing = alerts.filter((alert) => !isResolved(alert, atMs))
+const resolved = alerts.filter((alert) => isResolved(alert, atMs))
   return {
     notification: filled({
       alerts: [...alerts, ...quiet].map((alert) => grouped(alert, atMs)),

@@ -276,8 +276,9 @@ function configCommands(config: Command, verb: Verb, group: Group): void {
 
 function templateCommands(template: Command, verb: Verb): void {
   verb(template, 'render', 'Executes a template.', (session, _, flags: Record<string, unknown>) => {
-    const [glob, text, type, data] = ['glob', 'text', 'type', 'data'].map((name) => flags[`template.${name}`])
-    renderTemplate({ glob: glob as string[], text: text as string, type: type as 'text' | 'html', data: data as string }, session, toolPorts.clock)
+const options = {
+glob: flags['template.glob'] as string[], text: flags['template.text'] as string, type: flags['template.type'] as 'text' | 'html', data: flags['template.data'] as string }
+renderTemplate(options, session, toolPorts.clock)
   })
     .addOption(new Option('--template.glob <glob>', 'files with definitions; may be repeated').argParser(gather).makeOptionMandatory())
     .requiredOption('--template.text <text>', 'the template to execute: \'{{ template "slack.default.text" . }}\'')

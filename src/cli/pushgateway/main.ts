@@ -34,7 +34,7 @@ export async function pushgateway(argv: readonly string[]): Promise<number> {
   const ended = Promise.withResolvers<void>()
   const limitBytes = memoryLimit(1)
   const memory = { limitBytes, pushesBytes: clientBytes(limitBytes, 'pushes') }
-  const server = new PushgatewayServer(flags, logger, () => ended.resolve(), null, null, memory)
+  const server = new PushgatewayServer(flags, logger, () => ended.resolve(), { memory })
   onShutdownSignal((signal) => {
     logger.info({ signal }, 'Received shutdown signal, exiting gracefully...')
     ended.resolve()

@@ -156,9 +156,9 @@ await io.sleep(waitMs + Math.min(retryAfterMs, retryAfterMaxMs))
 /** Version 2.0 receivers report what they have written. A receiver that does not may have ignored the request. */
 function check({ headers }: HttpResponse, version: string): void {
   if (version !== '2.0.0') return
-  const [samples, histograms, exemplars] = ['samples', 'histograms', 'exemplars'].map(
-    (what) => headers[`x-prometheus-remote-write-${what}-written`],
-  )
+  const samples = headers['x-prometheus-remote-write-samples-written']
+const histograms = headers['x-prometheus-remote-write-histograms-written']
+const exemplars = headers['x-prometheus-remote-write-exemplars-written']
   if (samples !== undefined || [samples, histograms, exemplars].some((count) => Number(count ?? 0) > 0)) return
   throw new Error(
     'sent v2 request; got 2xx, but the answer does not confirm that anything was written; assuming failure e.g. the target only supports prometheus.WriteRequest',

@@ -146,9 +146,10 @@ function connected(connection: Secret): Connected | null {
       .map((part) => [part.slice(0, part.indexOf('=')).trim(), part.slice(part.indexOf('=') + 1).trim()]),
   )
   const member = (name: string): string => members.get(name) ?? ''
-  const [account, key, signed, named] = ['AccountName', 'AccountKey', 'SharedAccessSignature', 'BlobEndpoint'].map(
-    member,
-  ) as [string, string, string, string]
+  const account = member('AccountName')
+const key = member('AccountKey')
+const signed = member('SharedAccessSignature')
+const named = member('BlobEndpoint')
   if (account === '' || key === '') if (named === '' || signed === '') return null
   const service =
     named ||

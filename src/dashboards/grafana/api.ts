@@ -90,7 +90,7 @@ export class GrafanaApi {
   /** Goes on until a page has nothing new, because permissions may shorten a page, and old versions ignore `page`. */
   async #search(type: string): Promise<Map<string, Json>> {
     const hits = new Map<string, Json>()
-    for (let [page, known] = [1, -1]; hits.size > known; page++) {
+    for (let page = 1, known = -1; hits.size > known; page++) {
       known = hits.size
       const found = await this.#get(`/api/search?type=${type}&limit=${pageSize}&page=${page}`)
       if (!Array.isArray(found))

@@ -135,7 +135,8 @@ export function separatedByRename(
   const groupOf = (labels: Labels): Labels => interned(withoutLabels(labels, new Set(identity.replicaLabels)))
   const groupsOf = ({ from, to }: Pick<Rename, 'from' | 'to'>): Labels[] => [groupOf(from), groupOf(to)]
   const isOneHive = ({ from, to }: SharedPast): boolean => {
-    const [a, b] = [from, to].map((labels) => holdersOf(labels, claims)[0]?.hive)
+    const a = holdersOf(from, claims)[0]?.hive
+const b = holdersOf(to, claims)[0]?.hive
     // Nodes of older releases make no claims
     return a === undefined ? isInHive : a !== '' && a === b
   }

@@ -84,7 +84,8 @@ export class Desc implements FamilyHead {
     if (this.kind !== other.kind) return `it is a ${other.kind} and a ${this.kind}`
     if (this.help !== other.help) return `it has two help texts, ${quote(other.help)} and ${quote(this.help)}`
     if (this.unit !== other.unit) return `it has two units, ${quote(other.unit)} and ${quote(this.unit)}`
-    const [mine, others] = [this, other].map((desc) => desc.allNames().sort().join(', '))
+    const mine = this.allNames().sort().join(', ')
+const others = other.allNames().sort().join(', ')
     return mine === others ? null : `it has the labels (${others}) and (${mine})`
   }
   allNames(): string[] {

@@ -6,6 +6,7 @@
  */
 export function fromLegacyIpv4(host: string): string {
   if (!/^\d+(\.\d+){0,3}$/.test(host)) return host
-  const [asOctal, asDecimal] = [host, host.replace(/\b0+\B/g, '')].map((text) => URL.parse(`http://${text}`)?.hostname)
+  const asOctal = URL.parse(`http://${host}`)?.hostname
+const asDecimal = URL.parse(`http://${host.replace(/\b0+\B/g, '')}`)?.hostname
   return asOctal === asDecimal ? (asDecimal ?? host) : host
 }

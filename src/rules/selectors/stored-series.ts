@@ -96,7 +96,11 @@ export class StoredSeries {
     let startMs = this.nowMs - this.lookbackMs
     let endMs = this.nowMs
     while (startMs > 0 && !(await this.hasSamples(selector, startMs)))
-      [startMs, endMs] = [startMs - 4 * (endMs - startMs), startMs]
+      {
+const lengthMs = endMs - startMs
+endMs = startMs
+startMs -= 4 * lengthMs
+}
     return lastWhere(Math.max(startMs, 0), endMs, (timeMs) => this.hasSamples(selector, timeMs))
   }
 

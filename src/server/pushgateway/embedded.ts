@@ -34,7 +34,7 @@ export function embeddedPushgateway(
     throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
   const { limitBytes } = budgetOf(flags)
   const memory = { limitBytes, pushesBytes: clientBytes(limitBytes, 'embeddedPushes') }
-  if (member === null) return new PushgatewayServer(parsed.flags, logger, () => {}, access, null, memory)
+  if (member === null) return new PushgatewayServer(parsed.flags, logger, () => {}, { hostAccess: access, memory })
   const { membership } = member.hive
   const request = member.storage.requestPeer
   const learnTable = async (node: number): Promise<void> => {
@@ -53,9 +53,7 @@ export function embeddedPushgateway(
     parsed.flags,
     logger,
     () => {},
-    access,
-    { peers: { membership, request, learnTable }, record },
-    memory,
+{ hostAccess: access, hive: { peers: { membership, request, learnTable }, record }, memory },
   )
   member.storage.pushgateway = (received) => server.replication!.respond(received)
   return server

@@ -31,6 +31,15 @@ import { requestLimits } from '../request-limits.ts'
 /** The memory limit of the process, and its part for pushed metrics. */
 export type PushgatewayMemory = Readonly<{ limitBytes: number; pushesBytes: number }>
 
+const unlimited: PushgatewayMemory = { limitBytes: Infinity, pushesBytes: Infinity }
+
+type PushgatewayOptions = Readonly<{
+/** The access file of the server that contains this Pushgateway. */
+hostAccess?: AccessFile | null
+hive?: Pick<ReplicationDependencies, 'peers' | 'record'> | null
+memory?: PushgatewayMemory
+}>
+
 export class PushgatewayServer {
   /** Null outside a hive. */
   readonly replication: PushReplication | null
@@ -50,14 +59,11 @@ export class PushgatewayServer {
   #api: Api | null = null
   #timer: Timer | null = null
 
-  /** @param hostAccess the access file of the server that contains this Pushgateway */
   constructor(
     flags: PushgatewayFlags,
     logger: Logger,
     onQuit: () => void,
-    hostAccess: AccessFile | null = null,
-    hive: Pick<ReplicationDependencies, 'peers' | 'record'> | null = null,
-    memory: PushgatewayMemory = { limitBytes: Infinity, pushesBytes: Infinity },
+{ hostAccess = null, hive = null, memory = unlimited }: PushgatewayOptions = {},
   ) {
     this.#memory = memory
     this.#access = hostAccess

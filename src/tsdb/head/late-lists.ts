@@ -84,7 +84,9 @@ export class LateLists {
       this.#live--
     }
     if (this.#live > 0) return
-    ;[this.#times, this.#bits, this.#next] = [new Float64Array(0), new Uint32Array(0), new Uint32Array(0)]
+    this.#times = new Float64Array(0)
+this.#bits = new Uint32Array(0)
+this.#next = new Uint32Array(0)
     this.#end = 1
     this.#free = 0
   }

@@ -54,10 +54,8 @@ export function useAnnotations(
     const queryInterval = inExpression(annotation.interval, scope) || '1m'
     const steps = stepsOf({ rangeMs, points, panelInterval: '', queryInterval, factor: 1, scrapeMs })
     const expr = filtered(inExpression(annotation.expr, { ...scope, ...stepVariables(steps, rangeMs) }), scope)
-    const [start, end] = [shown.startMs, shown.endMs].map((ms) => Math.floor(ms / steps.stepMs) * steps.stepMs) as [
-      number,
-      number,
-    ]
+    const start = Math.floor(shown.startMs / steps.stepMs) * steps.stepMs
+const end = Math.floor(shown.endMs / steps.stepMs) * steps.stepMs
     return {
       annotation,
       stepMs: steps.stepMs,

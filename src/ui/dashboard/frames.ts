@@ -151,7 +151,8 @@ function tableOf(
   valueName: string,
 ): Frame {
   const labels = [...new Set(series.flatMap(({ metric }) => Object.keys(metric).sort()))]
-  const [when, values]: [Cell[], Cell[]] = [[], []]
+  const when: Cell[] = []
+const values: Cell[] = []
   const columns = labels.map((): Cell[] => [])
   for (const one of series) {
     const [ownTimes, ownValues] = pointsOf(one, times)

@@ -27,7 +27,8 @@ export function timeOfPanel(
   page: Shown,
   scope: Scope,
 ): Shown {
-  const [own, shift] = [timeFrom, timeShift].map((text) => inSettings(text, scope).trim()) as [string, string]
+  const own = inSettings(timeFrom, scope).trim()
+const shift = inSettings(timeShift, scope).trim()
   const { nowMs = page.endMs, isRelative } = page
   const ownStartMs = own === '' || !isRelative ? nowMs : before(nowMs, own, false)
   const [startMs, endMs] = ownStartMs < nowMs ? [ownStartMs, nowMs] : [page.startMs, page.endMs]

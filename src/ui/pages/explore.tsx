@@ -38,7 +38,9 @@ export default function ExplorePage() {
     { from: `now-${length === null ? '1h' : oneUnit(length)}`, to: 'now' },
     length === null,
   )
-  const [job = '', label = '', value = ''] = ['job', 'label', 'value'].map((name) => parameters.get(name) ?? '')
+  const job = parameters.get('job') ?? ''
+const label = parameters.get('label') ?? ''
+const value = parameters.get('value') ?? ''
   const filters = equalMatchers({ ...(job !== '' && { job }), ...(label !== '' && value !== '' && { [label]: value }) })
   const names = useApi<readonly string[]>('api/v1/label/__name__/values', matching(filters))
   const metadata = useApi<Metadata>('api/v1/metadata', { limit_per_metric: '1' })

@@ -88,7 +88,7 @@ export default function SilencesPage() {
     (silence) =>
       (id === '' || silence.id === id) &&
       wanted.includes(silence.status.state) &&
-      matches(`${search} ${filter.replace(/^\{|\}$/g, '')}`.trim(), `${matchersText(silence.matchers)} ${silence.comment} ${silence.createdBy} ${silence.id}`), // prettier-ignore
+      matches(`${search} ${filter.replace(/^\{|\}$/g, '')}`.trim(), `${matchersText(silence.matchers)} ${silence.comment} ${silence.createdBy} ${silence.id}`),
   )
   return (
     <>

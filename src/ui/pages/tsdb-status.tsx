@@ -31,11 +31,9 @@ const windows = [
 
 export default function TsdbPage() {
   const { parameters } = useAddress()
-  const [job, metric, label] = ['job', 'metric', 'label'].map((name) => parameters.get(name) ?? '') as [
-    string,
-    string,
-    string,
-  ]
+  const job = parameters.get('job') ?? ''
+const metric = parameters.get('metric') ?? ''
+const label = parameters.get('label') ?? ''
   const scope = { job, metric, label }
   const Deleting = useLater(
     takesOrders(useFlags()),

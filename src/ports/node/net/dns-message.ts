@@ -12,7 +12,8 @@ const typeCodes: Readonly<Record<RecordType, number>> = { A: 1, NS: 2, MX: 15, A
 const headerBytes = 12
 const flags = { response: 0x8000, truncated: 0x200, recursion: 0x100 }
 /** An OPT record that offers datagrams of 4,096 bytes, as Prometheus does. */
-const edns = [0, ...words(41, 4096, 0, 0, 0)]
+const opt = { rootName: 0, type: 41, datagramBytes: 4096, codeAndVersion: 0, flags: 0, dataBytes: 0 }
+const edns = [opt.rootName, ...words(opt.type, opt.datagramBytes, opt.codeAndVersion, opt.flags, opt.dataBytes)]
 
 function words(...values: number[]): number[] {
   return values.flatMap((value) => [value >> 8, value & 255])
@@ -26,7 +27,8 @@ export function dnsName(text: string): string | null {
 
 export function encodeQuery({ id, name, type }: DnsQuestion, withEdns: boolean): Buffer {
   const labels = name.split('.').flatMap((label) => [label.length, ...Buffer.from(label)])
-  const header = words(id, flags.recursion, 1, 0, 0, Number(withEdns))
+const counts = { questions: 1, answers: 0, authorities: 0, additional: Number(withEdns) }
+const header = words(id, flags.recursion, counts.questions, counts.answers, counts.authorities, counts.additional)
   return Buffer.from([...header, ...labels, 0, ...words(typeCodes[type], 1), ...(withEdns ? edns : [])])
 }
 

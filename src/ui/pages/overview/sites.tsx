@@ -34,9 +34,10 @@ export type Site = Readonly<{
 const selectorOf = ({ __name__: _, [tag]: __, ...labels }: LabelSet): string => seriesText(labels)
 
 function siteOf([selector, samples]: readonly [string, readonly MachineSample[]]): Site {
-  const [success, status, seconds] = ['success', 'http_status_code', 'duration_seconds'].map(
-    (suffix) => samples.find(({ metric }) => metric['__name__'] === `probe_${suffix}`)?.value[1],
-  )
+  const valueOf = (name: string) => samples.find(({ metric }) => metric['__name__'] === name)?.value[1]
+const success = valueOf('probe_success')
+const status = valueOf('probe_http_status_code')
+const seconds = valueOf('probe_duration_seconds')
   const name = samples[0]!.metric['instance'] ?? selector
   // The dashboard has only HTTP probes
   const link =

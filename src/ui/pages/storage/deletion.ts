@@ -10,10 +10,8 @@ export function deletionOf(
   from: string,
   until: string,
 ): Readonly<{ parameters: Parameters; what: string }> | string {
-  const [start, end] = [from, until].map((text) => (text.trim() === '' ? null : readTime(text))) as [
-    number | null,
-    number | null,
-  ]
+  const start = from.trim() === '' ? null : readTime(from)
+const end = until.trim() === '' ? null : readTime(until)
   for (const [text, ms] of [
     [from, start],
     [until, end],
