@@ -1,4 +1,5 @@
-// Keeps this node's entry in the table up to date: its incarnation, its memory, the formats that it reads, and the address and certificate by which others reach it.
+// Keeps this node's entry in the table up to date: its incarnation, its memory, the formats that it reads, and the
+// address and certificate by which others reach it.
 import { nodeOf, type ClusterTable, type Incarnation } from '../../protocols/bus/cluster-table.ts'
 import { recordFormats } from '../../protocols/bus/older-members.ts'
 import { headBytesOf, reachedBy, type MembershipOptions, type ReachedBy } from './joining.ts'

@@ -51,13 +51,12 @@ export class Planner {
     if (this.#isPlanning || !this.#mayPlan || !isPlanner(membership)) return
 
     const { table } = membership
-const inputs = this.#describeInputs()
+    const inputs = this.#describeInputs()
     if (this.#settled?.inputs === inputs && clock.monotonicMs() < this.#settled.untilMs) return
-    if (this.#next(table) === null)
-{
-this.#settled = { inputs, untilMs: clock.monotonicMs() + balanceEveryMs }
-return
-}
+    if (this.#next(table) === null) {
+      this.#settled = { inputs, untilMs: clock.monotonicMs() + balanceEveryMs }
+      return
+    }
 
     this.#isPlanning = true
     try {
@@ -71,9 +70,9 @@ return
     }
   }
 
-/** What a plan depends on, as a string that is easy to compare. */
-#describeInputs(): string {
-const { membership, pinned, isNeeded } = this.#deps
+  /** What a plan depends on, as a string that is easy to compare. */
+  #describeInputs(): string {
+    const { membership, pinned, isNeeded } = this.#deps
     const { table } = membership
     const space = diskSpaceOf(membership)
 
@@ -82,15 +81,15 @@ const { membership, pinned, isNeeded } = this.#deps
     )
     const slow = table.nodes.map(({ number }) => membership.slowPartOf(number))
     const heldDrains = table.nodes.filter(({ number, state }) => state === 'draining' && isNeeded(number))
-return [table.revision, pinned().size, heldDrains.length, ...liveness, ...slow].join()
-}
+    return [table.revision, pinned().size, heldDrains.length, ...liveness, ...slow].join()
+  }
 
   get #mayPlan(): boolean {
     const { membership, localTable } = this.#deps
     return !membership.isPartitioned && membership.isAdmitted && localTable.answeringMs >= listenMs
   }
 
-/** False once a node has been unresponsive for so long that it counts as lost. */
+  /** False once a node has been unresponsive for so long that it counts as lost. */
   readonly #isThere = (node: NodeId): boolean => this.#deps.membership.sinceHeartbeatMs(node) <= lostMs
 
   /** The next change of the table that improves the distribution of shards and work; null if none is needed. */

@@ -78,8 +78,8 @@ export class ActorRuntime {
     const { running, messages, refused, restarts, snapshotFailures } = this.#metrics
     snapshotFailures.labels(kind)
     const taken = messages.labels(kind)
-const turnedAway = refused.labels(kind)
-const again = restarts.labels(kind)
+    const turnedAway = refused.labels(kind)
+    const again = restarts.labels(kind)
     return {
       clock,
       machineClock: this.#machineClock,

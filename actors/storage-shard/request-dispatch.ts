@@ -13,7 +13,7 @@ import type { ThreadMemory } from '../../src/base/query-memory/account.ts'
 import type { BlockDamage } from '../../src/storage/worker/repair/block-damage.ts'
 import type { HintedRecords } from '../../src/storage/worker/hints/hinted-records.ts'
 import { lossesOf, spansOf } from '../../src/storage/shared/losses.ts'
-import { queryFailureDetail } from '../../src/base/query-failure.ts'
+import { queryFailureDetail } from '../../src/model/query-failure.ts'
 
 export type WorkerRequest = Extract<ToWorker, { kind: 'request' }>
 
@@ -155,7 +155,7 @@ export class RequestDispatcher {
         id,
         code: thrown.code,
         message: thrown.message,
-detail: { ...queryFailureDetail(thrown), ...(losses.length > 0 && { losses }) },
+        detail: { ...queryFailureDetail(thrown), ...(losses.length > 0 && { losses }) },
       })
       return
     }

@@ -27,7 +27,8 @@ export function planPartial(
 
   const replicaCounts = new Map(hosts.map((node) => [node, 0]))
   for (const { ready, learning, partial = [] } of rows)
-    for (const node of [...ready, ...learning, ...partial]) if (replicaCounts.has(node)) replicaCounts.set(node, replicaCounts.get(node)! + 1)
+    for (const node of [...ready, ...learning, ...partial])
+      if (replicaCounts.has(node)) replicaCounts.set(node, replicaCounts.get(node)! + 1)
 
   const planned = rows.map((row): TableRow => {
     const { ready, partial = [] } = row
@@ -39,12 +40,13 @@ export function planPartial(
     const listedPartial = partial.filter((node) => remaining.has(node))
     if (ready.some(isAlive)) return listedPartial.length === partial.length ? row : withPartial(row, listedPartial)
 
-const mayReturn = (node: NodeId): boolean => members.has(node) || isThere(node)
-if (livePartial.length > 0 && !ready.some(mayReturn))
+    const mayReturn = (node: NodeId): boolean => members.has(node) || isThere(node)
+    if (livePartial.length > 0 && !ready.some(mayReturn))
       return { ...withPartial(row, []), ready: livePartial, learning: [] }
-    if (livePartial.length > 0 || hosts.length === 0) return livePartial.length === partial.length ? row : withPartial(row, livePartial)
+    if (livePartial.length > 0 || hosts.length === 0)
+      return livePartial.length === partial.length ? row : withPartial(row, livePartial)
 
-// The shard needs a new partial replica, which goes to the node with the fewest replicas.
+    // The shard needs a new partial replica, which goes to the node with the fewest replicas.
     // Learners are avoided: one may still hold its replica of a lost log, and cannot hold a partial replica as well.
     const free = hosts.filter((node) => !row.learning.includes(node))
     const emptiest = (free.length > 0 ? free : hosts).reduce((least, node) =>

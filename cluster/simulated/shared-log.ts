@@ -50,7 +50,6 @@ export function simulatedSharedLog(
         () => true,
       ))
     )
-      // prettier-ignore
       return { kind: 'ambiguous', why: 'the log has lost its end' }
     const heard = ends.heard(shard)
     const outcome = await wire.request(

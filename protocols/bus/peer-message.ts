@@ -10,7 +10,7 @@ import type { Loss, RepairRequest, TimeSpan } from './repair-messages.ts'
 import type { VerificationAction } from '../http/verification-responses.ts'
 import type { HiddenAppends } from './append-report.ts'
 import type { BatchDeletion, DeletionRequest } from './batch-parts.ts'
-import { queryFailureDetail, type QueryFailureDetail } from '../../src/base/query-failure.ts'
+import { queryFailureDetail, type QueryFailureDetail } from '../../src/model/query-failure.ts'
 import { olderFailureDetail } from './older-failures.ts'
 
 /** Relative to the node's route prefix. */
@@ -274,7 +274,13 @@ export const decodePeerRequest = (bytes: Uint8Array) => decodePeerMessage(bytes)
  * `isWaitingForMemory`: the request may succeed once other queries on that node have ended. `losses`: why a replica
  * refuses.
  */
-export type PeerFailure = Readonly<{ code: ErrorCode; message: string; isWaitingForMemory?: boolean; losses?: unknown }> & QueryFailureDetail
+export type PeerFailure = Readonly<{
+  code: ErrorCode
+  message: string
+  isWaitingForMemory?: boolean
+  losses?: unknown
+}> &
+  QueryFailureDetail
 
 export function encodeFailure(thrown: unknown): Uint8Array {
   const code = thrown instanceof PromhiveError ? thrown.code : 'INTERNAL'
@@ -285,7 +291,7 @@ export function encodeFailure(thrown: unknown): Uint8Array {
     message: messageOf(thrown),
     ...(losses !== undefined && { losses }),
     ...(isWaitingForMemory && { isWaitingForMemory }),
-...queryFailureDetail(thrown),
+    ...queryFailureDetail(thrown),
   } satisfies PeerFailure)
 }
 

@@ -161,7 +161,7 @@ export function readPushedText(body: Uint8Array, utf8Names = true): PushedFamily
     }
   } catch (thrown) {
     if (!(thrown instanceof PromhiveError)) throw thrown
-const line = Number(thrown.detail['line'] ?? 1)
+    const line = Number(thrown.detail['line'] ?? 1)
     refuse(line, thrown.message)
   }
   const problem = checkText(body, utf8Names)

@@ -2,10 +2,11 @@
 
 /** Titles by id. Later transformations and overrides refer to calculated columns by these titles. */
 const titles = {
-  lastNotNull: 'Last *', last: 'Last', firstNotNull: 'First *', first: 'First', min: 'Min', max: 'Max', mean: 'Mean', median: 'Median',
-  variance: 'Variance', stdDev: 'StdDev', sum: 'Total', count: 'Count', countAll: 'Count all', range: 'Range', delta: 'Delta', step: 'Step',
-  diff: 'Difference', diffperc: 'Difference percent', logmin: 'Min (above zero)', allIsZero: 'All Zeros', allIsNull: 'All Nulls',
-  changeCount: 'Change Count', distinctCount: 'Distinct Count', allValues: 'All values', uniqueValues: 'All unique values',
+  lastNotNull: 'Last *', last: 'Last', firstNotNull: 'First *', first: 'First', min: 'Min', max: 'Max', mean: 'Mean',
+  median: 'Median', variance: 'Variance', stdDev: 'StdDev', sum: 'Total', count: 'Count', countAll: 'Count all',
+  range: 'Range', delta: 'Delta', step: 'Step', diff: 'Difference', diffperc: 'Difference percent',
+  logmin: 'Min (above zero)', allIsZero: 'All Zeros', allIsNull: 'All Nulls', changeCount: 'Change Count',
+  distinctCount: 'Distinct Count', allValues: 'All values', uniqueValues: 'All unique values',
 } // prettier-ignore
 export type ReducerId = keyof typeof titles
 

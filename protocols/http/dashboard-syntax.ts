@@ -5,8 +5,8 @@
 export const variableReference = /\$(\w+)|\[\[(\w+?)(?::(\w+))?\]\]|\$\{(\w+)(?:\.([^:^}]+))?(?::([^}]+))?\}/g
 
 export const variableFormats = [
-  'csv', 'customqueryparam', 'date', 'distributed', 'doublequote', 'glob', 'html', 'join', 'json', 'lucene', 'percentencode', 'pipe',
-  'queryparam', 'raw', 'regex', 'singlequote', 'sqlstring', 'text', 'uriencode',
+  'csv', 'customqueryparam', 'date', 'distributed', 'doublequote', 'glob', 'html', 'join', 'json', 'lucene',
+  'percentencode', 'pipe', 'queryparam', 'raw', 'regex', 'singlequote', 'sqlstring', 'text', 'uriencode',
 ] as const // prettier-ignore
 export type VariableFormat = (typeof variableFormats)[number]
 

@@ -167,8 +167,9 @@ export type TransformationData = Readonly<{ id: string; options: Readonly<Record
 
 /** The colour schemes of heat maps, by their names in Grafana and D3. */
 export const heatSchemes = [
-  'Spectral', 'RdYlGn', 'Blues', 'Greens', 'Greys', 'Oranges', 'Purples', 'Reds', 'BuGn', 'BuPu', 'GnBu', 'OrRd', 'PuBuGn', 'PuBu', 'PuRd', 'RdPu',
-  'YlGnBu', 'YlGn', 'YlOrBr', 'YlOrRd', 'Turbo', 'Cividis', 'Viridis', 'Magma', 'Inferno', 'Plasma', 'Warm', 'Cool', 'Cubehelix', 'Rainbow', 'Sinebow',
+  'Spectral', 'RdYlGn', 'Blues', 'Greens', 'Greys', 'Oranges', 'Purples', 'Reds', 'BuGn', 'BuPu', 'GnBu', 'OrRd',
+  'PuBuGn', 'PuBu', 'PuRd', 'RdPu', 'YlGnBu', 'YlGn', 'YlOrBr', 'YlOrRd', 'Turbo', 'Cividis', 'Viridis', 'Magma',
+  'Inferno', 'Plasma', 'Warm', 'Cool', 'Cubehelix', 'Rainbow', 'Sinebow',
 ] as const // prettier-ignore
 export type HeatScheme = (typeof heatSchemes)[number]
 

@@ -90,9 +90,9 @@ class IssuerKeys {
     const nowMs = this.#deps.clock.monotonicMs()
     const asksNow = nowMs - this.#askedMs >= (known === null ? fetchEveryMsMin : refreshEveryMs)
     if (asksNow) {
-this.#askedMs = nowMs
-this.#isRead = this.#read()
-}
+      this.#askedMs = nowMs
+      this.#isRead = this.#read()
+    }
     if (known !== null) return known
     const isRead = await this.#isRead
     const key = await lookUp()

@@ -10,15 +10,15 @@ export const restartDefault: RestartPolicy = { firstMs: 250, maxMs: 60_000, quie
 
 /** The wait without jitter. @param failures failures in a row before this one. */
 export function doubledWaitMs({ firstMs, maxMs = Infinity }: BackOff, failures: number): number {
-return Math.min(maxMs, firstMs * 2 ** failures)
+  return Math.min(maxMs, firstMs * 2 ** failures)
 }
 
 /** For callers that keep the last wait instead of a count, for example because a `Retry-After` may replace it. */
 export function nextWaitMs(lastMs: number, maxMs = Infinity): number {
-return Math.min(maxMs, lastMs * 2)
+  return Math.min(maxMs, lastMs * 2)
 }
 
 /** Between half and all of the doubled wait, so that actors that failed together do not restart together. */
 export function backOffMs(policy: BackOff, failures: number, random: Pick<Rng, 'next'>): number {
-return doubledWaitMs(policy, failures) * (0.5 + random.next() / 2)
+  return doubledWaitMs(policy, failures) * (0.5 + random.next() / 2)
 }

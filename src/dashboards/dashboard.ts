@@ -61,28 +61,28 @@ export function dashboardOf(
 
 /** The dashboard's own settings that are not supported. Rows cannot show theirs, so these are listed too. */
 function remarksOf(file: Json, calendar: CalendarData, panels: DashboardData['panels']): string[] {
-const remarks: string[] = []
-if (!isZone(calendar.zone)) remarks.push(`the time zone ${calendar.zone}`)
+  const remarks: string[] = []
+  if (!isZone(calendar.zone)) remarks.push(`the time zone ${calendar.zone}`)
 
-for (const { type, name, enableGroupBy } of recordsOf(recordOf(file['templating'])['list']))
-if (type === 'groupby' || enableGroupBy === true) remarks.push(`the grouping by $${textOf(name)}`)
+  for (const { type, name, enableGroupBy } of recordsOf(recordOf(file['templating'])['list']))
+    if (type === 'groupby' || enableGroupBy === true) remarks.push(`the grouping by $${textOf(name)}`)
 
-for (const { kind, title, missing } of panels)
-if (kind === 'row' && missing !== '') remarks.push(`${missing.replace('not shown: ', '')} (row ${title})`)
-return remarks
+  for (const { kind, title, missing } of panels)
+    if (kind === 'row' && missing !== '') remarks.push(`${missing.replace('not shown: ', '')} (row ${title})`)
+  return remarks
 }
 
 /** The day as `Date` numbers it. The default is Monday. */
 function weekStartOf(name: unknown): CalendarData['weekStart'] {
-if (name === 'sunday') return 0
-return name === 'saturday' ? 6 : 1
+  if (name === 'sunday') return 0
+  return name === 'saturday' ? 6 : 1
 }
 
 function calendarOf({ timezone, weekStart, fiscalYearStartMonth }: Json): CalendarData {
   return {
     // Most files say `browser`, which must not override the zone that the viewer has chosen
     zone: /^(browser|default)$/i.test(textOf(timezone)) ? '' : textOf(timezone),
-weekStart: weekStartOf(weekStart),
+    weekStart: weekStartOf(weekStart),
     fiscalMonth: numberOf(fiscalYearStartMonth) ?? 0,
   }
 }

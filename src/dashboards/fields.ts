@@ -13,9 +13,9 @@ export function fieldOf(from: Json): FieldData {
   const color = recordOf(from['color'])
   const cell = recordOf(custom['cellOptions'])
   const footer = textsOf(recordOf(custom['footer'])['reducers'])
-const thresholds = recordOf(from['thresholds'])
-const lineFill = recordOf(custom['lineStyle'])['fill']
-const logBase = scale['type'] === 'log' ? (numberOf(scale['log']) ?? 10) : 0
+  const thresholds = recordOf(from['thresholds'])
+  const lineFill = recordOf(custom['lineStyle'])['fill']
+  const logBase = scale['type'] === 'log' ? (numberOf(scale['log']) ?? 10) : 0
 
   return defined<FieldData>({
     unit: text(from['unit']),
@@ -24,7 +24,7 @@ const logBase = scale['type'] === 'log' ? (numberOf(scale['log']) ?? 10) : 0
     max: number(from['max']),
     displayName: text(from['displayName']),
     noValue: text(from['noValue']),
-thresholds: Object.keys(thresholds).length > 0 ? thresholdsOf(thresholds) : undefined,
+    thresholds: Object.keys(thresholds).length > 0 ? thresholdsOf(thresholds) : undefined,
     mappings: listOf(from['mappings']).length > 0 ? recordsOf(from['mappings']).flatMap(mappingsOf) : undefined,
     colorMode: text(color['mode']),
     color: text(color['fixedColor']),
@@ -33,7 +33,7 @@ thresholds: Object.keys(thresholds).length > 0 ? thresholdsOf(thresholds) : unde
     drawStyle: text(custom['drawStyle']),
     lineWidth: number(custom['lineWidth']),
     fillOpacity: number(custom['fillOpacity']),
-isDashed: 'lineStyle' in custom ? lineFill === 'dash' || lineFill === 'dot' : undefined,
+    isDashed: 'lineStyle' in custom ? lineFill === 'dash' || lineFill === 'dot' : undefined,
     isStepped: 'lineInterpolation' in custom ? textOf(custom['lineInterpolation']).startsWith('step') : undefined,
     points: text(custom['showPoints']),
     // a number is the longest gap that the line spans
@@ -44,7 +44,7 @@ isDashed: 'lineStyle' in custom ? lineFill === 'dash' || lineFill === 'dot' : un
 
     axis: text(custom['axisPlacement']),
     axisLabel: text(custom['axisLabel']),
-logBase: 'scaleDistribution' in custom ? logBase : undefined,
+    logBase: 'scaleDistribution' in custom ? logBase : undefined,
     axisMin: number(custom['axisSoftMin']),
     axisMax: number(custom['axisSoftMax']),
     thresholdsStyle: text(recordOf(custom['thresholdsStyle'])['mode']),
@@ -93,7 +93,7 @@ export function mappingsOf(from: Json): readonly MappingData[] {
   if (from['type'] === 'special') return [{ ...mapping, kind: 'special', match: textOf(options['match']) }]
   if (typeof from['type'] === 'string' && numberOf(from['type']) === null) return []
 
-// The format before Grafana 8, in which type 1 is a value and type 2 a range
+  // The format before Grafana 8, in which type 1 is a value and type 2 a range
   const text = textOf(from['text'])
   if (from['from'] === 'null') return [{ ...mapping, kind: 'special', match: 'null', text }]
   if (numberOf(from['type']) === 2)
@@ -152,11 +152,11 @@ export function overrideOf(from: Json): OverrideData | null {
   const properties = propertiesOf(from)
   const field = fieldOf(properties)
   const cleared = clearable.filter((name) => name in properties && !(name in field))
-const match = id === 'byNames' ? textsOf(comparison['names']) : [textOf(options)]
+  const match = id === 'byNames' ? textsOf(comparison['names']) : [textOf(options)]
 
   return {
     matcher: id === 'byNames' && comparison['mode'] === 'exclude' ? 'byOtherNames' : id,
-match: id === 'byValue' ? [] : match,
+    match: id === 'byValue' ? [] : match,
     value:
       id === 'byValue'
         ? {

@@ -12,7 +12,8 @@ export function migratedPanel(panel: Json): Json {
   const options = recordOf(panel['options'])
   // Grafana 7 added an empty `fieldConfig` to old tables
   const hasOnlyStyles =
-    !hasFieldConfig || (!('showHeader' in options) && recordsOf(recordOf(panel['fieldConfig'])['overrides']).length === 0)
+    !hasFieldConfig ||
+    (!('showHeader' in options) && recordsOf(recordOf(panel['fieldConfig'])['overrides']).length === 0)
   if ((type === 'table' || type === 'table-old') && 'styles' in panel && hasOnlyStyles) return table(panel)
 
   if ('fieldOptions' in options && !('reduceOptions' in options)) return withFieldConfig(panel, options)
@@ -118,28 +119,28 @@ function graphOverrides(panel: Json, right: Json): Json[] {
           { 'custom.hideFrom': { legend: true, tooltip: true, viz: false } },
         ),
       )
-return overrides
+  return overrides
 }
 
 /** The panel that replaces a graph whose x-axis has this mode. */
 function graphType(mode: string): string {
-if (mode === 'series') return 'barchart'
-return mode === 'histogram' ? 'histogram' : 'timeseries'
+  if (mode === 'series') return 'barchart'
+  return mode === 'histogram' ? 'histogram' : 'timeseries'
 }
 
 function stackingMode({ stack, percentage }: Json): string {
-if (stack !== true) return 'none'
-return percentage === true ? 'percent' : 'normal'
+  if (stack !== true) return 'none'
+  return percentage === true ? 'percent' : 'normal'
 }
 
 function graph(panel: Json): Json {
   const [left = {}, right = {}] = recordsOf(panel['yaxes'])
-const overrides = graphOverrides(panel, right)
+  const overrides = graphOverrides(panel, right)
   const mode = textOf(recordOf(panel['xaxis'])['mode'])
   const thresholds = recordsOf(panel['thresholds']).filter((one) => numberOf(one['value']) !== null)
   const custom = {
     ...drawn(panel),
-stacking: { mode: stackingMode(panel) },
+    stacking: { mode: stackingMode(panel) },
     ...axis(left),
     spanNulls: panel['nullPointMode'] === 'connected',
     ...(thresholds.length > 0 && { thresholdsStyle: { mode: thresholdsStyle(thresholds) } }),
@@ -153,7 +154,7 @@ stacking: { mode: stackingMode(panel) },
 
   return {
     ...panel,
-type: graphType(mode),
+    type: graphType(mode),
     fieldConfig: {
       defaults: {
         unit: panel['percentage'] === true ? 'percent' : (left['format'] ?? 'short'),
@@ -193,23 +194,26 @@ function thresholdSteps(thresholds: readonly Json[]): readonly Json[] {
   const sorted = thresholds.toSorted((a, b) => numberOf(a['value'])! - numberOf(b['value'])!)
   const colorOf = ({ colorMode, fillColor, lineColor }: Json): string =>
     (colorMode === 'custom' ? textOf(fillColor ?? lineColor) : thresholdColors[textOf(colorMode)]) || 'red'
-const colorBetween = (below: Json | undefined, above: Json | undefined): string => {
-if (below !== undefined && below['op'] !== 'lt') return colorOf(below)
-return above?.['op'] === 'lt' ? colorOf(above) : 'transparent'
-}
+  const colorBetween = (below: Json | undefined, above: Json | undefined): string => {
+    if (below !== undefined && below['op'] !== 'lt') return colorOf(below)
+    return above?.['op'] === 'lt' ? colorOf(above) : 'transparent'
+  }
 
-return [undefined, ...sorted].map((below, i) => ({ value: numberOf(below?.['value']), color: colorBetween(below, sorted[i]) }))
+  return [undefined, ...sorted].map((below, i) => ({
+    value: numberOf(below?.['value']),
+    color: colorBetween(below, sorted[i]),
+  }))
 }
 
 /** Undefined for lines, which are the default. */
 function drawStyleOf({ bars, lines, points }: Json): string | undefined {
-if (bars === true) return 'bars'
-return lines === false && points === true ? 'points' : undefined
+  if (bars === true) return 'bars'
+  return lines === false && points === true ? 'points' : undefined
 }
 
 /** Options for drawing lines. `fill` is the opacity in tenths. */
 const drawn = (from: Json): Json => ({
-drawStyle: drawStyleOf(from) ?? 'line',
+  drawStyle: drawStyleOf(from) ?? 'line',
   lineWidth: from['lines'] === false && from['bars'] !== true && from['points'] !== true ? 0 : (from['linewidth'] ?? 1),
   fillOpacity: from['bars'] === true ? 100 : (numberOf(from['fill']) ?? 1) * 10,
   lineInterpolation: from['steppedLine'] === true ? 'stepAfter' : 'linear',
@@ -229,7 +233,7 @@ function seriesProperties(series: Json, right: Json): Json {
     'custom.fillOpacity': ifGiven('fill', (numberOf(series['fill']) ?? 0) * 10),
     'custom.lineWidth':
       series['lines'] === false && series['bars'] !== true ? 0 : ifGiven('linewidth', series['linewidth']),
-'custom.drawStyle': drawStyleOf(series),
+    'custom.drawStyle': drawStyleOf(series),
     'custom.lineStyle': series['dashes'] === true ? { fill: 'dash' } : undefined,
     'custom.lineInterpolation': series['steppedLine'] === true ? 'stepAfter' : undefined,
     'custom.stacking': ifGiven('stack', { mode: series['stack'] === false ? 'none' : 'normal' }),
@@ -278,13 +282,13 @@ function oldMappings(from: Json): readonly Json[] {
 function affixUnit(panel: Json): string {
   const prefix = textOf(panel['prefix'])
   const postfix = textOf(panel['postfix']).trim()
-if (postfix !== '') return `suffix:${postfix}`
-return prefix === '' ? 'none' : `prefix:${prefix}`
+  if (postfix !== '') return `suffix:${postfix}`
+  return prefix === '' ? 'none' : `prefix:${prefix}`
 }
 
 function colorModeOf({ colorBackground, colorValue }: Json): string {
-if (colorBackground === true) return 'background'
-return colorValue === true ? 'value' : 'none'
+  if (colorBackground === true) return 'background'
+  return colorValue === true ? 'value' : 'none'
 }
 
 function singleStat(panel: Json): Json {
@@ -293,8 +297,8 @@ function singleStat(panel: Json): Json {
   const column = recordsOf(panel['targets']).some(({ format }) => format === 'table')
     ? textOf(panel['tableColumn'])
     : ''
-const colorMode = colorModeOf(panel)
-const isColored = colorMode !== 'none'
+  const colorMode = colorModeOf(panel)
+  const isColored = colorMode !== 'none'
 
   return {
     ...panel,
@@ -315,7 +319,7 @@ const isColored = colorMode !== 'none'
         calcs: [reducerOf(panel['valueName'], 'mean')],
         ...(column !== '' && { fields: `/^${column}$/` }),
       },
-colorMode,
+      colorMode,
       graphMode: recordOf(panel['sparkline'])['show'] === true ? 'area' : 'none',
       textMode: panel['valueName'] === 'name' ? 'name' : 'value',
     },
@@ -363,11 +367,11 @@ function style(from: Json): Json {
   const colorMode = textOf(from['colorMode'])
   const pattern = textOf(from['pattern'])
   const isLink = from['link'] === true && textOf(from['linkUrl']) !== ''
-const numberUnit = type === 'number' ? from['unit'] : undefined
+  const numberUnit = type === 'number' ? from['unit'] : undefined
 
   return byAlias(pattern, {
     displayName: textOf(from['alias']) === '' ? undefined : from['alias'],
-unit: type === 'date' ? 'dateTimeAsIso' : numberUnit,
+    unit: type === 'date' ? 'dateTimeAsIso' : numberUnit,
     decimals: type === 'number' ? from['decimals'] : undefined,
     'custom.hidden': type === 'hidden',
     'custom.align': textOf(from['align']) === 'auto' ? undefined : from['align'],

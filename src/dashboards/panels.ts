@@ -80,7 +80,7 @@ export function panelOf(
   const field = fieldOf(recordOf(config['defaults']))
   const overrides = recordsOf(config['overrides']).flatMap((one) => overrideOf(one) ?? [])
 
-// The settings in which variables are replaced
+  // The settings in which variables are replaced
   const texts = [
     panel['title'],
     panel['interval'],
@@ -123,7 +123,7 @@ export function panelOf(
     ],
     repeat: textOf(panel['repeat']),
     isRepeatedDown: panel['repeatDirection'] === 'v',
-maxPerRow: maxPerRowOf(panel),
+    maxPerRow: maxPerRowOf(panel),
     isCollapsed: panel['collapsed'] === true,
     isTransparent: panel['transparent'] === true,
     ...(kind === 'row' && typeof panel['depth'] === 'number' && { depth: Math.max(0, panel['depth']) }),
@@ -147,9 +147,9 @@ maxPerRow: maxPerRowOf(panel),
 
 /** How many repetitions of a panel fit into a row. Old files give their least width instead, out of 24 columns. */
 function maxPerRowOf(panel: Json): number {
-const minSpan = numberOf(panel['minSpan'])
-const fitting = minSpan === null ? 4 : Math.max(1, Math.floor(24 / minSpan))
-return numberOf(panel['maxPerRow']) ?? fitting
+  const minSpan = numberOf(panel['minSpan'])
+  const fitting = minSpan === null ? 4 : Math.max(1, Math.floor(24 / minSpan))
+  return numberOf(panel['maxPerRow']) ?? fitting
 }
 
 /** Kinds of panels that draw no element for a single series, which could carry its links. */
@@ -164,12 +164,12 @@ function unsupportedOptions(kind: PanelKind, options: Json, fields: readonly Fie
   const hasUnknownScheme =
     color['mode'] !== 'opacity' && textOf(color['scheme']) !== '' && heatColorsOf(color).scheme === undefined
 
-const remarks = new Set<string>()
-if (withoutDataLinks.includes(kind) && fields.some(({ links }) => links !== undefined)) remarks.add('data links')
-if (kind === 'heat' && hasUnknownScheme) remarks.add(`the colour scheme ${textOf(color['scheme'])}`)
-if (kind === 'table')
-for (const { cell = '' } of fields) if (Object.hasOwn(unsupportedCells, cell)) remarks.add(unsupportedCells[cell]!)
-return [...remarks]
+  const remarks = new Set<string>()
+  if (withoutDataLinks.includes(kind) && fields.some(({ links }) => links !== undefined)) remarks.add('data links')
+  if (kind === 'heat' && hasUnknownScheme) remarks.add(`the colour scheme ${textOf(color['scheme'])}`)
+  if (kind === 'table')
+    for (const { cell = '' } of fields) if (Object.hasOwn(unsupportedCells, cell)) remarks.add(unsupportedCells[cell]!)
+  return [...remarks]
 }
 
 function heatColorsOf(color: Json): HeatColors {
@@ -186,8 +186,8 @@ function heatColorsOf(color: Json): HeatColors {
 function notShown(type: string, kind: PanelKind, others: readonly string[]): string {
   if (type === 'logs') return `log lines from ${others[0] ?? 'another data source'}`
   if (type === 'library-panel') return "a library panel, which lives in Grafana's database"
-if (others.length > 0) return `it asks ${others.join(', ')}, not this server`
-return `panels of the kind ${kind === 'none' ? type || 'without a name' : type}`
+  if (others.length > 0) return `it asks ${others.join(', ')}, not this server`
+  return `panels of the kind ${kind === 'none' ? type || 'without a name' : type}`
 }
 
 /** Only the options that this kind of panel reads. */
@@ -207,8 +207,8 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
     colorMode: text(options['colorMode']),
     graphMode: text(options['graphMode']),
     textMode: text(options['textMode']),
-...('legend' in options && legendOptions(legend)),
-...(kind === 'table' && tableOptions(options)),
+    ...('legend' in options && legendOptions(legend)),
+    ...(kind === 'table' && tableOptions(options)),
     ...(kind === 'text' && {
       // old files have these options beside the title
       content: textOf(options['content']) || textOf(panel['content']),
@@ -247,43 +247,43 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
 
 function legendOptions(legend: Json) {
   const mode = textOf(legend['displayMode'], 'list')
-return {
-      legend: {
-        isShown: legend['showLegend'] !== false && legend['show'] !== false && mode !== 'hidden',
-        mode,
-        placement: textOf(legend['placement'], 'bottom'),
-        calcs: textsOf(legend['calcs']),
-      },
-      sortBy:
-        textOf(legend['sortBy']) === ''
-          ? undefined
-          : { name: textOf(legend['sortBy']), isDescending: legend['sortDesc'] === true },
-}
+  return {
+    legend: {
+      isShown: legend['showLegend'] !== false && legend['show'] !== false && mode !== 'hidden',
+      mode,
+      placement: textOf(legend['placement'], 'bottom'),
+      calcs: textsOf(legend['calcs']),
+    },
+    sortBy:
+      textOf(legend['sortBy']) === ''
+        ? undefined
+        : { name: textOf(legend['sortBy']), isDescending: legend['sortDesc'] === true },
+  }
 }
 
 function tableOptions(options: Json) {
   const footer = recordOf(options['footer'])
   const [footerReducer = 'sum'] = textsOf(footer['reducer'])
-return {
-sortBy: tableOrder(options),
-      footer:
-        footer['show'] === true
-          ? {
-              reducer: footerReducer === 'count' && footer['countRows'] === true ? 'countAll' : footerReducer,
-              fields: textsOf(footer['fields']),
-            }
-          : undefined,
-      tableIndex: Math.max(0, Math.floor(numberOf(options['frameIndex']) ?? 0)) || undefined,
-      hidesHeader: options['showHeader'] === false ? true : undefined,
-}
+  return {
+    sortBy: tableOrder(options),
+    footer:
+      footer['show'] === true
+        ? {
+            reducer: footerReducer === 'count' && footer['countRows'] === true ? 'countAll' : footerReducer,
+            fields: textsOf(footer['fields']),
+          }
+        : undefined,
+    tableIndex: Math.max(0, Math.floor(numberOf(options['frameIndex']) ?? 0)) || undefined,
+    hidesHeader: options['showHeader'] === false ? true : undefined,
+  }
 }
 
 /** An old table names the column by its number. */
 function tableOrder(options: Json): PanelOptions['sortBy'] {
   const oldSort = recordOf(options['oldSort'])
-const column = numberOf(oldSort['col'])
-if (column !== null) return { name: `#${column}`, isDescending: oldSort['desc'] === true }
+  const column = numberOf(oldSort['col'])
+  if (column !== null) return { name: `#${column}`, isDescending: oldSort['desc'] === true }
 
   const sort = recordsOf(options['sortBy'])[0]
-return sort && { name: textOf(sort['displayName']), isDescending: sort['desc'] === true }
+  return sort && { name: textOf(sort['displayName']), isDescending: sort['desc'] === true }
 }

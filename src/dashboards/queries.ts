@@ -26,8 +26,8 @@ export function queriesOf(panel: Json, sourceOf: SourceOf, byId: ReadonlyMap<num
 
   const queries = recordsOf(panel['targets']).flatMap((target, i): readonly QueryData[] => {
     const given = 'datasource' in target ? sourceOf(target['datasource']) : source
-const inherits = given.kind === '' || (given.kind === 'mixed' && source.kind !== 'mixed')
-const { kind, name } = inherits ? source : given
+    const inherits = given.kind === '' || (given.kind === 'mixed' && source.kind !== 'mixed')
+    const { kind, name } = inherits ? source : given
 
     if (kind === 'panel') {
       const other = byId.get(numberOf(target['panelId']) ?? -1)
@@ -53,24 +53,24 @@ const { kind, name } = inherits ? source : given
 
     // The data source of a panel takes precedence over those that are left in its queries
     if (target['hide'] !== true) sources.add((source.kind !== 'other' && source.name) || given.name)
-return [queryOf(target, expr, i)]
+    return [queryOf(target, expr, i)]
   })
   return { queries, sources: [...sources], others: [...others], transformations }
 }
 
 /** @param i the position of the query in its panel, which gives it a name if it has none. */
 function queryOf(target: Json, expr: string, i: number): QueryData {
-    const isInstant = target['instant'] === true
-return {
-        ref: textOf(target['refId']) || 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'[i % 26]!,
-        expr,
-        legend: textOf(target['legendFormat']),
-        interval: textOf(target['interval']),
-        factor: Math.max(1, numberOf(target['intervalFactor']) ?? 1),
-        isInstant,
-        isRange: !isInstant || target['range'] === true,
-        format: textOf(target['format'], 'time_series'),
-        isHidden: target['hide'] === true,
-        ...(target['exemplar'] === true && { showsExemplars: true }),
-}
+  const isInstant = target['instant'] === true
+  return {
+    ref: textOf(target['refId']) || 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'[i % 26]!,
+    expr,
+    legend: textOf(target['legendFormat']),
+    interval: textOf(target['interval']),
+    factor: Math.max(1, numberOf(target['intervalFactor']) ?? 1),
+    isInstant,
+    isRange: !isInstant || target['range'] === true,
+    format: textOf(target['format'], 'time_series'),
+    isHidden: target['hide'] === true,
+    ...(target['exemplar'] === true && { showsExemplars: true }),
+  }
 }

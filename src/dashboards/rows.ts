@@ -25,9 +25,9 @@ export function allPanels(dashboard: Json): readonly Json[] {
 
 function byPlace(a: Json, b: Json): number {
   const one = a['gridPos'] as Json | undefined
-const other = b['gridPos'] as Json | undefined
+  const other = b['gridPos'] as Json | undefined
   const y = (numberOf(one?.['y']) ?? 0) - (numberOf(other?.['y']) ?? 0)
-const x = (numberOf(one?.['x']) ?? 0) - (numberOf(other?.['x']) ?? 0)
+  const x = (numberOf(one?.['x']) ?? 0) - (numberOf(other?.['x']) ?? 0)
   return y === 0 ? x : y
 }
 

@@ -16,8 +16,8 @@ const names: Readonly<Record<string, string>> = {
 }
 
 /**
- * Kinds: `own` is this server, `mixed` leaves the choice to each query, `panel` reuses another panel's result, and '' is
- * unknown, so that it is guessed from the query. For `own` and '', `name` is as in the file, or `$variable`.
+ * Kinds: `own` is this server, `mixed` leaves the choice to each query, `panel` reuses another panel's result, and ''
+ * is unknown, so that it is guessed from the query. For `own` and '', `name` is as in the file, or `$variable`.
  */
 export type Source = Readonly<{ kind: '' | 'own' | 'mixed' | 'panel' | 'other'; name: string }>
 
@@ -37,27 +37,27 @@ export function sourcesOf(dashboard: Json): SourceOf {
     if (uid === '-- Mixed --') return { kind: 'mixed', name: '' }
     if (uid === '-- Dashboard --') return { kind: 'panel', name: '' }
 
-const declaredType = type === 'datasource' ? '' : type
+    const declaredType = type === 'datasource' ? '' : type
     const variable = /^\$\{?(\w+)/.exec(uid)?.[1] ?? /^\[\[(\w+)/.exec(uid)?.[1]
-if (variable !== undefined) {
-const name = variables.has(variable) ? `$${variable}` : ''
-return classify(declaredType || (variables.get(variable) ?? ''), uid, name)
-}
+    if (variable !== undefined) {
+      const name = variables.has(variable) ? `$${variable}` : ''
+      return classify(declaredType || (variables.get(variable) ?? ''), uid, name)
+    }
 
-const isGrafana = uid === '-- Grafana --' || uid === 'grafana'
-return classify(declaredType || (isGrafana ? 'grafana' : ''), uid, uid)
-}
+    const isGrafana = uid === '-- Grafana --' || uid === 'grafana'
+    return classify(declaredType || (isGrafana ? 'grafana' : ''), uid, uid)
+  }
 }
 
 /** @param type the id of Grafana's plugin; '' if the file does not name it. */
 function classify(type: string, uid: string, name: string): Source {
-if (prometheusTypes.test(type)) return { kind: 'own', name }
-if (type !== '') return { kind: 'other', name: names[type] ?? type.replace(/^grafana-|-datasource$/g, '') }
+  if (prometheusTypes.test(type)) return { kind: 'own', name }
+  if (type !== '') return { kind: 'other', name: names[type] ?? type.replace(/^grafana-|-datasource$/g, '') }
 
-      // older files have the user's name for the data source
-      const named = Object.keys(names).find((one) => uid.toLowerCase().includes(one))
-      return named === undefined ? { kind: '', name } : { kind: 'other', name: names[named]! }
-    }
+  // older files have the user's name for the data source
+  const named = Object.keys(names).find((one) => uid.toLowerCase().includes(one))
+  return named === undefined ? { kind: '', name } : { kind: 'other', name: names[named]! }
+}
 
 /**
  * The Prometheus data sources that a dashboard tells apart, so that this server cannot stand for all of them: several
@@ -65,10 +65,10 @@ if (type !== '') return { kind: 'other', name: names[type] ?? type.replace(/^gra
  */
 export function distinctSources(used: readonly string[], dashboard: Json): ReadonlySet<string> {
   const inputs = recordsOf(dashboard['__inputs']).map(({ name }) => `$${textOf(name)}`)
-const formOf = (name: string): string => {
-if (inputs.includes(name)) return 'input'
-return name.startsWith('$') ? 'variable' : 'fixed'
-}
+  const formOf = (name: string): string => {
+    if (inputs.includes(name)) return 'input'
+    return name.startsWith('$') ? 'variable' : 'fixed'
+  }
 
   const forms = Map.groupBy(new Set(used.filter((name) => name !== '' && name !== 'default')), formOf)
   const ofOneForm = [...forms.values()].filter((all) => new Set(all.map((name) => name.toLowerCase())).size > 1).flat()

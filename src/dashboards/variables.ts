@@ -39,14 +39,14 @@ export function variableOf(from: Json, sourceOf: SourceOf): VariableData | null 
   const order = from['staticOptionsOrder']
   const value = recordOf(from['current'])['value']
   const text = isSaved ? '' : queryOf(from)
-const current = selectedValues(value).filter((one) => one !== '' || kind === 'text')
-const savedOptions = isSaved ? current.map((one) => ({ text: one, value: one })) : recordsOf(from['options'])
+  const current = selectedValues(value).filter((one) => one !== '' || kind === 'text')
+  const savedOptions = isSaved ? current.map((one) => ({ text: one, value: one })) : recordsOf(from['options'])
 
   return {
     name,
     label: textOf(from['label']),
     kind,
-query: text || fallbackQuery(from, kind, current),
+    query: text || fallbackQuery(from, kind, current),
     pattern: textOf(from['regex']),
     sort: numberOf(from['sort']) ?? 0,
     isMulti: from['multi'] === true,
@@ -55,7 +55,7 @@ query: text || fallbackQuery(from, kind, current),
     current: kind === 'filters' ? filtersOf(from['filters']) : current,
     ...(kind === 'filters' && { fixed: filtersOf(from['baseFilters']) }),
     ...(from['isOfSection'] === true && { isOfSection: true }),
-options: offeredOptions(from, kind, text, savedOptions),
+    options: offeredOptions(from, kind, text, savedOptions),
     ...((order === 'after' || order === 'sorted') && { optionsOrder: order }),
     auto:
       from['auto'] === true
@@ -66,22 +66,27 @@ options: offeredOptions(from, kind, text, savedOptions),
 }
 
 function selectedValues(value: unknown): readonly string[] {
-if (Array.isArray(value)) return textsOf(value)
-return value === undefined || value === null ? [] : [textOf(value)]
+  if (Array.isArray(value)) return textsOf(value)
+  return value === undefined || value === null ? [] : [textOf(value)]
 }
 
 function fallbackQuery(from: Json, kind: VariableData['kind'], current: readonly string[]): string {
-    // exported files also have the query in `definition`
-if (kind === 'query') return textOf(from['definition'])
-return kind === 'constant' ? (current[0] ?? '') : ''
+  // exported files also have the query in `definition`
+  if (kind === 'query') return textOf(from['definition'])
+  return kind === 'constant' ? (current[0] ?? '') : ''
 }
 
 /** The options that are known without running a query. */
-function offeredOptions(from: Json, kind: VariableData['kind'], query: string, saved: readonly Json[]): readonly OptionData[] {
-if (kind === 'filters') return namedOptions(recordsOf(from['defaultKeys']))
-if (from['valuesFormat'] === 'json') return jsonOptions(query)
-if (kind === 'custom' || kind === 'interval') return optionsOf(query, saved)
-return namedOptions(recordsOf(from['staticOptions']))
+function offeredOptions(
+  from: Json,
+  kind: VariableData['kind'],
+  query: string,
+  saved: readonly Json[],
+): readonly OptionData[] {
+  if (kind === 'filters') return namedOptions(recordsOf(from['defaultKeys']))
+  if (from['valuesFormat'] === 'json') return jsonOptions(query)
+  if (kind === 'custom' || kind === 'interval') return optionsOf(query, saved)
+  return namedOptions(recordsOf(from['staticOptions']))
 }
 
 /** Parses options such as `1m,5m` or `Name : value, …`; a backslash escapes a comma within an option. */

@@ -155,7 +155,7 @@ class OutageFinder {
       filled.append(replica, from, to)
     }
     this.#spare = this.#merged
-this.#merged = filled
+    this.#merged = filled
     const times = filled.columns.times.subarray(0, filled.columns.length)
     return taken.map(([from, to]) => ({
       afterMs: times[from - 1] ?? -Infinity,

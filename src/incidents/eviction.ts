@@ -58,7 +58,6 @@ export function floorsToFree(entries: readonly IndexEntry[], excess: number): Ma
     Map.groupBy(ended, ({ traits }) => traits.tenant),
     excess,
   )) {
-    // prettier-ignore
     let left = tenantExcess
     for (const [rule, ofRule, ruleExcess] of largest(Map.groupBy(ofTenant, ruleKeyOf), tenantExcess)) {
       const oldest = oldestOf(ofRule, ruleExcess, ofRule.length - keptPerRule)

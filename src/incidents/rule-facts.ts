@@ -19,7 +19,7 @@ export const ruleKeyOf = ({ id, identity }: EvaluatedRule['record']): string => 
 export function* recordRule(store: IncidentStore, rule: EvaluatedRule, tenantLabel: string): Steps {
   const ruleKey = ruleKeyOf(rule.record)
   const current = new Set<IndexEntry | undefined>()
-/** By the hash of a series: the start of its latest incident, which also ends the earlier ones. */
+  /** By the hash of a series: the start of its latest incident, which also ends the earlier ones. */
   const successors = new Map<string, number>()
   for (const latest of rule.alerts) {
     for (const alert of latest.replaced === undefined ? [latest] : [latest.replaced, latest]) {
@@ -32,11 +32,11 @@ export function* recordRule(store: IncidentStore, rule: EvaluatedRule, tenantLab
     yield
   }
 
-// End the incidents whose alerts are gone. That is how a pending alert ends; a firing one was lost by its rule.
+  // End the incidents whose alerts are gone. That is how a pending alert ends; a firing one was lost by its rule.
   for (const entry of store.index.activeOf(ruleKey).difference(current)) {
     // Another node may have evaluated a later slot
-const isOfLaterSlot = entry.startMs > rule.slotMs && entry.startMs <= store.options.clock.nowMs()
-if (entry.endMs !== null || isOfLaterSlot) continue
+    const isOfLaterSlot = entry.startMs > rule.slotMs && entry.startMs <= store.options.clock.nowMs()
+    if (entry.endMs !== null || isOfLaterSlot) continue
 
     const atMs = Math.min(rule.slotMs, successors.get(entry.series.hash) ?? Infinity)
     setEnd(store, entry, { reason: entry.firedMs === null ? 'resolved' : 'unknown', atMs })

@@ -43,18 +43,18 @@ export function wholeIncident(record: IncidentRecord, scope: Scope | null, nowMs
   const { startMs, firedMs, endMs, endReason } = listed
   const { rule, generatorUrl } = record.details
 
-const stateChanges: IncidentEvent[] = []
-if (firedMs === null || firedMs > startMs) stateChanges.push({ kind: 'pending', atMs: startMs })
-if (firedMs !== null) stateChanges.push({ kind: 'fired', atMs: firedMs })
-if (endMs !== null) stateChanges.push({ kind: 'ended', atMs: endMs, reason: endReason! })
+  const stateChanges: IncidentEvent[] = []
+  if (firedMs === null || firedMs > startMs) stateChanges.push({ kind: 'pending', atMs: startMs })
+  if (firedMs !== null) stateChanges.push({ kind: 'fired', atMs: firedMs })
+  if (endMs !== null) stateChanges.push({ kind: 'ended', atMs: endMs, reason: endReason! })
 
-const isFirstOfCause = (event: RecordedEvent, i: number): boolean =>
-!record.events.slice(0, i).some((earlier) => hasSameCause(earlier, event))
-const timeline = [
-...stateChanges,
+  const isFirstOfCause = (event: RecordedEvent, i: number): boolean =>
+    !record.events.slice(0, i).some((earlier) => hasSameCause(earlier, event))
+  const timeline = [
+    ...stateChanges,
     ...silenceEvents(record.events, scope, endMs ?? nowMs),
-...record.events.filter(isFirstOfCause).flatMap((event) => shown(event, scope)),
-]
+    ...record.events.filter(isFirstOfCause).flatMap((event) => shown(event, scope)),
+  ]
 
   return {
     ...listed,
@@ -77,10 +77,10 @@ function shown(event: RecordedEvent, scope: Scope | null): IncidentEvent[] {
   if (kind !== 'notified') return []
 
   const { receiver, integration, status, outcome, reason, alerts } = event
-// The error of a notification with several alerts may quote those of another tenant
+  // The error of a notification with several alerts may quote those of another tenant
   const error = scope === null || alerts === 1 ? event.error : ''
-const success = error === '' ? reason : `${reason}, as plain text after: ${error}`
-const detail = outcome === 'failed' ? error : success
+  const success = error === '' ? reason : `${reason}, as plain text after: ${error}`
+  const detail = outcome === 'failed' ? error : success
   return [{ kind, atMs, receiver, integration, status, outcome, detail }]
 }
 

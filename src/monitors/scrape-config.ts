@@ -49,8 +49,8 @@ type Discovery = HttpClient & Readonly<Record<string, unknown>>
 
 /** Fields of HttpClient, which httpClient() converts. */
 const clientKeys: ReadonlySet<string> = new Set<keyof HttpClient>([
-  'followRedirects', 'enableHttp2', 'enableHTTP2', 'basicAuth', 'authorization', 'oauth2', 'tlsConfig', 'bearerTokenFile', 'bearerTokenSecret',
-  'proxyUrl', 'noProxy', 'proxyFromEnvironment', 'proxyConnectHeader',
+  'followRedirects', 'enableHttp2', 'enableHTTP2', 'basicAuth', 'authorization', 'oauth2', 'tlsConfig',
+  'bearerTokenFile', 'bearerTokenSecret', 'proxyUrl', 'noProxy', 'proxyFromEnvironment', 'proxyConnectHeader',
 ]) // prettier-ignore
 
 export function scrapeConfigJobs(

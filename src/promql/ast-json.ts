@@ -113,7 +113,9 @@ function termToJson(term: DurationExpr): JsonValue {
     case 'paren': {
       // Prometheus marks the inner node; a bare number is put into a unary plus that has the mark
       const inner = termToJson(term.inner) as JsonObject
-      return term.inner.kind === 'constant' ? durationNode('+', { rhs: inner, wrapped: true }) : { ...inner, wrapped: true }
+      return term.inner.kind === 'constant'
+        ? durationNode('+', { rhs: inner, wrapped: true })
+        : { ...inner, wrapped: true }
     }
     case 'step':
     case 'range':
@@ -122,7 +124,10 @@ function termToJson(term: DurationExpr): JsonValue {
       return durationNode(term.op, { rhs: termToJson(term.operand) })
     case 'minOf':
     case 'maxOf':
-return durationNode(term.kind === 'minOf' ? 'min_of' : 'max_of', { lhs: termToJson(term.left), rhs: termToJson(term.right) })
+      return durationNode(term.kind === 'minOf' ? 'min_of' : 'max_of', {
+        lhs: termToJson(term.left),
+        rhs: termToJson(term.right),
+      })
     case 'binary':
       return durationNode(term.op, { lhs: termToJson(term.left), rhs: termToJson(term.right) })
   }

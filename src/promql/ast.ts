@@ -70,7 +70,20 @@ export type Subquery = Readonly<{
 }>
 export type Call = Readonly<{ kind: 'call'; span: Span; func: string; args: readonly Expr[] }>
 export type AggregateOp =
-  | 'sum' | 'avg' | 'min' | 'max' | 'count' | 'group' | 'stddev' | 'stdvar' | 'topk' | 'bottomk' | 'quantile' | 'count_values' | 'limitk' | 'limit_ratio' // prettier-ignore
+  | 'sum'
+  | 'avg'
+  | 'min'
+  | 'max'
+  | 'count'
+  | 'group'
+  | 'stddev'
+  | 'stdvar'
+  | 'topk'
+  | 'bottomk'
+  | 'quantile'
+  | 'count_values'
+  | 'limitk'
+  | 'limit_ratio'
 export type Aggregate = Readonly<{
   kind: 'aggregate'
   span: Span
@@ -81,7 +94,27 @@ export type Aggregate = Readonly<{
   without: boolean
 }>
 export type BinaryOp =
-  | '+' | '-' | '*' | '/' | '%' | '^' | 'atan2' | 'bitand' | 'bitor' | 'bitxor' | '==' | '!=' | '>' | '<' | '>=' | '<=' | 'and' | 'or' | 'unless' | '</' | '>/' // prettier-ignore
+  | '+'
+  | '-'
+  | '*'
+  | '/'
+  | '%'
+  | '^'
+  | 'atan2'
+  | 'bitand'
+  | 'bitor'
+  | 'bitxor'
+  | '=='
+  | '!='
+  | '>'
+  | '<'
+  | '>='
+  | '<='
+  | 'and'
+  | 'or'
+  | 'unless'
+  | '</'
+  | '>/'
 export type VectorMatching = Readonly<{
   cardinality: 'one-to-one' | 'many-to-one' | 'one-to-many' | 'many-to-many'
   labels: readonly string[]

@@ -1,7 +1,7 @@
 // Limits the samples, the memory and the time of a query, and notices when it is cancelled.
 import { PromhiveError } from '../base/errors.ts'
 import type { MemoryAccount } from '../base/query-memory/account.ts'
-import type { QueryFailure } from '../base/query-failure.ts'
+import type { QueryFailure } from '../model/query-failure.ts'
 
 export type BudgetOptions = Readonly<{
   /** --query.max-samples: samples in memory at the same time. */
@@ -182,5 +182,5 @@ export function executionError(text: string): PromhiveError {
 
 /** An execution error because series that must differ have the same labels. */
 export function duplicateError(text: string): PromhiveError {
-return new PromhiveError('PROMQL_EXECUTION', text, { queryFailure: 'duplicateSeries' satisfies QueryFailure })
+  return new PromhiveError('PROMQL_EXECUTION', text, { queryFailure: 'duplicateSeries' satisfies QueryFailure })
 }

@@ -390,7 +390,7 @@ class Join {
     const group = printLabels(this.#matchLabels(labels[b]!))
     const [first, second] = [printLabels(labels[a]!), printLabels(labels[b]!)].sort()
     const side = this.#swapped ? 'left' : 'right'
-throw duplicateError(
+    throw duplicateError(
       `found duplicate series for the match group ${group} on the ${side} hand-side of the operation: [${first}, ${second}]` +
         ';many-to-many matching not allowed: matching labels must be unique on one side',
     )
@@ -484,7 +484,7 @@ throw duplicateError(
     const cell = target.matchedBase + k
     if (target.inserted === null) {
       if (this.#matched[cell] === 1)
-throw duplicateError(
+        throw duplicateError(
           'multiple matches for labels: many-to-one matching must be explicit (group_left/group_right)',
         )
     } else {

@@ -11,9 +11,8 @@ import { IdList, LabelIds } from '../model/label-ids.ts'
 import { LabelSets } from '../model/label-sets.ts'
 import { labelsKey, type Labels } from '../model/labels.ts'
 import type { Histogram } from '../model/histogram.ts'
-import type { Budget } from './budget.ts'
+import { duplicateError, type Budget } from './budget.ts'
 import { histogramSize } from '../model/histogram-arithmetic.ts'
-import { duplicateError } from './budget.ts'
 
 export const absent = 0
 export const floatSample = 1

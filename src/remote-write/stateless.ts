@@ -8,8 +8,9 @@ import type { DropReason } from './metrics.ts'
 
 /** The series that the server itself writes for scrapes and alerts. No target reports their metadata. */
 const ownNames: ReadonlySet<string> = new Set([
-  'up', 'scrape_duration_seconds', 'scrape_samples_scraped', 'scrape_samples_post_metric_relabeling', 'scrape_series_added',
-  'scrape_timeout_seconds', 'scrape_sample_limit', 'scrape_body_size_bytes', 'ALERTS', 'ALERTS_FOR_STATE',
+  'up', 'scrape_duration_seconds', 'scrape_samples_scraped', 'scrape_samples_post_metric_relabeling',
+  'scrape_series_added', 'scrape_timeout_seconds', 'scrape_sample_limit', 'scrape_body_size_bytes', 'ALERTS',
+  'ALERTS_FOR_STATE',
 ]) // prettier-ignore
 
 export class StatelessSeries {

@@ -19,18 +19,18 @@ export class GroupWarmUp {
     this.#environment = environment
   }
 
-/** The warm-up that affects the queries of this slot; null if there is none. */
+  /** The warm-up that affects the queries of this slot; null if there is none. */
   at(slotMs: number): WarmUp | null {
     return this.#environment.warmUpAt?.(slotMs - this.#group.queryOffsetMs()) ?? null
   }
 
-/** Alerts from before the end of a downtime, or from before the rule last lacked samples, must not end yet. */
+  /** Alerts from before the end of a downtime, or from before the rule last lacked samples, must not end yet. */
   effectOn(rule: Rule, slotMs: number): Pick<AlertEvaluation, 'keepsBeforeMs' | 'mayBeOutdated'> {
     const warmUp = this.at(slotMs)
     const offsetMs = this.#group.queryOffsetMs()
     const resumedMs = (warmUp?.downtime.endMs ?? -Infinity) + offsetMs
-const afterGapMs = slotMs <= this.#recoveredMs(rule) ? rule.lackedMs + 1 : -Infinity
-const beforeMs = Math.max(resumedMs, afterGapMs)
+    const afterGapMs = slotMs <= this.#recoveredMs(rule) ? rule.lackedMs + 1 : -Infinity
+    const beforeMs = Math.max(resumedMs, afterGapMs)
 
     return {
       keepsBeforeMs: beforeMs === -Infinity ? undefined : beforeMs,
@@ -59,8 +59,8 @@ const beforeMs = Math.max(resumedMs, afterGapMs)
     const { rules, queryOffsetMs } = this.#group
     const nowMs = this.#environment.nowMs()
     const warmUp = this.at(nowMs)
-let afterDowntimeMs = 0
-if (warmUp !== null) afterDowntimeMs = warmUp.untilMs === Infinity ? nowMs + warmUp.lengthMs : warmUp.untilMs
+    let afterDowntimeMs = 0
+    if (warmUp !== null) afterDowntimeMs = warmUp.untilMs === Infinity ? nowMs + warmUp.lengthMs : warmUp.untilMs
 
     const untilMs = rules
       .filter(({ alerting, health }) => alerting !== null && health !== 'err')
@@ -81,13 +81,13 @@ if (warmUp !== null) afterDowntimeMs = warmUp.untilMs === Infinity ? nowMs + war
 
     const range = { sinceMs: lastSlotMs - queryOffsetMs(), untilMs: nowMs() - queryOffsetMs() }
     const scrapedMs = warmUp.untilMs - catchUpMs
-const hasRecordingRules = rules.some(({ alerting }) => alerting === null)
-if (range.untilMs < scrapedMs || !hasRecordingRules) return false
+    const hasRecordingRules = rules.some(({ alerting }) => alerting === null)
+    if (range.untilMs < scrapedMs || !hasRecordingRules) return false
 
     this.#decidedMs = warmUp.untilMs
     const isAffected = warmUp.downtime.startMs < range.sinceMs && range.sinceMs < scrapedMs
-const isNextSlotInTime = range.sinceMs + intervalMs < warmUp.untilMs
-if (!isAffected || isNextSlotInTime) return false
+    const isNextSlotInTime = range.sinceMs + intervalMs < warmUp.untilMs
+    if (!isAffected || isNextSlotInTime) return false
 
     // After such a gap, a slot before the new scrapes has only some of its series, for example no rates
     if (warmUp.downtime.endMs - warmUp.downtime.startMs >= intervalMs) return true

@@ -3,7 +3,7 @@
 // working.
 import { PromhiveError } from '../base/errors.ts'
 import type { QueryFunction } from './querying.ts'
-import { queryFailureOf } from '../base/query-failure.ts'
+import { queryFailureOf } from '../model/query-failure.ts'
 
 type Clock = Readonly<{ sleep(delayMs: number): Promise<void>; monotonicMs(): number }>
 type RetryPolicy = Readonly<{
@@ -19,8 +19,7 @@ type RetryPolicy = Readonly<{
  * all alerts all the time.
  */
 export const onDuplicates: RetryPolicy = {
-  isTransient: (thrown) =>
-queryFailureOf(thrown) === 'duplicateSeries',
+  isTransient: (thrown) => queryFailureOf(thrown) === 'duplicateSeries',
   retriesPartial: false,
   // Together a little longer than senders hold samples back by default (`batch_send_deadline`)
   pauseMs: (attempt) => [250, 750, 1_000, 2_000, 2_500][attempt],

@@ -94,15 +94,15 @@ class Writer {
     })
     this.#write(']')
   }
-#scalar(value: string | number | bigint | boolean | null, indent: number, position: 'key' | 'block' | 'flow'): void {
+  #scalar(value: string | number | bigint | boolean | null, indent: number, position: 'key' | 'block' | 'flow'): void {
     if (typeof value !== 'string')
       return this.#write(value === null ? 'null' : typeof value === 'number' ? printFloat(value) : String(value))
     const resolved = resolvePlain(value)
     // The fast path, for keys and names
     if (resolved.tag === '!!str' && /^\w+$/.test(value)) return this.#write(value)
 
-const isKey = position === 'key'
-const inFlow = position === 'flow'
+    const isKey = position === 'key'
+    const inFlow = position === 'flow'
     const facts = analyse(value)
     const canBePlain = resolved.tag === '!!str' && !/^[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+(?:\.[0-9_]*)?$/.test(value)
     if (value.includes('\n')) {

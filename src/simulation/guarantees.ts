@@ -169,7 +169,10 @@ function judgeClients(series: readonly SeriesColumns[], workload: Workload, endM
     const samples = written.filter(({ timeMs }) => timeMs <= endMs)
     const lost = samples.filter(({ timeMs, ackedMs }) => ackedMs < Infinity && !stored.has(timeMs))
     if (lost.length > 0)
-      report(`${lost.length} of ${samples.length} samples of client ${client} were acknowledged and are lost; the first is ${lost[0]!.value}, taken at ${(lost[0]!.ackedMs / 1000).toFixed(3)}`, lost[0]!.ackedMs) // prettier-ignore
+      report(
+        `${lost.length} of ${samples.length} samples of client ${client} were acknowledged and are lost; the first is ${lost[0]!.value}, taken at ${(lost[0]!.ackedMs / 1000).toFixed(3)}`,
+        lost[0]!.ackedMs,
+      )
     for (const { timeMs, value } of samples) {
       if (stored.has(timeMs) && stored.get(timeMs) !== value)
         report(`sample ${value} of client ${client} reads as ${stored.get(timeMs)}`)
@@ -507,7 +510,7 @@ function firstDifference(one: string, other: string): string {
   const lines = other.split('\n')
   const at = one.split('\n').findIndex((line, i) => line !== lines[i])
   const a = one.split('\n')[at] ?? ''
-const b = lines[at] ?? ''
+  const b = lines[at] ?? ''
   const from = Math.max(0, a.split('').findIndex((letter, i) => letter !== b[i]) - 20)
   return `${a.split(' ')[0]}: …${a.slice(from, from + 80)} and …${b.slice(from, from + 80)}`
 }

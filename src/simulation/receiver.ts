@@ -45,9 +45,15 @@ export class Receiver {
       },
     }
     const receiver = new WriteReceiver({
-      appender, accepted: ['prometheus.WriteRequest'], metrics: new MetricsRegistry(), nowMs: this.#nowMs, logger: silentLogger, seed: 1,
-      typeAndUnitLabels: false, startTimestampZeros: false,
-    }) // prettier-ignore
+      appender,
+      accepted: ['prometheus.WriteRequest'],
+      metrics: new MetricsRegistry(),
+      nowMs: this.#nowMs,
+      logger: silentLogger,
+      seed: 1,
+      typeAndUnitLabels: false,
+      startTimestampZeros: false,
+    })
     await receiver.receive('prometheus.WriteRequest', body)
     const behindMs = samples.reduce((most, [, timeMs]) => Math.max(most, this.newestMs - timeMs), 0)
     if (behindMs > receiverBoundMs) return 400

@@ -88,8 +88,8 @@ const onlyItself: readonly Operand[] = []
 type Ending = 'end' | 'break' | 'continue'
 
 export class Execution<E> {
-/** Whether the execution has failed because of `outputMax`. */
-isTooLong = false
+  /** Whether the execution has failed because of `outputMax`. */
+  isTooLong = false
   readonly #bodies: ReadonlyMap<string, TemplateBody>
   readonly #functions: FunctionTable<E>
   readonly #limits: ExecutionLimits
@@ -194,11 +194,10 @@ isTooLong = false
   }
 
   #write(text: string): void {
-    if (this.#out.length + text.length > this.#limits.outputMax)
-{
-this.isTooLong = true
+    if (this.#out.length + text.length > this.#limits.outputMax) {
+      this.isTooLong = true
       this.#fail(`output exceeds ${this.#limits.outputMax} characters`)
-}
+    }
     this.#out.parts.push(text)
     this.#out.length += text.length
     if (this.#out.length > (this.#limits.outputWanted ?? Infinity)) throw new EnoughOutput()

@@ -147,7 +147,8 @@ function run<E>(
     return { kind: 'ok', text: execution.run(options.data) }
   } catch (thrown) {
     if (thrown instanceof Unanswered) return { kind: 'unanswered', question: thrown.question }
-    if (thrown instanceof ExecutionError) return { kind: 'failed', message: thrown.message, ...(execution.isTooLong && { isTooLong: true }) }
+    if (thrown instanceof ExecutionError)
+      return { kind: 'failed', message: thrown.message, ...(execution.isTooLong && { isTooLong: true }) }
     // The stack of the process ended before the depth limit was reached
     if (thrown instanceof RangeError)
       return { kind: 'failed', message: `template: ${template.name}: exceeded maximum template depth` }

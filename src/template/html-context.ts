@@ -4,10 +4,37 @@
  */
 
 export type HtmlState =
-  | 'text' | 'tag' | 'attrName' | 'afterName' | 'beforeValue' | 'htmlComment' | 'rcdata' | 'attr' | 'url' | 'srcset' | 'metaContent' | 'metaContentUrl'
-  | 'js' | 'jsDoubleQuoted' | 'jsSingleQuoted' | 'jsTemplate' | 'jsRegexp' | 'jsBlockComment' | 'jsLineComment' | 'jsHtmlOpenComment' | 'jsHtmlCloseComment'
-  | 'css' | 'cssDoubleQuoted' | 'cssSingleQuoted' | 'cssDoubleQuotedUrl' | 'cssSingleQuotedUrl' | 'cssUrl' | 'cssBlockComment' | 'cssLineComment'
-  | 'error' | 'dead' // prettier-ignore
+  | 'text'
+  | 'tag'
+  | 'attrName'
+  | 'afterName'
+  | 'beforeValue'
+  | 'htmlComment'
+  | 'rcdata'
+  | 'attr'
+  | 'url'
+  | 'srcset'
+  | 'metaContent'
+  | 'metaContentUrl'
+  | 'js'
+  | 'jsDoubleQuoted'
+  | 'jsSingleQuoted'
+  | 'jsTemplate'
+  | 'jsRegexp'
+  | 'jsBlockComment'
+  | 'jsLineComment'
+  | 'jsHtmlOpenComment'
+  | 'jsHtmlCloseComment'
+  | 'css'
+  | 'cssDoubleQuoted'
+  | 'cssSingleQuoted'
+  | 'cssDoubleQuotedUrl'
+  | 'cssSingleQuotedUrl'
+  | 'cssUrl'
+  | 'cssBlockComment'
+  | 'cssLineComment'
+  | 'error'
+  | 'dead'
 
 export type HtmlContext = Readonly<{
   state: HtmlState
@@ -27,8 +54,15 @@ type AttrKind = 'none' | 'script' | 'scriptType' | 'style' | 'url' | 'srcset' | 
 type ElementKind = 'none' | 'script' | 'style' | 'textarea' | 'title' | 'meta'
 
 export const textContext: HtmlContext = {
-  state: 'text', delim: '', urlPart: 'none', jsSlash: 'regexp', jsBraces: [], attr: 'none', element: 'none', error: '',
-} // prettier-ignore
+  state: 'text',
+  delim: '',
+  urlPart: 'none',
+  jsSlash: 'regexp',
+  jsBraces: [],
+  attr: 'none',
+  element: 'none',
+  error: '',
+}
 
 export function errorContext(error: string): HtmlContext {
   return { ...textContext, state: 'error', error }
@@ -79,8 +113,14 @@ export function nudge(c: HtmlContext): HtmlContext {
 }
 
 const valueStates: Readonly<Record<AttrKind, HtmlState>> = {
-  none: 'attr', script: 'js', scriptType: 'attr', style: 'css', url: 'url', srcset: 'srcset', metaContent: 'metaContent',
-} // prettier-ignore
+  none: 'attr',
+  script: 'js',
+  scriptType: 'attr',
+  style: 'css',
+  url: 'url',
+  srcset: 'srcset',
+  metaContent: 'metaContent',
+}
 
 type Step = Readonly<{ context: HtmlContext; read: number }>
 const failed = (error: string, text: string): Step => ({ context: errorContext(error), read: text.length })
@@ -537,7 +577,6 @@ function decodeEntities(text: string): string {
   return text.replace(
     /&(?:#(\d+);?|#[xX]([0-9a-fA-F]+);?|([a-zA-Z]+);?)/g,
     (whole, decimal: string | undefined, hex: string | undefined, name: string | undefined) => {
-      // prettier-ignore
       if (name !== undefined) return entities[name] ?? whole
       const code = decimal === undefined ? parseInt(hex!, 16) : parseInt(decimal, 10)
       return code > 0x10ffff || code === 0 || (code >= 0xd800 && code < 0xe000) ? '\ufffd' : String.fromCodePoint(code)

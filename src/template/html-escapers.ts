@@ -16,8 +16,24 @@ import { SafeText, TimeValue } from './value.ts'
 const filtered = 'ZgotmplZ'
 
 export type EscaperName =
-  | 'html' | 'urlquery' | 'htmlEscaper' | 'rcdataEscaper' | 'attrEscaper' | 'nospaceEscaper' | 'htmlNameFilter' | 'commentEscaper' | 'srcsetEscaper' | 'urlFilter'
-  | 'urlEscaper' | 'urlNormalizer' | 'jsValEscaper' | 'jsStrEscaper' | 'jsTmplLitEscaper' | 'jsRegexpEscaper' | 'cssEscaper' | 'cssValueFilter' // prettier-ignore
+  | 'html'
+  | 'urlquery'
+  | 'htmlEscaper'
+  | 'rcdataEscaper'
+  | 'attrEscaper'
+  | 'nospaceEscaper'
+  | 'htmlNameFilter'
+  | 'commentEscaper'
+  | 'srcsetEscaper'
+  | 'urlFilter'
+  | 'urlEscaper'
+  | 'urlNormalizer'
+  | 'jsValEscaper'
+  | 'jsStrEscaper'
+  | 'jsTmplLitEscaper'
+  | 'jsRegexpEscaper'
+  | 'cssEscaper'
+  | 'cssValueFilter'
 
 export const escapers: Readonly<Record<EscaperName, (value: unknown) => string>> = {
   html: (value) => escapeHtml(textOfArguments([value])),

@@ -5,8 +5,29 @@
  */
 
 export type TokenKind =
-  | 'error' | 'bool' | 'char' | 'charConstant' | 'complex' | '=' | ':=' | 'eof' | 'field' | 'identifier' | '{{' | '(' | 'number' | '|'
-  | 'rawString' | '}}' | ')' | 'space' | 'string' | 'text' | 'variable' | 'dot' | 'keyword' // prettier-ignore
+  | 'error'
+  | 'bool'
+  | 'char'
+  | 'charConstant'
+  | 'complex'
+  | '='
+  | ':='
+  | 'eof'
+  | 'field'
+  | 'identifier'
+  | '{{'
+  | '('
+  | 'number'
+  | '|'
+  | 'rawString'
+  | '}}'
+  | ')'
+  | 'space'
+  | 'string'
+  | 'text'
+  | 'variable'
+  | 'dot'
+  | 'keyword'
 
 /** `from`: UTF-16 offset; `line`: 1-based, of the first character; `text`: as written, or the message of an error. */
 export type Token = Readonly<{ kind: TokenKind; from: number; text: string; line: number }>

@@ -157,9 +157,9 @@ export function sprintf(format: string, args: readonly unknown[]): string {
     else if (next >= args.length) out += `%!${verb}(MISSING)`
     else {
       const plus = signs.includes('+')
-const sharp = signs.includes('#')
-const space = signs.includes(' ')
-const zero = signs.includes('0')
+      const sharp = signs.includes('#')
+      const space = signs.includes(' ')
+      const zero = signs.includes('0')
       out += printVerb(args[next++], { plus, minus, sharp, space, zero: zero && !minus, width, precision }, verb, 0)
     }
   }

@@ -29,16 +29,20 @@ export const trialFlagTable = flagTable({
  * here.
  */
 const harmless: ReadonlySet<string> = new Set<ServeFlagName>([
-  'config.file', 'config.expand-env', 'config.auto-reload', 'config.auto-reload-interval', 'enable-feature', 'log.level', 'log.format',
-  'auto-gomemlimit', 'auto-gomemlimit.ratio', 'storage.limits.file', 'storage.shards', 'storage.workers',
-  'web.listen-address', 'web.config.file', 'web.access.file', 'web.open-probes', 'web.cors.origin', 'web.page-title', 'web.dashboards',
-  'web.user-assets', 'web.console.templates', 'web.console.libraries', 'web.enable-lifecycle', 'web.enable-silences',
-  'query.lookback-delta', 'query.timeout', 'query.max-concurrency', 'query.max-samples', 'query.convert-classic-histograms-from',
-  'rules.alert.for-outage-tolerance', 'rules.alert.resend-delay', 'rules.max-concurrent-evals',
+  'config.file', 'config.expand-env', 'config.auto-reload', 'config.auto-reload-interval', 'enable-feature',
+  'log.level', 'log.format', 'auto-gomemlimit', 'auto-gomemlimit.ratio', 'storage.limits.file', 'storage.shards',
+  'storage.workers',
+  'web.listen-address', 'web.config.file', 'web.access.file', 'web.open-probes', 'web.cors.origin', 'web.page-title',
+  'web.dashboards', 'web.user-assets', 'web.console.templates', 'web.console.libraries', 'web.enable-lifecycle',
+  'web.enable-silences',
+  'query.lookback-delta', 'query.timeout', 'query.max-concurrency', 'query.max-samples',
+  'query.convert-classic-histograms-from', 'rules.alert.for-outage-tolerance', 'rules.alert.resend-delay',
+  'rules.max-concurrent-evals',
   'scrape.adjust-timestamps', 'scrape.timestamp-tolerance', 'scrape.discovery-reload-interval',
   'alertmanager.config.file', 'alertmanager.web.config.file', 'alertmanager.silences.send-resolved',
-  'kubernetes.dashboards', 'kubernetes.monitors', 'kubernetes.monitors.namespaces', 'kubernetes.monitors.namespace-selector',
-  'kubernetes.monitors.selector', 'kubernetes.monitors.prometheus', 'kubernetes.monitors.file-namespaces',
+  'kubernetes.dashboards', 'kubernetes.monitors', 'kubernetes.monitors.namespaces',
+  'kubernetes.monitors.namespace-selector', 'kubernetes.monitors.selector', 'kubernetes.monitors.prometheus',
+  'kubernetes.monitors.file-namespaces',
   'kubernetes.monitors.unrestricted-rule-namespaces', 'kubernetes.monitors.kubeconfig-file',
 ]) // prettier-ignore
 

@@ -21,8 +21,8 @@ const specialFloats = new Map<string, number>([
 ])
 
 export function isNull(node: YamlNode): boolean {
-if (node.kind !== 'scalar') return false
-return node.tag === '!!null' || (node.tag === '' && node.plain && nullTexts.includes(node.text))
+  if (node.kind !== 'scalar') return false
+  return node.tag === '!!null' || (node.tag === '' && node.plain && nullTexts.includes(node.text))
 }
 
 export function resolveScalar(node: YamlScalar): Resolved {
@@ -42,7 +42,7 @@ export function resolveTyped(node: YamlScalar): Resolved {
 
 /** The value of unquoted text. */
 export function resolvePlain(text: string): Resolved {
-if (nullTexts.includes(text)) return { tag: '!!null' }
+  if (nullTexts.includes(text)) return { tag: '!!null' }
   const truth = booleans.get(text)
   if (truth !== undefined) return { tag: '!!bool', value: truth }
   const special = specialFloats.get(text)
@@ -68,12 +68,12 @@ const timestamp = /^\d{4}-\d{1,2}-\d{1,2}([Tt ]\d{1,2}:\d{1,2}:\d{1,2}(\.\d+)?(Z
  * into 64 bits.
  */
 function parseInteger(text: string): bigint | null {
-const match = /^([-+]?)(0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]*)$/.exec(text)
+  const match = /^([-+]?)(0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]*)$/.exec(text)
   if (match === null) return null
 
-const [, sign, digits] = match
-// BigInt knows all these prefixes, except for the bare 0 of an octal number
-const size = BigInt(digits!.replace(/^0(?=\d)/, '0o'))
+  const [, sign, digits] = match
+  // BigInt knows all these prefixes, except for the bare 0 of an octal number
+  const size = BigInt(digits!.replace(/^0(?=\d)/, '0o'))
   if (size > 0xffffffffffffffffn || (sign === '-' && size > 0x8000000000000000n)) return null
   return sign === '-' ? -size : size
 }

@@ -93,13 +93,13 @@ it('names say what is inside', () => {
 })
 
 it('a declaration does not pack its variables into an array', () => {
-// An array that is spread, or whose method is called, may really be taken apart
-const packed = /\b(?:const|let) \[[^\]\n]*\](?:: \[.*\])? =\s+\[(?!\.\.\.)(?:[^[\]]|\[[^[\]]*\])*\](?!\s*\.)/
-expect('const [a, b] = [x[0], y]').toMatch(packed)
-expect('const [low, high] = [x, y].sort()').not.toMatch(packed)
+  // An array that is spread, or whose method is called, may really be taken apart
+  const packed = /\b(?:const|let) \[[^\]\n]*\](?:: \[.*\])? =\s+\[(?!\.\.\.)(?:[^[\]]|\[[^[\]]*\])*\](?!\s*\.)/
+  expect('const [a, b] = [x[0], y]').toMatch(packed)
+  expect('const [low, high] = [x, y].sort()').not.toMatch(packed)
 
-const broken = sourceFiles().filter(({ path, text }) => !path.startsWith('test/') && packed.test(code(text)))
-expect(broken.map(({ path }) => path)).toEqual([])
+  const broken = sourceFiles().filter(({ path, text }) => !path.startsWith('test/') && packed.test(code(text)))
+  expect(broken.map(({ path }) => path)).toEqual([])
 })
 
 it('no unfinished work on main', () => {

@@ -82,8 +82,8 @@ function silenceJson({
 }: Silence): Json {
   const sets = matcherSets.map((set) => ({ matchers: set.map(matcherJson) }))
   const startsAt = timestamp(momentOf(startsAtMs))
-const endsAt = timestamp(momentOf(endsAtMs))
-const updatedAt = timestamp(momentOf(updatedAtMs))
+  const endsAt = timestamp(momentOf(endsAtMs))
+  const updatedAt = timestamp(momentOf(updatedAtMs))
   const notes = Object.keys(annotations).length === 0 ? undefined : annotations
   return filled({
     id,
@@ -150,7 +150,7 @@ export function notified({
   atMs,
 }: SentNotification): EventData {
   const firing = alerts.filter((alert) => !isResolved(alert, atMs))
-const resolved = alerts.filter((alert) => isResolved(alert, atMs))
+  const resolved = alerts.filter((alert) => isResolved(alert, atMs))
   return {
     notification: filled({
       alerts: [...alerts, ...quiet].map((alert) => grouped(alert, atMs)),

@@ -61,7 +61,7 @@ export function decide(view: DecisionView): Decision {
   if (byOther && (attempts > 0 || view.isBackup === true || reason === 'all alerts resolved'))
     return end('failed', 'another peer has sent the notification; further changes wait for the next flush')
 
-// What was not due before this peer's wait is left to the next flush, in which the earlier peers have their turn.
+  // What was not due before this peer's wait is left to the next flush, in which the earlier peers have their turn.
   const firstReason = first === snapshot ? reason : reasonOf(view, first)
   if (firstReason === 'none')
     return end('earlier', 'another peer has sent the notification; later changes wait for the next flush')
@@ -85,7 +85,7 @@ function reasonOf(
   // No flush has seen the end of the acknowledged incident, so the log does not show that the next one is new
   if (entry !== null && entry.sentAtMs < snapshot.refiredAtMs) return 'new alerts added'
 
-// The log gives no reason, but a failed notification may have left the receiver with an outdated state.
+  // The log gives no reason, but a failed notification may have left the receiver with an outdated state.
   const reason = isHeldBack ? 'held' : 'none'
   if (unsure === undefined || isReplaced(unsure, entry)) return reason
   if (firing.some((hash) => unsure.resolved.has(hash))) return 'new alerts added'

@@ -118,8 +118,7 @@ export class Texts {
     const whole = expand(this)
     if (whole.kind === 'ok' && fits(whole.text)) return { text: whole.text, shortened: 'no' }
 
-    if (whole.kind === 'failed' && whole.isTooLong !== true)
-      return this.#fitPlainText(whole, limit, format)
+    if (whole.kind === 'failed' && whole.isTooLong !== true) return this.#fitPlainText(whole, limit, format)
     const withNote = (text: string, listed: number): string =>
       (limit.addNote ?? addParagraph)(text, moreAlerts(total - listed))
     let text = ''

@@ -59,27 +59,28 @@ const texts: Readonly<Record<string, readonly string[]>> = {
 /** Template names that are aliases of the shared templates. */
 const aliases: Readonly<Record<string, readonly string[]>> = {
   __subject: [
-    'slack.default.title', 'pagerduty.default.description', 'opsgenie.default.message', 'victorops.default.entity_display_name',
-    'pushover.default.title', 'sns.default.subject', 'discord.default.title', 'msteams.default.summary', 'msteams.default.title',
-    'msteamsv2.default.title', 'jira.default.summary', 'rocketchat.default.title', 'mattermost.default.title', 'email.default.subject',
-    'dingtalk.default.title',
+    'slack.default.title', 'pagerduty.default.description', 'opsgenie.default.message',
+    'victorops.default.entity_display_name', 'pushover.default.title', 'sns.default.subject', 'discord.default.title',
+    'msteams.default.summary', 'msteams.default.title', 'msteamsv2.default.title', 'jira.default.summary',
+    'rocketchat.default.title', 'mattermost.default.title', 'email.default.subject', 'dingtalk.default.title',
   ], // prettier-ignore
   __alertmanager: [
-    'slack.default.username', 'pagerduty.default.client', 'victorops.default.monitoring_tool', 'rocketchat.default.alias',
-    'mattermost.default.username',
+    'slack.default.username', 'pagerduty.default.client', 'victorops.default.monitoring_tool',
+    'rocketchat.default.alias', 'mattermost.default.username',
   ], // prettier-ignore
   __alertmanagerURL: [
-    'slack.default.titlelink', 'pagerduty.default.clientURL', 'opsgenie.default.source', 'pushover.default.url', 'rocketchat.default.titlelink',
-    'mattermost.default.titlelink',
+    'slack.default.titlelink', 'pagerduty.default.clientURL', 'opsgenie.default.source', 'pushover.default.url',
+    'rocketchat.default.titlelink', 'mattermost.default.titlelink',
   ], // prettier-ignore
   __text_alert_list: ['pagerduty.default.instances'],
 }
 
 /** Templates that are empty unless users define them. */
 const empty = [
-  'slack.default.callbackid', 'slack.default.pretext', 'slack.default.iconemoji', 'slack.default.iconurl', 'slack.default.text',
-  'slack.default.footer', 'wechat.default.to_user', 'wechat.default.to_party', 'wechat.default.to_tag', 'wechat.default.agent_id',
-  'discord.default.content', 'rocketchat.default.emoji', 'rocketchat.default.iconurl', 'rocketchat.default.text',
+  'slack.default.callbackid', 'slack.default.pretext', 'slack.default.iconemoji', 'slack.default.iconurl',
+  'slack.default.text', 'slack.default.footer', 'wechat.default.to_user', 'wechat.default.to_party',
+  'wechat.default.to_tag', 'wechat.default.agent_id', 'discord.default.content', 'rocketchat.default.emoji',
+  'rocketchat.default.iconurl', 'rocketchat.default.text',
 ] // prettier-ignore
 
 const own = `

@@ -82,8 +82,8 @@ export async function readAlerts(body: unknown, clock: EdgeClock): Promise<Poste
 function alertFilter(backend: AlertmanagerBackend, form: Form): (alert: Alert) => Suppression | null {
   const matchers = matchersOf(form, 'filter', backend.matcherMode)
   const active = flagOf(form.first('active'))
-const silenced = flagOf(form.first('silenced'))
-const inhibited = flagOf(form.first('inhibited'))
+  const silenced = flagOf(form.first('silenced'))
+  const inhibited = flagOf(form.first('inhibited'))
   return (alert) => {
     if (!matchesAll(matchers, alert.identity.labels)) return null
     const suppression = backend.suppressionOf(alert)

@@ -20,7 +20,7 @@ const streaming = { level, chunkSize: 64 << 10 }
 /** @param progress is updated while the client reads a streamed body. */
 export function send(reply: FastifyReply, response: ApiResponse, progress: Progress = { takenBytes: 0 }): void {
   const { status, contentType, body, rest, headers = {} } = response
-const parts = partsOf(body)
+  const parts = partsOf(body)
   const bytes = byteLength(parts)
 
   // `reply.header` would write names in lower case, and scripts search for the spelling of Go's servers.
@@ -37,8 +37,8 @@ const parts = partsOf(body)
 }
 
 function partsOf(body: ApiResponse['body']): readonly Uint8Array[] {
-if (typeof body !== 'string') return body
-return body === '' ? [] : [utf8Bytes(body)]
+  if (typeof body !== 'string') return body
+  return body === '' ? [] : [utf8Bytes(body)]
 }
 
 export function byteLength(parts: readonly Uint8Array[]): number {
@@ -61,7 +61,7 @@ async function* slices(
 
   for (const part of parts) yield* sliced(part)
 
-// Short texts are collected until they fill a slice, or until bytes follow.
+  // Short texts are collected until they fill a slice, or until bytes follow.
   let text = ''
   for await (const piece of rest ?? []) {
     if (typeof piece === 'string') text += piece

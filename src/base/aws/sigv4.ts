@@ -52,7 +52,7 @@ export function signRequest(
     '',
     names,
     request.headers['X-Amz-Content-Sha256'] ?? hexOf(sha256(request.body)),
-  ].join('\n') // prettier-ignore
+  ].join('\n')
   const place = `${date}/${scope.region}/${scope.service}/aws4_request`
   const toSign = ['AWS4-HMAC-SHA256', time, place, hexOf(sha256(canonical))].join('\n')
   let key = hmacSha256(`AWS4${credentials.secretKey}`, date)

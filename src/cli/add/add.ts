@@ -51,7 +51,7 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
       .find(({ address, metricsPath }) => address === target.address && metricsPath === path)
     const namesake = listed.find((other) => other.instance === instance)
 
-if (existing !== undefined) reportExisting(existing, instance, flags, io)
+    if (existing !== undefined) reportExisting(existing, instance, flags, io)
     else if (namesake === undefined) io.print(`Added ${instance} (${target.detail}) in ${files.write(kind, target)}`)
     else
       throw new PromhiveError(
@@ -67,11 +67,11 @@ if (existing !== undefined) reportExisting(existing, instance, flags, io)
 
 /** Says that the target is listed already, and which of the flags therefore have no effect. */
 function reportExisting(existing: ListedTarget, instance: string, flags: AddFlags, io: ToolIo): void {
-io.print(`${existing.instance} is already in ${existing.file}`)
-    if (flags.name !== undefined && existing.instance !== instance)
-      io.printError(`${existing.instance} keeps its name. To rename it, remove it first.`)
-    if (flags.job !== undefined && existing.job !== flags.job)
-      io.printError(`${existing.instance} keeps its job. To change it, remove it first.`)
+  io.print(`${existing.instance} is already in ${existing.file}`)
+  if (flags.name !== undefined && existing.instance !== instance)
+    io.printError(`${existing.instance} keeps its name. To rename it, remove it first.`)
+  if (flags.job !== undefined && existing.job !== flags.job)
+    io.printError(`${existing.instance} keeps its job. To change it, remove it first.`)
 }
 
 /** Exporters have a start page, whose URL people copy from the browser. It passes the check of a site. */
@@ -171,7 +171,7 @@ export function remove(text: string, directory: string | undefined, io: ToolIo):
   if (matching.length === 0)
     throw new PromhiveError('NOT_FOUND', `cannot remove ${text}: ${files.configFile} and its files have no such target`)
 
-// Whole files are removed, so each must come from `promhive add` and have no other targets
+  // Whole files are removed, so each must come from `promhive add` and have no other targets
   const shared = matching.find(
     (target) => !files.isAdded(target) || listed.some((other) => other.file === target.file && !isMatching(other)),
   )

@@ -182,18 +182,29 @@ function readDuration(text: string): number {
 }
 
 function alertCommands(alert: Command, verb: Verb): void {
-  verb(alert, 'query [matchers...]', `Lists alerts. ${wordsHelp}`, (session, words, flags: AlertQuery) => queryAlerts(words, flags, session), true)
+  verb(
+    alert,
+    'query [matchers...]',
+    `Lists alerts. ${wordsHelp}`,
+    (session, words, flags: AlertQuery) => queryAlerts(words, flags, session),
+    true,
+  )
     .option('-i, --inhibited', 'list inhibited alerts', false)
     .option('-s, --silenced', 'list silenced alerts', false)
     .option('-a, --active', 'list active alerts; the default', false)
     .option('-u, --unprocessed', 'list alerts that have not reached the routes yet', false)
     .option('-r, --receiver <regex>', 'list only alerts for matching receivers', '')
-  verb(alert, 'add [labels...]', 'Adds an alert: promhive amtool alert add Down instance=a', (session, words, flags: AlertToAdd) => addAlert(words, flags, session))
+  verb(
+    alert,
+    'add [labels...]',
+    'Adds an alert: promhive amtool alert add Down instance=a',
+    (session, words, flags: AlertToAdd) => addAlert(words, flags, session),
+  )
     .option('--generator-url <url>', 'URL of the source of the alert', '')
     .option('--start <time>', timeHelp, '')
     .option('--end <time>', timeHelp, '')
     .addOption(annotation())
-} // prettier-ignore
+}
 
 function silenceCommands(silence: Command, verb: Verb): void {
   const times = (command: Command): Command =>
@@ -219,8 +230,21 @@ function silenceCommands(silence: Command, verb: Verb): void {
   )
     .option('-f, --force', 'add silences again even if they exist', false)
     .option('-w, --worker <count>', 'number of concurrent requests', Number, 8)
-  verb(silence, 'query [matchers...]', `Lists silences. ${wordsHelp}`, (session, words, flags: Record<string, unknown>) =>
-    querySilences(words, { ...(flags as { expired: boolean; quiet: boolean; createdBy: string; id: string }), withinMs: flags['within'] as number }, session), true) // prettier-ignore
+  verb(
+    silence,
+    'query [matchers...]',
+    `Lists silences. ${wordsHelp}`,
+    (session, words, flags: Record<string, unknown>) =>
+      querySilences(
+        words,
+        {
+          ...(flags as { expired: boolean; quiet: boolean; createdBy: string; id: string }),
+          withinMs: flags['within'] as number,
+        },
+        session,
+      ),
+    true,
+  )
     .option('--expired', 'list expired silences', false)
     .option('-q, --quiet', 'print only ids', false)
     .option('--created-by <name>', 'list only silences of this author', '')
@@ -276,55 +300,111 @@ function configCommands(config: Command, verb: Verb, group: Group): void {
 
 function templateCommands(template: Command, verb: Verb): void {
   verb(template, 'render', 'Executes a template.', (session, _, flags: Record<string, unknown>) => {
-const options = {
-glob: flags['template.glob'] as string[], text: flags['template.text'] as string, type: flags['template.type'] as 'text' | 'html', data: flags['template.data'] as string }
-renderTemplate(options, session, toolPorts.clock)
+    const options = {
+      glob: flags['template.glob'] as string[],
+      text: flags['template.text'] as string,
+      type: flags['template.type'] as 'text' | 'html',
+      data: flags['template.data'] as string,
+    }
+    renderTemplate(options, session, toolPorts.clock)
   })
-    .addOption(new Option('--template.glob <glob>', 'files with definitions; may be repeated').argParser(gather).makeOptionMandatory())
+    .addOption(
+      new Option('--template.glob <glob>', 'files with definitions; may be repeated')
+        .argParser(gather)
+        .makeOptionMandatory(),
+    )
     .requiredOption('--template.text <text>', 'the template to execute: \'{{ template "slack.default.text" . }}\'')
     .addOption(new Option('--template.type <type>', 'escaping of the output').choices(['text', 'html']).default('text'))
     .option('--template.data <file>', 'JSON file with alerts, in the format of webhooks; default: example alerts', '')
-} // prettier-ignore
+}
 
 function ownCommands(program: Command, verb: Verb, group: Group): void {
-  verb(program, 'acknowledge [matchers...]', `Stops the repeats of firing alerts until they are resolved. ${wordsHelp}`, (session, words, flags: AcknowledgeFlags) =>
-    acknowledge(words, flags, program.opts<GlobalFlags>().output === 'json', session))
+  verb(
+    program,
+    'acknowledge [matchers...]',
+    `Stops the repeats of firing alerts until they are resolved. ${wordsHelp}`,
+    (session, words, flags: AcknowledgeFlags) =>
+      acknowledge(words, flags, program.opts<GlobalFlags>().output === 'json', session),
+  )
     .addOption(new Option('-a, --author <name>', 'who is working on the alerts').default(userName(), 'your user name'))
     .option('-c, --comment <text>', 'a note for the others', '')
     .option('-d, --duration <duration>', 'when repeats resume at the latest; default: a day', '')
     .option('--withdraw', 'end the acknowledgements instead', false)
-  verb(program, 'explain [matchers...]', `Explains why notifications about an alert were or were not sent. ${wordsHelp}`, (session, words, flags: Record<string, unknown>) =>
-    explain(words, flags['group'] as string, program.opts<GlobalFlags>().output === 'json', session))
-    .option('--group <key>', 'key of a group, from notifications or logs', '')
+  verb(
+    program,
+    'explain [matchers...]',
+    `Explains why notifications about an alert were or were not sent. ${wordsHelp}`,
+    (session, words, flags: Record<string, unknown>) =>
+      explain(words, flags['group'] as string, program.opts<GlobalFlags>().output === 'json', session),
+  ).option('--group <key>', 'key of a group, from notifications or logs', '')
   const receiver = group(program, 'receiver', 'Tests receivers.')
-  verb(receiver, 'test <name...>', 'Sends a test notification from this machine with the configuration of a receiver: receiver test team-a severity=page', async (session, words, flags: Record<string, unknown>) => {
-    const { nodeMail } = await import('../../ports/node/mail.ts')
-    const [name = '', ...labels] = words
-    const test = { configFile: flags['config.file'] as string, integration: flags['integration'] as string, resolved: flags['resolved'] as boolean, externalUrl: flags['externalUrl'] as string, annotation: flags['annotation'] as string[], timeoutMs: program.opts<GlobalFlags>().timeout }
-    const parts = { clock: toolPorts.clock, http, mail: nodeMail(), files: toolPorts.disk, environment: process.env }
-    return testReceiver(name, labels, test, session, parts)
-  })
+  verb(
+    receiver,
+    'test <name...>',
+    'Sends a test notification from this machine with the configuration of a receiver: receiver test team-a severity=page',
+    async (session, words, flags: Record<string, unknown>) => {
+      const { nodeMail } = await import('../../ports/node/mail.ts')
+      const [name = '', ...labels] = words
+      const test = {
+        configFile: flags['config.file'] as string,
+        integration: flags['integration'] as string,
+        resolved: flags['resolved'] as boolean,
+        externalUrl: flags['externalUrl'] as string,
+        annotation: flags['annotation'] as string[],
+        timeoutMs: program.opts<GlobalFlags>().timeout,
+      }
+      const parts = { clock: toolPorts.clock, http, mail: nodeMail(), files: toolPorts.disk, environment: process.env }
+      return testReceiver(name, labels, test, session, parts)
+    },
+  )
     .option('--config.file <file>', 'configuration file with the receiver', '')
     .option('--integration <name>', 'test only this integration: slack, or slack[1] for the second one', '')
     .option('--resolved', 'send the notification for a resolved alert', false)
     .option('--external-url <url>', 'base URL of links', 'http://localhost:9093')
     .addOption(annotation())
-} // prettier-ignore
+}
 
 function incidentCommands(incident: Command, verb: Verb): void {
   const isJson = (): boolean => incident.optsWithGlobals<GlobalFlags>().output === 'json'
   const filtered = (command: Command): Command =>
     command
-      .option('--since <time>', 'only incidents that were active since then: a duration such as 12h, or RFC 3339', '24h')
+      .option(
+        '--since <time>',
+        'only incidents that were active since then: a duration such as 12h, or RFC 3339',
+        '24h',
+      )
       .option('--until <time>', 'only incidents that were active until then', '')
       .option('-r, --receiver <name>', 'only incidents of which this receiver was notified', '')
-      .addOption(new Option('--state <state>', 'pending, firing, resolved or cleared; may be repeated').argParser(gather).default([], 'all but cleared'))
-  const zone = (): Option => new Option('--timezone <name>', 'time zone, such as Europe/Berlin').default('', "this machine's")
-  filtered(verb(incident, 'query [matchers...]', `Lists incidents, the latest first. ${wordsHelp}`, (session, words, flags: IncidentFlags) => queryIncidents(words, flags, isJson(), session), true))
+      .addOption(
+        new Option('--state <state>', 'pending, firing, resolved or cleared; may be repeated')
+          .argParser(gather)
+          .default([], 'all but cleared'),
+      )
+  const zone = (): Option =>
+    new Option('--timezone <name>', 'time zone, such as Europe/Berlin').default('', "this machine's")
+  filtered(
+    verb(
+      incident,
+      'query [matchers...]',
+      `Lists incidents, the latest first. ${wordsHelp}`,
+      (session, words, flags: IncidentFlags) => queryIncidents(words, flags, isJson(), session),
+      true,
+    ),
+  )
     .option('--limit <count>', 'number of incidents on a page', '100')
     .option('--after <id>', 'continue after this incident', '')
-  filtered(verb(incident, 'summary [matchers...]', 'Counts incidents by rule: how many paged, at night, or for under five minutes.', (session, words, flags: IncidentFlags) => summarizeIncidents(words, flags, isJson(), session)))
-    .addOption(zone())
-  verb(incident, 'show <id>', 'Prints an incident with its timeline as Markdown.', (session, id, flags: IncidentFlags) => showIncident(String(id), flags, isJson(), session))
-    .addOption(zone())
-} // prettier-ignore
+  filtered(
+    verb(
+      incident,
+      'summary [matchers...]',
+      'Counts incidents by rule: how many paged, at night, or for under five minutes.',
+      (session, words, flags: IncidentFlags) => summarizeIncidents(words, flags, isJson(), session),
+    ),
+  ).addOption(zone())
+  verb(
+    incident,
+    'show <id>',
+    'Prints an incident with its timeline as Markdown.',
+    (session, id, flags: IncidentFlags) => showIncident(String(id), flags, isJson(), session),
+  ).addOption(zone())
+}

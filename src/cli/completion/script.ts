@@ -52,7 +52,10 @@ export function completionScript(
   local current="\${COMP_WORDS[COMP_CWORD]}" flag="\${COMP_WORDS[COMP_CWORD-1]}"
   for word in "\${COMP_WORDS[@]:1:$((COMP_CWORD - 1))}"; do
     case "$level/$word" in
-      ${levels.slice(1).map(([path]) => path).join('|')}) level="$level/$word" ;;
+      ${levels
+        .slice(1)
+        .map(([path]) => path)
+        .join('|')}) level="$level/$word" ;;
     esac
   done
   # Bash splits --flag=value into three words, and Zsh does not
@@ -80,6 +83,6 @@ ${valueCases.join('\n')}
   fi
 }
 complete -o default -F ${name.function} ${name.command}
-` // prettier-ignore
+`
   return shell === 'bash' ? script : `autoload -U +X bashcompinit && bashcompinit\n${script}`
 }

@@ -116,11 +116,15 @@ function decodeResponse(response: HttpResponse): ApiResponse {
     throw new PromhiveError(
       'UNAVAILABLE',
       `${kind}: ${response.status}${text.trim() === '' ? '' : ` (detail: ${text.trim().slice(0, 4096)})`}${loginAdvice(response.status)}`,
-{ httpStatus: response.status },
+      { httpStatus: response.status },
     )
   }
   if (json.status === 'error')
-throw new PromhiveError('UNAVAILABLE', `${String(json.errorType)}: ${String(json.error)}`, { httpStatus: response.status, errorType: json.errorType, error: json.error })
+    throw new PromhiveError('UNAVAILABLE', `${String(json.errorType)}: ${String(json.error)}`, {
+      httpStatus: response.status,
+      errorType: json.errorType,
+      error: json.error,
+    })
   return { data: json.data, warnings: Array.isArray(json.warnings) ? json.warnings.map(String) : [] }
 }
 

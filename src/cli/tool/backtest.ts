@@ -168,10 +168,10 @@ function sourceOf(client: ApiClient): Source {
         (await client.request('POST', stepMs === 0 ? '/api/v1/query' : '/api/v1/query_range', parameters)).data,
       )
     } catch (thrown) {
-if (!(thrown instanceof PromhiveError)) throw thrown
-const { errorType, error } = thrown.detail
-const isOfQuery = errorType === 'execution' || errorType === 'cost_limit'
-throw isOfQuery ? new PromhiveError('PROMQL_EXECUTION', String(error)) : thrown
+      if (!(thrown instanceof PromhiveError)) throw thrown
+      const { errorType, error } = thrown.detail
+      const isOfQuery = errorType === 'execution' || errorType === 'cost_limit'
+      throw isOfQuery ? new PromhiveError('PROMQL_EXECUTION', String(error)) : thrown
     }
   }
 }

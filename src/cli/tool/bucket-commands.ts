@@ -50,9 +50,12 @@ export function bucketCommands(bucket: Command, verb: Verb, io: ToolIo): void {
   bucketVerb('inspect', 'Shows time, size, labels and state of each block.', async ({ of, catalog }) =>
     of.inspectBucket(catalog, io.print),
   )
-  bucketVerb('verify', 'Reads the index of each block, and lists damaged and overlapping blocks.', async ({ of, ports, bucket: opened, catalog }, { chunks }: { chunks: boolean }) =>
-    of.verifyBucket(opened, catalog, chunks, ports, ports.temporary, io.print),
-  ).option('--chunks', 'also read all chunks', false) // prettier-ignore
+  bucketVerb(
+    'verify',
+    'Reads the index of each block, and lists damaged and overlapping blocks.',
+    async ({ of, ports, bucket: opened, catalog }, { chunks }: { chunks: boolean }) =>
+      of.verifyBucket(opened, catalog, chunks, ports, ports.temporary, io.print),
+  ).option('--chunks', 'also read all chunks', false)
   bucketVerb(
     'mark',
     'Marks blocks for deletion or as damaged, or excludes them from compaction or downsampling.',

@@ -29,8 +29,8 @@ import { environmentOf, expandEnvOption, type ExpandEnvFlag } from './expand-env
 import { readableDefaults } from './readable-defaults.ts'
 
 const knownFeatures: ReadonlySet<string> = new Set([
-  'promql-experimental-functions', 'promql-delayed-name-removal', 'promql-duration-expr', 'promql-extended-range-selectors',
-  'promql-binop-fill-modifiers', 'promql-unquoted-utf8-names',
+  'promql-experimental-functions', 'promql-delayed-name-removal', 'promql-duration-expr',
+  'promql-extended-range-selectors', 'promql-binop-fill-modifiers', 'promql-unquoted-utf8-names',
 ]) // prettier-ignore
 
 const { clock, http } = toolPorts
@@ -51,7 +51,7 @@ export function toolCommands(io: ToolIo, ended: (code: number) => void): Command
       new Option('--enable-feature <names>', `PromQL features to enable: ${[...knownFeatures].join(', ')}`)
         .argParser(gather)
         .default([], 'none'),
-    ) // prettier-ignore
+    )
     .option('--experimental', 'allow experimental commands', false)
   const verb: Verb = (parent, usage, about, run) =>
     parent

@@ -149,7 +149,7 @@ async function send(
     }
     const retryAfterMs = response instanceof Error ? 0 : (Number(response.headers['retry-after'] ?? 0) || 0) * 1000
     const waitMs = doubledWaitMs({ firstMs: firstRetryMs, maxMs: longestRetryMs }, attempt)
-await io.sleep(waitMs + Math.min(retryAfterMs, retryAfterMaxMs))
+    await io.sleep(waitMs + Math.min(retryAfterMs, retryAfterMaxMs))
   }
 }
 
@@ -157,8 +157,8 @@ await io.sleep(waitMs + Math.min(retryAfterMs, retryAfterMaxMs))
 function check({ headers }: HttpResponse, version: string): void {
   if (version !== '2.0.0') return
   const samples = headers['x-prometheus-remote-write-samples-written']
-const histograms = headers['x-prometheus-remote-write-histograms-written']
-const exemplars = headers['x-prometheus-remote-write-exemplars-written']
+  const histograms = headers['x-prometheus-remote-write-histograms-written']
+  const exemplars = headers['x-prometheus-remote-write-exemplars-written']
   if (samples !== undefined || [samples, histograms, exemplars].some((count) => Number(count ?? 0) > 0)) return
   throw new Error(
     'sent v2 request; got 2xx, but the answer does not confirm that anything was written; assuming failure e.g. the target only supports prometheus.WriteRequest',

@@ -107,9 +107,9 @@ async function compareUntil(
   })
 
   try {
-const firstRound = running.trial.start().then(() => true)
-const interruption = ended.promise.then(() => false)
-const isComplete = await Promise.race([firstRound, interruption])
+    const firstRound = running.trial.start().then(() => true)
+    const interruption = ended.promise.then(() => false)
+    const isComplete = await Promise.race([firstRound, interruption])
     if (isComplete) terminal.printFirstReport(running.trial.report())
     await ended.promise
   } finally {

@@ -147,9 +147,9 @@ function connected(connection: Secret): Connected | null {
   )
   const member = (name: string): string => members.get(name) ?? ''
   const account = member('AccountName')
-const key = member('AccountKey')
-const signed = member('SharedAccessSignature')
-const named = member('BlobEndpoint')
+  const key = member('AccountKey')
+  const signed = member('SharedAccessSignature')
+  const named = member('BlobEndpoint')
   if (account === '' || key === '') if (named === '' || signed === '') return null
   const service =
     named ||

@@ -134,16 +134,27 @@ function clusterTargets(cluster: Xml, tags: Meta): Labels[] {
   const start = 'cache_cluster_'
   const pending = cluster.get('PendingModifiedValues')
   const removed = pending.get('CacheNodeIdsToRemove').all('CacheNodeId')
-  const logs = cluster.get('LogDeliveryConfigurations').all('LogDeliveryConfiguration').map((log, i) => {
-    const details = log.get('DestinationDetails')
-    const more = { log_group: details.get('CloudWatchLogsDetails', 'LogGroup').text, delivery_stream: details.get('KinesisFirehoseDetails', 'DeliveryStream').text }
-    const all = { ...metaOf(log, 'DestinationType LogFormat LogType Status Message'), ...more }
-    return Object.fromEntries(Object.entries(all).map(([name, value]) => [`${start}log_delivery_configuration_${name}_${i}`, value]))
-  }) // prettier-ignore
-  const groups = cluster.get('SecurityGroups').all('member').map((group, i) => ({
-    [`${start}security_group_membership_id_${i}`]: group.get('SecurityGroupId').text,
-    [`${start}security_group_membership_status_${i}`]: group.get('Status').text,
-  })) // prettier-ignore
+  const logs = cluster
+    .get('LogDeliveryConfigurations')
+    .all('LogDeliveryConfiguration')
+    .map((log, i) => {
+      const details = log.get('DestinationDetails')
+      const more = {
+        log_group: details.get('CloudWatchLogsDetails', 'LogGroup').text,
+        delivery_stream: details.get('KinesisFirehoseDetails', 'DeliveryStream').text,
+      }
+      const all = { ...metaOf(log, 'DestinationType LogFormat LogType Status Message'), ...more }
+      return Object.fromEntries(
+        Object.entries(all).map(([name, value]) => [`${start}log_delivery_configuration_${name}_${i}`, value]),
+      )
+    })
+  const groups = cluster
+    .get('SecurityGroups')
+    .all('member')
+    .map((group, i) => ({
+      [`${start}security_group_membership_id_${i}`]: group.get('SecurityGroupId').text,
+      [`${start}security_group_membership_status_${i}`]: group.get('Status').text,
+    }))
   const common: readonly Meta[] = [
     {
       deployment_option: 'node',

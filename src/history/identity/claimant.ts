@@ -118,17 +118,17 @@ export class Claimant {
    */
   async require(write: 'samples' | 'removals' | 'deletions'): Promise<void> {
     const isRecent = this.#deps.clock.monotonicMs() - this.#renewal.atMs < 2 * this.#options.renewEveryMs
-if (write === 'deletions' || !isRecent) {
-await this.#check('write').catch((thrown: unknown) => {
-// An upload destroys nothing, so it may rely on the last known standing
-if (write !== 'samples') throw thrown
-})
-}
+    if (write === 'deletions' || !isRecent) {
+      await this.#check('write').catch((thrown: unknown) => {
+        // An upload destroys nothing, so it may rely on the last known standing
+        if (write !== 'samples') throw thrown
+      })
+    }
 
     const { state, problem } = this.#standing
-if (state === 'held') return
-if (state === 'recovering' && write !== 'deletions') return
-if (state === 'unclaimed' && write === 'samples') return
+    if (state === 'held') return
+    if (state === 'recovering' && write !== 'deletions') return
+    if (state === 'unclaimed' && write === 'samples') return
     throw new PromhiveError(
       'UNAVAILABLE',
       problem || `the claim on the labels ${printLabels(this.#wanted)} is being checked`,
@@ -161,8 +161,10 @@ if (state === 'unclaimed' && write === 'samples') return
         if (!listed.has(renameKey(rename))) await this.#putRename(rename)
 
       const previous = this.#previousLabels()
-const taking = labelsEqual(previous, this.#wanted) ? this.#take(previous, occasion) : this.#move(previous, occasion)
-this.#stand(await taking)
+      const taking = labelsEqual(previous, this.#wanted)
+        ? this.#take(previous, occasion)
+        : this.#move(previous, occasion)
+      this.#stand(await taking)
     })
   }
 
@@ -256,11 +258,11 @@ this.#stand(await taking)
     const { id: storedId, renewedMs: storedRenewalMs } = this.#identity.stored
     const isFork = move !== undefined && !move.isOwner
 
-// A claim continues the id of its predecessor. Without one, a new storage or a fork gets an id of its own.
-const needsNewId = isFork || storedId === ''
-const id = (rivals[0] ?? holders.all[0])?.id || (needsNewId ? derivedId(storedId, hive || seed) : storedId)
+    // A claim continues the id of its predecessor. Without one, a new storage or a fork gets an id of its own.
+    const needsNewId = isFork || storedId === ''
+    const id = (rivals[0] ?? holders.all[0])?.id || (needsNewId ? derivedId(storedId, hive || seed) : storedId)
 
-// A renewal, or a claim by another node of the hive, stays in the same term. A replacement begins the next.
+    // A renewal, or a claim by another node of the hive, stays in the same term. A replacement begins the next.
     const allies = holders.all.filter((claim) => claim.hive === hive && (hive !== '' || holders.rivals.length === 0))
     const term = allies[0]?.term ?? (holders.all[0]?.term ?? 0) + 1
     const earlier = [...holders.all, ...rivals].flatMap((claim) => claim.replaced)
@@ -275,14 +277,15 @@ const id = (rivals[0] ?? holders.all[0])?.id || (needsNewId ? derivedId(storedId
       })
 
     const token = this.#identity.newToken(seed, history.listed!.claims)
-    const isReuse = storedId !== '' && rivals.some((rival) => rival.isReleased && familyOf(rival.id) !== familyOf(storedId))
+    const isReuse =
+      storedId !== '' && rivals.some((rival) => rival.isReleased && familyOf(rival.id) !== familyOf(storedId))
     const reusedMs = isReuse ? renewedMs : (holders.all[0]?.reusedMs ?? 0)
     const claim = { labels, id, hive, node, term, token, renewedMs, isStopped, isReleased: false, replaced, reusedMs }
 
     if (this.#failure === '')
       await this.#putClaim(claim).catch((thrown: unknown) => (this.#failure = messageOf(thrown)))
     if (rename) await this.#putRename(rename)
-// The claim on the old labels keeps its token, because the original of a copy must still recognize that claim
+    // The claim on the old labels keeps its token, because the original of a copy must still recognize that claim
     for (const old of move?.old.all ?? [])
       if (this.#identity.hasWritten(old)) await putClaim(bucket, { ...old, isStopped: true }).catch(() => {})
 
@@ -365,8 +368,8 @@ const id = (rivals[0] ?? holders.all[0])?.id || (needsNewId ? derivedId(storedId
     // A newer backup may replace an earlier copy of the same original
     const isSame = (rival: Claim): boolean =>
       rival.id === id || (renames.length > 0 && familyOf(rival.id) === familyOf(id))
-const isSuccessor = id === '' ? move === undefined : rivals.every(isSame)
-if (!isConfirmed && !isSuccessor) return false
+    const isSuccessor = id === '' ? move === undefined : rivals.every(isSame)
+    if (!isConfirmed && !isSuccessor) return false
 
     const isEmpty = id === '' && !this.#identity.hasLabels
     const hasRunBeside = rivalRenewals > (isEmpty ? overlappingRenewalsMax : 0)
@@ -413,8 +416,8 @@ if (!isConfirmed && !isSuccessor) return false
     if (isOwner) return { ...shared, isRelated: true, finalMs: this.#startedMs + renameFinalAfterMs }
     if (id !== '') return old.all[0]?.id === id && rivals[0]?.id !== id ? { ...shared, isRelated: true } : null
 
-const mayBeSameBucket = this.#olderBucket === '' || this.#olderBucket === this.#deps.bucket.name
-return hasBlocks(from, this.#deps.history.listed!) && mayBeSameBucket ? shared : null
+    const mayBeSameBucket = this.#olderBucket === '' || this.#olderBucket === this.#deps.bucket.name
+    return hasBlocks(from, this.#deps.history.listed!) && mayBeSameBucket ? shared : null
   }
 
   #rename(from: Labels, to: Labels): Rename {
@@ -438,8 +441,8 @@ return hasBlocks(from, this.#deps.history.listed!) && mayBeSameBucket ? shared :
     history.note({ claims })
 
     const all = holdersOf(labels, claims)
-const isOfOtherNode = (claim: Claim): boolean => hive !== '' && claim.hive === hive && claim.node !== node
-return { all, rivals: all.filter((claim) => !this.#identity.hasWritten(claim) && !isOfOtherNode(claim)) }
+    const isOfOtherNode = (claim: Claim): boolean => hive !== '' && claim.hive === hive && claim.node !== node
+    return { all, rivals: all.filter((claim) => !this.#identity.hasWritten(claim) && !isOfOtherNode(claim)) }
   }
 
   async #putClaim(claim: Claim): Promise<void> {

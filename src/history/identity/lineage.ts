@@ -136,7 +136,7 @@ export function separatedByRename(
   const groupsOf = ({ from, to }: Pick<Rename, 'from' | 'to'>): Labels[] => [groupOf(from), groupOf(to)]
   const isOneHive = ({ from, to }: SharedPast): boolean => {
     const a = holdersOf(from, claims)[0]?.hive
-const b = holdersOf(to, claims)[0]?.hive
+    const b = holdersOf(to, claims)[0]?.hive
     // Nodes of older releases make no claims
     return a === undefined ? isInHive : a !== '' && a === b
   }

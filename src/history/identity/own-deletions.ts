@@ -1,5 +1,5 @@
-// Relates the deletions of a storage to those in the bucket. A storage writes its deletions under the labels whose claim it holds
-// (claims.ts).
+// Relates the deletions of a storage to those in the bucket. A storage writes its deletions under the labels whose
+// claim it holds (claims.ts).
 import { labelsEqual, type Labels } from '../../model/labels.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
 import type { Catalog } from '../catalog.ts'
@@ -25,10 +25,10 @@ export function withPresentOwner(deletion: Deletion, own: Labels, { presentOf }:
  */
 export function deletionsOfOrigin({ labels, id }: Origin, own: Labels, catalog: Catalog): Deletion[] {
   const { presentOf } = lineageOf(catalog, Infinity)
-const hasOwnLabels = (): boolean => labels.length > 0 && presentOf(labels) === presentOf(own)
-if (!id && !hasOwnLabels()) return []
+  const hasOwnLabels = (): boolean => labels.length > 0 && presentOf(labels) === presentOf(own)
+  if (!id && !hasOwnLabels()) return []
 
-const last = id ? lastLabelsOf(id, catalog.claims) : labels
+  const last = id ? lastLabelsOf(id, catalog.claims) : labels
   return last === undefined ? [] : catalog.deletions.filter(({ owner }) => presentOf(owner) === presentOf(last))
 }
 

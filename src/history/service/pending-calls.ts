@@ -1,7 +1,7 @@
 // Matches replies from another thread to the calls that wait for them.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Reply } from './protocol.ts'
-import { queryFailureDetail } from '../../base/query-failure.ts'
+import { queryFailureDetail } from '../../model/query-failure.ts'
 
 export class PendingCalls {
   readonly #calls = new Map<number, PromiseWithResolvers<unknown>>()
@@ -33,6 +33,6 @@ export function failureOf(id: number, thrown: unknown): Reply {
     id,
     code: thrown instanceof PromhiveError ? thrown.code : 'INTERNAL',
     message: messageOf(thrown),
-detail: queryFailureDetail(thrown),
+    detail: queryFailureDetail(thrown),
   }
 }

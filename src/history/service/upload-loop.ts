@@ -108,8 +108,8 @@ export function startUploadLoop({
     // a backlog is worked off job by job, until it is time for uploads again
     const untilMs = clock.monotonicMs() + uploadEveryMs
     try {
-let hasMore = isAtWork
-while (hasMore && !isClosed && !isClockDoubted() && clock.monotonicMs() < untilMs)
+      let hasMore = isAtWork
+      while (hasMore && !isClosed && !isClockDoubted() && clock.monotonicMs() < untilMs)
         hasMore = await client.call('compact', null)
     } catch (thrown) {
       if (!isClosed)
@@ -136,9 +136,9 @@ while (hasMore && !isClosed && !isClockDoubted() && clock.monotonicMs() < untilM
     if (!retentionJump.check() && !hasMore) await compact()
     isRunning = false
 
-if (hasMore) uploadAfter(firstUploadMs)
-else if (hive !== null && troubles.upload !== '') uploadAfter(hiveRetryMs)
-else uploadAfter(uploadEveryMs)
+    if (hasMore) uploadAfter(firstUploadMs)
+    else if (hive !== null && troubles.upload !== '') uploadAfter(hiveRetryMs)
+    else uploadAfter(uploadEveryMs)
   }
 
   uploadAfter(firstUploadMs)

@@ -85,7 +85,7 @@ export class Desc implements FamilyHead {
     if (this.help !== other.help) return `it has two help texts, ${quote(other.help)} and ${quote(this.help)}`
     if (this.unit !== other.unit) return `it has two units, ${quote(other.unit)} and ${quote(this.unit)}`
     const mine = this.allNames().sort().join(', ')
-const others = other.allNames().sort().join(', ')
+    const others = other.allNames().sort().join(', ')
     return mine === others ? null : `it has the labels (${others}) and (${mine})`
   }
   allNames(): string[] {

@@ -7,6 +7,6 @@
 export function fromLegacyIpv4(host: string): string {
   if (!/^\d+(\.\d+){0,3}$/.test(host)) return host
   const asOctal = URL.parse(`http://${host}`)?.hostname
-const asDecimal = URL.parse(`http://${host.replace(/\b0+\B/g, '')}`)?.hostname
+  const asDecimal = URL.parse(`http://${host.replace(/\b0+\B/g, '')}`)?.hostname
   return asOctal === asDecimal ? (asDecimal ?? host) : host
 }

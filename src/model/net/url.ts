@@ -51,8 +51,8 @@ function parse(text: string): GoUrl {
       return fail('net/url: invalid userinfo')
 
     host = authority.slice(at + 1)
-const problem = hostProblem(host)
-if (problem !== null) return fail(problem)
+    const problem = hostProblem(host)
+    if (problem !== null) return fail(problem)
   }
 
   const escape = badEscape(path)
@@ -62,18 +62,18 @@ if (problem !== null) return fail(problem)
 
 /** Checks a host with its optional port. */
 function hostProblem(host: string): string | null {
-const isIpv6 = host.startsWith('[')
-if (isIpv6 && !host.includes(']')) return "missing ']' in host"
+  const isIpv6 = host.startsWith('[')
+  if (isIpv6 && !host.includes(']')) return "missing ']' in host"
 
-const portStart = isIpv6 ? host.lastIndexOf(']') + 1 : host.lastIndexOf(':')
-const port = portStart < 0 ? '' : host.slice(portStart)
-if (port !== '' && !/^:\d*$/.test(port)) return `invalid port ${quote(port)} after host`
+  const portStart = isIpv6 ? host.lastIndexOf(']') + 1 : host.lastIndexOf(':')
+  const port = portStart < 0 ? '' : host.slice(portStart)
+  if (port !== '' && !/^:\d*$/.test(port)) return `invalid port ${quote(port)} after host`
 
-    const odd = /[ "<>\\^`{|}]/.exec(host)
-if (odd !== null) return `invalid character ${quote(odd[0])} in host name`
+  const odd = /[ "<>\\^`{|}]/.exec(host)
+  if (odd !== null) return `invalid character ${quote(odd[0])} in host name`
 
-    const escape = badEscape(host)
-return escape === null ? null : `invalid URL escape ${quote(escape)}`
+  const escape = badEscape(host)
+  return escape === null ? null : `invalid URL escape ${quote(escape)}`
 }
 
 function badEscape(text: string): string | null {
@@ -91,8 +91,8 @@ function splitAtUserinfo(text: string): Readonly<{ before: string; userinfo: str
   const authority = rest.split(/[/?#]/, 1)[0]!
 
   // An unescaped / ? or # in a password ends the authority early, and makes it invalid
-const isValid = parse(`//${authority}`).problem === null && !authority.endsWith(':')
-const at = (isValid ? authority : rest).lastIndexOf('@')
+  const isValid = parse(`//${authority}`).problem === null && !authority.endsWith(':')
+  const at = (isValid ? authority : rest).lastIndexOf('@')
   return at < 0 ? null : { before, userinfo: rest.slice(0, at), after: rest.slice(at + 1) }
 }
 

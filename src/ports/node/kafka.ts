@@ -25,8 +25,8 @@ const metadataAgeMsMax = 5_000
 
 /** Errors of a broker that another attempt with the same batch would get again. */
 const permanentErrors = new Set([
-  'MESSAGE_TOO_LARGE', 'INVALID_TOPIC_EXCEPTION', 'RECORD_LIST_TOO_LARGE', 'TOPIC_AUTHORIZATION_FAILED', 'UNSUPPORTED_VERSION',
-  'UNSUPPORTED_FOR_MESSAGE_FORMAT', 'UNSUPPORTED_COMPRESSION_TYPE', 'INVALID_RECORD',
+  'MESSAGE_TOO_LARGE', 'INVALID_TOPIC_EXCEPTION', 'RECORD_LIST_TOO_LARGE', 'TOPIC_AUTHORIZATION_FAILED',
+  'UNSUPPORTED_VERSION', 'UNSUPPORTED_FOR_MESSAGE_FORMAT', 'UNSUPPORTED_COMPRESSION_TYPE', 'INVALID_RECORD',
 ]) // prettier-ignore
 
 /** @param timeoutMs for connecting, and for each request. */

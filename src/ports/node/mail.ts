@@ -94,7 +94,6 @@ async function write(mail: OutgoingMail, library: Library): Promise<Buffer> {
     ['text/plain', mail.text],
     ['text/html', mail.html],
   ] as const) {
-    // prettier-ignore
     if (content === '') continue
     const part = root.createChild(`${type}; charset=UTF-8`)
     part.setHeader('Content-Transfer-Encoding', 'quoted-printable')

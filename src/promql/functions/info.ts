@@ -143,7 +143,7 @@ class InfoSeries {
       const own = values[row * steps + step]!
       const before = values[best * steps + step]!
       if (own === before)
-throw duplicateError(
+        throw duplicateError(
           `found duplicate series for info metric: existing ${printLabels(labels[best]!)} @ ${before * 1000}, new ${printLabels(labels[row]!)} @ ${own * 1000}`,
         )
       if (own > before) best = row

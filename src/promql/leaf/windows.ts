@@ -66,13 +66,13 @@ function noteCoverage(leaf: Leaf, { times, values, bits, length }: SampleColumns
   const mark = (flag: number, from: number, to: number): void => {
     for (let k = from; k < to; k++) coverage[k]! |= flag
   }
-/** The time between sample `i` and the one before it. */
-const distanceAt = (i: number): number => {
-if (i > 0 && i < length) return times[i]! - times[i - 1]!
-return length > 2 ? Infinity : intervalMsDefault
-}
+  /** The time between sample `i` and the one before it. */
+  const distanceAt = (i: number): number => {
+    if (i > 0 && i < length) return times[i]! - times[i - 1]!
+    return length > 2 ? Infinity : intervalMsDefault
+  }
 
-// A gap lies where staleness markers were skipped, or where a distance is much longer than one of its neighbours.
+  // A gap lies where staleness markers were skipped, or where a distance is much longer than one of its neighbours.
   let last = -1
   for (let i = 0; i < length; i++) {
     if (values[i] !== values[i] && isStaleAt(bits, i)) continue
@@ -82,7 +82,7 @@ return length > 2 ? Infinity : intervalMsDefault
   }
   if (last < 0) return
 
-// The series spans the windows between its first and its last sample, with a margin unless it has ended as stale.
+  // The series spans the windows between its first and its last sample, with a margin unless it has ended as stale.
   const marginMs = gapIntervals * (length === 1 ? intervalMsDefault : Math.min(distanceAt(1), distanceAt(length - 1)))
   const { steps } = leaf.grid
   // A selector needs only the newest sample of its window
@@ -90,7 +90,7 @@ return length > 2 ? Infinity : intervalMsDefault
     leaf.work.kind === 'lookback'
       ? stepsReading(leaf, times[0]!, Infinity)[0]
       : stepsReading(leaf, -Infinity, times[0]! - marginMs)[1]
-const hasEndedStale = last < length - 1
-const [late, end] = stepsReading(leaf, times[last]! + (hasEndedStale ? 1 : marginMs), Infinity)
+  const hasEndedStale = last < length - 1
+  const [late, end] = stepsReading(leaf, times[last]! + (hasEndedStale ? 1 : marginMs), Infinity)
   mark(spanned, from, late < end ? late : steps)
 }

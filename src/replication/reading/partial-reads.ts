@@ -1,4 +1,5 @@
-// A query's last resort: reads from partial replicas the shards whose in-sync replicas are all down, and records the gaps.
+// A query's last resort: reads from partial replicas the shards whose in-sync replicas are all down, and records the
+// gaps.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Gaps } from '../../storage/shared/gaps.ts'

@@ -166,7 +166,8 @@ export class ReplicaRepair {
     }
     progress.attempts = isDone ? 0 : progress.attempts + 1
     progress.dueMs =
-      clock.monotonicMs() + (isDone ? compareEveryMs : doubledWaitMs({ firstMs: pollEveryMs / 4, maxMs: retryMsMax }, progress.attempts))
+      clock.monotonicMs() +
+      (isDone ? compareEveryMs : doubledWaitMs({ firstMs: pollEveryMs / 4, maxMs: retryMsMax }, progress.attempts))
     progress.isBusy = false
   }
 

@@ -54,11 +54,11 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
   const sources = lastMs === null ? [] : await expectedSources(stored, ended, lastMs)
   const found = { lastSampleMs: lastMs ?? lastOfEmptyMs, sources, premises }
 
-// The metric has series, but none with these labels
+  // The metric has series, but none with these labels
   if (current !== null && sources.length === 0 && (lastMs === null || current === ofTargets))
     return { ...found, reason: 'labels', message: await mismatchOf(stored, selector, current) }
 
-// The series existed once
+  // The series existed once
   if (found.lastSampleMs !== null) {
     const suggestion = suggestionOf(sources[0]?.newNames ?? [])
     return {
@@ -68,7 +68,7 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
     }
   }
 
-// The storage has never had such a series
+  // The storage has never had such a series
   const name = exactName(selector)
   const suggestion = name === '' ? '' : suggestionOf(renamedNames(name, await stored.metricNames()))
   return {
@@ -115,8 +115,8 @@ function exclusionText(suspect: Matcher, others: Selector, values: readonly stri
   const shown = values.slice(0, valuesShown).map((value) => quote(value.slice(0, valueLengthMax)))
   const had =
     values.length === 0 ? `They have no label ${suspect.name}` : `Their label ${suspect.name} is ${shown.join(' or ')}`
-const more = values.length > valuesShown ? ', among others' : ''
-return `${printMatcher(suspect)} excludes every series of ${selectorText(others)}. ${had}${more}.`
+  const more = values.length > valuesShown ? ', among others' : ''
+  return `${printMatcher(suspect)} excludes every series of ${selectorText(others)}. ${had}${more}.`
 }
 
 export function selectorText(selector: Selector): string {

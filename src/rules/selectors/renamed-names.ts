@@ -20,8 +20,8 @@ export function renamedNames(name: string, all: readonly string[]): string[] {
 
     const others = wordsOf(other)
     const shared = words.intersection(others).size
-const isSubset = shared === Math.min(words.size, others.size)
-return shared >= 2 && isSubset && Math.abs(words.size - others.size) <= 2
+    const isSubset = shared === Math.min(words.size, others.size)
+    return shared >= 2 && isSubset && Math.abs(words.size - others.size) <= 2
   })
   return [...new Set([...nearNames(name, names), ...reworded])].slice(0, namesMax)
 }

@@ -95,12 +95,11 @@ export class StoredSeries {
     // Going back in growing steps finds a recent end without reading old blocks again
     let startMs = this.nowMs - this.lookbackMs
     let endMs = this.nowMs
-    while (startMs > 0 && !(await this.hasSamples(selector, startMs)))
-      {
-const lengthMs = endMs - startMs
-endMs = startMs
-startMs -= 4 * lengthMs
-}
+    while (startMs > 0 && !(await this.hasSamples(selector, startMs))) {
+      const lengthMs = endMs - startMs
+      endMs = startMs
+      startMs -= 4 * lengthMs
+    }
     return lastWhere(Math.max(startMs, 0), endMs, (timeMs) => this.hasSamples(selector, timeMs))
   }
 

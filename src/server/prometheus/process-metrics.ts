@@ -128,9 +128,26 @@ export function processMetrics(
     ]
     return [
       ...rows.map(([kind, name, help, value]): MetricFamily => singleMetric(kind, name, help, value)),
-      constant(`${program}_build_info`, `A metric with a constant '1' value labeled by version, revision, branch, goversion from which ${program} was built, and the goos and goarch for the build.`, [
-        'branch', build.branch, 'goarch', process.arch, 'goos', process.platform, 'goversion', process.version, 'revision', build.revision, 'tags', 'promhive', 'version', build.version,
-      ]), // prettier-ignore
+      constant(
+        `${program}_build_info`,
+        `A metric with a constant '1' value labeled by version, revision, branch, goversion from which ${program} was built, and the goos and goarch for the build.`,
+        [
+          'branch',
+          build.branch,
+          'goarch',
+          process.arch,
+          'goos',
+          process.platform,
+          'goversion',
+          process.version,
+          'revision',
+          build.revision,
+          'tags',
+          'promhive',
+          'version',
+          build.version,
+        ],
+      ),
       constant('go_info', 'Information about the runtime environment.', ['version', process.version]),
       constant('nodejs_version_info', 'Version of Node.js.', ['version', process.version]),
     ]

@@ -49,12 +49,11 @@ export function embeddedPushgateway(
     path: `${dataDirectory}/promhive/pushgateway.json`,
     logger,
   })
-  const server = new PushgatewayServer(
-    parsed.flags,
-    logger,
-    () => {},
-{ hostAccess: access, hive: { peers: { membership, request, learnTable }, record }, memory },
-  )
+  const server = new PushgatewayServer(parsed.flags, logger, () => {}, {
+    hostAccess: access,
+    hive: { peers: { membership, request, learnTable }, record },
+    memory,
+  })
   member.storage.pushgateway = (received) => server.replication!.respond(received)
   return server
 }

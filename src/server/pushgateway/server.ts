@@ -34,10 +34,10 @@ export type PushgatewayMemory = Readonly<{ limitBytes: number; pushesBytes: numb
 const unlimited: PushgatewayMemory = { limitBytes: Infinity, pushesBytes: Infinity }
 
 type PushgatewayOptions = Readonly<{
-/** The access file of the server that contains this Pushgateway. */
-hostAccess?: AccessFile | null
-hive?: Pick<ReplicationDependencies, 'peers' | 'record'> | null
-memory?: PushgatewayMemory
+  /** The access file of the server that contains this Pushgateway. */
+  hostAccess?: AccessFile | null
+  hive?: Pick<ReplicationDependencies, 'peers' | 'record'> | null
+  memory?: PushgatewayMemory
 }>
 
 export class PushgatewayServer {
@@ -63,7 +63,7 @@ export class PushgatewayServer {
     flags: PushgatewayFlags,
     logger: Logger,
     onQuit: () => void,
-{ hostAccess = null, hive = null, memory = unlimited }: PushgatewayOptions = {},
+    { hostAccess = null, hive = null, memory = unlimited }: PushgatewayOptions = {},
   ) {
     this.#memory = memory
     this.#access = hostAccess

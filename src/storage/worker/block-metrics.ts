@@ -10,7 +10,7 @@ import {
 import { sampleCount } from '../../tsdb/chunks/decode.ts'
 import type { ChunkData } from '../../tsdb/chunks/encode.ts'
 
-function exponential(start: number, factor: number, count: number): number[] {
+function exponential({ start, factor, count }: Readonly<{ start: number; factor: number; count: number }>): number[] {
   return Array.from({ length: count }, (_, i) => start * factor ** i)
 }
 
@@ -31,13 +31,13 @@ export class BlockMetrics {
   readonly duration = new HistogramMetric(
     'prometheus_tsdb_compaction_duration_seconds',
     'Duration of compaction runs',
-    exponential(1, 2, 14),
+    exponential({ start: 1, factor: 2, count: 14 }),
     [],
   )
   readonly staleDuration = new HistogramMetric(
     'prometheus_tsdb_stale_series_compaction_duration_seconds',
     'Duration of stale series compaction runs.',
-    exponential(1, 2, 14),
+    exponential({ start: 1, factor: 2, count: 14 }),
     [],
   )
   readonly cleanup = new HistogramMetric(
@@ -56,19 +56,19 @@ export class BlockMetrics {
   readonly #chunkRange = new HistogramMetric(
     'prometheus_tsdb_compaction_chunk_range_seconds',
     'Final time range of chunks on their first compaction',
-    exponential(100, 4, 10),
+    exponential({ start: 100, factor: 4, count: 10 }),
     [],
   )
   readonly #chunkSamples = new HistogramMetric(
     'prometheus_tsdb_compaction_chunk_samples',
     'Final number of samples on their first compaction',
-    exponential(4, 1.5, 12),
+    exponential({ start: 4, factor: 1.5, count: 12 }),
     [],
   )
   readonly #chunkBytes = new HistogramMetric(
     'prometheus_tsdb_compaction_chunk_size_bytes',
     'Final size of chunks on their first compaction',
-    exponential(32, 1.5, 12),
+    exponential({ start: 32, factor: 1.5, count: 12 }),
     [],
   )
 

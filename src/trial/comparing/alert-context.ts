@@ -17,8 +17,7 @@ export function withoutServerAddress(
   const byRule = new Map<string, Set<string>>()
   for (const rule of groups.flatMap(({ rules }) => rules))
     for (const [name, template] of labelPairs(rule.labels))
-if (showsServerAddress.test(template))
-        byRule.set(rule.name, new Set(byRule.get(rule.name)).add(name))
+      if (showsServerAddress.test(template)) byRule.set(rule.name, new Set(byRule.get(rule.name)).add(name))
 
   return alerts.map((alert) => {
     const names = byRule.get(labelValue(alert.labels, 'alertname'))
@@ -27,27 +26,30 @@ if (showsServerAddress.test(template))
 }
 
 export function alertContext(state: ScrapingState): AlertContext {
-const targets = state.targets.flatMap(({ own }) => own ?? [])
-const intervalsByJob = new Map(
+  const targets = state.targets.flatMap(({ own }) => own ?? [])
+  const intervalsByJob = new Map(
     targets.map(({ labels, scrapeInterval }) => [labelValue(labels, 'job'), parseDuration(scrapeInterval).ms]),
   )
-return { toleranceMs: toleranceOf(state, intervalsByJob), handicap: handicapOf(state, intervalsByJob) }
+  return { toleranceMs: toleranceOf(state, intervalsByJob), handicap: handicapOf(state, intervalsByJob) }
 }
 
 /** How much earlier or later than in Prometheus an alert may change its state. */
-function toleranceOf({ groups, facts }: ScrapingState, intervalsByJob: ReadonlyMap<string, number>): AlertContext['toleranceMs'] {
-const rules = groups.flatMap((group) => group.rules.map(({ name }) => ({ name, intervalMs: group.intervalMs })))
-const rulesByName = Map.groupBy(rules, ({ name }) => name)
-const slowestScrapeMs = Math.min(facts.lookbackMs, largest([facts.scrapeIntervalMs, ...intervalsByJob.values()]))
+function toleranceOf(
+  { groups, facts }: ScrapingState,
+  intervalsByJob: ReadonlyMap<string, number>,
+): AlertContext['toleranceMs'] {
+  const rules = groups.flatMap((group) => group.rules.map(({ name }) => ({ name, intervalMs: group.intervalMs })))
+  const rulesByName = Map.groupBy(rules, ({ name }) => name)
+  const slowestScrapeMs = Math.min(facts.lookbackMs, largest([facts.scrapeIntervalMs, ...intervalsByJob.values()]))
 
-return (labels) => {
-const scrapeMs = intervalsByJob.get(labelValue(labels, 'job')) ?? slowestScrapeMs
-const alertRules = rulesByName.get(labelValue(labels, 'alertname')) ?? []
-const evaluationMs = largest([facts.evaluationIntervalMs, ...alertRules.map(({ intervalMs }) => intervalMs)])
+  return (labels) => {
+    const scrapeMs = intervalsByJob.get(labelValue(labels, 'job')) ?? slowestScrapeMs
+    const alertRules = rulesByName.get(labelValue(labels, 'alertname')) ?? []
+    const evaluationMs = largest([facts.evaluationIntervalMs, ...alertRules.map(({ intervalMs }) => intervalMs)])
 
     // A scrape may run until its timeout, and a recording rule may stand between it and the alert
-return 2 * scrapeMs + 2 * evaluationMs + toleranceMarginMs
-}
+    return 2 * scrapeMs + 2 * evaluationMs + toleranceMarginMs
+  }
 }
 
 /** Why the trial may have lacked the samples for an alert; '' if it had them. */
@@ -56,11 +58,11 @@ function handicapOf(state: ScrapingState, intervalsByJob: ReadonlyMap<string, nu
   const whyMissing = whySeriesAreMissing(state)
   const skippedJobs = new Set(state.skipped.map(({ labels }) => labelValue(labels, 'job')))
 
-return (labels) => {
-      if (impaired.has(labelValue(labels, 'alertname'))) return 'The trial lacked earlier samples that its rule needs.'
+  return (labels) => {
+    if (impaired.has(labelValue(labels, 'alertname'))) return 'The trial lacked earlier samples that its rule needs.'
 
-      const job = labelValue(labels, 'job')
-const isFullyScraped = intervalsByJob.has(job) && !skippedJobs.has(job)
-return isFullyScraped ? '' : whyMissing
-}
+    const job = labelValue(labels, 'job')
+    const isFullyScraped = intervalsByJob.has(job) && !skippedJobs.has(job)
+    return isFullyScraped ? '' : whyMissing
+  }
 }

@@ -85,8 +85,8 @@ export class LateLists {
     }
     if (this.#live > 0) return
     this.#times = new Float64Array(0)
-this.#bits = new Uint32Array(0)
-this.#next = new Uint32Array(0)
+    this.#bits = new Uint32Array(0)
+    this.#next = new Uint32Array(0)
     this.#end = 1
     this.#free = 0
   }

@@ -55,7 +55,7 @@ export function useAnnotations(
     const steps = stepsOf({ rangeMs, points, panelInterval: '', queryInterval, factor: 1, scrapeMs })
     const expr = filtered(inExpression(annotation.expr, { ...scope, ...stepVariables(steps, rangeMs) }), scope)
     const start = Math.floor(shown.startMs / steps.stepMs) * steps.stepMs
-const end = Math.floor(shown.endMs / steps.stepMs) * steps.stepMs
+    const end = Math.floor(shown.endMs / steps.stepMs) * steps.stepMs
     return {
       annotation,
       stepMs: steps.stepMs,

@@ -5,9 +5,25 @@ type Rgb = readonly [red: number, green: number, blue: number]
 const neutrals = { gray: [140, 146, 153], white: [255, 255, 255], black: [0, 0, 0] } as const
 /** The hues of the light theme are saturated, so that they stay clear when they are darkened for contrast. */
 const hues: Readonly<Record<Theme, Readonly<Record<string, Rgb>>>> = {
-  light: { red: [235, 52, 64], orange: [255, 122, 0], yellow: [250, 192, 0], green: [34, 176, 98], blue: [47, 116, 232], purple: [149, 88, 224], ...neutrals },
-  dark: { red: [250, 92, 100], orange: [255, 154, 60], yellow: [243, 205, 66], green: [78, 203, 133], blue: [94, 156, 255], purple: [181, 138, 247], ...neutrals },
-} // prettier-ignore
+  light: {
+    red: [235, 52, 64],
+    orange: [255, 122, 0],
+    yellow: [250, 192, 0],
+    green: [34, 176, 98],
+    blue: [47, 116, 232],
+    purple: [149, 88, 224],
+    ...neutrals,
+  },
+  dark: {
+    red: [250, 92, 100],
+    orange: [255, 154, 60],
+    yellow: [243, 205, 66],
+    green: [78, 203, 133],
+    blue: [94, 156, 255],
+    purple: [181, 138, 247],
+    ...neutrals,
+  },
+}
 
 /** The colours of series. Each has a contrast of 3:1 to its theme's background, and the same hue in both themes. */
 export const palettes: Readonly<Record<Theme, readonly string[]>> = {

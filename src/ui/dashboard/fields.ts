@@ -148,7 +148,11 @@ export function requestPatterns({ options }: PanelData, items: readonly Item[]):
 }
 
 /** The text and the colour of a value. */
-export function shownValue(value: Cell, display: FieldData, { range, index, theme, ratio = 1, kind = 'number' }: ValueContext): ShownValue {
+export function shownValue(
+  value: Cell,
+  display: FieldData,
+  { range, index, theme, ratio = 1, kind = 'number' }: ValueContext,
+): ShownValue {
   const mapping = mappingFor(value, display.mappings ?? [])
   const color = visible(
     mapping?.color || colorFor(amountOf(value, display), display, range, index, theme),
@@ -159,13 +163,13 @@ export function shownValue(value: Cell, display: FieldData, { range, index, them
 }
 
 type ValueContext = Readonly<{
-range: Range
-/** The position of the series, which chooses its colour in a palette. */
-index: number
-theme: Theme
-/** The least contrast ratio between the colour and the background. Default: any. */
-ratio?: number
-kind?: Field['kind']
+  range: Range
+  /** The position of the series, which chooses its colour in a palette. */
+  index: number
+  theme: Theme
+  /** The least contrast ratio between the colour and the background. Default: any. */
+  ratio?: number
+  kind?: Field['kind']
 }>
 
 /** Whether the file hides this value by its colour, as timelines do with the state "off". */
@@ -192,11 +196,11 @@ export function rangeOf(display: FieldData, fields: readonly Field[]): Range {
   let max = -Infinity
   for (const { kind, values } of fields) {
     if (kind !== 'number') continue
-    for (const value of values)
-{
-min = Math.min(min, value)
-max = Math.max(max, value)
-}
+    for (const value of values) {
+      if (typeof value !== 'number' || !Number.isFinite(value)) continue
+      min = Math.min(min, value)
+      max = Math.max(max, value)
+    }
   }
   return { min: display.min ?? (min === Infinity ? 0 : min), max: display.max ?? (max === -Infinity ? 100 : max) }
 }

@@ -152,7 +152,7 @@ function tableOf(
 ): Frame {
   const labels = [...new Set(series.flatMap(({ metric }) => Object.keys(metric).sort()))]
   const when: Cell[] = []
-const values: Cell[] = []
+  const values: Cell[] = []
   const columns = labels.map((): Cell[] => [])
   for (const one of series) {
     const [ownTimes, ownValues] = pointsOf(one, times)

@@ -17,13 +17,12 @@ export type Row = Readonly<{
 
 /** Fields and labels are named as `.name` or `["name"]`. A format such as `:raw` is accepted, but has no effect. */
 const references = {
-name: /\$\{__(?:series\.name|field\.name|field\.displayName)(?::\w+)?\}/g,
-time: /\$\{__value\.time(?::\w+)?\}/g,
-field:
-      /\$\{__data\.fields(?:\.(\w+)|\[["']?([^\]"']+)["']?\])(?:\.\w+)?(?::\w+)?\}/g,
-label: /\$\{__field\.labels(?:\.(\w+)|\[["']?([^\]"']+)["']?\])(?::\w+)?\}/g,
-numberedCell: /\$\{?__cell_(\d+)(?::\w+)?\}?/g,
-value: /\$\{?__cell(?::\w+)?\}?|\$\{__value\.(?:raw|text|numeric)(?::\w+)?\}/g,
+  name: /\$\{__(?:series\.name|field\.name|field\.displayName)(?::\w+)?\}/g,
+  time: /\$\{__value\.time(?::\w+)?\}/g,
+  field: /\$\{__data\.fields(?:\.(\w+)|\[["']?([^\]"']+)["']?\])(?:\.\w+)?(?::\w+)?\}/g,
+  label: /\$\{__field\.labels(?:\.(\w+)|\[["']?([^\]"']+)["']?\])(?::\w+)?\}/g,
+  numberedCell: /\$\{?__cell_(\d+)(?::\w+)?\}?/g,
+  value: /\$\{?__cell(?::\w+)?\}?|\$\{__value\.(?:raw|text|numeric)(?::\w+)?\}/g,
 }
 
 /** Replaces references such as `${__field.labels.pod}`. */
@@ -33,15 +32,16 @@ export function ofRow(
   escape: (text: string) => string,
 ): string {
   const text = (found: string | undefined): string => escape(found ?? '')
-const cellOf = (key: string) => cells.find((cell) => cell.name === key || cell.originalName === key) ?? cells[Number(key)]
+  const cellOf = (key: string) =>
+    cells.find((cell) => cell.name === key || cell.originalName === key) ?? cells[Number(key)]
 
-return template
-.replace(references.name, () => text(name))
-.replace(references.time, () => String(timeMs ?? ''))
-.replace(references.field, (_, dotted?: string, indexed?: string) => text(cellOf(dotted ?? indexed ?? '')?.text))
-.replace(references.label, (_, dotted?: string, indexed?: string) => text(labels[dotted ?? indexed ?? '']))
-.replace(references.numberedCell, (_, at: string) => text(cells[Number(at)]?.text))
-.replace(references.value, () => text(value))
+  return template
+    .replace(references.name, () => text(name))
+    .replace(references.time, () => String(timeMs ?? ''))
+    .replace(references.field, (_, dotted?: string, indexed?: string) => text(cellOf(dotted ?? indexed ?? '')?.text))
+    .replace(references.label, (_, dotted?: string, indexed?: string) => text(labels[dotted ?? indexed ?? '']))
+    .replace(references.numberedCell, (_, at: string) => text(cells[Number(at)]?.text))
+    .replace(references.value, () => text(value))
 }
 
 const variablesOf = (scope: Scope): string =>
@@ -67,11 +67,11 @@ export function followed(link: LinkData, scope: Scope, time: string, row?: Row):
 
   const title = (row === undefined ? link.title : ofRow(link.title, row, String)) || 'Open'
   const dashboard = /^(?:\.?\/)?(?:grafana\/)?d\/([^/?#]+)[^?]*(?:\?(.*))?$/.exec(url)
-if (dashboard !== null) {
-const [, uid, query] = dashboard
-const parameters = query === undefined ? '' : `&${query}`
-return { title, href: `dashboard?uid=${uid!}${parameters}`, isElsewhere: false }
-}
+  if (dashboard !== null) {
+    const [, uid, query] = dashboard
+    const parameters = query === undefined ? '' : `&${query}`
+    return { title, href: `dashboard?uid=${uid!}${parameters}`, isElsewhere: false }
+  }
 
   const href = webLink(url)
   return href === null ? null : { title, href, isElsewhere: true }

@@ -28,7 +28,7 @@ export function timeOfPanel(
   scope: Scope,
 ): Shown {
   const own = inSettings(timeFrom, scope).trim()
-const shift = inSettings(timeShift, scope).trim()
+  const shift = inSettings(timeShift, scope).trim()
   const { nowMs = page.endMs, isRelative } = page
   const ownStartMs = own === '' || !isRelative ? nowMs : before(nowMs, own, false)
   const [startMs, endMs] = ownStartMs < nowMs ? [ownStartMs, nowMs] : [page.startMs, page.endMs]

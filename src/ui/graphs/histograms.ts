@@ -41,9 +41,9 @@ export function boundsOf(columns: readonly Column[]): { low: number; high: numbe
   let low = Infinity
   let high = -Infinity
   for (const value of usable) {
-low = Math.min(low, value)
-high = Math.max(high, value)
-}
+    low = Math.min(low, value)
+    high = Math.max(high, value)
+  }
   // The first and last buckets may have no bound
   if (fields.some((field) => field.low < low)) low = isLog ? low / 2 : low - (high - low) / 10
   if (fields.some((field) => field.high > high)) high = isLog ? high * 2 : high + (high - low) / 10

@@ -28,11 +28,22 @@ import type { LabelSet } from '../text.ts'
 import styles from './incident-events.module.css'
 import { exactClock, formatWith } from './incident-text.ts'
 
-// prettier-ignore
 const icons = {
-  pending: Clock, fired: TriangleAlert, ended: Check,
-  notified: Send, failed: MailX, acknowledged: UserCheck, silenced: BellOff, inhibited: BellOff, muted: BellOff, unsilenced: Bell,
-  down: ArrowDown, up: ArrowUp, started: RotateCw, deployed: Rocket, reloaded: FileCog,
+  pending: Clock,
+  fired: TriangleAlert,
+  ended: Check,
+  notified: Send,
+  failed: MailX,
+  acknowledged: UserCheck,
+  silenced: BellOff,
+  inhibited: BellOff,
+  muted: BellOff,
+  unsilenced: Bell,
+  down: ArrowDown,
+  up: ArrowUp,
+  started: RotateCw,
+  deployed: Rocket,
+  reloaded: FileCog,
 }
 
 export type ShownEvent = TimelineRow &

@@ -27,13 +27,13 @@ function withDeployments(
 
 /** Says which part of a long incident was not searched for nearby events. */
 function skippedTimeNotes(incident: Incident, now: number): string[] {
-const { startMs, endMs } = incident
-const [first, last] = rangesAround(incident)
-if ((endMs ?? now) <= first!.endMs) return []
+  const { startMs, endMs } = incident
+  const [first, last] = rangesAround(incident)
+  if ((endMs ?? now) <= first!.endMs) return []
 
-const from = exactClock(first!.endMs, startMs)
-const until = last === undefined ? 'on' : `to ${exactClock(last.startMs, startMs)}`
-return [`Restarts, deployments and other alerts from ${from} ${until} are not listed.`]
+  const from = exactClock(first!.endMs, startMs)
+  const until = last === undefined ? 'on' : `to ${exactClock(last.startMs, startMs)}`
+  return [`Restarts, deployments and other alerts from ${from} ${until} are not listed.`]
 }
 
 export function Timeline({ incident, now }: { incident: Incident; now: number }) {
@@ -50,10 +50,11 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
   const before = events.filter(({ atMs }) => atMs < startMs)
   const after = endMs === null ? [] : events.filter(({ atMs }) => atMs > recorded.at(-1)!.atMs)
 
-const notes = [...limits, ...skippedTimeNotes(incident, now)]
-if (source === 'samples') notes.push('This incident began before incidents were recorded, so only its labels and times are known.')
-if (source === 'rule' && flags !== null && !hasAlertmanager(flags))
-notes.push('Notifications and silences are not listed, because this server has no Alertmanager of its own.')
+  const notes = [...limits, ...skippedTimeNotes(incident, now)]
+  if (source === 'samples')
+    notes.push('This incident began before incidents were recorded, so only its labels and times are known.')
+  if (source === 'rule' && flags !== null && !hasAlertmanager(flags))
+    notes.push('Notifications and silences are not listed, because this server has no Alertmanager of its own.')
 
   const isComplete = nearby.state === 'current' && gaps.length === 0
   const markdown = (): string => {

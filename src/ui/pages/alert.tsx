@@ -54,7 +54,7 @@ export default function AlertPage() {
   const filter = { 'match[]': selectorOf(stored ?? {}), ...inSeconds({ startMs: Number(at), endMs: Number(at) }) }
   const linked = useApi<IncidentList>(isLinked && stored !== null ? incidentsApi : '', filter)
   // Other alerts may have the same labels and more
-const id = linked.answer?.data.incidents.toSorted((a, b) => labelCount(a) - labelCount(b))[0]?.id
+  const id = linked.answer?.data.incidents.toSorted((a, b) => labelCount(a) - labelCount(b))[0]?.id
   useEffect(() => void (id !== undefined && goTo(incidentLink(id), true)), [id])
 
   if ((labels['alertname'] ?? '') === '')
@@ -87,10 +87,8 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
   const siblings = alertingRules.flatMap(({ alerts }) => alerts ?? [])
 
   // links of an Alertmanager also contain external labels
-  const alert = siblings
-    .filter((one) => hasLabels(labels, one.labels))
-.sort((a, b) => labelCount(b) - labelCount(a))[0]
-const hasExtraLabels = alert !== undefined && labelCount(alert) < labelCount({ labels })
+  const alert = siblings.filter((one) => hasLabels(labels, one.labels)).sort((a, b) => labelCount(b) - labelCount(a))[0]
+  const hasExtraLabels = alert !== undefined && labelCount(alert) < labelCount({ labels })
   useEffect(() => {
     if (hasExtraLabels) go('alert', new URLSearchParams(alert.labels), true)
   }, [hasExtraLabels])
@@ -105,7 +103,7 @@ const hasExtraLabels = alert !== undefined && labelCount(alert) < labelCount({ l
       ? (incidents.find(({ endMs }) => endMs === null) ?? incidents[0])
       : incidents.find((one) => one.endMs === null && areSameLabels(one.labels, alert.labels))
 
-// Several rules may have this name
+  // Several rules may have this name
   const rule =
     alertingRules.find(({ alerts }) => alerts?.some((one) => one === alert)) ??
     alertingRules.find((one) => hasLabels(latest?.labels ?? labels, one.labels)) ??
@@ -117,7 +115,7 @@ const hasExtraLabels = alert !== undefined && labelCount(alert) < labelCount({ l
   const { known, hasAlerts, isAcknowledged, reload } = useKnown()
   const sent = finderOf(known.alerts)(labels)
 
-const kind = stateKind(state, labels, rule?.health)
+  const kind = stateKind(state, labels, rule?.health)
   const isStateKnown = state !== null || (isReliable(rules) && list.state !== 'loading')
   const isUneventful = isStateKnown && isReliable(list) && (alert ?? latest ?? sent) === undefined
   const figures = [
@@ -200,9 +198,9 @@ const kind = stateKind(state, labels, rule?.health)
 
 /** @param state null if the alert is not active, which is good news only if its rule works. */
 function stateKind(state: string | null, labels: LabelSet, ruleHealth: string | undefined) {
-if (state === 'firing') return levelOf(labels)
-if (state !== null) return 'waiting'
-return ruleHealth === 'ok' ? 'good' : 'off'
+  if (state === 'firing') return levelOf(labels)
+  if (state !== null) return 'waiting'
+  return ruleHealth === 'ok' ? 'good' : 'off'
 }
 
 function timesOf(incident: ListedIncident | undefined): (Figure | false)[] {

@@ -62,7 +62,7 @@ export default function ClusterPage() {
       <PageHeader
         title="Hive"
         about={`${status.hive}, as seen by ${status.node}`}
-aside={!status.cutOff && <HealthBadge isDegraded={isDegraded} isSettled={status.settled} />}
+        aside={!status.cutOff && <HealthBadge isDegraded={isDegraded} isSettled={status.settled} />}
       />
       {status.natsFull !== null && (
         <Notice kind="bad" manual={manualTopics.natsFull}>
@@ -84,8 +84,8 @@ aside={!status.cutOff && <HealthBadge isDegraded={isDegraded} isSettled={status.
           <b>
             {down.length > 0 ? `No response from ${down.map(({ name }) => name).join(', ')}.` : 'Replicas are missing.'}
           </b>{' '}
-{lost > 0 && lostShardsText(lost)}
-{short > 0 && shortShardsText({ short, lost }, status)}
+          {lost > 0 && lostShardsText(lost)}
+          {short > 0 && shortShardsText({ short, lost }, status)}
         </Notice>
       )}
       {status.warnings?.map((text) => (
@@ -146,17 +146,17 @@ aside={!status.cutOff && <HealthBadge isDegraded={isDegraded} isSettled={status.
 }
 
 function HealthBadge({ isDegraded, isSettled }: { isDegraded: boolean; isSettled: boolean }) {
-if (isDegraded) return <State of="bad" isBadge children="Degraded" />
-if (!isSettled) return <State of="waiting" isBadge children="Rebalancing" />
-return <State of="good" isBadge children="Healthy" />
+  if (isDegraded) return <State of="bad" isBadge children="Degraded" />
+  if (!isSettled) return <State of="waiting" isBadge children="Rebalancing" />
+  return <State of="good" isBadge children="Healthy" />
 }
 
 function lostShardsText(lost: number): string {
-const subject = lost === 1 ? '1 shard has' : `${lost} shards have`
-return `${subject} no live replica, so query results are incomplete. `
+  const subject = lost === 1 ? '1 shard has' : `${lost} shards have`
+  return `${subject} no live replica, so query results are incomplete. `
 }
 
 function shortShardsText({ short, lost }: { short: number; lost: number }, { shards, copies }: ClusterStatus): string {
-const subject = lost > 0 ? `${short} more` : `${short} of ${shards.length} shards`
-return `${subject} ${short === 1 ? 'has' : 'have'} fewer than ${copies} live replicas.`
+  const subject = lost > 0 ? `${short} more` : `${short} of ${shards.length} shards`
+  return `${subject} ${short === 1 ? 'has' : 'have'} fewer than ${copies} live replicas.`
 }

@@ -39,8 +39,8 @@ export default function ExplorePage() {
     length === null,
   )
   const job = parameters.get('job') ?? ''
-const label = parameters.get('label') ?? ''
-const value = parameters.get('value') ?? ''
+  const label = parameters.get('label') ?? ''
+  const value = parameters.get('value') ?? ''
   const filters = equalMatchers({ ...(job !== '' && { job }), ...(label !== '' && value !== '' && { [label]: value }) })
   const names = useApi<readonly string[]>('api/v1/label/__name__/values', matching(filters))
   const metadata = useApi<Metadata>('api/v1/metadata', { limit_per_metric: '1' })

@@ -88,7 +88,10 @@ export default function SilencesPage() {
     (silence) =>
       (id === '' || silence.id === id) &&
       wanted.includes(silence.status.state) &&
-      matches(`${search} ${filter.replace(/^\{|\}$/g, '')}`.trim(), `${matchersText(silence.matchers)} ${silence.comment} ${silence.createdBy} ${silence.id}`),
+      matches(
+        `${search} ${filter.replace(/^\{|\}$/g, '')}`.trim(),
+        `${matchersText(silence.matchers)} ${silence.comment} ${silence.createdBy} ${silence.id}`,
+      ),
   )
   return (
     <>

@@ -32,8 +32,8 @@ const windows = [
 export default function TsdbPage() {
   const { parameters } = useAddress()
   const job = parameters.get('job') ?? ''
-const metric = parameters.get('metric') ?? ''
-const label = parameters.get('label') ?? ''
+  const metric = parameters.get('metric') ?? ''
+  const label = parameters.get('label') ?? ''
   const scope = { job, metric, label }
   const Deleting = useLater(
     takesOrders(useFlags()),

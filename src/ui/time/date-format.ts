@@ -15,38 +15,48 @@ export function dateText(ms: number, format: string): string {
   const weekday = at.getUTCDay()
   const hour = at.getUTCHours()
   const numbers: Readonly<Record<string, number>> = {
-    Y: at.getUTCFullYear(), Q: Math.ceil(month / 3), M: month, D: day, d: weekday, E: weekday || 7, H: hour, h: hour % 12 || 12,
-    m: at.getUTCMinutes(), s: at.getUTCSeconds(), X: Math.floor(ms / 1000), x: Math.trunc(ms),
+    Y: at.getUTCFullYear(),
+    Q: Math.ceil(month / 3),
+    M: month,
+    D: day,
+    d: weekday,
+    E: weekday || 7,
+    H: hour,
+    h: hour % 12 || 12,
+    m: at.getUTCMinutes(),
+    s: at.getUTCSeconds(),
+    X: Math.floor(ms / 1000),
+    x: Math.trunc(ms),
   }
 
   return format.replace(dateTokens, (token) => {
     const letter = token[0]!
     const { length } = token
-if (/^(MMM|dd)/.test(token)) {
-const name = at.toLocaleString('en', { timeZone: 'UTC', [letter === 'M' ? 'month' : 'weekday']: 'long' })
-return length < 4 ? name.slice(0, length) : name
-}
+    if (/^(MMM|dd)/.test(token)) {
+      const name = at.toLocaleString('en', { timeZone: 'UTC', [letter === 'M' ? 'month' : 'weekday']: 'long' })
+      return length < 4 ? name.slice(0, length) : name
+    }
 
-if (token === 'Do') return ordinal(day)
+    if (token === 'Do') return ordinal(day)
     if (token === 'YY') return padded(at.getUTCFullYear() % 100, 2)
     if (letter in numbers) return padded(numbers[letter]!, length)
     if (letter === 'S') return padded(at.getUTCMilliseconds(), 3).slice(0, length)
     if (letter === 'A') return hour < 12 ? 'AM' : 'PM'
     if (letter === 'a') return hour < 12 ? 'am' : 'pm'
-if (letter === 'Z') return offsetText(offsetMs, length === 1 ? ':' : '')
+    if (letter === 'Z') return offsetText(offsetMs, length === 1 ? ':' : '')
 
-// Literal text: in brackets, or one character after a backslash
-return token.slice(1, letter === '[' ? -1 : 2)
-})
+    // Literal text: in brackets, or one character after a backslash
+    return token.slice(1, letter === '[' ? -1 : 2)
+  })
 }
 
 function ordinal(day: number): string {
-const suffix = ['th', 'st', 'nd', 'rd'][day > 20 ? day % 10 : day] ?? 'th'
-return `${day}${suffix}`
+  const suffix = ['th', 'st', 'nd', 'rd'][day > 20 ? day % 10 : day] ?? 'th'
+  return `${day}${suffix}`
 }
 
 /** For example `+05:30`. */
 function offsetText(offsetMs: number, separator: string): string {
-const hoursAndMinutes = new Date(Math.abs(offsetMs)).toISOString().slice(11, 16)
-return (offsetMs < 0 ? '-' : '+') + hoursAndMinutes.replace(':', separator)
+  const hoursAndMinutes = new Date(Math.abs(offsetMs)).toISOString().slice(11, 16)
+  return (offsetMs < 0 ? '-' : '+') + hoursAndMinutes.replace(':', separator)
 }

@@ -35,7 +35,7 @@ async function start(habits, oidc = () => ({}), jwt = [{}]) {
     parsePushgatewayFlags(['--web.listen-address=127.0.0.1:0'], '').flags,
     logger,
     () => {},
-{ hostAccess: access },
+    { hostAccess: access },
   )
   onTestFinished(async () => {
     await Promise.all([server.stop(), provider.stop()])

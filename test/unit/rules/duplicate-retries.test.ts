@@ -26,13 +26,13 @@ it('waits for duplicates to end, unless that has not helped the last time', asyn
 })
 
 it('recognizes duplicates on another node, whatever the wording', () => {
-expect(onDuplicates.isTransient(decodeFailure(encodeFailure(duplicateError('reworded'))))).toBe(true)
+  expect(onDuplicates.isTransient(decodeFailure(encodeFailure(duplicateError('reworded'))))).toBe(true)
 })
 
 it('recognizes duplicates on an older node, which sends only the text', () => {
-const received = (message: string) => decodeFailure(encodePeerMessage({ code: 'PROMQL_EXECUTION', message }))
-expect(onDuplicates.isTransient(received('vector cannot contain metrics with the same labelset'))).toBe(true)
-expect(onDuplicates.isTransient(received('invalid label name'))).toBe(false)
+  const received = (message: string) => decodeFailure(encodePeerMessage({ code: 'PROMQL_EXECUTION', message }))
+  expect(onDuplicates.isTransient(received('vector cannot contain metrics with the same labelset'))).toBe(true)
+  expect(onDuplicates.isTransient(received('invalid label name'))).toBe(false)
 })
 
 it('waits only once for all rules of an evaluation', async () => {

@@ -211,17 +211,18 @@ function fullMessage(options: SlackOptions, texts: Texts): Record<string, unknow
 
 /** Errors of Slack's API, by what helps. @see https://api.slack.com/methods/chat.update#errors */
 const temporaryErrors = [
-  'service_unavailable', 'internal_error', 'fatal_error', 'request_timeout', 'update_failed', 'external_channel_migrating',
-  'org_login_required', 'team_added_to_org',
+  'service_unavailable', 'internal_error', 'fatal_error', 'request_timeout', 'update_failed',
+  'external_channel_migrating', 'org_login_required', 'team_added_to_org',
 ] // prettier-ignore
 const contentErrors = [
-  'invalid_attachments', 'too_many_attachments', 'attachment_payload_limit_exceeded', 'msg_too_long', 'msg_blocks_too_long', 'no_text',
-  'invalid_blocks', 'invalid_payload', 'invalid_arguments',
+  'invalid_attachments', 'too_many_attachments', 'attachment_payload_limit_exceeded', 'msg_too_long',
+  'msg_blocks_too_long', 'no_text', 'invalid_blocks', 'invalid_payload', 'invalid_arguments',
 ] // prettier-ignore
 /** The group's first message can no longer be edited or replied to. */
 const lostMessageErrors = [
-  'message_not_found', 'edit_window_closed', 'cant_update_message', 'is_inactive', 'is_archived', 'channel_not_found', 'not_in_channel',
-  'cannot_reply_to_message', 'restricted_action_thread_locked', 'restricted_action_non_threadable_channel',
+  'message_not_found', 'edit_window_closed', 'cant_update_message', 'is_inactive', 'is_archived', 'channel_not_found',
+  'not_in_channel', 'cannot_reply_to_message', 'restricted_action_thread_locked',
+  'restricted_action_non_threadable_channel',
 ] // prettier-ignore
 
 class LostMessage extends SendFailure {}

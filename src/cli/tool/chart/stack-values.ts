@@ -162,18 +162,41 @@ const pod = (from: string, to: Program): Record<string, Counterpart> => ({
 
 /** Switches of kube-prometheus-stack for its rules, with the rule groups that they control. */
 const ruleGroups: Readonly<Record<string, readonly string[]>> = {
-  alertmanager: ['alertmanager.rules'], general: ['general.rules'], kubeApiserverAvailability: ['kube-apiserver-availability.rules'],
-  kubeApiserverBurnrate: ['kube-apiserver-burnrate.rules'], kubeApiserverHistogram: ['kube-apiserver-histogram.rules'], kubeApiserverSlos: ['kube-apiserver-slos'],
-  k8sContainerCpuUsageSecondsTotal: ['k8s.rules.container_cpu_usage_seconds_total'], k8sContainerMemoryCache: ['k8s.rules.container_memory_cache'],
-  k8sContainerMemoryRss: ['k8s.rules.container_memory_rss'], k8sContainerMemorySwap: ['k8s.rules.container_memory_swap'],
-  k8sContainerMemoryWorkingSetBytes: ['k8s.rules.container_memory_working_set_bytes'], k8sPodOwner: ['k8s.rules.pod_owner'],
-  k8sContainerResource: ['k8s.rules.container_memory_requests', 'k8s.rules.container_cpu_requests', 'k8s.rules.container_memory_limits', 'k8s.rules.container_cpu_limits'],
-  kubelet: ['kubelet.rules'], kubePrometheusGeneral: ['kube-prometheus-general.rules'], kubePrometheusNodeRecording: ['kube-prometheus-node-recording.rules'],
-  kubeSchedulerAlerting: ['kubernetes-system-scheduler'], kubeSchedulerRecording: ['kube-scheduler.rules'], kubeStateMetrics: ['kube-state-metrics'],
-  kubernetesApps: ['kubernetes-apps'], kubernetesResources: ['kubernetes-resources'], kubernetesStorage: ['kubernetes-storage'],
-  kubernetesSystem: ['kubernetes-system', 'kubernetes-system-apiserver', 'kubernetes-system-kubelet'], kubeControllerManager: ['kubernetes-system-controller-manager'],
-  network: ['node-network'], node: ['node.rules'], nodeExporterAlerting: ['node-exporter'], nodeExporterRecording: ['node-exporter.rules'], prometheus: ['prometheus'],
-} // prettier-ignore
+  alertmanager: ['alertmanager.rules'],
+  general: ['general.rules'],
+  kubeApiserverAvailability: ['kube-apiserver-availability.rules'],
+  kubeApiserverBurnrate: ['kube-apiserver-burnrate.rules'],
+  kubeApiserverHistogram: ['kube-apiserver-histogram.rules'],
+  kubeApiserverSlos: ['kube-apiserver-slos'],
+  k8sContainerCpuUsageSecondsTotal: ['k8s.rules.container_cpu_usage_seconds_total'],
+  k8sContainerMemoryCache: ['k8s.rules.container_memory_cache'],
+  k8sContainerMemoryRss: ['k8s.rules.container_memory_rss'],
+  k8sContainerMemorySwap: ['k8s.rules.container_memory_swap'],
+  k8sContainerMemoryWorkingSetBytes: ['k8s.rules.container_memory_working_set_bytes'],
+  k8sPodOwner: ['k8s.rules.pod_owner'],
+  k8sContainerResource: [
+    'k8s.rules.container_memory_requests',
+    'k8s.rules.container_cpu_requests',
+    'k8s.rules.container_memory_limits',
+    'k8s.rules.container_cpu_limits',
+  ],
+  kubelet: ['kubelet.rules'],
+  kubePrometheusGeneral: ['kube-prometheus-general.rules'],
+  kubePrometheusNodeRecording: ['kube-prometheus-node-recording.rules'],
+  kubeSchedulerAlerting: ['kubernetes-system-scheduler'],
+  kubeSchedulerRecording: ['kube-scheduler.rules'],
+  kubeStateMetrics: ['kube-state-metrics'],
+  kubernetesApps: ['kubernetes-apps'],
+  kubernetesResources: ['kubernetes-resources'],
+  kubernetesStorage: ['kubernetes-storage'],
+  kubernetesSystem: ['kubernetes-system', 'kubernetes-system-apiserver', 'kubernetes-system-kubelet'],
+  kubeControllerManager: ['kubernetes-system-controller-manager'],
+  network: ['node-network'],
+  node: ['node.rules'],
+  nodeExporterAlerting: ['node-exporter'],
+  nodeExporterRecording: ['node-exporter.rules'],
+  prometheus: ['prometheus'],
+}
 
 const spec = 'prometheus.prometheusSpec'
 const alertmanagerSpec = 'alertmanager.alertmanagerSpec'
@@ -182,13 +205,17 @@ export const counterparts: Readonly<Record<string, Counterpart>> = {
   nameOverride: 'nameOverride',
   fullnameOverride: 'fullnameOverride',
   commonLabels: 'commonLabels',
-  'global.imagePullSecrets': (secrets: readonly unknown[]) => [['imagePullSecrets', secrets.map((one) => (typeof one === 'string' ? { name: one } : one))]],
+  'global.imagePullSecrets': (secrets: readonly unknown[]) => [
+    ['imagePullSecrets', secrets.map((one) => (typeof one === 'string' ? { name: one } : one))],
+  ],
   'global.rbac.create': 'rbac.create',
 
   ...same('defaultRules', 'defaultRules', 'create disabled additionalRuleLabels'),
   'defaultRules.rules': (rules: Readonly<Record<string, boolean>>) => {
     const groups = Object.entries(rules).flatMap(([name, isOn]) => (isOn ? [] : (ruleGroups[name] ?? [])))
-    return groups.length === 0 ? [] : [['defaultRules.disabled', Object.fromEntries(groups.map((name) => [name, true]))]]
+    return groups.length === 0
+      ? []
+      : [['defaultRules.disabled', Object.fromEntries(groups.map((name) => [name, true]))]]
   },
   additionalPrometheusRulesMap: ruleFiles,
   additionalPrometheusRules: (rules: Rules, context) =>
@@ -204,7 +231,12 @@ export const counterparts: Readonly<Record<string, Counterpart>> = {
   'prometheus.networkPolicy.enabled': 'networkPolicy.enabled',
   ...same('prometheus.serviceAccount', 'serviceAccounts.server', 'create name annotations'),
   [`${spec}.replicas`]: (count: number) =>
-    count > 1 ? [['hive.enabled', true], ['server.replicaCount', Math.max(3, count)]] : [['server.replicaCount', count]],
+    count > 1
+      ? [
+          ['hive.enabled', true],
+          ['server.replicaCount', Math.max(3, count)],
+        ]
+      : [['server.replicaCount', count]],
   [`${spec}.scrapeInterval`]: 'server.global.scrape_interval',
   [`${spec}.scrapeTimeout`]: 'server.global.scrape_timeout',
   [`${spec}.evaluationInterval`]: 'server.global.evaluation_interval',
@@ -220,7 +252,9 @@ export const counterparts: Readonly<Record<string, Counterpart>> = {
   [`${spec}.query.maxSamples`]: flag('server', 'query.max-samples'),
   [`${spec}.query.timeout`]: flag('server', 'query.timeout'),
   [`${spec}.query.lookbackDelta`]: flag('server', 'query.lookback-delta'),
-  [`${spec}.enableFeatures`]: (names: readonly string[]) => [[['server', 'extraArgs', 'enable-feature'], names.join(',')]],
+  [`${spec}.enableFeatures`]: (names: readonly string[]) => [
+    [['server', 'extraArgs', 'enable-feature'], names.join(',')],
+  ],
   [`${spec}.enableAdminAPI`]: flagIfSet('web.enable-admin-api'),
   [`${spec}.enableRemoteWriteReceiver`]: flagIfSet('web.enable-remote-write-receiver'),
   [`${spec}.enableOTLPReceiver`]: flagIfSet('web.enable-otlp-receiver'),
@@ -242,30 +276,55 @@ export const counterparts: Readonly<Record<string, Counterpart>> = {
   [`${alertmanagerSpec}.logFormat`]: flag('alertmanager', 'log.format'),
   ...mounts(alertmanagerSpec, 'alertmanager', '/etc/alertmanager'),
   [`${alertmanagerSpec}.additionalArgs`]: argumentsOf('alertmanager'),
-  [`${alertmanagerSpec}.alertmanagerConfigMatcherStrategy.type`]: (type: string) => [['alertmanager.configs.anyNamespace', type === 'None']],
+  [`${alertmanagerSpec}.alertmanagerConfigMatcherStrategy.type`]: (type: string) => [
+    ['alertmanager.configs.anyNamespace', type === 'None'],
+  ],
   [`${alertmanagerSpec}.alertmanagerConfigSelector.matchLabels`]: (labels: Readonly<Record<string, string>>) => [
-    ['alertmanager.configs.selector', Object.entries(labels).map((pair) => pair.join('=')).join(',')],
+    [
+      'alertmanager.configs.selector',
+      Object.entries(labels)
+        .map((pair) => pair.join('='))
+        .join(','),
+    ],
   ],
 
   'nodeExporter.enabled': 'prometheus-node-exporter.enabled',
-  ...same('prometheus-node-exporter', 'prometheus-node-exporter', 'extraArgs resources tolerations nodeSelector affinity podAnnotations podLabels priorityClassName'),
+  ...same(
+    'prometheus-node-exporter',
+    'prometheus-node-exporter',
+    'extraArgs resources tolerations nodeSelector affinity podAnnotations podLabels priorityClassName',
+  ),
   ...same('prometheus-node-exporter.image', 'prometheus-node-exporter.image', 'registry repository tag'),
   'prometheus-node-exporter.service.port': 'prometheus-node-exporter.service.port',
   'kubeStateMetrics.enabled': 'kube-state-metrics.enabled',
-  ...same('kube-state-metrics', 'kube-state-metrics', 'extraArgs resources tolerations nodeSelector affinity podAnnotations podLabels priorityClassName'),
+  ...same(
+    'kube-state-metrics',
+    'kube-state-metrics',
+    'extraArgs resources tolerations nodeSelector affinity podAnnotations podLabels priorityClassName',
+  ),
   ...same('kube-state-metrics.image', 'kube-state-metrics.image', 'registry repository tag'),
-  'kube-state-metrics.metricLabelsAllowlist': (names: readonly string[]) => [['kube-state-metrics.extraArgs', [`--metric-labels-allowlist=${names.join(',')}`]]],
-  'kube-state-metrics.metricAnnotationsAllowList': (names: readonly string[]) => [['kube-state-metrics.extraArgs', [`--metric-annotations-allowlist=${names.join(',')}`]]],
+  'kube-state-metrics.metricLabelsAllowlist': (names: readonly string[]) => [
+    ['kube-state-metrics.extraArgs', [`--metric-labels-allowlist=${names.join(',')}`]],
+  ],
+  'kube-state-metrics.metricAnnotationsAllowList': (names: readonly string[]) => [
+    ['kube-state-metrics.extraArgs', [`--metric-annotations-allowlist=${names.join(',')}`]],
+  ],
   'kubeControllerManager.enabled': 'kubeControllerManager.enabled',
   'kubeScheduler.enabled': 'kubeScheduler.enabled',
-  'kubelet.enabled': (isOn: boolean) => (isOn ? [] : [['scrapeConfigs.kubernetes-nodes', null], ['scrapeConfigs.kubernetes-nodes-cadvisor', null]]),
+  'kubelet.enabled': (isOn: boolean) =>
+    isOn
+      ? []
+      : [
+          ['scrapeConfigs.kubernetes-nodes', null],
+          ['scrapeConfigs.kubernetes-nodes-cadvisor', null],
+        ],
   'kubeApiServer.enabled': (isOn: boolean) => (isOn ? [] : [['scrapeConfigs.kubernetes-apiservers', null]]),
   'grafana.sidecar.dashboards.label': 'grafana.dashboards.label',
   'grafana.sidecar.dashboards.labelValue': asText('grafana.dashboards.labelValue'),
   'grafana.sidecar.datasources.label': 'grafana.datasource.label',
   'grafana.sidecar.datasources.labelValue': asText('grafana.datasource.labelValue'),
   'grafana.defaultDashboardsEnabled': 'grafana.dashboards.enabled',
-} // prettier-ignore
+}
 
 const asInFile = (section: string): string => `write it as in prometheus.yml, under extraConfig.${section}`
 const selectors =

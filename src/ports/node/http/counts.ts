@@ -1,6 +1,6 @@
 // Counts the connections of a client, and their failures.
 import type * as net from 'node:net'
-import { dial, type Dialed, type Endpoint } from '../net/dial.ts'
+import { dial, DialTimeout, type Dialed, type Endpoint } from '../net/dial.ts'
 import type { HostLookup } from '../net/lookup.ts'
 
 /** Failures by Prometheus' reasons. Like Prometheus, counts refused connections and timeouts also as `unknown`. */
@@ -43,5 +43,5 @@ export function countedDial(lookup: HostLookup, counts: DialCounts | undefined):
 function reasonOf(error: Error & { code?: string; syscall?: string }): DialFailure {
   if (error.syscall === 'getaddrinfo') return 'resolution'
   if (error.code === 'ECONNREFUSED') return 'refused'
-  return error.code === 'ETIMEDOUT' ? 'timeout' : 'unknown'
+  return error.code === 'ETIMEDOUT' || error instanceof DialTimeout ? 'timeout' : 'unknown'
 }

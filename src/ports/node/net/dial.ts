@@ -40,7 +40,7 @@ export function dial(
   let cancelled = false
   const timer = setTimeout(() => {
     cancelled = true
-    done(timeoutError(`dial tcp: lookup ${host}: i/o timeout`), null)
+    done(new DialTimeout(`dial tcp: lookup ${host}: i/o timeout`), null)
   }, dueMs - performance.now())
   lookup(host).then(
     (addresses) => {
@@ -88,7 +88,7 @@ function attempt(connect: () => net.Socket, dueMs: number, done: Dialed): () => 
     socket = new net.Socket().destroy(thrown as Error)
   }
   socket.on('error', ignore) // prevents unhandled errors before and after others listen
-  const timer = setTimeout(() => fail(timeoutError('dial tcp: i/o timeout')), Math.max(1, dueMs - performance.now()))
+  const timer = setTimeout(() => fail(new DialTimeout('dial tcp: i/o timeout')), Math.max(1, dueMs - performance.now()))
   const settle = (): void => {
     clearTimeout(timer)
     socket.off('connect', connected).off('error', fail)
@@ -109,8 +109,8 @@ function attempt(connect: () => net.Socket, dueMs: number, done: Dialed): () => 
   }
 }
 
-/** Has the same code as a timeout of the operating system. */
-const timeoutError = (message: string): Error => Object.assign(new Error(message), { code: 'ETIMEDOUT' })
+/** The deadline has passed during the lookup or the connection attempt. */
+export class DialTimeout extends Error {}
 
 const ignore = (): void => {}
 

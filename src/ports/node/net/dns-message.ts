@@ -27,8 +27,8 @@ export function dnsName(text: string): string | null {
 
 export function encodeQuery({ id, name, type }: DnsQuestion, withEdns: boolean): Buffer {
   const labels = name.split('.').flatMap((label) => [label.length, ...Buffer.from(label)])
-const counts = { questions: 1, answers: 0, authorities: 0, additional: Number(withEdns) }
-const header = words(id, flags.recursion, counts.questions, counts.answers, counts.authorities, counts.additional)
+  const counts = { questions: 1, answers: 0, authorities: 0, additional: Number(withEdns) }
+  const header = words(id, flags.recursion, counts.questions, counts.answers, counts.authorities, counts.additional)
   return Buffer.from([...header, ...labels, 0, ...words(typeCodes[type], 1), ...(withEdns ? edns : [])])
 }
 

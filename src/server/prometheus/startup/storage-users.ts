@@ -119,7 +119,9 @@ export function createAdmin(context: StorageContext, history: ServerHistory | nu
   })
 }
 
-/** Lets the other nodes send requests to these parts. Returns the client for requests to all nodes; null outside a hive. */
+/**
+ * Lets the other nodes send requests to these parts. Returns the client for requests to all nodes; null outside a hive.
+ */
 export function connectToHive(
   { member, alertmanager, receiving, clock, logger }: StorageContext,
   { roles, admin, history }: Readonly<{ roles: Roles; admin: Admin; history: ServerHistory | null }>,

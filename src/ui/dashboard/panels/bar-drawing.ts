@@ -28,7 +28,7 @@ export function barsOf(plot: uPlot, lines: readonly Line[]): DrawnBar[] {
     return line.column.flatMap((value, group) => {
       if (typeof value !== 'number') return []
 
-// A stacked bar begins on the nearest line below that has a value in this group
+      // A stacked bar begins on the nearest line below that has a value in this group
       let below = lines[line.below]
       while (below !== undefined && typeof below.column[group] !== 'number') below = lines[below.below]
       const base = below?.column[group] ?? Math.max(0, plot.scales[line.scale]!.min!)
@@ -48,11 +48,11 @@ export function drawBars({ ctx }: uPlot, bars: readonly DrawnBar[], colors: Page
   ctx.textAlign = 'center'
   ctx.textBaseline = 'middle'
 
-for (const bar of bars) {
-const { line, group, left, width, base, end } = bar
+  for (const bar of bars) {
+    const { line, group, left, width, base, end } = bar
     const { display, index } = line.item
     const own = { min: display.min ?? range.min, max: display.max ?? range.max }
-const { text, color } = shownValue(line.values[group] ?? null, display, { range: own, index, theme: colors.theme })
+    const { text, color } = shownValue(line.values[group] ?? null, display, { range: own, index, theme: colors.theme })
 
     const gap = width > 6 * px ? px : 0
     ctx.fillStyle = visible(color, colors.theme, ratios.area) || line.color
@@ -60,7 +60,12 @@ const { text, color } = shownValue(line.values[group] ?? null, display, { range:
 
     if (showValue === 'never' || width < textPx * px) continue
     const isInside = isStacked(line) && byGroup.get(group)!.length > 1
-drawValue(ctx, bar, { text, color: isInside ? '#fff' : colors.quiet, isInside, mayOverflow: showValue === 'always' })
+    drawValue(ctx, bar, {
+      text,
+      color: isInside ? '#fff' : colors.quiet,
+      isInside,
+      mayOverflow: showValue === 'always',
+    })
   }
   ctx.restore()
 }
@@ -69,21 +74,21 @@ type ValueLabel = Readonly<{ text: string; color: string; isInside: boolean; may
 
 /** Writes a value above or inside its bar, if there is room. */
 function drawValue(ctx: CanvasRenderingContext2D, { left, width, base, end }: DrawnBar, label: ValueLabel): void {
-const { text, color, isInside, mayOverflow } = label
-    const textWidth = ctx.measureText(text).width
-const textHeight = textPx * devicePixelRatio
-if (textWidth > width && !mayOverflow) return
-if (isInside && Math.abs(base - end) < textHeight) return
+  const { text, color, isInside, mayOverflow } = label
+  const textWidth = ctx.measureText(text).width
+  const textHeight = textPx * devicePixelRatio
+  if (textWidth > width && !mayOverflow) return
+  if (isInside && Math.abs(base - end) < textHeight) return
 
-    const x = left + width / 2
-const y = isInside ? (base + end) / 2 : Math.min(base, end) - textHeight / 2
-if (isInside) {
-// No colour of text is legible on all bars, so the text gets a dark background
-const padding = 3 * devicePixelRatio
+  const x = left + width / 2
+  const y = isInside ? (base + end) / 2 : Math.min(base, end) - textHeight / 2
+  if (isInside) {
+    // No colour of text is legible on all bars, so the text gets a dark background
+    const padding = 3 * devicePixelRatio
     ctx.fillStyle = '#0009'
-ctx.fillRect(x - textWidth / 2 - padding, y - textHeight / 2, textWidth + 2 * padding, textHeight)
-}
+    ctx.fillRect(x - textWidth / 2 - padding, y - textHeight / 2, textWidth + 2 * padding, textHeight)
+  }
 
-ctx.fillStyle = color
-    ctx.fillText(text, x, y)
+  ctx.fillStyle = color
+  ctx.fillText(text, x, y)
 }

@@ -19,72 +19,78 @@ type Column = Readonly<{ item: Item; values: readonly Cell[] }>
 /** The items of one frame. `axis` names the groups, and each of `numbers` has a bar in each group. */
 type Table = Readonly<{ axis: Item | undefined; numbers: readonly Item[] }>
 type JoinedTables = Readonly<{
-/** The name or time of each group, by the group's key. */
-groups: ReadonlyMap<string, Cell>
-columns: readonly Readonly<{ item: Item; byKey: ReadonlyMap<string, Cell | undefined> }>[]
+  /** The name or time of each group, by the group's key. */
+  groups: ReadonlyMap<string, Cell>
+  columns: readonly Readonly<{ item: Item; byKey: ReadonlyMap<string, Cell | undefined> }>[]
 }>
 
 export function barGroupsOf({ options }: Pick<PanelData, 'options'>, all: readonly Item[]): BarGroups {
-const byFrame = Map.groupBy(all, ({ frame }) => frame)
-const tables = Array.from(byFrame.values(), (items) => tableOf(items, options.xField))
-const { groups, columns } = joinTables(tables)
-const axis = tables[0]?.axis
-const isTime = tables.every((table) => table.axis?.field.kind === 'time')
+  const byFrame = Map.groupBy(all, ({ frame }) => frame)
+  const tables = Array.from(byFrame.values(), (items) => tableOf(items, options.xField))
+  const { groups, columns } = joinTables(tables)
+  const axis = tables[0]?.axis
+  const isTime = tables.every((table) => table.axis?.field.kind === 'time')
 
   // The time of an instant query says nothing about its bars
-const isInstant = (isTime || axis === undefined) && groups.size === 1
-if (options.hasBarPerSeries === true || isInstant) {
-const series = columns.map(({ item }) => item)
-const reducer = (options.hasBarPerSeries && options.calcs?.[0]) || 'lastNotNull'
-return groupPerSeries(series, reducer)
-}
+  const isInstant = (isTime || axis === undefined) && groups.size === 1
+  if (options.hasBarPerSeries === true || isInstant) {
+    const series = columns.map(({ item }) => item)
+    const reducer = (options.hasBarPerSeries && options.calcs?.[0]) || 'lastNotNull'
+    return groupPerSeries(series, reducer)
+  }
 
-const hasBars = (key: string): boolean => columns.some(({ byKey }) => typeof byKey.get(key) === 'number')
-const rows = [...groups].filter(([key]) => !isTime || hasBars(key))
+  const hasBars = (key: string): boolean => columns.some(({ byKey }) => typeof byKey.get(key) === 'number')
+  const rows = [...groups].filter(([key]) => !isTime || hasBars(key))
   if (isTime && tables.length > 1) rows.sort(([, a], [, b]) => Number(a) - Number(b))
 
   const cells = rows.map(([, cell]) => cell)
   const aligned = columns.map(({ item, byKey }) => ({ item, values: rows.map(([key]) => byKey.get(key) ?? null) }))
-return { names: groupNames(cells, axis, isTime), items: itemsOf(aligned, options.stacking), kind: isTime ? 'times' : 'rows' }
+  return {
+    names: groupNames(cells, axis, isTime),
+    items: itemsOf(aligned, options.stacking),
+    kind: isTime ? 'times' : 'rows',
+  }
 }
 
 /** The axis is the configured field, or else the first text, or else the first time. */
 function tableOf(items: readonly Item[], axisName: string | undefined): Table {
-    const first = (kind: Field['kind']) => items.find(({ field }) => field.kind === kind)
-const configured = items.find(({ name, field }) => name === axisName || field.name === axisName)
-const axis = configured ?? first('string') ?? first('time')
+  const first = (kind: Field['kind']) => items.find(({ field }) => field.kind === kind)
+  const configured = items.find(({ name, field }) => name === axisName || field.name === axisName)
+  const axis = configured ?? first('string') ?? first('time')
 
-const numbers = items.filter((item) => item !== axis && item.field.kind === 'number' && item.display.isHidden !== true)
-return { axis, numbers }
+  const numbers = items.filter(
+    (item) => item !== axis && item.field.kind === 'number' && item.display.isHidden !== true,
+  )
+  return { axis, numbers }
 }
 
 /** Joins tables by the names or times of their rows. Without an axis, rows are numbered. */
 function joinTables(tables: readonly Table[]): JoinedTables {
   const groups = new Map<string, Cell>()
-const columns = tables.flatMap(({ axis, numbers }) => {
-const cells = axis?.field.values ?? numbers[0]?.field.values.map((_, i) => i + 1) ?? []
-const keys = keysOf(cells)
-for (const [i, key] of keys.entries()) groups.set(key, cells[i]!)
+  const columns = tables.flatMap(({ axis, numbers }) => {
+    const cells = axis?.field.values ?? numbers[0]?.field.values.map((_, i) => i + 1) ?? []
+    const keys = keysOf(cells)
+    for (const [i, key] of keys.entries()) groups.set(key, cells[i]!)
 
     return numbers.map((item) => ({ item, byKey: new Map(keys.map((key, i) => [key, item.field.values[i]])) }))
   })
-return { groups, columns }
+  return { groups, columns }
 }
 
 /** Numbers the repetitions of each cell, so that two rows of one table stay two groups. */
 function keysOf(cells: readonly Cell[]): string[] {
-    const counts = new Map<Cell, number>()
-return cells.map((cell) => {
-const count = (counts.get(cell) ?? 0) + 1
-counts.set(cell, count)
-return `${count} ${cell}`
-})
+  const counts = new Map<Cell, number>()
+  return cells.map((cell) => {
+    const count = (counts.get(cell) ?? 0) + 1
+    counts.set(cell, count)
+    return `${count} ${cell}`
+  })
 }
 
 function groupNames(cells: readonly Cell[], axis: Item | undefined, isTime: boolean): string[] {
-const hasTimeFormat = /^(dateTime|time:)/.test(axis?.display.unit ?? '')
-if (isTime && !hasTimeFormat) return shortTimes(cells.map(Number))
-return cells.map((cell) => valueText(cell, axis?.display ?? {}, axis?.field.kind ?? 'number'))
+  const hasTimeFormat = /^(dateTime|time:)/.test(axis?.display.unit ?? '')
+  if (isTime && !hasTimeFormat) return shortTimes(cells.map(Number))
+  return cells.map((cell) => valueText(cell, axis?.display ?? {}, axis?.field.kind ?? 'number'))
 }
 
 /**
@@ -125,8 +131,8 @@ function shortTimes(times: readonly number[]): string[] {
   const dayCount = new Set(days).size
   if (dayCount === texts.length) return days
 
-const start = dayCount === 1 ? 'YYYY-MM-DD '.length : 'YYYY-'.length
-const hasSeconds = texts.some((text) => !text.endsWith(':00'))
-const end = hasSeconds ? 'YYYY-MM-DD hh:mm:ss'.length : 'YYYY-MM-DD hh:mm'.length
-return texts.map((text) => text.slice(start, end))
+  const start = dayCount === 1 ? 'YYYY-MM-DD '.length : 'YYYY-'.length
+  const hasSeconds = texts.some((text) => !text.endsWith(':00'))
+  const end = hasSeconds ? 'YYYY-MM-DD hh:mm:ss'.length : 'YYYY-MM-DD hh:mm'.length
+  return texts.map((text) => text.slice(start, end))
 }

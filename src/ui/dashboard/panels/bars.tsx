@@ -24,7 +24,11 @@ export function Bars({ bars, count, linking, isUpright = false }: BarsProps) {
     <div class={isUpright ? styles.upright : styles.bars} tabIndex={0} role="group" aria-label="Values">
       {bars.map(({ name, shortName = name, value, item }, i) => {
         const { min, max } = rangeOf({ min: 0, max: most || 1, ...item.display }, [])
-        const { text, color } = shownValue(value, item.display, { range: { min, max }, index: item.index, theme: colors.theme })
+        const { text, color } = shownValue(value, item.display, {
+          range: { min, max },
+          index: item.index,
+          theme: colors.theme,
+        })
         const share = typeof value === 'number' ? Math.max(0, Math.min(1, (value - min) / (max - min || 1))) : 0
         return (
           <div key={i} data-value>

@@ -6,8 +6,8 @@ import type { PanelProps } from './props.ts'
 
 type Heat = Readonly<{
   times: readonly number[]
-/** From bottom to top. */
-rows: readonly Readonly<{ name: string; counts: readonly number[] }>[]
+  /** From bottom to top. */
+  rows: readonly Readonly<{ name: string; counts: readonly number[] }>[]
   /** The upper bound of each row; none if the rows are not ranges of values. */
   edges: readonly number[]
 }>
@@ -49,49 +49,52 @@ export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>):
   const { times, columns, fields } = joined([...new Set(items.map(({ frame }) => frame))])
   const seconds = times.map((ms) => ms / 1000)
   const unit = panel.options.yUnit ?? items[0]?.display.unit
-if (panel.options.countsItself === true) return countedValues(columns, seconds, unit)
+  if (panel.options.countsItself === true) return countedValues(columns, seconds, unit)
 
-// Each series is a bucket
-    const nameOf = new Map(items.map((item): [Item['field'], string] => [item.field, item.shortName]))
-    const rows = fields.map(({ field, frame }, i): Bucket => {
-      const { le, ...labels } = field.labels
-      const name = le === '+Inf' ? le : (nameOf.get(field) ?? '')
-      const histogram = JSON.stringify([frame.ref, labels])
-      return {
-        edge: edgeOf(le ?? name),
-        isNumeric: Number.isFinite(Number(le ?? name)),
-        name,
-        histogram,
-        counts: columns[i]!.map(countOf),
-      }
-    })
+  // Each series is a bucket
+  const nameOf = new Map(items.map((item): [Item['field'], string] => [item.field, item.shortName]))
+  const rows = fields.map(({ field, frame }, i): Bucket => {
+    const { le, ...labels } = field.labels
+    const name = le === '+Inf' ? le : (nameOf.get(field) ?? '')
+    const histogram = JSON.stringify([frame.ref, labels])
+    return {
+      edge: edgeOf(le ?? name),
+      isNumeric: Number.isFinite(Number(le ?? name)),
+      name,
+      histogram,
+      counts: columns[i]!.map(countOf),
+    }
+  })
 
-    const isSorted = rows.every(({ edge }) => !Number.isNaN(edge))
-    if (isSorted) rows.sort(byEdge)
-    const isCumulative =
-      isSorted &&
-      fields.every(({ field }) => 'le' in field.labels) &&
-      panel.queries.some(({ format }) => format === 'heatmap')
-    const buckets = isCumulative ? nonCumulative(rows) : rows
+  const isSorted = rows.every(({ edge }) => !Number.isNaN(edge))
+  if (isSorted) rows.sort(byEdge)
+  const isCumulative =
+    isSorted &&
+    fields.every(({ field }) => 'le' in field.labels) &&
+    panel.queries.some(({ format }) => format === 'heatmap')
+  const buckets = isCumulative ? nonCumulative(rows) : rows
 
-    const own = buckets.map(({ edge, isNumeric, name, counts }) => ({
-      name: isSorted && isNumeric ? withUnit(edge, unit) : name,
-      counts,
-    }))
-    return { times: seconds, rows: own, edges: isSorted ? buckets.map(({ edge }) => edge) : [] }
-  }
+  const own = buckets.map(({ edge, isNumeric, name, counts }) => ({
+    name: isSorted && isNumeric ? withUnit(edge, unit) : name,
+    counts,
+  }))
+  return { times: seconds, rows: own, edges: isSorted ? buckets.map(({ edge }) => edge) : [] }
+}
 
 /** Divides the span of all values into equal ranges, and counts the values in each at each time. */
-function countedValues(columns: ReturnType<typeof joined>['columns'], times: readonly number[], unit: string | undefined): Heat {
+function countedValues(
+  columns: ReturnType<typeof joined>['columns'],
+  times: readonly number[],
+  unit: string | undefined,
+): Heat {
   let low = Infinity
   let high = -Infinity
   for (const column of columns)
     for (const value of column)
-      if (typeof value === 'number' && Number.isFinite(value))
-{
-low = Math.min(low, value)
-high = Math.max(high, value)
-}
+      if (typeof value === 'number' && Number.isFinite(value)) {
+        low = Math.min(low, value)
+        high = Math.max(high, value)
+      }
 
   const step = (high - low) / rangeCount || 1
   const counts = Array.from({ length: rangeCount }, () => new Array<number>(times.length).fill(0))
@@ -101,7 +104,7 @@ high = Math.max(high, value)
         counts[Math.min(rangeCount - 1, Math.floor((value - low) / step))]![i]!++
 
   return {
-times,
+    times,
     rows: counts.map((own, at) => ({ name: withUnit(low + at * step, unit), counts: own })),
     edges: counts.map((_, at) => low + (at + 1) * step),
   }

@@ -40,13 +40,13 @@ const logarithmic = 3
 export function linesOf(items: readonly Item[], theme: Theme): Lines {
   const numbers = new Map(items.map((item) => [item.field, item]))
   const { times, columns, fields } = joined([...new Set(items.map(({ frame }) => frame))])
-const shown = fields.flatMap(({ field }, at): Series[] => {
+  const shown = fields.flatMap(({ field }, at): Series[] => {
     const item = numbers.get(field)
     if (item === undefined || item.display.isHidden === true) return []
-if (item.display.isConstant !== true) return [{ item, values: columns[at]! }]
-return [{ item, values: new Array<Cell>(times.length).fill(reduced(field.values, 'firstNotNull')) }]
-})
-const totals = percentTotals(shown, times.length)
+    if (item.display.isConstant !== true) return [{ item, values: columns[at]! }]
+    return [{ item, values: new Array<Cell>(times.length).fill(reduced(field.values, 'firstNotNull')) }]
+  })
+  const totals = percentTotals(shown, times.length)
 
   const lines: Line[] = []
   const scales = new Map<string, FieldData>()
@@ -76,49 +76,49 @@ const totals = percentTotals(shown, times.length)
       column = column.map((value, i) => (typeof value === 'number' ? (stack.sums[i]! += value) : value))
     }
 
-lines.push({ item, color: colorOf(item, theme), values, column, scale, below })
+    lines.push({ item, color: colorOf(item, theme), values, column, scale, below })
   }
   return { times: times.map((ms) => ms / 1000), lines, scales }
 }
 
 /** The key of a line's stack. Negative values are stacked downwards, separately from positive ones. */
 function groupOf({ display }: Item, values: Line['values']): string {
-    const isBelow = values.some((value) => typeof value === 'number' && value < 0) !== (display.isNegative === true)
-    return [scaleOf(display), display.stackGroup ?? 'A', display.drawStyle === 'bars', isBelow].join(' ')
-  }
+  const isBelow = values.some((value) => typeof value === 'number' && value < 0) !== (display.isNegative === true)
+  return [scaleOf(display), display.stackGroup ?? 'A', display.drawStyle === 'bars', isBelow].join(' ')
+}
 
 /** For each stack of percentages, the sum of its values at each time. */
 function percentTotals(shown: readonly Series[], length: number): ReadonlyMap<string, Float64Array> {
   const totals = new Map<string, Float64Array>()
   for (const { item, values } of shown) {
     if (item.display.stacking !== 'percent') continue
-const sums = totals.get(groupOf(item, values)) ?? new Float64Array(length)
+    const sums = totals.get(groupOf(item, values)) ?? new Float64Array(length)
     totals.set(groupOf(item, values), sums)
     for (const [i, value] of values.entries())
       if (typeof value === 'number' && Number.isFinite(value)) sums[i]! += value
   }
-return totals
+  return totals
 }
 
 function colorOf({ display, field, index }: Item, theme: Theme): string {
-const range = display.colorMode?.startsWith('continuous') === true ? rangeOf(display, [field]) : { min: 0, max: 100 }
-const lacksThresholds = display.colorMode === 'thresholds' && display.thresholds === undefined
-const colorMode = display.colorMode === undefined || lacksThresholds ? 'palette-classic' : display.colorMode
+  const range = display.colorMode?.startsWith('continuous') === true ? rangeOf(display, [field]) : { min: 0, max: 100 }
+  const lacksThresholds = display.colorMode === 'thresholds' && display.thresholds === undefined
+  const colorMode = display.colorMode === undefined || lacksThresholds ? 'palette-classic' : display.colorMode
 
-const color = colorFor(reduced(field.values, 'lastNotNull'), { ...display, colorMode }, range, index, theme)
-return visible(color, theme, lineContrast) || '#888888'
+  const color = colorFor(reduced(field.values, 'lastNotNull'), { ...display, colorMode }, range, index, theme)
+  return visible(color, theme, lineContrast) || '#888888'
 }
 
 export function scalesOfLines({ lines, scales }: Lines): uPlot.Scales {
   return Object.fromEntries(
-Array.from(scales, ([name, display]): [string, uPlot.Scale] => {
-const { logBase = 0 } = display
-if (logBase > 0) return [name, { distr: logarithmic, log: logBase === 2 ? 2 : 10 }]
+    Array.from(scales, ([name, display]): [string, uPlot.Scale] => {
+      const { logBase = 0 } = display
+      if (logBase > 0) return [name, { distr: logarithmic, log: logBase === 2 ? 2 : 10 }]
 
       const own = lines.filter(({ scale }) => scale === name)
       // Bars and stacks are compared by their heights. A line from 66,600 to 67,000 would look flat above zero
       const includesZero = own.some(({ item, below }) => below >= 0 || item.display.drawStyle === 'bars')
-return [name, { range: (_, min, max) => axisRange(display, includesZero, min, max) }]
+      return [name, { range: (_, min, max) => axisRange(display, includesZero, min, max) }]
     }),
   )
 }
@@ -127,14 +127,19 @@ return [name, { range: (_, min, max) => axisRange(display, includesZero, min, ma
  * The range of an axis: with some space around the lines, beginning at zero if they are near it, and within the limits
  * of the file.
  */
-function axisRange(display: FieldData, includesZero: boolean, min: number | null, max: number | null): [number, number] {
+function axisRange(
+  display: FieldData,
+  includesZero: boolean,
+  min: number | null,
+  max: number | null,
+): [number, number] {
   const finite = [min, max].filter((value): value is number => value !== null && Number.isFinite(value))
-const included = includesZero ? [...finite, 0] : finite
-let low = finite.length === 0 ? 0 : smallest(included)
-let high = finite.length === 0 ? 1 : largest(included)
+  const included = includesZero ? [...finite, 0] : finite
+  let low = finite.length === 0 ? 0 : smallest(included)
+  let high = finite.length === 0 ? 1 : largest(included)
   if (display.axisMin !== undefined) low = Math.min(low, display.axisMin)
   if (display.axisMax !== undefined) high = Math.max(high, display.axisMax)
-if (low === high) [low, high] = rangeOfFlatLine(low)
+  if (low === high) [low, high] = rangeOfFlatLine(low)
 
   const room = (high - low) * 0.06
   low = display.min ?? (low >= 0 && low - room < 0 ? 0 : low - (low === 0 ? 0 : room))
@@ -143,8 +148,8 @@ if (low === high) [low, high] = rangeOfFlatLine(low)
 }
 
 function rangeOfFlatLine(value: number): [number, number] {
-if (value === 0) return [0, 1]
-return value > 0 ? [0, value * 1.2] : [value * 1.2, 0]
+  if (value === 0) return [0, 1]
+  return value > 0 ? [0, value * 1.2] : [value * 1.2, 0]
 }
 
 /** Labels of an axis, with as many digits as are needed to distinguish them. */

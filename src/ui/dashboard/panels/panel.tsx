@@ -84,8 +84,8 @@ export function Panel(props: Props) {
   wasSeen.current ||= isInView
 
   const [x, y, width, height] = place
-const outerPx = isAlone || pageWidthPx < narrowPx ? pageWidthPx : (pageWidthPx * width) / gridColumns
-const widthPx = Math.max(widthPxMin, Math.round(outerPx) - paddingPx)
+  const outerPx = isAlone || pageWidthPx < narrowPx ? pageWidthPx : (pageWidthPx * width) / gridColumns
+  const widthPx = Math.max(widthPxMin, Math.round(outerPx) - paddingPx)
 
   const loaded = usePanelAnswer({ panel, shown, time, widthPx, scrapeMs, scope }, isInView)
   const isLoading = isInView && loaded.state !== 'current' && loaded.problem === ''
@@ -105,36 +105,36 @@ const widthPx = Math.max(widthPxMin, Math.round(outerPx) - paddingPx)
   const needsHeader = title.trim() !== '' || isAlone || Boolean(props.tools) || (found?.gaps.length ?? 0) > 0
   const style = { '--x': String(x + 1), '--y': String(y + 1), '--w': String(width), '--h': String(height) }
 
-const content = (): ComponentChildren => {
-if (panel.kind === 'none') return null
-if (loaded.state === 'failed') return <LoadBoundary of={[loaded]} />
-if (found === null || Body === null) return (
-        wasSeen.current && <p class={classes(styles.loading, 'late')}>Loading …</p>
-)
+  const content = (): ComponentChildren => {
+    if (panel.kind === 'none') return null
+    if (loaded.state === 'failed') return <LoadBoundary of={[loaded]} />
+    if (found === null || Body === null)
+      return wasSeen.current && <p class={classes(styles.loading, 'late')}>Loading …</p>
 
-if (!hasNoQueries(panel.kind) && isEmpty(found) && !mapsNoData(panel, found)) return emptyMessage(panel, found, own)
-if (panel.kind === 'graph' && hasNoNumbers(found)) return (
+    if (!hasNoQueries(panel.kind) && isEmpty(found) && !mapsNoData(panel, found)) return emptyMessage(panel, found, own)
+    if (panel.kind === 'graph' && hasNoNumbers(found))
+      return (
         <Message title="No numbers">
           All values are NaN, for example because there were no observations in this time.
         </Message>
-)
+      )
 
-return (
-        <LoadBoundary>
-          <Body
-            panel={panel}
-            answer={found}
-            shown={own}
-            scope={scope}
-            zoom={zoom}
-            marks={allMarks}
-            time={time}
-            linking={linking}
-            widthPx={widthPx}
-          />
-        </LoadBoundary>
-)
-}
+    return (
+      <LoadBoundary>
+        <Body
+          panel={panel}
+          answer={found}
+          shown={own}
+          scope={scope}
+          zoom={zoom}
+          marks={allMarks}
+          time={time}
+          linking={linking}
+          widthPx={widthPx}
+        />
+      </LoadBoundary>
+    )
+  }
 
   return (
     <section
@@ -203,17 +203,17 @@ return (
         <Problem key={text} text={text} />
       ))}
       {found?.isCut === true && <p class={styles.remark}>The first 1,000 series are shown.</p>}
-{content()}
+      {content()}
     </section>
   )
 }
 
 /** Says why a panel has no values, unless its problems do that already. */
 function emptyMessage(panel: PanelProps['panel'], answer: PanelAnswer, shown: Shown): ComponentChildren {
-if (answer.problems.length > 0) return null
-if (panel.queries.length === 0) return <Message title="No query" />
-if (panel.field.noValue !== undefined) return <Message title={panel.field.noValue} />
-return <WhyEmpty answer={answer} shown={shown} />
+  if (answer.problems.length > 0) return null
+  if (panel.queries.length === 0) return <Message title="No query" />
+  if (panel.field.noValue !== undefined) return <Message title={panel.field.noValue} />
+  return <WhyEmpty answer={answer} shown={shown} />
 }
 
 /** Such as `24h`, or `24h −1w` with a shift. */

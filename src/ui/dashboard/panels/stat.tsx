@@ -37,16 +37,16 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
   const rangeOf = rangesOf(answer.items)
   const stats = singles.map((single) => {
     const { value, item } = single
-const context = { range: rangeOf(item), index: item.index, theme: colors.theme, kind: item.field.kind }
-const { text, color } = shownValue(value, item.display, context)
-const content = textMode === 'name' ? single.shortName : text
-const large = textMode === 'none' ? '' : content
+    const context = { range: rangeOf(item), index: item.index, theme: colors.theme, kind: item.field.kind }
+    const { text, color } = shownValue(value, item.display, context)
+    const content = textMode === 'name' ? single.shortName : text
+    const large = textMode === 'none' ? '' : content
     return { ...single, text: large.slice(0, 300), color: colorMode === 'none' ? '' : color }
   })
 
-const isFlat = size.height < namedCell.height && size.width > 2 * namedCell.width
+  const isFlat = size.height < namedCell.height && size.width > 2 * namedCell.width
   // In a list, each name stands beside its value
-const isList = showsName && (stats.length > 1 ? orientation === 'horizontal' : isFlat)
+  const isList = showsName && (stats.length > 1 ? orientation === 'horizontal' : isFlat)
   const cell = compactCellsOf(size, stats.length, cellAspect, {
     width: isList ? Infinity : namedCell.width,
     height: showsName && !isList ? namedCell.height : 24,
@@ -60,8 +60,8 @@ const isList = showsName && (stats.length > 1 ? orientation === 'horizontal' : i
   const fontPx = fontSizeOf(room, largest(stats.map(({ text }) => lengthOf(text))))
   const isTiny = cell.width < namedCell.width
 
-const rows = Math.ceil(stats.length / cell.columns)
-const isScrolled = size.height > 0 && stats.length > cell.columns && (rows - 0.5) * cell.height > size.height
+  const rows = Math.ceil(stats.length / cell.columns)
+  const isScrolled = size.height > 0 && stats.length > cell.columns && (rows - 0.5) * cell.height > size.height
   const style = {
     '--columns': String(cell.columns),
     '--cell': `${Math.floor(cell.height)}px`,
@@ -74,8 +74,8 @@ const isScrolled = size.height > 0 && stats.length > cell.columns && (rows - 0.5
         {stats.map(({ name, shortName, value, item, text, color }, i) => {
           const ink = visible(color, colors.theme, fontPx >= largeTextPx ? ratios.largeText : ratios.text)
           const hasBackground = isFilled && color !== ''
-const isWrapped = textWidthPx(lengthOf(text), fontPx) > room.width && room.height > 2.3 * fontPx
-const hasSparkline = graphMode === 'area' && !isList && room.height >= 48 && item.field.values.length > 2
+          const isWrapped = textWidthPx(lengthOf(text), fontPx) > room.width && room.height > 2.3 * fontPx
+          const hasSparkline = graphMode === 'area' && !isList && room.height >= 48 && item.field.values.length > 2
 
           return (
             <div
@@ -85,7 +85,7 @@ const hasSparkline = graphMode === 'area' && !isList && room.height >= 48 && ite
               data-value
               data-filled={hasBackground || undefined}
               data-tiny={isTiny || undefined}
-data-wrapped={isWrapped || undefined}
+              data-wrapped={isWrapped || undefined}
               data-list={isList || undefined}
             >
               {showsName && (
@@ -99,7 +99,7 @@ data-wrapped={isWrapped || undefined}
                 </Linked>
               </b>
               {showsChange && <small>{changeText(item.field.values)}</small>}
-{hasSparkline && (
+              {hasSparkline && (
                 <Sparkline
                   values={item.field.values}
                   color={hasBackground ? 'white' : visible(color || 'blue', colors.theme, ratios.area)}
@@ -131,10 +131,10 @@ function Sparkline({ values, color }: { values: readonly Cell[]; color: string }
 
   let low = Infinity
   let high = -Infinity
-for (const [, value] of numbers) {
-low = Math.min(low, value)
-high = Math.max(high, value)
-}
+  for (const [, value] of numbers) {
+    low = Math.min(low, value)
+    high = Math.max(high, value)
+  }
 
   const y = (value: number): number =>
     high === low ? height / 2 : height - 5 - ((value - low) / (high - low)) * (height - 7)

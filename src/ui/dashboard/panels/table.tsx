@@ -88,7 +88,7 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
     shownValue(
       value,
       { ...item.display, noValue: item.display.noValue ?? '' },
-{ range: ranges.get(item)!, index: item.index, theme: colors.theme, kind: item.field.kind },
+      { range: ranges.get(item)!, index: item.index, theme: colors.theme, kind: item.field.kind },
     )
   const order = useMemo(() => {
     const filtered = items.filter(({ name }) => (filters.get(name) ?? '') !== '')

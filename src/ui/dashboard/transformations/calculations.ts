@@ -68,10 +68,10 @@ const modes: Readonly<Record<string, (frame: Frame, options: Options) => Field |
     // Unlike elsewhere, Grafana counts empty cells here
     const used = reducer === 'count' && nullValueMode !== 'connected' ? 'countAll' : reducer
 
-return columnOf(reducerTitle(reducer), rowsOf(frame), (i) => {
-const cells = inputs.map(({ values }) => values[i] ?? empty)
-return reduced(cells, used)
-})
+    return columnOf(reducerTitle(reducer), rowsOf(frame), (i) => {
+      const cells = inputs.map(({ values }) => values[i] ?? empty)
+      return reduced(cells, used)
+    })
   },
   binary(frame, options) {
     const own = record(options['binary'])
@@ -113,10 +113,10 @@ return reduced(cells, used)
     const size = Math.ceil((number(windowSize) ?? 0.1) * (windowSizeMode === 'fixed' ? 1 : input.values.length))
     const before = windowAlignment === 'centered' ? Math.floor(size / 2) : size - 1
     const name = callText(`${text(windowAlignment)} moving ${text(reducer)}`, text(field))
-return columnOf(name, rowsOf(frame), (i) => {
-const cells = input.values.slice(Math.max(0, i - before), i - before + size)
-return reduced(cells, text(reducer)) ?? 0
-})
+    return columnOf(name, rowsOf(frame), (i) => {
+      const cells = input.values.slice(Math.max(0, i - before), i - before + size)
+      return reduced(cells, text(reducer)) ?? 0
+    })
   },
   index(frame, options) {
     const rows = rowsOf(frame)
@@ -135,22 +135,22 @@ export const calculateField: Transform = (frames, options) => {
   const hasConstant = number(record(operation['right'])['fixed'] ?? operation['right']) !== null
   const isForAllNumbers = record(record(operation['left'])['matcher'])['id'] === 'byType'
 
-const inputs = usesTime && !hasConstant ? joinedByTime(frames) : frames
-return inputs.flatMap((frame) => {
+  const inputs = usesTime && !hasConstant ? joinedByTime(frames) : frames
+  return inputs.flatMap((frame) => {
     const time = usesTime && mode !== 'index' ? frame.fields.filter(isTime).slice(0, 1) : []
     if (isForAllNumbers) {
-const fields: Field[] = []
-for (const field of frame.fields) {
-if (!replaces && field !== time[0]) fields.push(field)
+      const fields: Field[] = []
+      for (const field of frame.fields) {
+        if (!replaces && field !== time[0]) fields.push(field)
         const calculated = field.kind === 'number' ? binary(frame, field, field.name, operation) : null
-if (calculated !== null) fields.push({ ...field, name: calculated.name, values: calculated.values })
-}
+        if (calculated !== null) fields.push({ ...field, name: calculated.name, values: calculated.values })
+      }
       return fields.length === 0 ? [] : [{ ...frame, fields: [...time, ...fields] }]
     }
 
     const calculated = modes[mode]!(frame, options)
     if (calculated === null) return replaces ? [] : [frame]
-const kept = replaces ? time : frame.fields
-return [{ ...frame, fields: [...kept, { ...calculated, name: alias || calculated.name, title: alias }] }]
+    const kept = replaces ? time : frame.fields
+    return [{ ...frame, fields: [...kept, { ...calculated, name: alias || calculated.name, title: alias }] }]
   })
 }

@@ -10,8 +10,8 @@ import { withinColumnLimit } from './reshaping.ts'
 const keyValuePair = /([\w.-]+)\s*[=:]\s*(?:"([^"]*)"|([^,;\s}]*))/g
 
 function cellOf(value: unknown): Cell {
-if (value === null || value === undefined) return null
-return typeof value === 'number' || typeof value === 'string' ? value : JSON.stringify(value)
+  if (value === null || value === undefined) return null
+  return typeof value === 'number' || typeof value === 'string' ? value : JSON.stringify(value)
 }
 
 /** Reads the parts of `{"a": 1}`, `[1, 2]` or labels such as `a="1", b=2`, or the named groups of a pattern. */
@@ -31,7 +31,7 @@ function partsOf(source: Cell, { format, regExp }: Options): readonly (readonly 
   }
 
   if (format === 'json') return []
-return Array.from(words.matchAll(keyValuePair), ([, name, quoted, bare]) => [name!, quoted ?? bare ?? null])
+  return Array.from(words.matchAll(keyValuePair), ([, name, quoted, bare]) => [name!, quoted ?? bare ?? null])
 }
 
 export const extractFields: Transform = (frames, options) =>

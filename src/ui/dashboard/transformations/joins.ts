@@ -32,9 +32,9 @@ export function merged(frames: readonly Frame[]): readonly Frame[] {
       const candidates = rowsByKey.get(key) ?? []
       rowsByKey.set(key, candidates)
 
-const isCompatible = (row: number): boolean =>
-own.every(({ values, cells }) => (cells[row] ?? null) === null || cells[row] === values[i])
-const rows = candidates.filter(isCompatible)
+      const isCompatible = (row: number): boolean =>
+        own.every(({ values, cells }) => (cells[row] ?? null) === null || cells[row] === values[i])
+      const rows = candidates.filter(isCompatible)
       if (rows.length === 0) {
         candidates.push(count)
         rows.push(count++)
@@ -62,12 +62,13 @@ type Keyed = readonly [key: Field, ...rest: Field[]]
 function aligned(tables: readonly Keyed[]): readonly Field[] {
   const first = tables[0]![0]
   const order = (a: Cell, b: Cell): number => Number(a) - Number(b)
-const hasSameKeys = ([{ values }]: Keyed): boolean => values.length === first.values.length && values.every((value, i) => value === first.values[i])
+  const hasSameKeys = ([{ values }]: Keyed): boolean =>
+    values.length === first.values.length && values.every((value, i) => value === first.values[i])
 
-if (tables.every(hasSameKeys)) {
+  if (tables.every(hasSameKeys)) {
     const frame = { ref: '', fields: [first, ...tables.flatMap((table) => table.slice(1))] }
-const sortedRows = rowsOf(frame).sort((a, b) => order(first.values[a]!, first.values[b]!))
-return withRows(frame, sortedRows).fields
+    const sortedRows = rowsOf(frame).sort((a, b) => order(first.values[a]!, first.values[b]!))
+    return withRows(frame, sortedRows).fields
   }
 
   const values = [...new Set(tables.flatMap(([key]) => key.values))].sort(order)
@@ -82,8 +83,8 @@ return withRows(frame, sortedRows).fields
 /** As in SQL, has a row for each pair of rows with the same key. */
 function paired([leftKey, ...left]: Keyed, [rightKey, ...right]: Keyed, isOuter: boolean): Keyed {
   const partners = Map.groupBy(rightKey.values.keys(), (i) => rightKey.values[i] ?? null)
-const leftRows: number[] = []
-const rightRows: number[] = []
+  const leftRows: number[] = []
+  const rightRows: number[] = []
   const add = (leftRow: number, rightRow: number): void => {
     if (leftRows.length === joinedRowsMax)
       throw new Error(`cannot join by ${leftKey.name}: the result has more than ${joinedRowsMax} rows`)
@@ -134,11 +135,11 @@ export const joinByLabels: Transform = (frames, options) => {
   const by = given.length > 0 ? given : all.filter((name) => ![value, '__name__'].includes(name))
   const rows = [...Map.groupBy(series, ({ labels }) => JSON.stringify(by.map((name) => labels[name]))).values()]
 
-const keyColumns = by.map((name) => columnOf(name, rows, ([first]) => first!.labels[name] ?? ''))
-const valueColumns = Array.from(new Set(series.map(({ labels }) => labels[value]!)), (name) =>
-      columnOf(name, rows, (row) => row.find(({ labels }) => labels[value] === name)?.values.at(-1)),
-)
-return [{ ref: refOf('joinByLabels', frames), fields: [...keyColumns, ...valueColumns] }]
+  const keyColumns = by.map((name) => columnOf(name, rows, ([first]) => first!.labels[name] ?? ''))
+  const valueColumns = Array.from(new Set(series.map(({ labels }) => labels[value]!)), (name) =>
+    columnOf(name, rows, (row) => row.find(({ labels }) => labels[value] === name)?.values.at(-1)),
+  )
+  return [{ ref: refOf('joinByLabels', frames), fields: [...keyColumns, ...valueColumns] }]
 }
 
 /** Puts the columns of all frames side by side. */

@@ -7,11 +7,11 @@ import { boolean, number, record, records, text, texts } from './options.ts'
 /** Null for a rule that names no column. */
 function matcherOf(rule: unknown, isByVariable: boolean): ((field: Field, frame: Frame) => boolean) | null {
   const { names: listed, pattern: given, variable } = record(rule)
-const usesVariable = isByVariable && text(variable) !== ''
-// Several values of a variable are written as `{a,b}`
-const variableValues = text(variable).replace(/^\{(.*)\}$/, '$1')
-const names = usesVariable ? variableValues.split(',') : texts(listed)
-const pattern = usesVariable ? '' : text(given)
+  const usesVariable = isByVariable && text(variable) !== ''
+  // Several values of a variable are written as `{a,b}`
+  const variableValues = text(variable).replace(/^\{(.*)\}$/, '$1')
+  const names = usesVariable ? variableValues.split(',') : texts(listed)
+  const pattern = usesVariable ? '' : text(given)
 
   if (names.length === 0 && pattern === '') return null
   return (field, frame) => isNamed(names, field, frame) || (pattern !== '' && tests(pattern, nameOf(field, frame)))
@@ -24,9 +24,9 @@ const withLastingName = (field: Field, frame: Frame): Field =>
     : field
 
 export const filterFieldsByName: Transform = (frames, options) => {
-const isByVariable = boolean(options['byVariable'])
-const include = matcherOf(options['include'], isByVariable)
-const exclude = matcherOf(options['exclude'], isByVariable)
+  const isByVariable = boolean(options['byVariable'])
+  const include = matcherOf(options['include'], isByVariable)
+  const exclude = matcherOf(options['exclude'], isByVariable)
 
   return eachField(frames, withLastingName).flatMap((frame) => {
     const fields = frame.fields.filter((field) => include?.(field, frame) !== false && exclude?.(field, frame) !== true)
@@ -41,7 +41,7 @@ export const order: Transform = (frames, options) =>
     if (options['orderByMode'] !== 'auto')
       return { ...frame, fields: frame.fields.toSorted((a, b) => placeOf(a) - placeOf(b)) }
 
-// The time comes first. For other columns, the first rule that finds a difference decides
+    // The time comes first. For other columns, the first rule that finds a difference decides
     const { compare } = new Intl.Collator('en', { sensitivity: 'base', numeric: true })
     const time = frame.fields.find(isTime)
     const byRules = (a: Field, b: Field): number =>
@@ -66,8 +66,8 @@ export const organize: Transform = (frames, options) => {
   const rule = (name: string) => ({
     names: Object.entries(record(options[name])).flatMap(([key, isOn]) => (isOn ? [key] : [])),
   })
-const filtered = filterFieldsByName(frames, { include: rule('includeByName'), exclude: rule('excludeByName') })
-return rename(order(filtered, options), options)
+  const filtered = filterFieldsByName(frames, { include: rule('includeByName'), exclude: rule('excludeByName') })
+  return rename(order(filtered, options), options)
 }
 
 export const renameByRegex: Transform = (frames, { regex = '(.*)', renamePattern = '$1' }) =>

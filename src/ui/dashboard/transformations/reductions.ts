@@ -23,8 +23,8 @@ export const groupBy: Transform = (frames, options) => {
     const keys = frame.fields.filter((field) => isNamed(names, field, frame))
     if (keys.length === 0) return []
 
-const keyOf = (row: number): string => JSON.stringify(keys.map(({ values }) => values[row] ?? ''))
-const groups = [...Map.groupBy(rowsOf(frame), keyOf).values()]
+    const keyOf = (row: number): string => JSON.stringify(keys.map(({ values }) => values[row] ?? ''))
+    const groups = [...Map.groupBy(rowsOf(frame), keyOf).values()]
 
     const results = frame.fields.flatMap((field) => {
       // Among several frames, Grafana does not use the legends here
@@ -50,7 +50,7 @@ export const reduce: Transform = (frames, options) => {
   const reducers = texts(options['reducers'] ?? ['max'])
   if (reducers.length === 0) return frames
 
-// Each frame keeps its columns, and has one row
+  // Each frame keeps its columns, and has one row
   if (options['mode'] === 'reduceFields') {
     const results = (field: Field): Field[] =>
       reducers.map((reducer) => {
@@ -66,7 +66,7 @@ export const reduce: Transform = (frames, options) => {
     return frames.map((frame) => ({ ...frame, fields: frame.fields.filter(isWanted).flatMap(results) }))
   }
 
-// One table, with a row for each field and a column for each reducer
+  // One table, with a row for each field and a column for each reducer
   const hasLabels = boolean(options['labelsToFields'])
   const rows = frames.flatMap((frame) =>
     frame.fields

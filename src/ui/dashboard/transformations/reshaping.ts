@@ -19,45 +19,45 @@ const hasLabels = ({ labels }: Field): boolean => Object.keys(labels).length > 0
 export const labelsToFields: Transform = (frames, options) => {
   const kept = texts(options['keepLabels'])
   const valueLabel = text(options['valueLabel'])
-if (options['mode'] === 'rows') return labelsAsRows(frames, kept)
-return frames.map((frame) => labelsAsColumns(frame, kept, valueLabel))
+  if (options['mode'] === 'rows') return labelsAsRows(frames, kept)
+  return frames.map((frame) => labelsAsColumns(frame, kept, valueLabel))
 }
 
 /** A table for each series, with a row for each label. An empty `kept` keeps all labels. */
 function labelsAsRows(frames: readonly Frame[], kept: readonly string[]): Frame[] {
-    const series = frames.flatMap((frame) =>
-      frame.fields.filter(hasLabels).map((field) => ({ ...field, ref: frame.ref, name: nameOf(field, frame) })),
-    )
+  const series = frames.flatMap((frame) =>
+    frame.fields.filter(hasLabels).map((field) => ({ ...field, ref: frame.ref, name: nameOf(field, frame) })),
+  )
 
-    return series.map(({ ref, name, labels }) => {
-      const keys = kept.length > 0 ? kept : Object.keys(labels)
-      const fields = [column('label', keys), columnOf('value', keys, (key) => labels[key], 'string')]
-      return {
-        ref,
-        fields: series.length === 1 ? fields : fields.map((field) => ({ ...field, legend: `${name} ${field.name}` })),
-      }
-    })
-  }
+  return series.map(({ ref, name, labels }) => {
+    const keys = kept.length > 0 ? kept : Object.keys(labels)
+    const fields = [column('label', keys), columnOf('value', keys, (key) => labels[key], 'string')]
+    return {
+      ref,
+      fields: series.length === 1 ? fields : fields.map((field) => ({ ...field, legend: `${name} ${field.name}` })),
+    }
+  })
+}
 
 /** Moves labels into columns of their own. The value of `valueLabel` becomes the name of its field instead. */
 function labelsAsColumns(frame: Frame, kept: readonly string[], valueLabel: string): Frame {
   const isKept = (name: string): boolean => kept.length === 0 || kept.includes(name)
 
-    const pairs = frame.fields
-      .flatMap(({ labels }) => Object.entries(labels))
-      .filter(([name]) => name !== valueLabel && isKept(name))
-const pairsByName = Map.groupBy(pairs, ([name]) => name)
-const labelColumns = [...pairsByName].flatMap(([name, ofName]) => {
-const values = new Set(ofName.map(([, value]) => value))
-return Array.from(values, (value) => columnOf(name, rowsOf(frame), () => value, 'string'))
-})
+  const pairs = frame.fields
+    .flatMap(({ labels }) => Object.entries(labels))
+    .filter(([name]) => name !== valueLabel && isKept(name))
+  const pairsByName = Map.groupBy(pairs, ([name]) => name)
+  const labelColumns = [...pairsByName].flatMap(([name, ofName]) => {
+    const values = new Set(ofName.map(([, value]) => value))
+    return Array.from(values, (value) => columnOf(name, rowsOf(frame), () => value, 'string'))
+  })
 
-const unlabelled = frame.fields.map((field) => {
-if (!hasLabels(field)) return field
-const name = isKept(valueLabel) ? field.labels[valueLabel] : undefined
-return column(name ?? field.name, field.values, field.kind)
-})
-return { ...frame, fields: [...unlabelled, ...labelColumns] }
+  const unlabelled = frame.fields.map((field) => {
+    if (!hasLabels(field)) return field
+    const name = isKept(valueLabel) ? field.labels[valueLabel] : undefined
+    return column(name ?? field.name, field.values, field.kind)
+  })
+  return { ...frame, fields: [...unlabelled, ...labelColumns] }
 }
 
 /** One table with time, name and value, the newest first. */
@@ -65,12 +65,13 @@ export const seriesToRows: Transform = (all) => {
   const frames = all.filter((frame) => rowsOf(frame).length > 0)
   const isTimeAxis = (field: Field): boolean =>
     isTime(field) && field.values.every((ms, i) => i === 0 || ms! > field.values[i - 1]!)
-const isSeries = ({ fields }: Frame): boolean => fields.some(isTimeAxis) && fields.some(({ kind }) => kind === 'number')
-if (!frames.every(isSeries)) return frames
+  const isSeries = ({ fields }: Frame): boolean =>
+    fields.some(isTimeAxis) && fields.some(({ kind }) => kind === 'number')
+  if (!frames.every(isSeries)) return frames
 
-const times: Cell[] = []
-const names: Cell[] = []
-const values: Cell[] = []
+  const times: Cell[] = []
+  const names: Cell[] = []
+  const values: Cell[] = []
   for (const frame of frames) {
     const time = frame.fields.find(isTime)!
     const others = frame.fields.filter((field) => !isTime(field))
@@ -86,8 +87,8 @@ const values: Cell[] = []
     ref: refOf('seriesToRows', frames),
     fields: [column('Time', times, 'time'), column('Metric', names), column('Value', values)],
   }
-const newestFirst = rowsOf(table).sort((a, b) => Number(times[b]) - Number(times[a]))
-return [withRows(table, newestFirst)]
+  const newestFirst = rowsOf(table).sort((a, b) => Number(times[b]) - Number(times[a]))
+  return [withRows(table, newestFirst)]
 }
 
 /** A row for each value of one column, and a column for each value of another. */
@@ -95,24 +96,24 @@ export const groupingToMatrix: Transform = (frames, options) => {
   const [frame] = frames
   if (frame === undefined || frames.length > 1) return frames
 
-const fieldNamed = (name: string) => frame.fields.find((field) => isNamed([name], field, frame))
-const rowsName = text(options['rowField']) || 'Time'
-const columnsName = text(options['columnField']) || 'Time'
-const rows = fieldNamed(rowsName)
-const columns = fieldNamed(columnsName)
-const cells = fieldNamed(text(options['valueField']) || 'Value')
+  const fieldNamed = (name: string) => frame.fields.find((field) => isNamed([name], field, frame))
+  const rowsName = text(options['rowField']) || 'Time'
+  const columnsName = text(options['columnField']) || 'Time'
+  const rows = fieldNamed(rowsName)
+  const columns = fieldNamed(columnsName)
+  const cells = fieldNamed(text(options['valueField']) || 'Value')
   if (rows === undefined || columns === undefined || cells === undefined) return frames
 
   const keys = [...new Set(rows.values)]
-const emptyValue = emptyValues[text(options['emptyValue'])]
-const rowsByColumn = Map.groupBy(rowsOf(frame), (i) => String(columns.values[i] ?? 'Value'))
-const newColumns = withinColumnLimit([...rowsByColumn]).map(([name, sourceRows]) => {
-const byKey = new Map(sourceRows.map((i) => [rows.values[i], cells.values[i]]))
-return columnOf(name, keys, (key) => byKey.get(key) ?? emptyValue, cells.kind)
-})
+  const emptyValue = emptyValues[text(options['emptyValue'])]
+  const rowsByColumn = Map.groupBy(rowsOf(frame), (i) => String(columns.values[i] ?? 'Value'))
+  const newColumns = withinColumnLimit([...rowsByColumn]).map(([name, sourceRows]) => {
+    const byKey = new Map(sourceRows.map((i) => [rows.values[i], cells.values[i]]))
+    return columnOf(name, keys, (key) => byKey.get(key) ?? emptyValue, cells.kind)
+  })
 
-const keyColumn = { ...rows, name: `${rowsName}\\${columnsName}`, values: keys }
-return [{ ref: '', fields: [keyColumn, ...newColumns] }]
+  const keyColumn = { ...rows, name: `${rowsName}\\${columnsName}`, values: keys }
+  return [{ ref: '', fields: [keyColumn, ...newColumns] }]
 }
 
 /** Swaps rows and columns. A first column that has no numbers labels the new columns. */
@@ -124,19 +125,24 @@ export const transpose: Transform = (frames, options) =>
     const asText = (value: Cell = null): Cell | undefined =>
       value === null ? emptyValues[text(options['emptyValue'])] : String(value)
 
-const name = text(options['restFieldsName']) || 'Value'
-const newColumns = withinColumnLimit(rowsOf(frame)).map((i) => {
-const cellOf = ({ values }: Field) => (kind === 'string' ? asText(values[i]) : values[i])
-const labels = header === undefined ? { row: String(i + 1) } : { [header.name]: String(asText(header.values[i]) ?? '') }
-return { ...columnOf(name, rows, cellOf, kind), labels }
-})
+    const name = text(options['restFieldsName']) || 'Value'
+    const newColumns = withinColumnLimit(rowsOf(frame)).map((i) => {
+      const cellOf = ({ values }: Field) => (kind === 'string' ? asText(values[i]) : values[i])
+      const labels =
+        header === undefined ? { row: String(i + 1) } : { [header.name]: String(asText(header.values[i]) ?? '') }
+      return { ...columnOf(name, rows, cellOf, kind), labels }
+    })
 
     const names = columnOf(text(options['firstFieldName']) || 'Field', rows, (field) => nameOf(field, frame))
     return { ref: refOf('transpose', [frame]), fields: [names, ...newColumns] }
   })
 
 /** A frame for each combination of values in the key columns, which become labels. */
-function partitioned(frame: Frame, keys: readonly Field[], { keepsKeys }: Readonly<{ keepsKeys: boolean }>): readonly Frame[] {
+function partitioned(
+  frame: Frame,
+  keys: readonly Field[],
+  { keepsKeys }: Readonly<{ keepsKeys: boolean }>,
+): readonly Frame[] {
   const rest = { ...frame, fields: frame.fields.filter((field) => keepsKeys || !keys.includes(field)) }
   const groups = [...Map.groupBy(rowsOf(frame), (i) => JSON.stringify(keys.map(({ values }) => values[i]))).values()]
 
@@ -156,25 +162,27 @@ export const partitionByValues: Transform = (frames, options) =>
 
 /** Turns tables into time series: all in one frame for the format `wide`, and otherwise a frame for each. */
 export const prepareTimeSeries: Transform = (frames, options) => {
-const series = frames.flatMap((frame) => {
-if (isTimeSeries(frame)) return [frame]
-const textFields = frame.fields.filter(({ kind }) => kind === 'string')
-return partitioned(frame, textFields, { keepsKeys: false })
-})
+  const series = frames.flatMap((frame) => {
+    if (isTimeSeries(frame)) return [frame]
+    const textFields = frame.fields.filter(({ kind }) => kind === 'string')
+    return partitioned(frame, textFields, { keepsKeys: false })
+  })
   if ((options['format'] ?? 'wide') === 'wide') return joinedByTime(series)
 
   return series.flatMap(({ ref, fields }) => {
     const time = fields.find(isTime)
-if (time === undefined) return []
-return fields.filter(({ kind }) => kind === 'number').map((field) => ({ ref, fields: [time, field] }))
+    if (time === undefined) return []
+    return fields.filter(({ kind }) => kind === 'number').map((field) => ({ ref, fields: [time, field] }))
   })
 }
 
 /** A column for each row: one cell gives its name, one its value, and the other texts its labels. */
 export const rowsToFields: Transform = (frames, options) =>
   frames.map((frame) => {
-const fieldsWithRole = (role: string): Field[] =>
-records(options['mappings']).filter(({ handlerKey }) => handlerKey === role).flatMap(({ fieldName }) => shownAs(text(fieldName), frame) ?? [])
+    const fieldsWithRole = (role: string): Field[] =>
+      records(options['mappings'])
+        .filter(({ handlerKey }) => handlerKey === role)
+        .flatMap(({ fieldName }) => shownAs(text(fieldName), frame) ?? [])
 
     const fields = frame.fields.filter((field) => !fieldsWithRole('__ignore').includes(field))
     const names = fieldsWithRole('field.name')[0] ?? fields.find(({ kind }) => kind === 'string')

@@ -11,14 +11,14 @@ import { boolean, number, record, records, text, type Options } from './options.
  */
 export function orderOf(values: readonly Cell[], isDescending: boolean, isNatural = true): readonly number[] {
   const collator = new Intl.Collator('en', { sensitivity: 'base', numeric: isNatural })
-const ascending = (a: Cell, b: Cell): number => {
-if (typeof a === 'number' && typeof b === 'number') return a - b
-const emptyTextLast = Number(a === '') - Number(b === '')
-return emptyTextLast || collator.compare(String(a), String(b))
-}
+  const ascending = (a: Cell, b: Cell): number => {
+    if (typeof a === 'number' && typeof b === 'number') return a - b
+    const emptyTextLast = Number(a === '') - Number(b === '')
+    return emptyTextLast || collator.compare(String(a), String(b))
+  }
   const compare = (a: Cell, b: Cell): number => {
     if (!isPresent(a) || !isPresent(b)) return Number(isPresent(b)) - Number(isPresent(a))
-return isDescending ? -ascending(a, b) : ascending(a, b)
+    return isDescending ? -ascending(a, b) : ascending(a, b)
   }
 
   return values.map((_, i) => i).sort((a, b) => compare(values[a]!, values[b]!) || a - b)
@@ -26,8 +26,8 @@ return isDescending ? -ascending(a, b) : ascending(a, b)
 
 /** The value by which an empty cell of this column is sorted. */
 function emptyValueOf({ kind, isEmptyZero }: Field): Cell {
-if (kind === 'string') return ''
-return isEmptyZero === true ? 0 : null
+  if (kind === 'string') return ''
+  return isEmptyZero === true ? 0 : null
 }
 
 export const sortBy: Transform = (frames, options) => {
@@ -36,8 +36,8 @@ export const sortBy: Transform = (frames, options) => {
     const by = frame.fields[number(index) ?? -1] ?? shownAs(text(field), frame)
     if (by === undefined) return frame
 
-const values = by.values.map((value) => value ?? emptyValueOf(by))
-return withRows(frame, orderOf(values, boolean(desc), false))
+    const values = by.values.map((value) => value ?? emptyValueOf(by))
+    return withRows(frame, orderOf(values, boolean(desc), false))
   })
 }
 
@@ -79,10 +79,10 @@ export const filterByValue: Transform = (frames, options) =>
     }))
     if (filters.length === 0) return frame
 
-const matches = (row: number): boolean => {
-const isMet = ({ field, config }: (typeof filters)[number]): boolean => meets(field, row, config)
-return options['match'] === 'all' ? filters.every(isMet) : filters.some(isMet)
-}
-const isKept = (row: number): boolean => (options['type'] === 'exclude' ? !matches(row) : matches(row))
-return withRows(frame, rowsOf(frame).filter(isKept))
+    const matches = (row: number): boolean => {
+      const isMet = ({ field, config }: (typeof filters)[number]): boolean => meets(field, row, config)
+      return options['match'] === 'all' ? filters.every(isMet) : filters.some(isMet)
+    }
+    const isKept = (row: number): boolean => (options['type'] === 'exclude' ? !matches(row) : matches(row))
+    return withRows(frame, rowsOf(frame).filter(isKept))
   })

@@ -46,8 +46,8 @@ export const formats: Readonly<Record<Exclude<VariableFormat, 'text'>, Format>> 
     const ms = Number.parseInt(values.join())
     const pattern = parameters.join(':') || 'iso'
     if (pattern === 'iso') return new Date(ms).toJSON() ?? 'NaN'
-if (pattern === 'ms') return String(ms)
-if (pattern === 'seconds') return String(Math.round(ms / 1000))
-return dateText(ms, pattern)
+    if (pattern === 'ms') return String(ms)
+    if (pattern === 'seconds') return String(Math.round(ms / 1000))
+    return dateText(ms, pattern)
   },
 }

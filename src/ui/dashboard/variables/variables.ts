@@ -34,15 +34,15 @@ export function chosenOf(
   mustExist = false,
 ): readonly string[] {
   const { kind, current, hasAll, isMulti } = variable
-if (kind === 'text') return [address?.[0] ?? (current[0] || variable.query)]
-if (kind === 'constant') return [variable.query || (current[0] ?? '')]
+  if (kind === 'text') return [address?.[0] ?? (current[0] || variable.query)]
+  if (kind === 'constant') return [variable.query || (current[0] ?? '')]
   if (kind === 'filters') return address === null ? current : address.filter((value) => value !== '')
 
-const isOffered = (value: string): boolean => {
-if (value === allValue) return hasAll
-if (value.startsWith('$__auto')) return variable.auto !== null
-return options.some((option) => option.value === value)
-}
+  const isOffered = (value: string): boolean => {
+    if (value === allValue) return hasAll
+    if (value.startsWith('$__auto')) return variable.auto !== null
+    return options.some((option) => option.value === value)
+  }
 
   if (address !== null && address.length > 0) {
     if (address.some((value) => value === allValue || value === 'All') && hasAll) return [allValue]
@@ -75,11 +75,11 @@ export const valuesOf = ({ options, chosen }: Held): readonly string[] =>
 
 /** The filters of the dashboard and of these variables of sections, in the form of addresses. */
 export const allFilters = (scope: Scope, ofSections: readonly string[]): readonly string[] =>
-Object.values(scope).flatMap((held) => {
-if (typeof held === 'string' || held.variable.kind !== 'filters') return []
-const isOfOtherSection = held.variable.isOfSection && !ofSections.includes(held.variable.name)
-return isOfOtherSection ? [] : held.chosen
-})
+  Object.values(scope).flatMap((held) => {
+    if (typeof held === 'string' || held.variable.kind !== 'filters') return []
+    const isOfOtherSection = held.variable.isOfSection && !ofSections.includes(held.variable.name)
+    return isOfOtherSection ? [] : held.chosen
+  })
 
 /** The value as it is shown to users. */
 export function shownText(held: Held | string): string {
@@ -95,10 +95,18 @@ export const namesIn = (text: string): readonly string[] =>
 
 /** Replaces variables. Unknown ones stay unchanged. @param plain for those without a format. */
 function replaced(text: string, scope: Scope, plain: (held: Held) => string): string {
-// The three forms are `$name`, `[[name:format]]` and `${name.field:format}`
+  // The three forms are `$name`, `[[name:format]]` and `${name.field:format}`
   return text.replace(
     reference,
-    (whole: string, bare?: string, bracketed?: string, bracketedFormat?: string, braced?: string, field?: string, bracedFormat?: string) => {
+    (
+      whole: string,
+      bare?: string,
+      bracketed?: string,
+      bracketedFormat?: string,
+      braced?: string,
+      field?: string,
+      bracedFormat?: string,
+    ) => {
       const name = `${braced}.${field}` in scope ? `${braced}.${field}` : (bare ?? bracketed ?? braced)!
       const format = bracketedFormat ?? bracedFormat
       if (!Object.hasOwn(scope, name)) return whole
@@ -152,8 +160,8 @@ function forRegex(held: Held, scope: Scope, quote: string): string {
     return interpolated(variable.allValue, without(scope, variable.name), quote)
 
   const values = valuesOf(held).map((value) => escapedText(escapedRegex(value), quote))
-if (values.length === 0 && chosen.length === 0) return ''
-return values.length === 1 ? values[0]! : `(${values.join('|')})`
+  if (values.length === 0 && chosen.length === 0) return ''
+  return values.length === 1 ? values[0]! : `(${values.join('|')})`
 }
 
 const without = (scope: Scope, name: string): Scope =>

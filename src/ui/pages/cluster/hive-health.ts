@@ -38,27 +38,31 @@ export function shardHealth(
     const own = reportsByShard.get(number) ?? []
     const holders = members.filter(({ name }) => ready.includes(name) || copying.includes(name))
     const liveCount = holders.filter(({ name, alive }) => alive && ready.includes(name)).length
-const replicas = holders.map((holder) => {
-const report = own.find(({ node }) => node === holder.number)
-return { node: holder.name, ...replicaHealth(holder, ready, report) }
-})
-return { number, state: shardState(liveCount, copies, own), liveCount, replicas }
-})
+    const replicas = holders.map((holder) => {
+      const report = own.find(({ node }) => node === holder.number)
+      return { node: holder.name, ...replicaHealth(holder, ready, report) }
+    })
+    return { number, state: shardState(liveCount, copies, own), liveCount, replicas }
+  })
 }
 
 function shardState(liveCount: number, wantedCount: number, reports: readonly ReplicaStatus[]): ShardHealth['state'] {
-if (liveCount === 0) return 'unavailable'
-if (liveCount < wantedCount) return 'short'
-return reports.some(({ isDamaged }) => isDamaged === true) ? 'damaged' : 'healthy'
+  if (liveCount === 0) return 'unavailable'
+  if (liveCount < wantedCount) return 'short'
+  return reports.some(({ isDamaged }) => isDamaged === true) ? 'damaged' : 'healthy'
 }
 
 /** @param ready the names of the nodes with an in-sync replica. */
-function replicaHealth({ name, alive }: ClusterNodeStatus, ready: readonly string[], report: ReplicaStatus | undefined): Omit<ReplicaHealth, 'node'> {
-      if (!alive) return { kind: 'bad', note: 'down' }
-      if (report?.isDamaged === true) return { kind: 'bad', note: 'needs a repair' }
-      if (!ready.includes(name)) return { kind: 'waiting', note: 'copying' }
-      if (report === undefined) return { kind: 'off', note: 'lag unknown' }
-      return report.behind < behindMin
-        ? { kind: 'good', note: '' }
-        : { kind: 'waiting', note: `${countText(report.behind)} behind` }
-    }
+function replicaHealth(
+  { name, alive }: ClusterNodeStatus,
+  ready: readonly string[],
+  report: ReplicaStatus | undefined,
+): Omit<ReplicaHealth, 'node'> {
+  if (!alive) return { kind: 'bad', note: 'down' }
+  if (report?.isDamaged === true) return { kind: 'bad', note: 'needs a repair' }
+  if (!ready.includes(name)) return { kind: 'waiting', note: 'copying' }
+  if (report === undefined) return { kind: 'off', note: 'lag unknown' }
+  return report.behind < behindMin
+    ? { kind: 'good', note: '' }
+    : { kind: 'waiting', note: `${countText(report.behind)} behind` }
+}

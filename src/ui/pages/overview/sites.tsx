@@ -35,9 +35,9 @@ const selectorOf = ({ __name__: _, [tag]: __, ...labels }: LabelSet): string => 
 
 function siteOf([selector, samples]: readonly [string, readonly MachineSample[]]): Site {
   const valueOf = (name: string) => samples.find(({ metric }) => metric['__name__'] === name)?.value[1]
-const success = valueOf('probe_success')
-const status = valueOf('probe_http_status_code')
-const seconds = valueOf('probe_duration_seconds')
+  const success = valueOf('probe_success')
+  const status = valueOf('probe_http_status_code')
+  const seconds = valueOf('probe_duration_seconds')
   const name = samples[0]!.metric['instance'] ?? selector
   // The dashboard has only HTTP probes
   const link =

@@ -11,7 +11,7 @@ export function deletionOf(
   until: string,
 ): Readonly<{ parameters: Parameters; what: string }> | string {
   const start = from.trim() === '' ? null : readTime(from)
-const end = until.trim() === '' ? null : readTime(until)
+  const end = until.trim() === '' ? null : readTime(until)
   for (const [text, ms] of [
     [from, start],
     [until, end],
