@@ -33,8 +33,10 @@ export function withNewLog(row: TableRow, node: NodeId, lost: number, next: Late
  */
 export function withBase(row: TableRow, node: NodeId, { first, base, gone, owed }: LaterLog): TableRow | null {
   if (logOf(row) !== first) return null
+
   const { gone: before, owed: owedBefore, base: baseBefore, stray: diverged, splitMs } = row.logs!.at(-1)!
   const down = [...new Set([...(diverged?.nodes ?? []), ...row.ready])].filter((other) => other !== node)
+
   return {
     ...row,
     logs: row.logs!.with(-1, {
@@ -110,9 +112,11 @@ export function withReturned(
   { offset, newestMs, isTorn }: Pick<NewLogBehind, 'offset' | 'newestMs' | 'isTorn'>,
 ): TableRow | null {
   const { logs = [] } = row
+  // The loss is recorded in the entry of the following log. The first log, which begins at 1, has no entry.
   const at = log === 1 ? 0 : logs.findIndex(({ first }) => first === log) + 1
   const next = logs[at]
   if (next?.gone === undefined || (log !== 1 && at === 0) || offset <= next.base) return null
+
   const { records, fromMs, toMs } = next.gone
   const left = Math.max(0, records - (offset - next.base))
   const gone =
@@ -125,6 +129,7 @@ export function withReturned(
 /** Records that a node has written all samples that it owed to the shard's log. Null if it owed none. */
 export function withBrought(row: TableRow, node: NodeId): TableRow | null {
   if (!owes(row, node)) return null
+
   const without = <T extends Readonly<{ nodes: readonly NodeId[] }>>(list: T | undefined): T | undefined => {
     const nodes = list?.nodes.filter((one) => one !== node) ?? []
     return nodes.length > 0 ? { ...list!, nodes } : undefined
@@ -150,10 +155,10 @@ export function owedUntilMs(
   const { rows, nodes } = hive.table
   const isThere = (node: NodeId): boolean =>
     nodes.some((one) => one.number === node && (!hasLeft(one) || hive.isAlive(node)))
-  return Math.max(
-    -Infinity,
-    largest((rows[shard]!.logs ?? []).map(({ owed }) => (owed?.nodes.some(isThere) === true ? owed.toMs : -Infinity))),
-  )
+
+  const { logs = [] } = rows[shard]!
+  const endsMs = logs.map(({ owed }) => (owed?.nodes.some(isThere) === true ? owed.toMs : -Infinity))
+  return largest(endsMs)
 }
 
 function sumOf(all: readonly GoneRecords[]): GoneRecords {

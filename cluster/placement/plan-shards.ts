@@ -23,9 +23,11 @@ export function planShards(
 ): readonly TableRow[] {
   const hosts = new Hosts(table, isThere, space)
   if (hosts.all.length === 0) return table.rows
+
   const replicas = Math.min(table.copies, hosts.all.length)
   const isHost = hosts.has
   const mayLead = (node: NodeId): boolean => isHost(node) && !isSlow(node)
+
   let changed = false
   let settled = true
   const rows = table.rows.map((before, shard) => {
@@ -33,6 +35,7 @@ export function planShards(
     let spare: readonly NodeId[] = []
     const lost = row.learning.filter((node) => !isHost(node))
     if (lost.length > 0) row = { ...row, learning: row.learning.filter(isHost) }
+
     const inSync = row.ready.filter(isHost)
     if (inSync.length + row.learning.length < replicas) {
       // If all in-sync replicas are down, a learner has no source to copy from, and would only keep its node from
@@ -46,15 +49,19 @@ export function planShards(
       for (const node of spare) hosts.remove(shard, node)
     }
     row = withoutSpare(table, row, spare)
+
     const successor = isSlow(row.ready[0]!) ? row.ready.find(mayLead) : undefined
     if (successor !== undefined) row = ledBy(row, successor)
+
     if (row !== before) changed = true
     if (row.learning.length > 0 || row.ready.length !== replicas) settled = false
     return row
   })
   if (changed) return rows
   if (!settled) return table.rows
-  for (const step of [partZones, relieve, levelOut]) {
+
+  // All shards have their replicas. Only the first improvement that changes something is applied.
+  for (const step of [spreadOverZones, relieve, balanceReplicas]) {
     const planned = step(table.rows, hosts)
     if (planned !== table.rows) return planned
   }
@@ -92,7 +99,7 @@ function withoutSpare(table: ClusterTable, row: TableRow, spare: readonly NodeId
  * Adds a learner in another zone to shards that have two replicas in the same zone. A later step removes one of the
  * two.
  */
-function partZones(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[] {
+function spreadOverZones(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[] {
   const parted = rows.map((row, shard) => {
     const taken = new Set(row.ready.map(hosts.zoneOf))
     if (taken.size === row.ready.length) return row
@@ -132,32 +139,35 @@ function balanceLeaders(
   const ledShards = new Map(hosts.map((node) => [node, 0]))
   const count = (node: NodeId): number => ledShards.get(node) ?? 0
   for (const { ready } of rows) ledShards.set(ready[0]!, count(ready[0]!) + 1)
-  const shared = rows.slice()
+
+  const balanced = rows.slice()
   // Each swap makes the counts more even, so the loop terminates.
-  for (let turned = true; turned;) {
-    turned = false
-    for (const [shard, row] of shared.entries()) {
+  for (let hasSwapped = true; hasSwapped;) {
+    hasSwapped = false
+    for (const [shard, row] of balanced.entries()) {
       const { ready } = row
       const leader = ready[0]!
       const next = ready.reduce((least, node) => (!isSlow(node) && count(node) < count(least) ? node : least))
       if (count(leader) - count(next) < 2) continue
-      shared[shard] = ledBy(row, next)
+
+      balanced[shard] = ledBy(row, next)
       ledShards.set(leader, count(leader) - 1)
       ledShards.set(next, count(next) + 1)
-      turned = true
+      hasSwapped = true
     }
   }
-  return shared.some((row, shard) => row !== rows[shard]) ? shared : rows
+  return balanced.some((row, shard) => row !== rows[shard]) ? balanced : rows
 }
 
 /**
  * Moves a few replicas from the fullest nodes to the emptiest, until their counts differ by at most one. A move only
  * adds a learner; a later step removes the surplus replica.
  */
-function levelOut(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[] {
+function balanceReplicas(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[] {
   const moved = rows.slice()
   const leaving = new Map<number, number>()
   const load = (node: NodeId): number => hosts.replicasOf(node) - (leaving.get(node) ?? 0)
+
   // the replica that is removed in the end must be on the fuller node, or the shard would move back and forth forever
   const canMove = (shard: ShardId, row: TableRow, from: NodeId, to: NodeId): boolean =>
     row.learning.length === 0 &&
@@ -165,17 +175,19 @@ function levelOut(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[] 
     hosts.placeFor(shard, row, [to]) !== undefined &&
     (hosts.hasAmpleRoom(shard, to) || (!leaving.has(from) && hosts.fillOf(to, shard) < hosts.fillOf(from))) &&
     hosts.mostDispensable([...row.ready, to]) === from
+
   /** Zones may allow no move from the fullest node to the emptiest, so the next best pairs are tried too. */
   const nextMove = (): Readonly<{ shard: number; from: NodeId; to: NodeId }> | null => {
     const byLoad = hosts.all.toSorted((a, b) => load(a) - load(b) || a - b)
     for (const from of byLoad.toReversed()) {
       for (const to of byLoad.filter((node) => load(from) - load(node) >= 2)) {
-        const shard = moved.findIndex((row, its) => canMove(its, row, from, to))
+        const shard = moved.findIndex((row, candidate) => canMove(candidate, row, from, to))
         if (shard >= 0) return { shard, from, to }
       }
     }
     return null
   }
+
   for (let move = nextMove(); move !== null; move = nextMove()) {
     moved[move.shard] = hosts.learn(move.shard, moved[move.shard]!, move.to)
     leaving.set(move.from, (leaving.get(move.from) ?? 0) + 1)

@@ -57,6 +57,7 @@ export async function backtest(
   const { startMs, endMs, routing } = options
   const scheduled = options.groups.flatMap((group) => schedule(group, options, server))
   if (scheduled.length === 0) throw new PromhiveError('BAD_REQUEST', 'cannot backtest: there is no alerting rule')
+
   const evaluations = scheduled.reduce(
     (sum, { slots }) => sum + Math.floor((slots.endMs - slots.startMs) / slots.stepMs) + 1,
     0,
@@ -65,26 +66,31 @@ export async function backtest(
     const what = `${evaluations} evaluations in ${printDuration(endMs - startMs)}`
     throw new BacktestRefusal(`${what}: the limit is ${options.evaluationsMax}. Choose a shorter range or fewer rules`)
   }
+
   const { externalUrl, resendDelayMs, source } = server
   const settings = { externalLabels: server.config.global.externalLabels, externalUrl, resendDelayMs }
   const warnings: string[] = []
   const rules: RuleBacktest[] = []
   const replays: RuleReplay[] = []
   const coverage = new Coverage(options, server, allowance)
+
   for (const rule of scheduled) {
     const replay = new RuleReplay(rule, settings, source, allowance)
     const result = await replay.run()
     replays.push(replay)
     rules.push(result)
+
     if (replay.templateProblem !== '') warnings.push(`${result.name}: ${replay.templateProblem}`)
     const mayBeEmpty = result.alerts.length > 0 || !areSelectorsChecked(rule.options)
     for (const text of await coverage.check(result.name, rule.expression.expr, mayBeEmpty)) warnings.push(text)
     await allowance.pace()
   }
   for (const text of coverage.lateWarnings()) warnings.push(text)
+
   const replayed = { startMs, endMs, rules, unrecorded: [...coverage.unrecorded] }
   if (typeof routing === 'string')
     return { ...replayed, notifications: null, warnings: [...warnings, `Notifications are unknown: ${routing}`] }
+
   const whole = { ...routing, relabel: relabelling(server.config, routing.relabel ?? null) }
   return {
     ...replayed,
@@ -101,12 +107,14 @@ export function schedule(
 ): ScheduledRule[] {
   const { global } = server.config
   const stepMs = group.intervalMs ?? global.evaluationIntervalMs
+
   const namesakes = server.groups.filter(({ name }) => name === group.name)
   const running = namesakes.find(({ file }) => sharedFile(file) === sharedFile(group.file)) ?? namesakes[0]
   const phaseMs =
     running === undefined
       ? 0
       : groupPhaseMs(server.isHive ? sharedFile(running.file) : running.file, group.name, stepMs)
+
   const slots = { startMs: slotBefore(range.startMs - 1, stepMs, phaseMs) + stepMs, endMs: range.endMs, stepMs }
   const queryOffsetMs = group.queryOffsetMs ?? global.ruleQueryOffsetMs
   return group.rules.flatMap((options) =>
@@ -122,10 +130,12 @@ function relabelling({ alerting }: BacktestedServer['config'], own: Relabel | nu
   return (labels) => {
     const alert = { labels, annotations: [], startsAtMs: 0, endsAtMs: 0, generatorUrl: '' }
     const [sent] = relabelAlerts([alert], alerting.externalLabels, (all) => compiled.apply(all))
-    return sent === undefined ? null : own === null ? sent.labels : own(sent.labels)
+    if (sent === undefined) return null
+    return own === null ? sent.labels : own(sent.labels)
   }
 }
 
+/** Replays the alerts through the routes, together with those of other rules. Adds to `warnings` what is left out. */
 async function notificationsOf(
   replays: readonly RuleReplay[],
   routing: Routing,
@@ -142,6 +152,7 @@ async function notificationsOf(
     if (labels !== null && (scope?.includes(labels) ?? true)) postings.push({ ...posting, labels })
     await allowance.pace()
   }
+
   const sent = [...sentAs.values()].filter((labels) => labels !== null)
   const own = sent.filter((labels) => scope?.includes(labels) ?? true)
   if (sent.length < sentAs.size) warnings.push(`alert_relabel_configs drops ${sentAs.size - sent.length} of the alerts`)
@@ -151,6 +162,7 @@ async function notificationsOf(
     )
   if (own.length === 0) return { origin: routing.origin, receivers: [], first: [] }
 
+  // The replayed alerts take the place of those that the same rules have really stored
   const replaced = replays.map(({ alerting }) => writtenMatchers(alerting, ''))
   const isReplaced = (labels: Labels): boolean =>
     replaced.some((all) => all.every(({ name, value }) => labelValue(labels, name) === value))
@@ -164,12 +176,14 @@ async function notificationsOf(
     intervalMs: server.config.global.evaluationIntervalMs,
     resendDelayMs,
   }
+
   const others = await otherAlerts(query, source, allowance).catch(evaluationFailure)
   const isKnown = Array.isArray(others)
   if (!isKnown)
     warnings.push(
       `Inhibition by and grouping with the alerts of other rules are left out: ${others ?? 'there are too many'}`,
     )
+
   return replayNotifications(
     { startMs, endMs, routing, postings: isKnown ? postings.concat(others) : postings, own },
     allowance,

@@ -46,6 +46,8 @@ export async function incidentsFromSamples(
   const { gapMs, oldestMs, newestMs } = source
   const alerts = new Map<string, AlertRuns>()
   let runCount = 0
+
+  /** Adds the runs of one piece of time to `alerts`, and returns its number of series. Null reads all alert names. */
   const read = async (startMs: number, endMs: number, names: readonly string[] | null): Promise<number> => {
     const selector = [
       equals(metricNameLabel, 'ALERTS'),
@@ -56,6 +58,7 @@ export async function incidentsFromSamples(
     for (const series of found) {
       const labels = withoutLabels(series.labels, notOfAlert)
       if (!accepts(labels)) continue
+
       const key = labelsKey(labels)
       if (!alerts.has(key)) alerts.set(key, { labels, runs: [] })
       const { runs } = alerts.get(key)!
@@ -70,6 +73,7 @@ export async function incidentsFromSamples(
     }
     return found.length
   }
+
   const isActive = (run: Run): boolean => source.isLive === true && run.endMs === null && run.lastMs + gapMs > newestMs
   const inRange = ({ runs }: AlertRuns): Run[] =>
     joined(runs, gapMs).filter(
@@ -82,24 +86,32 @@ export async function incidentsFromSamples(
         .map(({ labels }) => labelValue(labels, 'alertname')),
     ),
   ]
+
   let fromMs = Math.max(oldestMs, range.startMs - gapMs)
   let toMs = Math.min(newestMs, range.endMs + gapMs)
   if (fromMs > toMs) return []
+
   // Samples are usually kept for a much shorter time than incidents, so the pieces grow where there are none
   for (let atMs = toMs, lengthMs = pieceMs; atMs >= fromMs;) {
     const count = await read(Math.max(fromMs, atMs - lengthMs + 1), atMs, null)
     atMs -= lengthMs
     lengthMs = count === 0 ? 2 * lengthMs : pieceMs
   }
-  for (
-    let names;
-    fromMs > oldestMs && (names = namesWith((run) => run.startMs - gapMs < fromMs)).length > 0;
-    fromMs -= pieceMs
-  )
+
+  // Follow the runs that may have begun before the range
+  for (; fromMs > oldestMs; fromMs -= pieceMs) {
+    const names = namesWith((run) => run.startMs - gapMs < fromMs)
+    if (names.length === 0) break
     await read(Math.max(oldestMs, fromMs - pieceMs), fromMs - 1, names)
-  const isOpen = (run: Run): boolean => run.endMs === null && run.lastMs + gapMs > toMs
-  for (let names; toMs < newestMs && (names = namesWith(isOpen)).length > 0; toMs += pieceMs)
+  }
+
+  // Follow the runs that may continue after it
+  for (; toMs < newestMs; toMs += pieceMs) {
+    const names = namesWith((run) => run.endMs === null && run.lastMs + gapMs > toMs)
+    if (names.length === 0) break
     await read(toMs + 1, Math.min(newestMs, toMs + pieceMs), names)
+  }
+
   return [...alerts.values()].flatMap((alert) =>
     inRange(alert).map((run) => recordOf(alert.labels, run, isActive(run))),
   )
@@ -109,12 +121,15 @@ export async function incidentsFromSamples(
 function addRuns({ labels, times, values }: RawSeries, gapMs: number, runs: Run[]): void {
   const bits = new Uint32Array(values.buffer, values.byteOffset, values.length * 2)
   const isFiring = labelValue(labels, 'alertstate') === 'firing'
+
   let run: Run | null = null
   for (let i = 0; i < times.length; i++) {
     const atMs = times[i]!
     const isMarker = isStaleAt(bits, i)
-    if (run === null || run.endMs !== null || atMs - run.lastMs > gapMs)
-      runs.push((run = { startMs: atMs, firedMs: isFiring && !isMarker ? atMs : null, lastMs: -Infinity, endMs: null }))
+    if (run === null || run.endMs !== null || atMs - run.lastMs > gapMs) {
+      run = { startMs: atMs, firedMs: isFiring && !isMarker ? atMs : null, lastMs: -Infinity, endMs: null }
+      runs.push(run)
+    }
     if (isMarker) run.endMs = atMs
     else run.lastMs = atMs
   }
@@ -127,11 +142,9 @@ function joined(runs: readonly Run[], gapMs: number): Run[] {
     const last = all.at(-1)
     if (last !== undefined && run.startMs <= (last.endMs ?? last.lastMs + gapMs)) {
       const isLater = Math.max(run.lastMs, run.endMs ?? -Infinity) >= Math.max(last.lastMs, last.endMs ?? -Infinity)
-      Object.assign(
-        last,
-        { firedMs: last.firedMs ?? run.firedMs, lastMs: Math.max(last.lastMs, run.lastMs) },
-        isLater && { endMs: run.endMs },
-      )
+      last.firedMs ??= run.firedMs
+      last.lastMs = Math.max(last.lastMs, run.lastMs)
+      if (isLater) last.endMs = run.endMs
     } else if (run.lastMs > -Infinity) all.push({ ...run })
   }
   return all

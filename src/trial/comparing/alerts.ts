@@ -48,13 +48,15 @@ export class AlertComparison {
   check(ours: readonly AlertStatus[], theirs: readonly AlertStatus[], context: AlertContext, nowMs: number): void {
     const unseenMs = nowMs - (this.#checkedMs ?? nowMs)
     this.#checkedMs = nowMs
-    if (this.#isUnreachable && this.#outages.push({ fromMs: nowMs - unseenMs, untilMs: nowMs }) > outagesMax)
-      this.#outages.shift()
+    if (this.#isUnreachable) this.#outages.push({ fromMs: nowMs - unseenMs, untilMs: nowMs })
+    if (this.#outages.length > outagesMax) this.#outages.shift()
     this.#isUnreachable = false
+
     // Two rules may have alerts with the same labels. The firing one counts
     const sides = [ours, theirs].map(
       (all) => new Map([...all, ...all.filter(isFiring)].map((alert) => [labelsKey(alert.labels), alert])),
     )
+
     for (const { labels } of [...ours, ...theirs].filter(isFiring))
       if (!this.#open.has(labelsKey(labels)))
         this.#open.set(labelsKey(labels), {
@@ -66,6 +68,7 @@ export class AlertComparison {
           outcome: null,
           checkedMs: nowMs,
         })
+
     for (const [key, episode] of this.#open) {
       const [own, other] = sides.map((side) => side.get(key))
       advance(episode, [own, other], context, { nowMs, unseenMs, outages: this.#outages })
@@ -79,19 +82,18 @@ export class AlertComparison {
 
   #end(key: string, episode: Episode): void {
     this.#open.delete(key)
-    if (this.#ended.push(comparisonOf(episode)) > endedMax)
-      this.#ended.splice(
-        Math.max(
-          0,
-          this.#ended.findIndex(({ verdict }) => verdict !== 'different'),
-        ),
-        1,
-      )
+    this.#ended.push(comparisonOf(episode))
+    if (this.#ended.length <= endedMax) return
+
+    // Differences are kept longest
+    const oldestHarmless = this.#ended.findIndex(({ verdict }) => verdict !== 'different')
+    this.#ended.splice(Math.max(0, oldestHarmless), 1)
   }
 }
 
 const isFiring = (alert: AlertStatus | undefined): boolean => alert?.state === 'firing'
 
+/** Updates an episode with the present state of its alert on both servers. */
 function advance(
   episode: Episode,
   [own, other]: readonly (AlertStatus | undefined)[],
@@ -103,25 +105,32 @@ function advance(
   episode.checkedMs = nowMs
   const toleranceMs = context.toleranceMs(labels)
   const hasGap = unseenMs > toleranceMs / 2
+
   for (const [i, alert] of [own, other].entries()) {
-    if (isFiring(alert) === (sides[i]?.untilMs === null)) continue
+    const wasFiring = sides[i]?.untilMs === null
+    if (isFiring(alert) === wasFiring) continue
     sides[i] = { fromMs: sides[i]?.fromMs ?? nowMs, untilMs: isFiring(alert) ? null : nowMs }
     if (hasGap) episode.outcome ??= notCompared('It changed while Prometheus was slow or unreachable.')
   }
+
   const isMismatch = isFiring(own) !== isFiring(other)
   episode.mismatchMs = isMismatch ? episode.mismatchMs + unseenMs : 0
   const areApart = (aMs = 0, bMs = 0): boolean => aMs > 0 && bMs > 0 && Math.abs(aMs - bMs) > toleranceMs / 2
   if (areApart(own?.keepFiringSinceMs, other?.keepFiringSinceMs))
     episode.lastingDoubt = 'Its keep_firing_for began at different times, as when that was before the trial.'
-  const beginningsMs = [nowMs - episode.mismatchMs, own?.activeAtMs ?? 0, other?.activeAtMs ?? 0]
-  const doubt = !isMismatch
-    ? ''
-    : areApart(own?.activeAtMs, other?.activeAtMs)
-      ? 'It is active in both, but its "for" began at different times, as after a late or missing scrape.'
-      : episode.lastingDoubt || outageDoubt(beginningsMs, outages, toleranceMs) || context.handicap(labels)
+
+  const explainMismatch = (): string => {
+    if (areApart(own?.activeAtMs, other?.activeAtMs))
+      return 'It is active in both, but its "for" began at different times, as after a late or missing scrape.'
+    const beginningsMs = [nowMs - episode.mismatchMs, own?.activeAtMs ?? 0, other?.activeAtMs ?? 0]
+    return episode.lastingDoubt || outageDoubt(beginningsMs, outages, toleranceMs) || context.handicap(labels)
+  }
+  const doubt = isMismatch ? explainMismatch() : ''
+
   // A doubt that passes within the tolerance, as at the start, leaves the alert equal
   if (episode.mismatchMs > toleranceMs)
     episode.outcome ??= notCompared(doubt || 'A part of the mismatch may be due to the trial.')
+
   // Only a mismatch that is watched throughout, and has no explanation, becomes a difference
   if (!isMismatch) episode.mismatchSinceMs = null
   else if (episode.mismatchSinceMs === null || hasGap || doubt !== '') episode.mismatchSinceMs = nowMs
@@ -136,19 +145,20 @@ function outageDoubt(beginningsMs: readonly number[], outages: readonly Outage[]
   return isNear ? 'The mismatch follows an outage of Prometheus, which may lack the samples of that time.' : ''
 }
 
+function firingText(side: Firing | null): string {
+  const clockOf = (ms: number): string => new Date(ms).toISOString().slice(11, 19)
+  if (side === null) return 'not firing'
+  if (side.untilMs === null) return `firing since ${clockOf(side.fromMs)} UTC`
+  return `fired ${clockOf(side.fromMs)} to ${clockOf(side.untilMs)} UTC`
+}
+
 function comparisonOf({ labels, sides, mismatchSinceMs, outcome, checkedMs }: Episode): Comparison {
   const agrees = mismatchSinceMs === null && !sides.includes(null)
   const { verdict, detail } =
     outcome ??
     (agrees ? ({ verdict: 'equal', detail: '' } as const) : notCompared('The mismatch is too short to tell.'))
-  const clockOf = (ms: number): string => new Date(ms).toISOString().slice(11, 19)
-  const [ours, theirs] = sides.map((side) =>
-    side === null
-      ? 'not firing'
-      : side.untilMs === null
-        ? `firing since ${clockOf(side.fromMs)} UTC`
-        : `fired ${clockOf(side.fromMs)} to ${clockOf(side.untilMs)} UTC`,
-  )
+  const [ours, theirs] = sides.map(firingText)
+
   return {
     subject: 'alert',
     name: `${labelValue(labels, 'alertname')} ${printLabels(withLabel(labels, 'alertname', ''))}`,

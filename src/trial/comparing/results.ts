@@ -26,14 +26,13 @@ export function pointsOf(data: unknown): Points {
     resultType === 'scalar' || resultType === 'string'
       ? [{ metric: {}, value: result as Point }]
       : ((result ?? []) as SeriesJson[])
+
   return new Map(
     all.map(({ metric, value, histogram, values = [], histograms = [] }: SeriesJson) => {
       const single = value ?? histogram
       const points = single === undefined ? values.concat(histograms) : [single]
-      return [
-        printSeries(labelsFromObject(metric)),
-        new Map(points.map(([seconds, one]) => [Math.round(seconds * 1000), one])),
-      ]
+      const byTimeMs = new Map(points.map(([seconds, one]) => [Math.round(seconds * 1000), one]))
+      return [printSeries(labelsFromObject(metric)), byTimeMs]
     }),
   )
 }
@@ -57,8 +56,10 @@ export function firstDifference(
   return null
 }
 
-const shown = (value: unknown): string =>
-  value === undefined ? 'missing' : typeof value === 'string' ? value : JSON.stringify(value)
+function shown(value: unknown): string {
+  if (value === undefined) return 'missing'
+  return typeof value === 'string' ? value : JSON.stringify(value)
+}
 
 function isSame(a: unknown, b: unknown): boolean {
   if (a === b) return true

@@ -13,6 +13,7 @@ const marksMax = 20
 export function usePageMarks(shown: Shown, isOn: boolean): FoundMarks {
   const [isDue, setDue] = useState(false)
   useEffect(() => void setTimeout(() => setDue(true), 1_000), [])
+
   const stepMs = Math.max(15_000, Math.ceil((shown.endMs - shown.startMs) / 250 / 1000) * 1000)
   const { startMs, endMs } = shown
   // The marks of a long range are not loaded with every refresh
@@ -26,45 +27,43 @@ const placeLabels = ['job', 'instance', 'namespace', 'cluster'] as const
 
 export type PanelMarks = Readonly<{
   marks: readonly Mark[]
-  /** There are too many to distinguish: only their number is shown. */ count: number
+  /** Set if there are too many marks to distinguish: then only their number is shown. */
+  count: number
 }>
 
 /** The marks for the jobs, instances, namespaces and clusters in the expressions of a panel. */
 export function marksFor(marks: PageMarks, requests: readonly PanelRequest[], kind: PanelKind): PanelMarks {
   if (kind !== 'graph' || marks.length === 0) return none
+
   const key = requests.map(({ expr }) => expr).join('\0')
   const before = known.get(key)
   if (before?.of === marks) return before.own
-  const wanted = placeLabels.flatMap((label) => {
-    const values = Array.from(key.matchAll(new RegExp(`\\b${label}\\s*=~?\\s*"([^"]+)"`, 'g')), ([, value]) => value!)
-    if (values.length === 0 || values.some((value) => /^\.[*+]$/.test(value))) return []
-    return [
-      {
-        label,
-        values: new Set(
-          values.flatMap((value) =>
-            value
-              .replace(/^\(|\)$/g, '')
-              .replaceAll('\\\\', '')
-              .split('|'),
-          ),
-        ),
-      },
-    ]
-  })
-  const found =
-    wanted.length === 0
-      ? []
-      : marks.filter(({ labels }) => wanted.every(({ label, values }) => values.has(labels[label] ?? '')))
-  const own =
-    found.length === 0
-      ? none
-      : found.length > marksMax
-        ? { marks: none.marks, count: found.length }
-        : { marks: found, count: 0 }
+
+  const own = matchingMarks(marks, key)
   if (known.size > 1000) known.clear()
   known.set(key, { of: marks, own })
   return own
+}
+
+function matchingMarks(marks: PageMarks, expressions: string): PanelMarks {
+  const wanted = placeLabels
+    .map((label) => ({ label, values: selectedValues(label, expressions) }))
+    .filter(({ values }) => values.size > 0)
+  if (wanted.length === 0) return none
+
+  const found = marks.filter(({ labels }) => wanted.every(({ label, values }) => values.has(labels[label] ?? '')))
+  if (found.length === 0) return none
+  return found.length > marksMax ? { marks: none.marks, count: found.length } : { marks: found, count: 0 }
+}
+
+/** The values in matchers such as `job="a"` and `job=~"(a|b)"`. Empty if the label is not restricted. */
+function selectedValues(label: string, expressions: string): ReadonlySet<string> {
+  const matcher = new RegExp(`\\b${label}\\s*=~?\\s*"([^"]+)"`, 'g')
+  const patterns = Array.from(expressions.matchAll(matcher), ([, pattern]) => pattern!)
+  if (patterns.includes('.*') || patterns.includes('.+')) return new Set()
+
+  const unescaped = patterns.map((pattern) => pattern.replace(/^\(|\)$/g, '').replaceAll('\\\\', ''))
+  return new Set(unescaped.flatMap((pattern) => pattern.split('|')))
 }
 
 const none: PanelMarks = { marks: [], count: 0 }

@@ -8,7 +8,8 @@ import { commonLabels, countText, valueCounts, type LabelSet } from '../../text.
 /** `fate` is `acknowledged`, `silenced`, `inhibited` or `muted` if notifications are suppressed. */
 export type Row = Readonly<{
   alert: AlertData
-  /** Its rule's expression. */ expr: string
+  /** Its rule's expression. */
+  expr: string
   sent: SentAlert | undefined
   fate: Fate | 'acknowledged'
   /** When it entered its state: for a firing alert, without the time for which it was pending. */
@@ -26,30 +27,43 @@ export function rowsOf(
 ): readonly Row[] {
   const find = finderOf(sent)
   const incidentOf = finderOf(incidents.filter(({ source }) => source === 'rule'))
+
   return rules
     .flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []).map((alert) => ({ alert, rule })) : []))
     .map(({ alert, rule }) => {
       const own = find(alert.labels)
-      const fate: Row['fate'] = own === undefined ? 'active' : isAcknowledged(own) ? 'acknowledged' : fateOf(own)
-      const rank = rankOf(alert.labels)
-      const place = (fate === 'active' ? 0 : 40) + (rank === 5 ? 20 : 0) + (alert.state === 'firing' ? 0 : 10) + rank
+      let fate: Row['fate'] = 'active'
+      if (own !== undefined) fate = isAcknowledged(own) ? 'acknowledged' : fateOf(own)
+
       // Incidents are loaded separately, so that of a new alert may still be missing
       const incident = incidentOf(alert.labels)
       const activeMs = incident?.state === 'pending' ? incident.startMs : Date.parse(alert.activeAt)
       const firedMs =
         incident?.firedMs ?? (own === undefined ? activeMs + rule.duration * 1000 : Date.parse(own.startsAt))
+
       const quotesValue = /\$value|\.Value/.test(summaryTextOf(rule.annotations))
       return {
         alert,
         expr: rule.query,
         sent: own,
         fate,
-        place,
+        place: placeOf(alert, fate),
         sinceMs: alert.state === 'firing' ? firedMs : activeMs,
         quotesValue,
       }
     })
     .sort((a, b) => a.place - b.place || b.sinceMs - a.sinceMs)
+}
+
+const harmlessRank = 5
+
+/** The key by which rows are sorted. Each term outweighs all later ones. */
+function placeOf(alert: AlertData, fate: Row['fate']): number {
+  const rank = rankOf(alert.labels)
+  const suppressed = fate === 'active' ? 0 : 40
+  const harmless = rank === harmlessRank ? 20 : 0
+  const pending = alert.state === 'firing' ? 0 : 10
+  return suppressed + harmless + pending + rank
 }
 
 /** The API writes infinity as `+Inf`. */
@@ -93,12 +107,14 @@ export function spreadOf(
 export function spreadText(all: readonly LabelSet[]): string {
   const [name] = spreadOf(all).differing[0] ?? []
   if (name === undefined) return ''
+
   // Shorter values come first, so that `db-2` is before `db-10`
   const values = [...new Set(all.flatMap((labels) => labels[name] ?? []))].sort(
     (a, b) => a.length - b.length || (a < b ? -1 : 1),
   )
   const shown = values.slice(0, apartMax).map((value) => (value.length > 40 ? `${value.slice(0, 40)}…` : value))
-  return `${name}: ${shown.join(', ')}${values.length > apartMax ? ` and ${countText(values.length - apartMax)} more` : ''}`
+  const more = values.length > apartMax ? ` and ${countText(values.length - apartMax)} more` : ''
+  return `${name}: ${shown.join(', ')}${more}`
 }
 
 /** The number of alerts with the same name and the same value of a label, including this one. */
