@@ -1,7 +1,7 @@
 // Dispatches a storage worker's requests to their handlers, and sends the responses. Requests that arrive while another
 // one runs are queued, and one starts per turn of the event loop. A long request pauses for them and for records
 // (tasks.ts).
-import { PromhiveError } from '../../src/base/errors.ts'
+import { PromhiveError, queryFailureDetail } from '../../src/base/errors.ts'
 import { hiveShardsMax } from '../../protocols/bus/shard-numbers.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { WorkerPorts, WorkerResponse, RequestContext, RequestHandler } from '../../src/storage/worker/state.ts'
@@ -13,7 +13,6 @@ import type { ThreadMemory } from '../../src/base/query-memory/account.ts'
 import type { BlockDamage } from '../../src/storage/worker/repair/block-damage.ts'
 import type { HintedRecords } from '../../src/storage/worker/hints/hinted-records.ts'
 import { lossesOf, spansOf } from '../../src/storage/shared/losses.ts'
-import { queryFailureDetail } from '../../src/model/query-failure.ts'
 
 export type WorkerRequest = Extract<ToWorker, { kind: 'request' }>
 

@@ -2,7 +2,13 @@
 // is down, such as parts of queries and the files of replicas. Requests and responses are msgpack, with columns in
 // binary. Nodes of different versions work together, so the names of kinds and fields must not change.
 // peer-responses.ts has the response to each kind.
-import { messageOf, PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
+import {
+  messageOf,
+  PromhiveError,
+  queryFailureDetail,
+  type ErrorCode,
+  type QueryFailure,
+} from '../../src/base/errors.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 import type { StatePart } from '../alertmanager/cluster.ts'
 import { msgpackCodec } from '../msgpack.ts'
@@ -10,7 +16,6 @@ import type { Loss, RepairRequest, TimeSpan } from './repair-messages.ts'
 import type { VerificationAction } from '../http/verification-responses.ts'
 import type { HiddenAppends } from './append-report.ts'
 import type { BatchDeletion, DeletionRequest } from './batch-parts.ts'
-import { queryFailureDetail, type QueryFailureDetail } from '../../src/model/query-failure.ts'
 import { olderFailureDetail } from './older-failures.ts'
 
 /** Relative to the node's route prefix. */
@@ -279,8 +284,8 @@ export type PeerFailure = Readonly<{
   message: string
   isWaitingForMemory?: boolean
   losses?: unknown
-}> &
-  QueryFailureDetail
+  queryFailure?: QueryFailure
+}>
 
 export function encodeFailure(thrown: unknown): Uint8Array {
   const code = thrown instanceof PromhiveError ? thrown.code : 'INTERNAL'

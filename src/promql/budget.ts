@@ -1,7 +1,6 @@
 // Limits the samples, the memory and the time of a query, and notices when it is cancelled.
-import { PromhiveError } from '../base/errors.ts'
+import { PromhiveError, type QueryFailure } from '../base/errors.ts'
 import type { MemoryAccount } from '../base/query-memory/account.ts'
-import type { QueryFailure } from '../model/query-failure.ts'
 
 export type BudgetOptions = Readonly<{
   /** --query.max-samples: samples in memory at the same time. */

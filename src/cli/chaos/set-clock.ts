@@ -6,7 +6,8 @@ import { join } from 'node:path'
 const readEveryMs = 100
 const programOf = (file: string): string => `const { readFileSync } = require('node:fs')
 const now = Date.now
-let [byMs, readMs] = [0, 0]
+let byMs = 0
+let readMs = 0
 Date.now = () => {
   const realMs = now()
   if (Math.abs(realMs - readMs) > ${readEveryMs}) {

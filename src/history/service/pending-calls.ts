@@ -1,7 +1,6 @@
 // Matches replies from another thread to the calls that wait for them.
-import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { messageOf, PromhiveError, queryFailureDetail } from '../../base/errors.ts'
 import type { Reply } from './protocol.ts'
-import { queryFailureDetail } from '../../model/query-failure.ts'
 
 export class PendingCalls {
   readonly #calls = new Map<number, PromiseWithResolvers<unknown>>()
