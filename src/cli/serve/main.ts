@@ -38,9 +38,13 @@ import { tuneHeap } from './heap.ts'
 
 /** Features that `serve` supports; then features of Prometheus that need no switch here. */
 const actedOnFeatures: ReadonlySet<FeatureName> = new Set<FeatureName>([
-  'auto-recording-metadata', 'auto-reload-config', 'concurrent-rule-eval', 'created-timestamp-zero-ingestion', 'exemplar-storage', 'extra-scrape-metrics', 'histograms-st-encoding', 'st-storage', 'st-synthesis', 'metadata-default-time-range', 'metadata-relabeling',
-  'native-histograms', 'ooo-native-histograms', 'openmetrics2', 'otlp-deltatocumulative', 'otlp-native-delta-ingestion', 'promql-binop-fill-modifiers', 'promql-delayed-name-removal', 'promql-duration-expr',
-  'promql-experimental-functions', 'promql-extended-range-selectors', 'promql-native-histograms-as-classic', 'promql-per-step-stats', 'promql-unquoted-utf8-names', 'query-cost', 'search-api', 'type-and-unit-labels', 'use-start-timestamps', 'xor2-encoding', 'zstd-scrape',
+  'auto-recording-metadata', 'auto-reload-config', 'concurrent-rule-eval', 'created-timestamp-zero-ingestion',
+  'exemplar-storage', 'extra-scrape-metrics', 'histograms-st-encoding', 'st-storage', 'st-synthesis',
+  'metadata-default-time-range', 'metadata-relabeling', 'native-histograms', 'ooo-native-histograms', 'openmetrics2',
+  'otlp-deltatocumulative', 'otlp-native-delta-ingestion', 'promql-binop-fill-modifiers', 'promql-delayed-name-removal',
+  'promql-duration-expr', 'promql-experimental-functions', 'promql-extended-range-selectors',
+  'promql-native-histograms-as-classic', 'promql-per-step-stats', 'promql-unquoted-utf8-names', 'query-cost',
+  'search-api', 'type-and-unit-labels', 'use-start-timestamps', 'xor2-encoding', 'zstd-scrape',
 ]) // prettier-ignore
 const needlessFeatures: ReadonlySet<FeatureName> = new Set<FeatureName>([
   'delayed-compaction', 'fast-startup', 'memory-snapshot-on-shutdown', 'use-uncached-io', 'old-ui',

@@ -145,7 +145,8 @@ export const alertmanagerFlagTable = flagTable({
 export type AlertmanagerFlags = FlagValues<typeof alertmanagerFlagTable>
 
 const features = [
-  'alert-names-in-metrics', 'receiver-name-in-metrics', 'group-key-in-metrics', 'classic-mode', 'utf8-strict-mode', 'auto-gomemlimit', 'event-recorder', 'muted-alerts-in-nflog',
+  'alert-names-in-metrics', 'receiver-name-in-metrics', 'group-key-in-metrics', 'classic-mode', 'utf8-strict-mode',
+  'auto-gomemlimit', 'event-recorder', 'muted-alerts-in-nflog',
 ] as const // prettier-ignore
 export type AlertmanagerFeature = (typeof features)[number]
 
