@@ -91,6 +91,10 @@ export class HintSender {
     return [...membership.table.rows.keys()].filter((shard) => !spool.isSettled(shard))
   }
 
+  #spooledShardsOf(node: NodeId): number[] {
+    return this.#spooledShards().filter((shard) => this.#holders(shard).includes(node))
+  }
+
   #poll(): void {
     const shards = this.#spooledShards()
     for (const node of new Set(shards.flatMap((shard) => this.#holders(shard)))) void this.#deliverTo(node)
@@ -123,9 +127,7 @@ export class HintSender {
       recipient.next = null
       for (let tries = 1; tries <= triesMax && !this.#stopped; tries++) {
         try {
-          // Reading megabytes of the spool for each attempt would keep this node busy for as long as the other one is
-          // dead
-          if (recipient.state === 'unresponsive') await this.#request(node, { kind: 'early', records: [], after: [] })
+          if (recipient.state === 'unresponsive') await this.#probe(node)
           const skipped = new Set<ShardId>()
           const behind = new Set<ShardId>()
           while (!this.#stopped && (await this.#sendSome(node, recipient.delivered, skipped, behind)))
@@ -144,6 +146,16 @@ export class HintSender {
   }
 
   /**
+   * Throws unless the node's storage workers respond. Otherwise each attempt would read megabytes of the spool for a
+   * dead node, or add them to the queue of a worker that is still busy with the last attempt.
+   */
+  async #probe(node: NodeId): Promise<void> {
+    // Only a request that names a record of a shard reaches its worker. Any record will do
+    const after = this.#spooledShardsOf(node).map((shard) => ({ shard, publisher: 0, sequence: 0 }))
+    await this.#request(node, { kind: 'early', records: [], after })
+  }
+
+  /**
    * Sends a node one request with records that it does not have yet. Returns whether another request should follow at
    * once.
    * @param skipped collects the shards of which the node has no replica, so that their records do not fill the
@@ -159,7 +171,7 @@ export class HintSender {
     behind: Set<ShardId>,
   ): Promise<boolean> {
     const { spool, membership, clock } = this.#deps
-    const shards = this.#spooledShards().filter((shard) => this.#holders(shard).includes(node) && !skipped.has(shard))
+    const shards = this.#spooledShardsOf(node).filter((shard) => !skipped.has(shard))
     if (shards.length === 0) return false
     const records: HintRequest['records'][number][] = []
     const after: SpooledId[] = []

@@ -1,23 +1,27 @@
 // Makes the readers of logs wait while a storage worker is behind.
 //
-// A worker applies all records in its port before it continues a query. If readers refilled the port at once, rules
-// would not finish until a backlog of days was applied. So while a query is running, readers wait until the worker has
-// applied what it had, and then a little longer.
+// A worker applies all records in its port before it begins or continues a request. If readers refilled the port at
+// once, rules would not finish until a backlog of days was applied. So while a request is pending, readers wait until
+// the worker has applied what it had, and then a little longer.
 import type { Clock, Timer } from '../../ports/clock.ts'
 
 /** Reading a log is much faster than applying it. Without this limit, a whole backlog would wait in the port. */
 export const unappliedBytesMax = 8 << 20
-/** The time that queries get, relative to the time that the records before them took. */
-const queryShare = 0.5
-const queryMsMax = 2_000
+/** A slow worker gets only the records that it applies in this time, because each request has to wait for them. */
+const unappliedMsMax = 500
+const unappliedBytesMaxLeast = 256 << 10
+/** The time that requests get, relative to the time that the records before them took. */
+const requestShare = 0.5
+const requestMsMax = 2_000
 
 /** One wait of the readers. */
 type Wait = {
   readonly ended: PromiseWithResolvers<void>
   readonly startMs: number
-  /** What is left of the records that the worker had at the start. */
-  bytesLeft: number
-  /** Ends the time for queries. */
+  /** The size of the records that the worker had at the start. */
+  readonly startBytes: number
+  appliedBytes: number
+  /** Ends the time for requests. */
   timer: Timer | null
 }
 
@@ -25,20 +29,27 @@ export class RecordBacklog {
   readonly #clock: Clock
   /** The size of the records that the worker has been sent, and has yet to apply. */
   #unappliedBytes = 0
-  #queries = 0
+  #bytesMax = unappliedBytesMax
+  #requests = 0
   #wait: Wait | null = null
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
+  /** The limit on unapplied records. It follows the worker's speed during the last wait. */
+  get bytesMax(): number {
+    return this.#bytesMax
+  }
+
   /** Resolves when the worker can take more records. */
   room(): Promise<void> {
-    if (this.#unappliedBytes > unappliedBytesMax)
+    if (this.#unappliedBytes > this.#bytesMax)
       this.#wait ??= {
         ended: Promise.withResolvers(),
         startMs: this.#clock.monotonicMs(),
-        bytesLeft: this.#unappliedBytes,
+        startBytes: this.#unappliedBytes,
+        appliedBytes: 0,
         timer: null,
       }
     return this.#wait?.ended.promise ?? Promise.resolve()
@@ -50,16 +61,25 @@ export class RecordBacklog {
 
   applied(bytes: number): void {
     this.#unappliedBytes -= bytes
-    if (this.#wait !== null) this.#wait.bytesLeft -= bytes
-    this.#checkWait()
+    const wait = this.#wait
+    if (wait === null || wait.timer !== null || bytes === 0) return
+
+    wait.appliedBytes += bytes
+    const waitedMs = this.#clock.monotonicMs() - wait.startMs
+    const bytesInTime = (wait.appliedBytes / waitedMs) * unappliedMsMax
+    this.#bytesMax = Math.max(unappliedBytesMaxLeast, Math.min(unappliedBytesMax, bytesInTime))
+
+    if (this.#isReady) this.#endWait()
+    else if (wait.appliedBytes >= wait.startBytes)
+      wait.timer = this.#clock.after(Math.min(requestMsMax, waitedMs * requestShare), () => this.#endWait())
   }
 
-  /** Notes that the worker has been sent a query. Returns the function to call when it has responded. */
-  beginQuery(): () => void {
-    this.#queries++
+  /** Notes that the worker has been sent a request. Returns the function to call when it has responded. */
+  beginRequest(): () => void {
+    this.#requests++
     return () => {
-      this.#queries--
-      this.#checkWait()
+      this.#requests--
+      if (this.#isReady) this.#endWait()
     }
   }
 
@@ -69,14 +89,8 @@ export class RecordBacklog {
     this.#endWait()
   }
 
-  #checkWait(): void {
-    const wait = this.#wait
-    if (wait === null || this.#unappliedBytes > unappliedBytesMax) return
-    if (this.#queries === 0) return this.#endWait()
-    if (wait.bytesLeft > 0) return
-
-    const recordsMs = this.#clock.monotonicMs() - wait.startMs
-    wait.timer ??= this.#clock.after(Math.min(queryMsMax, recordsMs * queryShare), () => this.#endWait())
+  get #isReady(): boolean {
+    return this.#requests === 0 && this.#unappliedBytes <= this.#bytesMax
   }
 
   #endWait(): void {

@@ -63,7 +63,7 @@ export class WorkerOutbox {
     if (records === undefined) this.#waiting.set(record.shard, [record])
     else records.push(record)
     this.#waitingBytes += record.bytes.length
-    if (this.#waitingBytes > waitBytesMax) this.sendAllDeferred()
+    if (this.#waitingBytes > Math.min(waitBytesMax, this.backlog.bytesMax)) this.sendAllDeferred()
   }
 
   /** The offset of a shard's newest deferred record; undefined if there is none. */

@@ -555,14 +555,14 @@ export class StorageWorkers {
         transfer,
       ),
     )
+    const endRequest = running.outbox.backlog.beginRequest()
+    response.then(endRequest, endRequest)
     if (reservation !== null) {
       // the worker charges the reservation until it responds, even if the query has failed elsewhere
       const release = reservation.retain()
       const endTask = this.load.begin(worker, 'query')
-      const endQuery = running.outbox.backlog.beginQuery()
       const end = (): void => {
         endTask()
-        endQuery()
         release()
       }
       response.then(end, end)

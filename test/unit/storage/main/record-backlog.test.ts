@@ -8,7 +8,7 @@ function behindRecords(bytes) {
   const clock = simulatedClock()
   const backlog = new RecordBacklog(clock)
   backlog.sent(bytes)
-  const endQuery = backlog.beginQuery()
+  const endQuery = backlog.beginRequest()
 
   let hasRoom = false
   void backlog.room().then(() => (hasRoom = true))
@@ -43,4 +43,15 @@ it.each([
 
   expect(await hasRoomAfter(queryMs - 1)).toBe(false)
   expect(await hasRoomAfter(1)).toBe(true)
+})
+
+it.each([
+  { name: 'a quick worker keeps the full limit', recordsMs: 900, bytesMax: unappliedBytesMax },
+  { name: 'a slow worker gets the records of half a second', recordsMs: 8_000, bytesMax: 1 << 20 },
+  { name: 'a worker that was frozen still gets some records', recordsMs: 600_000, bytesMax: 256 << 10 },
+])('$name', async ({ recordsMs, bytesMax }) => {
+  const { backlog, hasRoomAfter } = behindRecords(16 << 20)
+  await hasRoomAfter(recordsMs)
+  backlog.applied(16 << 20)
+  expect(backlog.bytesMax).toBeCloseTo(bytesMax)
 })
