@@ -1,7 +1,7 @@
 // Bucket boundaries of native histograms.
 //
-//   exponential schema s in −4 … 8: bucket i is (base^(i−1), base^i] with base = 2^(2^−s); the boundary of i is 2^(i /
-//   2^s)
+//   exponential schema s in −4 … 8: bucket i is (base^(i−1), base^i] with base = 2^(2^−s);
+//     the boundary of i is 2^(i / 2^s)
 //   custom buckets (schema −53):    bucket i is (bounds[i−1], bounds[i]], the first from −Inf, the last to +Inf
 //
 // Source: prometheus model/histogram/generic.go. The fractions of schema 8 are computed once with big integers; lower

@@ -1,8 +1,8 @@
 // A target and a remote-write sender invent series without end, while twenty clients send the heaviest queries, and
 // careless rules make alerts. A watchdog kills every process that exceeds the memory limit. Needs Linux, and a build.
 //
-//   BENCH=1 OVERLOAD_SHAPE=node|hive|prometheus OVERLOAD_MIB=500 OVERLOAD_SECONDS=600 npx vitest run
-//   test/bench/overload.test.ts
+//   BENCH=1 OVERLOAD_SHAPE=node|hive|prometheus OVERLOAD_MIB=500 OVERLOAD_SECONDS=600 \
+//     npx vitest run test/bench/overload.test.ts
 //
 // OVERLOAD_PROMETHEUS names the program of the shape `prometheus`, whose figures are printed but not checked.
 // OVERLOAD_WORKERS sets --storage.workers.

@@ -92,8 +92,8 @@ function unzippedProfile(body: Uint8Array): Uint8Array {
 
 /**
  * One file of a tar archive (POSIX ustar): a header of 512 bytes, the bytes, zeros up to a multiple of 512.
- *   name <100b> | mode uid gid <8b each> | size mtime <12b each> | checksum <8b> | type <1b> | link <100b> | "ustar\0"
- *   "00" …
+ *   name <100b> | mode uid gid <8b each> | size mtime <12b each> | checksum <8b> | type <1b> | link <100b> |
+ *   "ustar\0" "00" …
  */
 function tarEntry(name: string, bytes: Uint8Array): Uint8Array[] {
   const header = new Uint8Array(512)

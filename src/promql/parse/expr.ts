@@ -1,7 +1,7 @@
 // The grammar of expressions: binary operators by precedence, signs, modifiers, calls, aggregations, literals.
 //
-//   or < and unless < == != < <= > >= </ >/ < + - < * / % atan2 bitand bitor bitxor < ^ (from the right) < what follows
-//   an expression: [ ] offset @ anchored smoothed
+//   or < and unless < == != < <= > >= </ >/ < + - < * / % atan2 bitand bitor bitxor < ^ (from the right)
+//   < what follows an expression: [ ] offset @ anchored smoothed
 //   A sign binds like *, so that -2^2 is -(2^2).
 
 import { quote } from '../../model/labels.ts'

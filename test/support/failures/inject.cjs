@@ -4,7 +4,7 @@
 //   services     names by port
 //   calls        a file to which each different call is appended, with its stack; or
 //   fail, marker calls that fail. The first thread to reach one creates the directory ‹marker›‹id›, so that it fails
-//   once
+//                once
 const fs = require('node:fs')
 const { Socket } = require('node:net')
 const { kindOfPath, systemError } = require('./system-errors.cjs')
