@@ -35,7 +35,7 @@ export type PollResult = Readonly<{
 }>
 
 /** A replica that lacks more records of its log would keep a query waiting. */
-const farBehindRecords = 200
+export const farBehindRecords = 200
 
 export class HiveView {
   readonly acceptsGaps: boolean

@@ -15,6 +15,7 @@ import type { HintedRecord, RecordId } from '../../storage/shared/operations.ts'
 import type { AppendOutcome, Log, LogRecord } from '../../../cluster/ports.ts'
 import { busyPollMs, logAfterMs, recentMs, replyMs, retryMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
+import { farBehindRecords } from '../reading/hive-view.ts'
 
 export type SpoolDependencies = Readonly<{
   /** The spool, on this node's disk. */
@@ -30,8 +31,8 @@ export type SpoolDependencies = Readonly<{
    * this.
    */
   show: (shard: ShardId) => Promise<void>
-  /** Whether this node's replica has received records that it has yet to apply. Acks come only from the leader. */
-  isApplying?: (shard: ShardId) => boolean
+  /** The last offset that this node's replica has applied; null if it has none. Acks come only from the leader. */
+  appliedHere?: (shard: ShardId) => Offset | null
   clock: Clock
   logger: Logger
 }>
@@ -343,7 +344,7 @@ export class Spool {
         // `again` was called meanwhile, so start over with the first unapplied record.
         if (position.generation !== generation) break
         this.#accepted(shard, offset, taken!)
-        if (offset % recordsPerPause === 0 && this.hasBacklog) await this.#waitForReplicas(shard)
+        if (offset % recordsPerPause === 0 && this.hasBacklog) await this.#waitForReplicas(shard, taken!)
       }
     }
   }
@@ -352,18 +353,29 @@ export class Spool {
    * NATS takes a backlog faster than replicas apply it. A storage worker runs no query while it has records to apply,
    * so rules would stop for minutes. Sending therefore waits until the replicas have caught up, and then leaves them
    * some time.
+   * @param offset of the last sent record in the shared log. Later records do not count, because other writers may
+   * never pause.
    */
-  async #waitForReplicas(shard: ShardId): Promise<void> {
-    const { clock, isApplying } = this.#deps
+  async #waitForReplicas(shard: ShardId, offset: Offset): Promise<void> {
+    const { clock } = this.#deps
     const position = this.#of(shard)
     const startMs = clock.monotonicMs()
     const waitedMs = (): number => clock.monotonicMs() - startMs
     // If even earlier records have no ack, no replica may be running
     const waitMsMax = position.taken.length > recordsPerPause ? replyMs : applyMsMax
-    const isBusy = (): boolean => position.taken.length > 0 || isApplying?.(shard) === true
+    const isBusy = (): boolean => position.taken.length > 0 || this.#isApplyingHere(shard, offset)
 
     while (isBusy() && !this.#stopped && waitedMs() < waitMsMax) await clock.sleep(busyPollMs)
     if (!isBusy()) await clock.sleep(waitedMs() * idleShare)
+  }
+
+  /**
+   * This node's replica may be the only one with all hints, so it must stay readable. One that is already far behind,
+   * as after a partition, is not read, and is not waited for.
+   */
+  #isApplyingHere(shard: ShardId, offset: Offset): boolean {
+    const behind = offset - (this.#deps.appliedHere?.(shard) ?? offset)
+    return behind > 0 && behind <= farBehindRecords
   }
 
   async close(): Promise<void> {

@@ -21,7 +21,7 @@ export type HiveLogDependencies = Readonly<{
   status: LogStatus
   /** The first offset of each shard's current log. */
   logStarts: readonly Offset[]
-  spool: Pick<SpoolDependencies, 'log' | 'bytes' | 'bytesMax' | 'show' | 'isApplying'>
+  spool: Pick<SpoolDependencies, 'log' | 'bytes' | 'bytesMax' | 'show' | 'appliedHere'>
   series: SpooledSeries
   received: ReceivedRecords
   clock: Clock

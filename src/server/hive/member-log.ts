@@ -28,7 +28,7 @@ export function isAlone({ ready }: TableRow, node: NodeId): boolean {
 export async function openMemberLog(
   deps: MemberStorageDependencies,
   status: LogStatus,
-  replicas: Pick<SpoolDependencies, 'show' | 'isApplying'>,
+  replicas: Pick<SpoolDependencies, 'show' | 'appliedHere'>,
 ): Promise<LocalRecords> {
   const { log, disk, dataDirectory, logger, membership, clock } = deps
   const results = await Promise.allSettled(

@@ -171,17 +171,17 @@ export class MemberStorage implements HivePart {
   async openLog(): Promise<HiveLog> {
     this.#records = await openMemberLog(this.#deps, this.#logStatus, {
       show: (shard) => this.#parts?.hints.send(shard) ?? Promise.resolve(),
-      isApplying: (shard) => this.#isApplying(shard),
+      appliedHere: (shard) => this.#appliedHere(shard),
     })
     return this.#log
   }
 
-  #isApplying(shard: ShardId): boolean {
+  #appliedHere(shard: ShardId): Offset | null {
     const workers = this.#workers
-    if (workers === null || !workers.holds(shard) || !workers.isFollowing(shard)) return false
+    if (workers === null || !workers.holds(shard) || !workers.isFollowing(shard)) return null
     // A follower would hold its records back, to apply them in a batch
     workers.sendDeferred([shard])
-    return workers.appliedTo(shard) < workers.receivedTo(shard)
+    return workers.appliedTo(shard)
   }
 
   publisher(newest: number, hasEnded: boolean): number {

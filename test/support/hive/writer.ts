@@ -20,6 +20,7 @@ export async function openHiveLog({
   shards = 1,
   logger = silentLogger,
   disk = simulatedDisk(seededRng(1)),
+  appliedHere = () => null,
 }) {
   /** Tests set these to make writes to the spool, or to the file of its series, slow or fail. */
   const faults = { spoolMs: 0, seriesMs: 0, isFull: false }
@@ -38,7 +39,7 @@ export async function openHiveLog({
   const logStarts = Array(shards).fill(1)
   await series.load([...logStarts.keys()], logger)
   const received = new ReceivedRecords({ disk, directory: '/received', clock, logger })
-  const spool = { log: spoolLog, bytes: () => 0, bytesMax: 1e9, show: async () => {} }
+  const spool = { log: spoolLog, bytes: () => 0, bytesMax: 1e9, show: async () => {}, appliedHere }
   const hiveLog = new HiveLog({
     log,
     status: new LogStatus(log, clock),

@@ -11,7 +11,7 @@ import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { openHiveLog } from '../../support/hive/writer.ts'
 
 /** A writer whose NATS takes records of up to 1,000 bytes. `accepted` has the sizes of those that it has taken. */
-async function writer() {
+async function writer(options = {}) {
   const clock = simulatedClock(1.7e12)
   const nats = {
     isDown: false,
@@ -28,7 +28,7 @@ async function writer() {
     },
   }
   const logger = { ...silentLogger, info: () => {}, warn: vi.fn() }
-  const { hiveLog } = await openHiveLog({ log: nats, clock, logger })
+  const { hiveLog } = await openHiveLog({ log: nats, clock, logger, ...options })
   const { spool } = hiveLog
   let sequence = 0
   const write = async (bytes) => {
@@ -140,6 +140,25 @@ it.each([
   expect(nats.accepted).toHaveLength(sent)
   await clock.advance(25_000)
   expect(nats.accepted).toHaveLength(200)
+})
+
+it.each([
+  { name: 'has applied what was sent', behind: 0, sent: 120 },
+  { name: 'lacks one record', behind: 1, sent: 16 },
+  { name: 'is just near enough to be read', behind: 200, sent: 16 },
+  { name: 'is too far behind to be read', behind: 201, sent: 120 },
+])("sends $sent records of a backlog at once if this node's follower $name", async ({ behind, sent }) => {
+  const { clock, nats, hiveLog, write } = await writer({ appliedHere: () => nats.accepted.length - behind })
+  nats.isDown = true
+  for (let i = 0; i < 120; i++) await write(10)
+
+  nats.isDown = false
+  nats.beforeResponse = (offset) => hiveLog.writer(0).ack(offset)
+  await clock.advance(900)
+  expect(nats.accepted).toHaveLength(sent)
+
+  await clock.advance(11_000)
+  expect(nats.accepted).toHaveLength(120)
 })
 
 it.each([
