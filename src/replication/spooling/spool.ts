@@ -66,6 +66,8 @@ type ShardPosition = {
   taken: { spoolOffset: number; offset: Offset }[]
   /** The highest offset of the shared log that has been acked. An ack may arrive before its record is in `taken`. */
   acked: Offset
+  /** `applied` when sending last paused for the replicas. */
+  appliedAtPause: Offset | null
   /** Incremented by `again`, so that sends and timers that began earlier can tell that sending has started over. */
   generation: number
   /**
@@ -124,6 +126,7 @@ export class Spool {
         coming: 0,
         taken: [],
         acked: 0,
+        appliedAtPause: null,
         generation: 0,
         newest,
       })
@@ -327,6 +330,10 @@ export class Spool {
   async #send(shard: ShardId): Promise<void> {
     const { log, send, clock } = this.#deps
     const position = this.#of(shard)
+    const unsent = (): number => log.end(shard) - position.sent
+    /** Null until NATS accepts a record. */
+    let unsentAtPause: number | null = null
+
     while (this.#waits(shard)) {
       const { generation } = position
       for await (const { offset, bytes, publisher, sequence } of log.read(shard, position.sent + 1)) {
@@ -338,19 +345,28 @@ export class Spool {
           if (outcome.kind === 'ok') taken = outcome.offset
           else {
             this.#why = outcome.kind === 'tooBig' ? whyTooBig(bytes, outcome.bytesMax) : outcome.why
+            unsentAtPause = null
             await clock.sleep(retryMs)
           }
         }
         // `again` was called meanwhile, so start over with the first unapplied record.
-        if (position.generation !== generation) break
+        if (position.generation !== generation) {
+          unsentAtPause = null
+          break
+        }
         this.#accepted(shard, offset, taken!)
-        if (offset % recordsPerPause === 0 && this.hasBacklog) await this.#waitForReplicas(shard, taken!)
+
+        // New records do not count, so that the spool shrinks however long the pauses are
+        unsentAtPause ??= unsent() + 1
+        if (unsentAtPause - unsent() < recordsPerPause) continue
+        unsentAtPause = unsent()
+        if (this.hasBacklog) await this.#waitForReplicas(shard, taken!)
       }
     }
   }
 
   /**
-   * NATS takes a backlog faster than replicas apply it. A storage worker runs no query while it has records to apply,
+   * NATS takes a backlog faster than replicas apply it. A query waits until its replica has applied what was sent,
    * so rules would stop for minutes. Sending therefore waits until the replicas have caught up, and then leaves them
    * some time.
    * @param offset of the last sent record in the shared log. Later records do not count, because other writers may
@@ -360,13 +376,20 @@ export class Spool {
     const { clock } = this.#deps
     const position = this.#of(shard)
     const startMs = clock.monotonicMs()
-    const waitedMs = (): number => clock.monotonicMs() - startMs
-    // If even earlier records have no ack, no replica may be running
-    const waitMsMax = position.taken.length > recordsPerPause ? replyMs : applyMsMax
-    const isBusy = (): boolean => position.taken.length > 0 || this.#isApplyingHere(shard, offset)
+    const appliedBefore = position.applied
 
-    while (isBusy() && !this.#stopped && waitedMs() < waitMsMax) await clock.sleep(busyPollMs)
-    if (!isBusy()) await clock.sleep(waitedMs() * idleShare)
+    const isBusy = (): boolean => {
+      const waitedMs = clock.monotonicMs() - startMs
+      // Without any ack since the last pause began, no replica may be running
+      const ackMsMax = position.applied === position.appliedAtPause ? replyMs : applyMsMax
+      if (position.taken.length > 0 && waitedMs < ackMsMax) return true
+      return this.#isApplyingHere(shard, offset) && waitedMs < applyMsMax
+    }
+    while (isBusy() && !this.#stopped) await clock.sleep(busyPollMs)
+    position.appliedAtPause = appliedBefore
+
+    const waitedMs = clock.monotonicMs() - startMs
+    if (position.taken.length === 0 && waitedMs < applyMsMax) await clock.sleep(waitedMs * idleShare)
   }
 
   /**

@@ -23,10 +23,13 @@ const cutRetryMs = 60_000
 /** If the head spans more windows than this, the cut is finished synchronously, to limit memory. */
 const windowsBehindMax = 4
 /**
- * A backlog of days is cut in portions, even if it fits into memory, because finishing one large cut would hold up
- * rules. At 15 s, these chunks of a series are about four hours.
+ * A backlog of days is cut in portions of this many chunks, even if it fits into memory, because finishing one large
+ * cut would hold up rules. At 15 s, a portion is about four hours.
  */
-const lateChunksMax = { perSeries: 32, least: 500_000 }
+const latePortion = { chunksPerSeries: 32, chunksLeast: 250_000 }
+/** Once this much of the next portion has arrived, each record gives the running cut time: 50 ms for a whole one. */
+const hurryFromPortions = 0.25
+const lateCutMsPerRecord = 50
 const cutJobs = ['cut', 'stale cut', 'late cut']
 
 export type HeadCutsDependencies = Readonly<{
@@ -166,15 +169,24 @@ export class HeadCuts {
     jobs.finish(name)
   }
 
-  /** Writes late samples to blocks at half of their limit of memory or chunks, and synchronously at the limit. */
+  /**
+   * Writes late samples to blocks when they fill a portion or half of their memory, and synchronously when they take
+   * all of that memory.
+   */
   limitLateSamples(shard: Shard): void {
     const { jobs, deletions } = this.#deps
     const late = shard.head.outOfOrder
-    const chunksMax = Math.max(lateChunksMax.least, lateChunksMax.perSeries * late.size)
-    const used = Math.max(late.bytesOf(shard.id) / shard.limiter.lateBytesMax, late.newChunksOf(shard.id) / chunksMax)
-    if (used < 0.5 || this.#hasJustFailed(shard) || deletions.areAhead(shard.id, shard.applied)) return
-    jobs.start(`late cut ${shard.id}`, this.#lateSteps(shard), { urgent: true })
-    if (used >= 1) jobs.finish(`late cut ${shard.id}`)
+    const memoryUsed = late.bytesOf(shard.id) / shard.limiter.lateBytesMax
+    const portionChunks = Math.max(latePortion.chunksLeast, latePortion.chunksPerSeries * late.size)
+    const portions = late.newChunksOf(shard.id) / portionChunks
+    if (memoryUsed < 0.5 && portions < hurryFromPortions) return
+    if (this.#hasJustFailed(shard) || deletions.areAhead(shard.id, shard.applied)) return
+
+    const name = `late cut ${shard.id}`
+    // Records leave a background job hardly any time while they have a backlog
+    if (portions >= hurryFromPortions) jobs.advance(name, portions * lateCutMsPerRecord)
+    if (memoryUsed >= 0.5 || portions >= 1) jobs.start(name, this.#lateSteps(shard), { urgent: true })
+    if (memoryUsed >= 1) jobs.finish(name)
   }
 
   *#lateSteps(shard: Shard): Steps {

@@ -68,6 +68,15 @@ export class WorkerJobs {
     }
   }
 
+  /** Like `finish`, but stops after this time. A job that waits for the disk is left alone. */
+  advance(name: string, forMs: number): void {
+    const job = this.#jobs.find((one) => one.name === name)
+    if (job === undefined) return
+    const untilMs = this.#clock.monotonicMs() + forMs
+    while (this.#jobs.includes(job) && !job.waiting && this.#clock.monotonicMs() < untilMs)
+      if (job.steps.next().done === true) this.#end(job)
+  }
+
   /** Cancels all jobs, and removes incomplete results. */
   stop(): void {
     const jobs = this.#jobs

@@ -161,6 +161,24 @@ it.each([
   expect(nats.accepted).toHaveLength(120)
 })
 
+it('does not run ahead of a slow leader, but sends more than arrives', async () => {
+  const { clock, nats, hiveLog, write } = await writer()
+  nats.isDown = true
+  for (let i = 0; i < 300; i++) await write(10)
+
+  nats.isDown = false
+  for (let second = 1; second <= 35; second++) {
+    await clock.advance(1_000)
+    hiveLog.writer(0).ack(second)
+  }
+  expect(nats.accepted).toHaveLength(4 * 16)
+
+  const unsent = hiveLog.spool.records
+  for (let i = 0; i < 50; i++) await write(10)
+  await clock.advance(10_000)
+  expect(hiveLog.spool.records).toBeLessThan(unsent)
+})
+
 it.each([
   { waitedDays: 1, windowDays: 7 },
   { waitedDays: 30, windowDays: 31 },

@@ -150,15 +150,15 @@ it.each([
 })
 
 it.each([
-  { name: 'stay below half of the limit', chunks: 249_999, atOnce: [], later: [] },
-  { name: 'are cut in the background from half of the limit on', chunks: 250_000, atOnce: [], later: [1] },
-  { name: 'are cut at once at the limit', chunks: 500_000, atOnce: [1], later: [1] },
-])('late chunks that fit into memory $name', async ({ chunks, atOnce, later }) => {
+  { name: 'stay while they fill no portion', chunks: 249_999, records: 2, atOnce: [], later: [] },
+  { name: 'are cut in the background when they fill one', chunks: 250_000, records: 1, atOnce: [], later: [1] },
+  { name: 'are cut between records when the next one grows', chunks: 250_000, records: 2, atOnce: [1], later: [1] },
+])('late chunks that fit into memory $name', async ({ chunks, records, atOnce, later }) => {
   const { shard, cuts, runJobs, durable } = start(1)
   applyNext(shard, { samples: [[0, windowMs - 1]], lateMs: 1e8 })
   shard.head.outOfOrder.newChunksOf = () => chunks
 
-  cuts.limitLateSamples(shard)
+  for (let record = 0; record < records; record++) cuts.limitLateSamples(shard)
   expect(durable()).toEqual(atOnce)
   await runJobs()
   expect(durable()).toEqual(later)
