@@ -209,6 +209,8 @@ export class LogChanges {
     )
     if (isOver()) return null
     if (isThere && first === replica.log) return replica
+    // Another node has created the stream since `#mayBegin`, so the next poll switches to it.
+    if (isThere && endsAtBase(row, replica)) return undefined
     if (polls < pollsMin) return undefined
     if (isThere && others.positions.some((one) => one.log === first)) {
       renew(shard)

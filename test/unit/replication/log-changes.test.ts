@@ -334,3 +334,14 @@ it('waits for an unresponsive replica from the time at which the table gets the 
     log: { base: 50 },
   })
 })
+
+it('keeps a replica that ends at the base if another node creates the stream during a poll', async () => {
+  // A poll of a learner checks the stream twice, so it appears between the checks of the third poll
+  let checks = 0
+  const log = { refresh: async () => empty, isThere: async () => ++checks >= 6, restart: async () => {} }
+
+  expect(await recover(continued(50), { 3: { position: started } }, { deps: { log } })).toMatchObject({
+    position: started,
+    events: ['begins', 'joined'],
+  })
+})
