@@ -1,9 +1,10 @@
 // `npm run hive`: the nodes that it starts, and what it says where it cannot.
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, expect, it } from 'vitest'
+import { afterEach, expect, it, onTestFinished } from 'vitest'
 import { natsMissing } from '../support/nats/server.ts'
 import { Process, temporaryDirectory, until } from '../support/processes.ts'
+import { launcherOf } from '../support/releases.ts'
 import { node, program, root } from '../support/server.ts'
 
 const { path, remove } = temporaryDirectory()
@@ -65,3 +66,35 @@ it.skipIf(natsMissing !== '')(
   },
   180_000,
 )
+
+it.skipIf(natsMissing !== '').for([
+  { release: '0.6.0', launcher: () => launcherOf('d97f5c85', path) },
+  { release: 'this release', launcher: () => program },
+])(`continues with the directory of $release ${natsMissing}`, { timeout: 400_000 }, async ({ launcher }, { skip }) => {
+  mkdirSync(path, { recursive: true })
+  const former = launcher()
+  if (former === '') skip('this checkout lacks the release')
+
+  async function start(from: string) {
+    const script = new Process('sh', ['-c', 'cd "$0" && exec "$@"', path, node, join(from, '../hive/main.ts')])
+    onTestFinished(async () => void (await script.stop('SIGINT', 60_000)))
+    await expect.poll(() => script.log, { timeout: 120_000 }).toContain('Ctrl-C ends all of them')
+
+    const address = /^node-3 +(http:\S+)/m.exec(script.log)![1]
+    const query = async (text: string) =>
+      (await (await fetch(`${address}/api/v1/query?query=${encodeURIComponent(text)}`)).json()).data.result
+    const scrapedSince = `up == 1 and timestamp(up) > ${Date.now() / 1000}`
+    await expect.poll(() => query(scrapedSince), { timeout: 120_000, interval: 1_000 }).toHaveLength(3)
+    return { script, query }
+  }
+
+  const before = await start(former)
+  const history = `up[1h] @ ${Date.now() / 1000}`
+  const samples = await before.query(history)
+  expect(await before.script.stop('SIGINT', 60_000)).toBe(0)
+
+  const after = await start(program)
+  for (const { metric, values } of samples)
+    expect(await after.query(history)).toContainEqual({ metric, values: expect.arrayContaining(values) })
+  expect(await after.script.stop('SIGINT', 60_000)).toBe(0)
+})

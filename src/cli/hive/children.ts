@@ -52,6 +52,10 @@ export class Child {
     return readFileSync(this.log, 'utf8')
   }
 
+  lastLines(): string {
+    return this.output().trim().split('\n').slice(-5).join('\n')
+  }
+
   /** Asks the program to end, and waits until it has. */
   async end(): Promise<void> {
     if (this.running) this.#process.kill('SIGTERM')

@@ -1,5 +1,5 @@
 // `npm run hive`: starts a hive of three nodes on this machine. Flags behind `--` are passed to every node.
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -7,6 +7,7 @@ import { allAddresses, defaultPeerPort } from '../../../cluster/nats/managed/nod
 import { findNatsServer } from '../../../cluster/nats/managed/program.ts'
 import { isFree } from '../free-port.ts'
 import { Child } from './children.ts'
+import { hasSeparateNats, startSeparateNats, urlOf } from './older-nats-server.ts'
 
 const nodes = 3
 const firstPort = 9090
@@ -35,7 +36,11 @@ const asked = new Promise<string>((resolve) => {
 
 async function main(flags: readonly string[]): Promise<number> {
   mkdirSync(directory, { recursive: true })
-  const hiveFlags = flags.some((flag) => /^--cluster\.nats(=|$)/.test(flag)) ? [] : await managedNatsFlags()
+  const isNatsGiven = flags.some((flag) => /^--cluster\.nats(=|$)/.test(flag))
+  const nats = !isNatsGiven && hasSeparateNats(directory) ? startSeparateNats(directory) : null
+  if (nats !== null) children.push(nats)
+  const hiveFlags = isNatsGiven ? [] : await (nats === null ? managedNatsFlags() : separateNatsFlags(nats))
+
   const ports: number[] = []
   for (let number = 0; number < nodes; number++) ports.push(await freePort((ports.at(-1) ?? firstPort - 1) + 1))
   const configured = flags.some((flag) => flag.startsWith('--config.file'))
@@ -68,20 +73,26 @@ async function main(flags: readonly string[]): Promise<number> {
   console.log('Ctrl-C ends all of them.')
   const why = await Promise.race([
     asked,
-    ...children.map(async (child) => `${child.name} ${await child.ended}; it said in ${child.log}:\n${tail(child)}`),
+    ...children.map(
+      async (child) => `${child.name} ${await child.ended}; it said in ${child.log}:\n${child.lastLines()}`,
+    ),
   ])
   if (why !== '') console.error(why)
-  await Promise.all(children.map((node) => node.end()))
+
+  // Nodes still write to NATS while they end
+  await Promise.all(children.filter((child) => child !== nats).map((node) => node.end()))
+  await nats?.end()
   return why === '' ? 0 : 1
+}
+
+async function separateNatsFlags(nats: Child): Promise<string[][]> {
+  const url = await urlOf(nats)
+  console.log(`nats-server  ${url}  ${nats.log}`)
+  return Array.from({ length: nodes }, () => [`--cluster.nats=${url}`])
 }
 
 /** The flags of each node, with which the first one founds a hive and the others join it. */
 async function managedNatsFlags(): Promise<string[][]> {
-  const separateStore = join(directory, 'nats')
-  if (existsSync(separateStore))
-    throw new Error(`${directory} has a hive with a separate NATS server. Delete the directory, or continue with it:
-  nats-server -js -sd ${separateStore} -a 127.0.0.1 &
-  npm run hive -- --cluster.nats=nats://127.0.0.1:4222`)
   await findNatsServer()
 
   const addresses: string[] = []
@@ -120,8 +131,6 @@ async function ready(port: number): Promise<void> {
 async function freePort(from: number): Promise<number> {
   for (let port = from; ; port++) if (await isFree(port)) return port
 }
-
-const tail = (child: Child): string => child.output().trim().split('\n').slice(-5).join('\n')
 
 try {
   process.exitCode = await main(process.argv.slice(2))
