@@ -56,6 +56,8 @@ export type TargetFile = Readonly<{ path: string; modifiedMs: number; base64: st
 export type ServiceFile = Readonly<{ path: string; base64: string; isSecret: boolean }>
 /** `skipped`: files and directories that exist, but cannot be read. */
 export type ServiceFiles = Readonly<{ files: readonly ServiceFile[]; skipped: readonly string[] }>
+/** A file of the configuration outside the service's directory, as after `promhive migrate`. It is only compared. */
+export type FileElsewhere = Readonly<{ path: string; digest: string }>
 
 /**
  * An address that the hive scrapes successfully. All but `remote` ones are on loopback, and each node needs its own.
@@ -69,7 +71,7 @@ export type MemberMessages = {
   /** Returns those ports of the node at this address to which the receiver cannot connect. */
   probe: (request: Address) => readonly number[]
   targetFiles: (request: null) => readonly TargetFile[]
-  serviceFiles: (request: null) => ServiceFiles
+  serviceFiles: (request: null) => ServiceFiles & Readonly<{ elsewhere: readonly FileElsewhere[] }>
   /** These two fail until the node is ready. */
   status: (request: null) => ClusterStatus
   endpoints: (request: null) => readonly Endpoint[]

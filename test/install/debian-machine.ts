@@ -17,6 +17,8 @@ const hosts = {
   second: 6,
   first: 19,
   third: 20,
+  migrated: 21,
+  partner: 22,
   debian: 7,
   packaged: 8,
   ansible: 9,

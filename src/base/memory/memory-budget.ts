@@ -37,6 +37,21 @@ export function memoryBudget(limitBytes: number): MemoryBudget {
   }
 }
 
+const natsShare = 0.1
+const natsBytesMin = 64 << 20
+
+/**
+ * Divides the limit of a node between its process and the NATS server that it runs, which is in the same control group.
+ * Any node may have to run one later, when its head cannot shrink any more, so all nodes leave this room.
+ */
+export function divideWithNats(limitBytes: number): Readonly<{ nodeBytes: number; natsBytes: number }> {
+  if (limitBytes === Infinity) return { nodeBytes: Infinity, natsBytes: Infinity }
+
+  // A tiny limit must still leave most of the memory to the node
+  const natsBytes = Math.floor(Math.min(Math.max(natsBytesMin, limitBytes * natsShare), limitBytes / 4))
+  return { nodeBytes: limitBytes - natsBytes, natsBytes }
+}
+
 /**
  * The runtime's share includes one storage worker. Each further one takes tens of megabytes, which only a larger limit
  * can spare.

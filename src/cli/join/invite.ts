@@ -1,6 +1,7 @@
 // `promhive cluster invite`: makes the service the first node of a hive, and prints what another machine needs to join.
 import { existsSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'
+import { dirname } from 'node:path'
 import { checkPortsAreFree, defaultPeerPort } from '../../../cluster/nats/managed/node-ports.ts'
 import { findNatsServer } from '../../../cluster/nats/managed/program.ts'
 import { newSecret, readSecret } from '../../../cluster/nats/managed/secret.ts'
@@ -10,6 +11,7 @@ import type { ServeFlags } from '../../config/serve-flags.ts'
 import { printAddress } from '../../model/net/address.ts'
 import { MemberClient } from '../../server/hive/managed/member-client.ts'
 import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
+import { isElsewhere } from '../../server/hive/managed/service-files.ts'
 import { replaceWhole, writeAll, type NewFile } from '../init/new-files.ts'
 import { run } from '../init/service.ts'
 import { flagsFile } from '../init/setup.ts'
@@ -102,6 +104,13 @@ function printInvitation(flags: ServeFlags, secret: string, io: ToolIo): void {
   io.print(`  sudo promhive join ${port === defaultPeerPort ? host : printAddress({ host, port })}\n`)
   io.print('It asks for this secret, which gives access to all data and configuration:\n')
   io.print(`  ${secret}`)
+
+  const elsewhere = [flags['config.file'], flags['alertmanager.config.file']].filter(isElsewhere)
+  const directories = [...new Set(elsewhere.map((path) => dirname(path)))]
+  if (directories.length > 0)
+    io.print(
+      `\nBefore that, copy ${directories.join(' and ')} to the new machine: join copies only ${serviceDirectory}.`,
+    )
   if (!flags['web.enable-admin-api'])
     io.printError(`\nTo drain a node later, you will need --web.enable-admin-api in ${flagsFile}.`)
 }

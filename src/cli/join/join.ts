@@ -1,9 +1,11 @@
 // `promhive join`: from an installed package to a node of a hive. Nothing is written until all checks have passed.
+import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { parsePeerAddress } from '../../../cluster/nats/managed/node-ports.ts'
 import { findNatsServer } from '../../../cluster/nats/managed/program.ts'
 import { parseSecret, readSecret } from '../../../cluster/nats/managed/secret.ts'
+import { findNode, hasLeft } from '../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { serviceDirectory, serviceSecretFile } from '../../config/init-layout.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
@@ -18,7 +20,14 @@ import type { NewFile } from '../init/new-files.ts'
 import { blackbox, checkProgramCanServe, installService, run, unitFiles } from '../init/service.ts'
 import { dataDirectory, flagsFile } from '../init/setup.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
-import { contentOf, fetchFiles, missingFiles, type MemberFiles } from './member-files.ts'
+import {
+  contentOf,
+  differencesElsewhere,
+  fetchFiles,
+  missingFiles,
+  neededFiles,
+  type MemberFiles,
+} from './member-files.ts'
 import * as service from './node-service.ts'
 import { followJoin } from './progress.ts'
 import { flagsOf, inheritedWords, nodeWords, withArguments, type NodeChoices } from './service-flags.ts'
@@ -56,6 +65,10 @@ export async function join(member: string, options: JoinFlags, io: ToolIo): Prom
   service.letServiceWriteTargets(flags)
   service.controlService(service.isMember(flags) ? 'start' : 'restart')
   run(['systemctl', 'enable', 'promhive'])
+
+  // A drained node joins again only at its start
+  const { nodes, node } = await service.nodeStatus(client, flags)
+  if (hasLeft(findNode(nodes, node))) service.controlService('restart')
   await followJoin(() => service.nodeStatus(client, flags), options.wait, io)
 }
 
@@ -79,7 +92,10 @@ async function setUp(seed: Address, options: JoinFlags, dialog: Dialog, io: Tool
     ...(setsUpProber ? [blackbox.dropIn] : []),
     ...copiesOf(fetched, words),
   ]
-  installService(withoutWritten(files), () => run(service.checkCommand))
+  installService(withoutWritten(files), () => {
+    if (options.force !== true) checkServiceCanRead(neededFiles(fetched))
+    run(service.checkCommand)
+  })
   io.print(`Copied the configuration to ${serviceDirectory}.`)
 
   if (setsUpProber && existsSync(blackbox.program)) {
@@ -107,6 +123,7 @@ async function checkMachine(client: MemberClient, seed: Address, options: JoinFl
 
   const missing = missingFiles(fetched)
   const doubts = [
+    differencesElsewhere(fetched),
     missing.length === 0 ? null : `the configuration needs ${missing.join(', ')}, so copy that from a member`,
     await unreachedTargets(await client.send(member, 'endpoints', null)),
   ]
@@ -115,6 +132,15 @@ async function checkMachine(client: MemberClient, seed: Address, options: JoinFl
     io.printError(`Warning: ${doubt}.`)
   }
   return { fetched, words }
+}
+
+/** Files that were copied by hand may still belong to the user of the other machine. */
+function checkServiceCanRead(paths: readonly string[]): void {
+  const canRead = (path: string): boolean =>
+    spawnSync('runuser', ['-u', 'promhive', '--', 'test', '-r', path]).status === 0
+  const unreadable = paths.filter((path) => !canRead(path))
+  if (unreadable.length > 0)
+    throw refusal(`the user promhive cannot read ${unreadable.join(', ')}, so let its group read that, or give --force`)
 }
 
 async function checkWebPorts(flags: ServeFlags): Promise<void> {

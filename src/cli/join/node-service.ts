@@ -7,7 +7,7 @@ import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts
 import { PromhiveError } from '../../base/errors.ts'
 import { serviceDirectory, serviceSecretFile, targetDirectories } from '../../config/init-layout.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
-import type { MemberClient } from '../../server/hive/managed/member-client.ts'
+import { hasOtherSecret, type MemberClient } from '../../server/hive/managed/member-client.ts'
 import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
 import { serviceArguments } from '../init/local-service.ts'
 import { replaceWhole, type NewFile } from '../init/new-files.ts'
@@ -75,7 +75,13 @@ export async function nodeStatus(client: MemberClient, flags: ServeFlags): Promi
   for (;;) {
     const status = await client
       .send(locally(nodeOptionsOf(flags).listen), 'status', null, 2 * pollEveryMs)
-      .catch(() => null)
+      .catch((thrown: unknown) => {
+        if (!hasOtherSecret(thrown)) return null
+        throw new PromhiveError(
+          'CONFIG_INVALID',
+          `The service runs with another secret than ${serviceSecretFile} has now: sudo systemctl restart promhive`,
+        )
+      })
     if (status !== null) return status
 
     if (spawnSync('systemctl', ['is-active', '--quiet', 'promhive']).status !== 0) {

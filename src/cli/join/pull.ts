@@ -15,10 +15,17 @@ import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
 import { readServiceFiles } from '../../server/hive/managed/service-files.ts'
 import { terminalDialog } from '../init/dialog.ts'
 import { replaceWhole, writeAll } from '../init/new-files.ts'
-import { run } from '../init/service.ts'
+import { blackbox, run } from '../init/service.ts'
 import { flagsFile } from '../init/setup.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
-import { contentOf, fetchFiles, isFlagsFile, missingFiles, type MemberFiles } from './member-files.ts'
+import {
+  contentOf,
+  differencesElsewhere,
+  fetchFiles,
+  isFlagsFile,
+  missingFiles,
+  type MemberFiles,
+} from './member-files.ts'
 import { checkCommand, groupOf, serviceWords } from './node-service.ts'
 import { flagsOf, sharedWords } from './service-flags.ts'
 
@@ -51,8 +58,18 @@ export async function pull(node: string, options: PullFlags, io: ToolIo): Promis
   const kept = keepOldFiles(changes)
   applyChecked(changes, groupOf(flags))
   if (existsSync(kept)) io.print(`The old files are in ${kept}.`)
+  restartProber(changes)
   run(['systemctl', 'reload-or-restart', 'promhive'])
   io.print('Reloaded.')
+}
+
+/** Otherwise, probes with a new module would fail whenever this node makes them. */
+function restartProber(changes: readonly Change[]): void {
+  const hasNewModules = changes.some(
+    ({ path, after }) => after && join(serviceDirectory, path) === blackbox.modulesFile,
+  )
+  if (hasNewModules && existsSync(blackbox.dropIn.path) && existsSync(blackbox.program))
+    run(['systemctl', 'try-restart', 'prometheus-blackbox-exporter'])
 }
 
 /** Names flags without their values, which may be secret. */
@@ -63,6 +80,9 @@ function warnOfRest(words: readonly string[], fetched: MemberFiles, io: ToolIo):
   )
   if (names.size > 0)
     io.printError(`Warning: flags are not copied, and these differ in ${flagsFile}: ${[...names].join(' ')}`)
+
+  const differences = differencesElsewhere(fetched)
+  if (differences !== null) io.printError(`Warning: ${differences}.`)
   for (const path of missingFiles(fetched))
     io.printError(`Warning: the configuration needs ${path}, which this machine lacks.`)
 }

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url'
 import { PromhiveError } from '../../base/errors.ts'
 import { ifUsable } from '../../base/file-errors.ts'
 import { pathExists } from '../../ports/node/exists.ts'
-import { memoryBudget, type MemoryBudget } from '../../base/memory/memory-budget.ts'
+import { divideWithNats, memoryBudget, type MemoryBudget } from '../../base/memory/memory-budget.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { embeddedAlertmanagerFlagNames } from '../../config/alertmanager/embedded-flags.ts'
 import { kubernetesFlagTable } from '../../config/kubernetes-flags.ts'
@@ -118,9 +118,15 @@ export function settingsOf({ flags, given, features }: Given): Settings {
   }
 }
 
+const limitOf = (flags: ServeFlags): number =>
+  memoryLimit(flags['auto-gomemlimit'] ? flags['auto-gomemlimit.ratio'] : null)
+
 export function budgetOf(flags: ServeFlags): MemoryBudget {
-  return memoryBudget(memoryLimit(flags['auto-gomemlimit'] ? flags['auto-gomemlimit.ratio'] : null))
+  const managesNats = flags['cluster.secret-file'] !== ''
+  return memoryBudget(managesNats ? divideWithNats(limitOf(flags)).nodeBytes : limitOf(flags))
 }
+
+export const natsMemoryBytes = (flags: ServeFlags): number => divideWithNats(limitOf(flags)).natsBytes
 
 /** Optional parts of the server: the flag that starts the part, and the beginning of its other flags. */
 const parts: readonly Readonly<{ start: string; flag: keyof ServeFlags }>[] = [

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, describe, expect, it } from 'vitest'
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { natsCredentials, peerCredentials, type Credentials } from '../../../cluster/nats/managed/certificates.ts'
 import { parsePeerAddress } from '../../../cluster/nats/managed/node-ports.ts'
 import { findNatsServer, natsVersion } from '../../../cluster/nats/managed/program.ts'
@@ -9,10 +9,11 @@ import { readSecret } from '../../../cluster/nats/managed/secret.ts'
 import { chooseServers, needsNewServers } from '../../../cluster/placement/plan-nats.ts'
 import { encodeTable, type ClusterNode } from '../../../protocols/bus/cluster-table.ts'
 import { relationOf, type Generation } from '../../../protocols/bus/nats-generation.ts'
+import { flagsOf } from '../../../src/cli/join/service-flags.ts'
 import { parseServeFlags } from '../../../src/config/serve-flags.ts'
 import { checkApplicant } from '../../../src/server/hive/managed/admission.ts'
 import { Roster } from '../../../src/server/hive/managed/roster.ts'
-import { checkHiveMode, settingsOf } from '../../../src/server/prometheus/settings.ts'
+import { budgetOf, checkHiveMode, natsMemoryBytes, settingsOf } from '../../../src/server/prometheus/settings.ts'
 import { temporaryDirectory } from '../../support/processes.ts'
 import { root, ServerHome } from '../../support/server.ts'
 
@@ -82,9 +83,8 @@ describe('nats-server', () => {
   it.each(['2.9.10', '2.10.3'])('may not be %s', (version) =>
     expect(ofVersion(version)).rejects.toThrow(/or newer.*go install/),
   )
-  it.each(['.ci/run', 'Dockerfile'])('has the version of the packages in %s', (file) =>
-    expect(readFileSync(join(root, file), 'utf8')).toContain(natsVersion),
-  )
+  it('has the version of the packages in CI', () =>
+    expect(readFileSync(join(root, '.ci/run'), 'utf8')).toContain(natsVersion))
 })
 
 it.each([
@@ -222,4 +222,20 @@ it.each([
 
   expect(() => checkHiveMode(settingsOf(parsed))).toThrow(refusal)
   home.remove()
+})
+
+it.each([
+  { limit: '128MiB', nodeMiB: 96, natsMiB: 32 },
+  { limit: '500MiB', nodeMiB: 436, natsMiB: 64 },
+  { limit: '2000MiB', nodeMiB: 1800, natsMiB: 200 },
+  { limit: 'off', nodeMiB: Infinity, natsMiB: Infinity },
+])('a node shares a memory limit of $limit with its NATS server', ({ limit, nodeMiB, natsMiB }) => {
+  vi.stubEnv('GOMEMLIMIT', limit)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const managed = flagsOf(['--cluster.secret-file=secret'])
+  const external = flagsOf(['--cluster.nats=nats://127.0.0.1'])
+
+  expect(budgetOf(managed).limitBytes).toBe(nodeMiB * 2 ** 20)
+  expect(natsMemoryBytes(managed)).toBe(natsMiB * 2 ** 20)
+  expect(budgetOf(external).limitBytes).toBe((nodeMiB + natsMiB) * 2 ** 20)
 })

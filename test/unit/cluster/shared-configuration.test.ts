@@ -1,13 +1,22 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, utimesSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { ownerOf, targetItem } from '../../../cluster/placement/work-owner.ts'
 import { TargetFiles } from '../../../src/cli/add/target-files.ts'
 import { serviceArguments } from '../../../src/cli/init/local-service.ts'
-import { fetchFiles, missingFiles } from '../../../src/cli/join/member-files.ts'
+import { differencesElsewhere, fetchFiles, missingFiles } from '../../../src/cli/join/member-files.ts'
 import { inheritedWords, withArguments } from '../../../src/cli/join/service-flags.ts'
 import { scrapedEndpoints } from '../../../src/server/hive/managed/scraped-endpoints.ts'
-import { readServiceFiles } from '../../../src/server/hive/managed/service-files.ts'
+import { filesElsewhere, readServiceFiles } from '../../../src/server/hive/managed/service-files.ts'
 import { SharedTargets } from '../../../src/server/hive/managed/shared-targets.ts'
 import { nodeConfigFiles } from '../../../src/server/prometheus/config-files.ts'
 import { ServerHome } from '../../support/server.ts'
@@ -95,10 +104,26 @@ describe('the files of a service', () => {
   it('name what they need from elsewhere', () => {
     const text = 'ca_file: "/absent/ca"\n# key_file: /absent/key\nquery_log_file: /absent/log\n'
     const words = ['--config.file=/etc/promhive/a.yml', '--web.config.file', '/absent/web']
-    expect(missingFiles({ files: [{ path: 'a.yml', base64: btoa(text) }], words })).toEqual([
+    expect(missingFiles({ files: [{ path: 'a.yml', base64: btoa(text) }], elsewhere: [], words })).toEqual([
       '/absent/web',
       '/absent/ca',
     ])
+  })
+
+  it('are compared if they are in another directory', () => {
+    const root = directoryWith({ 'routes.yml': 'url_file: token\nquery_log_file: log\n', 'rules.yml': 'groups: []' })
+    const rules = join(root, 'rules.yml')
+    const elsewhere = filesElsewhere([join(root, 'routes.yml'), rules, '/etc/promhive/a.yml', ''])
+    const fetched = { files: [], elsewhere, words: [`--alertmanager.config.file=${root}/routes.yml`] }
+
+    expect(elsewhere).toHaveLength(2)
+    expect(differencesElsewhere(fetched)).toBe(null)
+    expect(missingFiles(fetched)).toEqual([join(root, 'token')])
+
+    writeFileSync(rules, '')
+    expect(differencesElsewhere(fetched)).toContain(`version of ${rules}, so copy ${root} from there`)
+    rmSync(rules)
+    expect(differencesElsewhere(fetched)).toContain(rules)
   })
 
   it('get the flags of the new machine, and keep their other lines', () => {

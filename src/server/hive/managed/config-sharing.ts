@@ -10,7 +10,7 @@ import type { StartDependencies } from './first-roster.ts'
 import type { Greetings } from './greetings.ts'
 import type { PeerPort } from './peer-port.ts'
 import type { Roster } from './roster.ts'
-import { readServiceFiles } from './service-files.ts'
+import { filesElsewhere, readServiceFiles } from './service-files.ts'
 import { SharedTargets } from './shared-targets.ts'
 
 type Dependencies = StartDependencies & Readonly<{ port: PeerPort; roster: Roster; greetings: Greetings }>
@@ -18,6 +18,8 @@ type Dependencies = StartDependencies & Readonly<{ port: PeerPort; roster: Roste
 const timeoutMs = 2_000
 
 export class ConfigSharing {
+  /** The main file of the configuration, and those with its jobs and rules. */
+  loadedFiles: readonly string[] = []
   readonly #deps: Dependencies
   readonly #targets: SharedTargets
   #routesDigest = ''
@@ -30,7 +32,10 @@ export class ConfigSharing {
     port.handle('targetFiles', () => this.#targets.scan())
     port.handle('serviceFiles', () => {
       // The directory of any other server may hold anything, such as a user's home
-      if (settings.flags['cluster.secret-file'] === serviceSecretFile) return readServiceFiles(serviceDirectory)
+      if (settings.flags['cluster.secret-file'] === serviceSecretFile) {
+        const elsewhere = filesElsewhere([...this.loadedFiles, settings.flags['alertmanager.config.file']])
+        return { ...readServiceFiles(serviceDirectory), elsewhere }
+      }
       throw new PromhiveError(
         'BAD_REQUEST',
         'that member is not a service that `cluster invite` or `join` has set up, so copy its files yourself, and use `promhive serve --cluster.join`',

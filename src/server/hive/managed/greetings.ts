@@ -4,9 +4,9 @@ import type { Contact, Greeting } from '../../../../protocols/bus/member-message
 import { relationOf } from '../../../../protocols/bus/nats-generation.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { NodeId } from '../../../model/ids.ts'
-import type { Address } from '../../../model/net/address.ts'
+import { printAddress, type Address } from '../../../model/net/address.ts'
 import type { Clock } from '../../../ports/clock.ts'
-import type { MemberClient } from './member-client.ts'
+import { hasOtherSecret, type MemberClient } from './member-client.ts'
 import type { PeerPort } from './peer-port.ts'
 import type { Roster } from './roster.ts'
 
@@ -35,6 +35,7 @@ export class Greetings {
   readonly #latest = new Map<NodeId, Greeting>()
   /** When each conflict was last seen. */
   readonly #conflicts = new Map<string, number>()
+  readonly #addressesWithOtherSecret = new Set<string>()
 
   constructor(deps: GreetingDependencies) {
     this.#deps = deps
@@ -47,6 +48,12 @@ export class Greetings {
   /** Undefined if the node has not responded to the last greeting. */
   of(node: NodeId): Greeting | undefined {
     return node === this.#deps.roster.own.node ? this.#deps.own() : this.#latest.get(node)
+  }
+
+  /** Whether the node runs, but has refused the last greeting for this reason. */
+  hasOtherSecret(node: NodeId): boolean {
+    const contact = this.#deps.roster.others.find((other) => other.node === node)
+    return contact !== undefined && this.#addressesWithOtherSecret.has(printAddress(contact))
   }
 
   /** Describes the nodes that have the secret, but cannot be part of this hive. */
@@ -80,9 +87,16 @@ export class Greetings {
   /** Null unless a node of this hive responds. */
   async #greet(address: Address, timeoutMs: number): Promise<Greeting | null> {
     const { client, own } = this.#deps
+    let isRefused = false
     const response = await client
       .send(address, 'greet', { greeting: own(), dialed: address.host }, timeoutMs)
-      .catch(() => null)
+      .catch((thrown: unknown) => {
+        isRefused = hasOtherSecret(thrown)
+        return null
+      })
+
+    if (isRefused) this.#addressesWithOtherSecret.add(printAddress(address))
+    else this.#addressesWithOtherSecret.delete(printAddress(address))
     return response !== null && this.#hear(response.greeting, address.host, response.seenAs) ? response.greeting : null
   }
 

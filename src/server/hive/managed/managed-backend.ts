@@ -59,10 +59,14 @@ function* warningsOf(status: ClusterStatus, { roster, greetings, chores }: Statu
   const groups = Array.from(byRoutes.values(), (group) => group.map(({ name }) => name).join(', '))
   if (groups.length > 1) yield `These nodes have different configurations of the Alertmanager: ${groups.join(' | ')}`
 
+  const refusing = nodes.filter(({ number }) => greetings.hasOtherSecret(number))
+  if (refusing.length > 0)
+    yield `These nodes have another secret than this one: ${refusing.map(({ name }) => name).join(', ')}. Give all nodes the same secret, and restart those that had the old one`
+
   const missing = nodes.filter(
     ({ number }) => runsNats(roster.generation, number) && greetings.of(number) === undefined,
   )
-  const names = missing.map(({ name }) => name)
+  const names = missing.filter((node) => !refusing.includes(node)).map(({ name }) => name)
   if (status.cutOff && names.length > 0)
     yield `NATS waits for ${names.join(', ')}. To give up a machine that is gone for good: promhive cluster drain --dead ${names.join(' ')}`
 }

@@ -27,7 +27,7 @@ import { every } from '../../../ports/clock.ts'
 import { makeDurableDirectory, type DiskLock } from '../../../ports/disk.ts'
 import type { Http } from '../../../ports/http.ts'
 import { buildInfo } from '../../prometheus/build-info.ts'
-import type { Settings } from '../../prometheus/settings.ts'
+import { natsMemoryBytes, type Settings } from '../../prometheus/settings.ts'
 import type { MemberStorage } from '../member-storage.ts'
 import { Chores } from './chores.ts'
 import { ConfigSharing } from './config-sharing.ts'
@@ -53,9 +53,6 @@ const shareEveryMs = 5_000
 const serverWaitMs = 2_000
 /** The storage of earlier generations is removed when the hive has been settled for this long. */
 const settledMsMin = 60_000
-/** By default, the node's own budget leaves this much of the memory. */
-const natsMemoryShare = 0.1
-const natsMemoryBytesMin = 64 << 20
 
 export class ManagedNode {
   readonly name: string
@@ -83,7 +80,7 @@ export class ManagedNode {
 
   private constructor({ role, state }: Start, deps: Dependencies) {
     const { settings, node, client, directory, clock, logger } = deps
-    const { flags, given, memory } = settings
+    const { flags, given } = settings
     this.#deps = deps
     this.name = node.name
     this.mayFound = role === 'founder'
@@ -102,7 +99,7 @@ export class ManagedNode {
       ...deps,
       directory: `${directory}/nats`,
       listen: node.listen,
-      memoryBytes: Math.max(natsMemoryBytesMin, Math.floor(memory.limitBytes * natsMemoryShare)),
+      memoryBytes: natsMemoryBytes(flags),
       logger: logger.child({ child: 'nats-server' }),
     })
 
@@ -190,9 +187,10 @@ export class ManagedNode {
     return managedMetrics(this.#parts)
   }
 
-  /** The configuration as it applies to this machine. */
+  /** To be called with each loaded configuration. Returns it as it applies to this machine. */
   adapt(loaded: Loaded): Loaded {
     const { table, number } = this.#member!.membership
+    this.#sharing.loadedFiles = [...loaded.checksums.keys()]
     return withOwnMachine(loaded, nodeOf(table, number)?.name ?? this.name)
   }
 

@@ -21,6 +21,10 @@ const identifyMs = 5_000
 
 export const peerUrl = (address: Address): string => `https://${printAddress(address)}`
 
+/** Whether `send` has failed for this reason. The authorities of all secrets have one name, but different keys. */
+export const hasOtherSecret = (thrown: unknown): boolean =>
+  thrown instanceof Error && (thrown.cause as NodeJS.ErrnoException | undefined)?.code === 'CERT_SIGNATURE_FAILURE'
+
 export class MemberClient {
   readonly credentials: Credentials
   readonly #client: HttpClient

@@ -1,10 +1,11 @@
 // The configuration of a service, as `promhive join` and `promhive cluster pull` copy it from one machine to another.
+import { hash } from 'node:crypto'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
-import { basename, join } from 'node:path'
-import type { ServiceFile, ServiceFiles } from '../../../../protocols/bus/member-messages.ts'
+import { basename, join, resolve } from 'node:path'
+import type { FileElsewhere, ServiceFile, ServiceFiles } from '../../../../protocols/bus/member-messages.ts'
 import { PromhiveError } from '../../../base/errors.ts'
 import { ifUsable } from '../../../base/file-errors.ts'
-import { localDirectory, serviceSecretFile, targetDirectories } from '../../../config/init-layout.ts'
+import { localDirectory, serviceDirectory, serviceSecretFile, targetDirectories } from '../../../config/init-layout.ts'
 
 const bytesMax = 32 << 20
 const readableByAll = 0o004
@@ -14,6 +15,15 @@ const notCopied = [basename(serviceSecretFile), localDirectory, ...Object.values
 /** Also false for hidden files, and so for every path that leads out of the directory. */
 export const isCopied = (path: string): boolean =>
   path.split('/').every((name) => /^[^.]/.test(name)) && !notCopied.some((other) => `${path}/`.startsWith(`${other}/`))
+
+export const isElsewhere = (path: string): boolean => path !== '' && !resolve(path).startsWith(`${serviceDirectory}/`)
+
+/** '' unless the path leads to a readable file. */
+export const digestOf = (path: string): string =>
+  ifUsable(() => (statSync(path).isFile() ? hash('sha256', readFileSync(path)) : null)) ?? ''
+
+export const filesElsewhere = (paths: readonly string[]): FileElsewhere[] =>
+  paths.filter(isElsewhere).map((path) => ({ path: resolve(path), digest: digestOf(path) }))
 
 export function readServiceFiles(root: string): ServiceFiles {
   const files: ServiceFile[] = []
