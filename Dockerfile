@@ -20,14 +20,16 @@ COPY test test
 RUN node src/cli/build/main.js && mkdir /program \
   && cp -r --parents package.json LICENSE dist src/cli/*.js src/cli/build/inputs.js src/ports/node/*.js /program
 
-FROM nats:2.15.3-scratch AS nats
+# Its program is linked statically, and so also runs on Debian
+FROM nats:2-alpine AS nats
+RUN cp "$(command -v nats-server)" /nats-server
 
 FROM node:24-slim AS program
 # The base image has no bundle of public authorities. Without one, a company's authority in this directory would be the only trusted one
 RUN mkdir -p /etc/ssl/certs && node -p "tls.rootCertificates.join(os.EOL)" >/etc/ssl/certs/ca-certificates.crt
 # The owner may replace the compiled code in dist/ if it does not suit the processor
 COPY --from=build --chown=node:node /program /promhive
-# For a hive that runs NATS itself. The version is that of cluster/nats/managed/program.ts
+# For a hive that runs NATS itself
 COPY --from=nats /nats-server /promhive/nats-server
 COPY src/cli/build/notices/nats-server.txt /promhive/nats-server.LICENSE
 COPY --chown=node:node examples /promhive/examples

@@ -6,7 +6,7 @@ import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import { isAbsent } from '../../../src/base/file-errors.ts'
 import { pathExists } from '../../../src/ports/node/exists.ts'
 
-/** The version in packages and images. */
+/** The version in packages. */
 export const natsVersion = '2.15.3'
 export const natsModule = `github.com/nats-io/nats-server/v2@v${natsVersion}`
 

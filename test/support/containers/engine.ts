@@ -48,12 +48,14 @@ export type RunOptions = Readonly<{
   files?: Readonly<Record<string, string>>
   /** With a read-only file system and without any privileges, as in the chart. */
   isRestricted?: boolean
+  /** The host name, by which other containers in this network reach it. */
+  host?: Readonly<{ name: string; network: string }>
 }>
 
 /** Starts a container, which is removed at the end of the test. */
 export async function run(
   image: string,
-  { command, entrypoint, user, volumes = {}, files = {}, isRestricted = false }: RunOptions = {},
+  { command, entrypoint, user, volumes = {}, files = {}, isRestricted = false, host }: RunOptions = {},
 ) {
   const client = (await engine()).container
   const directory = mkdtempSync(join(tmpdir(), 'promhive-container-'))
@@ -70,7 +72,11 @@ export async function run(
     ...(command && { Cmd: [...command] }),
     ...(entrypoint && { Entrypoint: [...entrypoint] }),
     ...(user && { User: user }),
-    HostConfig: { Binds: binds, ...restrictions },
+    ...(host && {
+      Hostname: host.name,
+      NetworkingConfig: { EndpointsConfig: { [host.network]: { Aliases: [host.name] } } },
+    }),
+    HostConfig: { Binds: binds, ...restrictions, ...(host && { NetworkMode: host.network }) },
   })
   onTestFinished(async () => {
     await container.remove({ force: true, v: true })
