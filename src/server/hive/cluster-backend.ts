@@ -193,9 +193,10 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
     ),
     ...many(short, 'shard has fewer copies than it should', 'shards have fewer copies than they should'),
     ...many(shardsWithoutRoom(table, isThere, space).length, 'copy waits for disk space', 'copies wait for disk space'),
-    ...leaving.map(
-      ({ name, number }) => `${name} still has ${table.rows.filter(({ ready }) => ready.includes(number)).length}`,
-    ),
+    ...leaving.map(({ name, number }) => {
+      const shards = table.rows.filter(({ ready }) => ready.includes(number)).length
+      return `${name} still has ${shards} ${shards === 1 ? 'shard' : 'shards'}`
+    }),
   ]
   const isPlanned = plannedRows(membership) === table.rows
   return steps.length > 0 || isPlanned ? steps : ['shards are about to move']
