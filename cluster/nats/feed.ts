@@ -316,8 +316,8 @@ export class Feed {
 
 /**
  * The reply subject of a message contains its position in the stream:
- *   $JS.ACK.[<domain>.<account>.]<stream>.<consumer>.<deliveries>.<offset>.<delivered>.<stored at
- *   ns>.<pending>[.<random>]
+ *   $JS.ACK.[<domain>.<account>.]<stream>.<consumer>.<deliveries>.<offset>.<delivered>
+ *     .<stored at ns>.<pending>[.<random>]
  */
 function deliveryOf(reply: string): { offset: number; storedAt: string; pending: number } {
   const words = reply.split('.')
