@@ -28,8 +28,10 @@ export function printVerification(nodes: Verification): string[] {
     return (texts.length === 0 ? ['intact'] : texts).map((text) => `${node || 'this node'}: ${text}`)
   })
   if (nodes.every(({ losses }) => losses.length === 0)) return lines
-  return [
-    ...lines,
-    'Start the nodes that are down, or restore the blocks from a backup. To do without these samples, use --accept-losses.',
-  ]
+
+  const advice =
+    nodes.length > 1
+      ? 'Start the nodes that are down, or restore the blocks from a backup.'
+      : 'Restore the blocks from a backup.'
+  return [...lines, `${advice} To do without these samples, use --accept-losses.`]
 }

@@ -2,9 +2,10 @@
 // may.
 import type { ReplicaRepair } from './replica-repair.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
-import { printLoss } from '../../storage/shared/losses.ts'
+import { printLosses } from '../../storage/shared/losses.ts'
 import { repairOperations } from '../../storage/shared/repair-operations.ts'
 import type { NodeVerification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
+import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 
 export class StorageVerification {
@@ -12,6 +13,7 @@ export class StorageVerification {
   readonly #repair: ReplicaRepair | null
   readonly #repairFromBucket: () => Promise<readonly string[]>
   #bucketLosses: readonly string[] = []
+  #acceptedLosses: Loss[] = []
   #last: Omit<NodeVerification, 'losses'> = {
     isRunning: false,
     error: 'none has run since the node started',
@@ -34,7 +36,22 @@ export class StorageVerification {
     if (action === 'acceptLosses' && this.#last.isRunning)
       throw new PromhiveError('UNAVAILABLE', 'a verification is running: wait for it')
     if (action !== 'status' && !this.#last.isRunning) void this.#run(action === 'acceptLosses')
-    return { ...this.#last, losses: [...this.#workers.losses.uncovered.map(printLoss), ...this.#bucketLosses] }
+    return this.#status()
+  }
+
+  #status(): NodeVerification {
+    const { uncovered } = this.#workers.losses
+    const remaining = printLosses(uncovered)
+    const accepted = printLosses(this.#acceptedLosses)
+    // Clients take what was found and is not listed for repaired, so losses that share a text must count once
+    const merged = uncovered.length - remaining.length + this.#acceptedLosses.length - accepted.length
+
+    return {
+      ...this.#last,
+      found: Math.max(0, this.#last.found - merged),
+      accepted: [...this.#last.accepted, ...accepted],
+      losses: [...remaining, ...this.#bucketLosses],
+    }
   }
 
   async #run(acceptsLosses: boolean): Promise<void> {
@@ -43,6 +60,7 @@ export class StorageVerification {
     const accepted: string[] = []
     const foundBefore = losses.found - losses.all.filter(({ isImport }) => isImport !== true).length
     let error = ''
+    this.#acceptedLosses = []
     this.#last = { isRunning: true, error, found: 0, accepted }
     try {
       await workers.requestAll(repairOperations.scrub, { shard: null })
@@ -54,7 +72,7 @@ export class StorageVerification {
         // An import from an intact block only waits for its turn.
         if (this.#repair?.imports.holders(loss.id)[0]?.block.isDamaged === false) continue
         await workers.requestOwner(loss.shard, repairOperations.acceptLoss, loss)
-        accepted.push(printLoss(loss))
+        this.#acceptedLosses.push(loss)
       }
     } catch (thrown) {
       error = messageOf(thrown)
