@@ -141,9 +141,11 @@ export class ServerChanges {
 
     // The old servers may have the only copy of such a shard's newest records
     if (table.rows.some(({ ready }) => !ready.some(this.#responds))) return null
-    // A new log would make copies begin again. But with a server missing, the next failure would end the quorum
+    // A new log would make copies begin again, and drop a draining node's replicas before the remaining ones are
+    // verified. But with a server missing, the next failure would end the quorum
     const isCopying =
-      plannedRows(membership, table) !== table.rows || table.rows.some(({ learning }) => learning.some(this.#responds))
+      plannedRows(membership, table) !== table.rows ||
+      table.rows.some(({ learning, verified }) => verified !== undefined || learning.some(this.#responds))
     if (isCopying && generation.servers.every(({ node }) => this.#responds(node))) return null
 
     const servers = chooseServers(table.nodes, generation, this.#isAble)

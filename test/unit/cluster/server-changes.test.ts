@@ -1,0 +1,37 @@
+import { expect, it, vi } from 'vitest'
+import { serverOn } from '../../../cluster/placement/plan-nats.ts'
+import { recordFormats } from '../../../protocols/bus/older-members.ts'
+import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
+import { ServerChanges } from '../../../src/server/hive/managed/server-changes.ts'
+
+const verifying = { ready: [1, 2, 3], learning: [], verified: [1] }
+
+it.each([
+  { name: 'waits while the remaining replicas are verified', row: verifying, down: [], moves: 0 },
+  { name: 'moves when the drained node has no replica', row: { ready: [1, 2], learning: [] }, down: [], moves: 1 },
+  { name: 'does not wait if a server is missing', row: verifying, down: [3], moves: 1 },
+])('in a drain, NATS $name', async ({ row, down, moves }) => {
+  const nodes = ['a', 'b', 'c'].map((name, i) => ({
+    name,
+    number: i + 1,
+    zone: '',
+    state: name === 'c' ? 'draining' : 'member',
+    reads: recordFormats.newest,
+  }))
+  const generation = { id: 'first', number: 1, servers: nodes.map(serverOn), takeovers: [] }
+  const membership = {
+    number: 1,
+    table: { nodes, rows: [row], work: [1, 2], copies: 3, nats: generation },
+    fence: null,
+    isAlive: (node) => !down.includes(node),
+    sinceHeartbeatMs: () => 0,
+    slowPartOf: () => undefined,
+    diskOf: () => undefined,
+    changeServers: vi.fn(),
+  }
+  const greetings = { of: (node) => (down.includes(node) ? undefined : { problem: '' }) }
+  const deps = { membership, greetings, roster: { generation }, storage: { isOpen: true }, random: simulatedRandom(1) }
+
+  await new ServerChanges(deps as never).poll()
+  expect(membership.changeServers).toHaveBeenCalledTimes(moves)
+})
