@@ -6,6 +6,7 @@ import { DiskSpace } from '../../cluster/placement/disk-space.ts'
 import { planShards } from '../../cluster/placement/plan-shards.ts'
 import type { WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { ClockCheck } from './clock-check.ts'
+import type { BackloggedNodes } from './backlogged-nodes.ts'
 import type { FullNodes } from './full-nodes.ts'
 import type { FindOthers } from './lost-table.ts'
 import type { Fence } from './member-machine.ts'
@@ -99,6 +100,7 @@ export interface Membership {
   readonly work: WorkShare
   readonly clocks: Pick<ClockCheck, 'problem' | 'isWrong' | 'isDoubted' | 'whenCompared'>
   readonly fullNodes: Pick<FullNodes, 'has' | 'hear' | 'isNatsRefusing'>
+  readonly backloggedNodes: Pick<BackloggedNodes, 'has' | 'confirmOwn'>
   /**
    * Whether this node is disconnected from the hive: not even its own heartbeats arrive, or its NATS servers lack the
    * table.

@@ -21,6 +21,7 @@ import { subjects } from '../../protocols/bus/subjects.ts'
 import { publish, serve, subscribe } from '../../cluster/messaging.ts'
 import { LifeCycle } from '../runtime/life-cycle.ts'
 import { withDraining, withRestored } from './drains.ts'
+import { BackloggedNodes } from './backlogged-nodes.ts'
 import { FullNodes } from './full-nodes.ts'
 import { readEpoch, writeEpoch } from './identity.ts'
 import { isEstablished, memberMachine, needsNoAdmission, type Fence } from './member-machine.ts'
@@ -51,6 +52,7 @@ export class NodeMembership implements Membership {
   readonly wasDrained: boolean
   readonly work: OwnWork
   readonly fullNodes: FullNodes
+  readonly backloggedNodes: BackloggedNodes
   readonly clocks: Liveness['clocks']
   /** Reaches the nodes of this hive, and not those of another one with the same name. */
   readonly bus: Bus
@@ -106,6 +108,7 @@ export class NodeMembership implements Membership {
     this.#entry = new OwnEntry(options, { membership: this, localTable, incarnation: () => this.#incarnation })
     this.#warnings = new NodeWarnings(this, deps.clock, deps.logger)
     this.#unreached = new UnreachedNodes(deps.clock, deps.logger)
+    this.backloggedNodes = new BackloggedNodes(this, deps.clock, deps.logger)
     this.fullNodes = new FullNodes(number, deps.clock, deps.logger)
     this.#slow = new SlowNodes(this, deps.clock, deps.logger)
     localTable.isDiskSlow = () => this.#slow.report().slow === 'disk'
@@ -116,6 +119,7 @@ export class NodeMembership implements Membership {
       liveness: this.#liveness,
       unreached: this.#unreached,
       full: this.fullNodes,
+      backlogged: this.backloggedNodes,
       sendHeartbeat: () => this.#sendHeartbeat(),
     })
     this.work = this.#assigner.work

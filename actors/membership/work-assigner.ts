@@ -9,6 +9,7 @@ import { costsBySlot, SlotCosts } from '../../cluster/placement/slot-costs.ts'
 import { withFullKey, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import type { Heartbeat, SentHeartbeat } from '../../protocols/bus/heartbeat.ts'
+import type { BackloggedNodes } from './backlogged-nodes.ts'
 import type { FullNodes } from './full-nodes.ts'
 import { Inventories } from './inventories.ts'
 import type { Liveness } from './liveness.ts'
@@ -26,6 +27,7 @@ type WorkAssignerDependencies = Readonly<{
   liveness: Liveness
   unreached: Pick<UnreachedNodes, 'has' | 'idleMs'>
   full: Pick<FullNodes, 'has'>
+  backlogged: Pick<BackloggedNodes, 'has' | 'hear' | 'poll'>
   sendHeartbeat: () => void
 }>
 
@@ -73,6 +75,7 @@ export class WorkAssigner {
     const checksum = this.configurationOf(number)
     const lastSignMs = this.#liveness.lastSignMs(number)
     this.#liveness.hear(heartbeat)
+    this.#deps.backlogged.hear(heartbeat)
     // A starting process has no checksum yet. Its work moves at once, so that the scrapes missed during the restart are
     // made up for.
     if (checksum !== '' && this.configurationOf(number) === '' && this.#deps.clock.nowMs() - lastSignMs < lostMs)
@@ -126,12 +129,17 @@ export class WorkAssigner {
   }
 
   /** Makes the part of the next heartbeat that concerns work. */
-  report(): Pick<Heartbeat & SentHeartbeat, 'checksum' | 'placesByLabels' | 'configuration' | 'unseen' | 'costs'> {
+  report(): Pick<
+    Heartbeat & SentHeartbeat,
+    'checksum' | 'placesByLabels' | 'configuration' | 'unseen' | 'isBacklogged' | 'costs'
+  > {
     const { known } = this
     const { number } = this.#node
+    this.#deps.backlogged.poll()
+
     // Older releases know nothing of full nodes, but take over from one without a checksum
     const checksum = this.#deps.full.has(number) && !this.#candidates.includes(number) ? '' : this.checksum
-    const unseen = known.failingJobs()
+    const unseen = this.#offeredJobs
     const nowMs = this.#deps.clock.monotonicMs()
     const own = nowMs - this.#reportedMs >= costsEveryMs ? known.costs?.() : undefined
     if (own !== undefined) this.#reportedMs = nowMs
@@ -143,6 +151,7 @@ export class WorkAssigner {
       placesByLabels: true,
       ...checksumForOlder(checksum, this.#candidates, this.#liveness),
       ...(unseen.length > 0 && { unseen }),
+      ...(this.#deps.backlogged.has(number) && { isBacklogged: true }),
       ...(own && { costs: { groups: costsBySlot(own.groups, slots), targets } }),
     }
   }
@@ -184,12 +193,28 @@ export class WorkAssigner {
     this.work.update(assignment, (node) => this.#stoppedMs(node), restart)
   }
 
+  /**
+   * The jobs that this node leaves to others. A backlogged node adds all that a node without a backlog can do; rule
+   * groups have the job ''. It stays a candidate, and so keeps the items that no other node has. Older releases follow
+   * this list too.
+   */
+  get #offeredJobs(): readonly string[] {
+    const { backlogged } = this.#deps
+    const failing = this.known.failingJobs()
+    if (!backlogged.has(this.#node.number)) return failing
+
+    const others = this.#candidates.filter((node) => !backlogged.has(node))
+    const jobs = new Set([...this.known.targets(), ...this.known.groups()].map(({ job }) => job))
+    const offered = [...jobs].filter((job) => others.some((node) => !this.#failingJobsOf(node).includes(job)))
+    return [...new Set([...failing, ...offered])]
+  }
+
   #failingJobsOf(node: NodeId): readonly string[] {
     const reported = this.#liveness.latestOf(node)?.unseen ?? []
     if (node !== this.#node.number) return reported
 
     // Without heartbeats, no other node would learn that it has to take a job
-    const failing = this.known.failingJobs()
+    const failing = this.#offeredJobs
     return this.#node.isPartitioned ? failing.filter((job) => reported.includes(job)) : failing
   }
 

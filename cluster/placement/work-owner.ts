@@ -71,7 +71,7 @@ export type Candidate = Readonly<{
   number: NodeId
   /** Null if it is assumed to have all items, as it does while all nodes have the same configuration. */
   inventory: Inventory | null
-  /** Jobs of which it may not know or reach all targets. */
+  /** Jobs of which it may not know or reach all targets, or that it leaves to others because of its backlog. */
   failingJobs: readonly string[]
 }>
 /** All that ownership depends on: the table's node for each slot, and the candidates in the order of their numbers. */

@@ -55,7 +55,7 @@ export type Heartbeat = ClockReading &
     placesByLabels?: true
     /**
      * Scrape jobs that this node leaves to others, because its service discovery is failing or it cannot reach their
-     * targets.
+     * targets. A backlogged node lists its other jobs too, and '' for its rule groups and tasks.
      */
     unseen?: readonly string[]
     scrapes?: ScrapeTrouble
@@ -73,6 +73,8 @@ export type Heartbeat = ClockReading &
     disk?: DiskReport
     /** See actors/membership/full-nodes.ts. */
     isFull?: true
+    /** See actors/membership/backlogged-nodes.ts. */
+    isBacklogged?: true
     /** Releases up to 0.5 omit it. */
     latency?: LatencyReport
   }>

@@ -4,6 +4,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Cancel } from '../../src/base/cancel.ts'
 import { Peers } from '../../src/replication/peers/peers.ts'
 import { HiveLog } from '../../src/replication/writing/hive-log.ts'
+import { ShardWriter } from '../../src/replication/writing/shard-writer.ts'
+import { clusterBackend } from '../../src/server/hive/cluster-backend.ts'
 import { notifiedWithin, started } from '../support/paging/cases.ts'
 import { heartbeatRepeatMs, heartbeatRule, instantQuery } from '../support/paging/site.ts'
 
@@ -207,6 +209,46 @@ it.each([40, 100, 400])(
   },
 )
 
+it('pages while a node sends the spool of a long partition, and then gives that node its work back', async () => {
+  const { site, failing } = await pagingHive(['a', 'b'], { shards: 1 })
+  const { world } = site
+  const warnings = () => clusterBackend('h', world.node('a').membership, async () => []).status().warnings
+  cut(site, 'b', ['a'], true)
+  world.nats.cut('b', true)
+  await site.pagesWithin(600)
+
+  // As with a spool of days, the records are slow to reach the log, and neither hints nor a new replica arrive
+  const { request } = Peers.prototype
+  const { send } = ShardWriter.prototype
+  const faults = [
+    vi.spyOn(Peers.prototype, 'request').mockImplementation(function (node, message, ...rest) {
+      return node === 1 && message.records?.length > 0
+        ? Promise.reject(new Error('lost'))
+        : request.call(this, node, message, ...rest)
+    }),
+    vi.spyOn(ShardWriter.prototype, 'send').mockImplementation(async function (record) {
+      if (this.hasHints) await world.clock.sleep(1_000)
+      return send.call(this, record)
+    }),
+    vi.spyOn(world.node('b').membership, 'promote').mockImplementation(() => Promise.reject(new Error('not yet'))),
+  ]
+  const endFaults = () => faults.forEach((fault) => fault.mockRestore())
+  onTestFinished(endFaults)
+  cut(site, 'b', ['a'], false)
+  world.nats.cut('b', false)
+  await site.pagesWithin(30)
+
+  const others = hostNames.slice(1)
+  for (const host of others) failing.add(host)
+  expect(await site.pagesWithin(notifiedWithin)).toEqual(pagesOf(...others.map((host) => `${host} firing`)))
+  expect(warnings()).toEqual([expect.stringContaining('The node b is sending a large spool')])
+
+  endFaults()
+  expect(await site.pagesWithin(45)).toEqual([])
+  expect(warnings()).toEqual([])
+  expect(world.log.filter((line) => line.includes('takes work again'))).toHaveLength(1)
+})
+
 it('keeps paging and all samples when its hints have moved to blocks, through a restart and the return of the other machine', async () => {
   const { site, expectPaging } = await pagingHive(['a', 'b'], { shards: 1, chunkRangeMs: 120_000 })
   const { world } = site
@@ -245,4 +287,5 @@ it('keeps paging and all samples when its hints have moved to blocks, through a 
   await expectPaging('h2')
   for (const name of site.names) await expectAllScrapes(name)
   expect(world.disk('b').list('/data/promhive/shards/0/hints')).toEqual([])
+  expect(world.log.filter((line) => line.includes('offers its work'))).toEqual([])
 })

@@ -102,6 +102,17 @@ export class HiveView {
   }
 
   /**
+   * Whether rules would get new samples sooner from another node than from a writer with a spool: some replicas are
+   * current, and all of them lack the spooled records. The writer's own replica gets these without the network, so a
+   * writer with a current replica is never backlogged.
+   */
+  isBacklogged(shard: ShardId, writer: NodeId): boolean {
+    const { ready } = this.#poll.shards.get(shard)!
+    const current = ready.filter((node) => this.#poll.views.has(node) && !this.#isFarBehind(shard, node))
+    return current.length > 0 && current.every((node) => node !== writer && this.#lacksSpooled(shard, node))
+  }
+
+  /**
    * Whether the log works, and no current replica has all spooled records. A node then returns from a long partition,
    * and the rules that have run without it must not stop for its backlog.
    */

@@ -3,7 +3,7 @@
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { absentPeerMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
-import type { PeerView } from '../../../protocols/bus/peer-message.ts'
+import type { PeerView, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -69,8 +69,14 @@ export class ViewPoller {
     return view.lacksSpooled
   }
 
-  /** Also adopts the newest table, because this node may have missed changes. */
-  async poll(shards: readonly ShardId[], { acceptsGaps = false, isWithoutLogs = false } = {}): Promise<HiveView> {
+  /**
+   * Also adopts the newest table, because this node may have missed changes. With `onlyOwnSpool`, the view ignores the
+   * records that other nodes have spooled.
+   */
+  async poll(
+    shards: readonly ShardId[],
+    { acceptsGaps = false, isWithoutLogs = false, onlyOwnSpool = false } = {},
+  ): Promise<HiveView> {
     const { membership } = this.#deps
     const members = (): NodeId[] => currentNodes(membership.table).map(({ number }) => number)
     const polled = members()
@@ -80,7 +86,9 @@ export class ViewPoller {
     const collect = async (node: NodeId): Promise<void> => void views.set(node, await this.#viewOf(node, shards))
     await Promise.allSettled(polled.filter((node) => this.#isWorthPolling(node)).map(collect))
 
-    const lacksSpooled = await this.#shardsWithoutSpooled(views)
+    const writers = onlyOwnSpool ? [membership.number] : [...views.keys()]
+    const spooled = writers.flatMap((node) => views.get(node)?.kept ?? [])
+    const lacksSpooled = await this.#shardsWithoutSpooled(views, spooled)
 
     // The poll may have brought a newer table with more nodes.
     const unreached = [...new Set([...polled, ...members()])].filter((node) => !views.has(node))
@@ -130,10 +138,12 @@ export class ViewPoller {
    * Returns, by node, the shards whose replica lacks the newest spooled record of some writer. Writers send such
    * records as hinted records, but a node that has restarted or was unreachable gets them late.
    */
-  async #shardsWithoutSpooled(views: ReadonlyMap<NodeId, PeerView>): Promise<Map<NodeId, readonly ShardId[]>> {
+  async #shardsWithoutSpooled(
+    views: ReadonlyMap<NodeId, PeerView>,
+    spooled: readonly SpooledId[],
+  ): Promise<Map<NodeId, readonly ShardId[]>> {
     const { membership, own, peers } = this.#deps
     const { table, number } = membership
-    const spooled = [...views.values()].flatMap(({ kept }) => kept)
     const request = async (node: NodeId): Promise<[NodeId, readonly ShardId[]]> => {
       const after = spooled.filter(({ shard }) => table.rows[shard]!.ready.includes(node))
       const all = after.map(({ shard }) => shard)

@@ -58,6 +58,9 @@ export function clusterBackend(
           ...troubledNatsServers({ natsServers }).map(natsServerText),
           ...slowNodes(membership).map(slowNodeText),
           ...status.nodes.filter(({ alive, number }) => alive && membership.fullNodes.has(number)).map(fullNodeText),
+          ...status.nodes
+            .filter(({ alive, number }) => alive && membership.backloggedNodes.has(number))
+            .map(backloggedNodeText),
           ...status.nodes.flatMap(({ name, scrapes }) => (scrapes === undefined ? [] : scrapeTexts[scrapes](name))),
           ...(sources?.warnings() ?? []),
         ],
@@ -134,6 +137,10 @@ const scrapeTexts = {
 
 function fullNodeText({ name }: Readonly<{ name: string }>): string {
   return `The disk of ${name} has no room for its spool: nodes with room do its work until you free some space`
+}
+
+function backloggedNodeText({ name }: Readonly<{ name: string }>): string {
+  return `The node ${name} is sending a large spool: it offers its work to others until a current replica has those samples`
 }
 
 type SlowNode = Readonly<{ name: string; part: SlowPart }>

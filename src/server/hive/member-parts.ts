@@ -13,6 +13,7 @@ import { ReplicaResponder } from '../../replication/reading/replica-responder.ts
 import { ReplicaFetcher } from '../../replication/replicas/replica-fetcher.ts'
 import { DiskRoom } from '../../replication/disk/disk-room.ts'
 import { SyncTimer } from '../../replication/disk/sync-timer.ts'
+import { checkBacklog } from '../../replication/spooling/backlog-check.ts'
 import { HintSender } from '../../replication/spooling/hint-sender.ts'
 import { releaseDepartedWriters } from '../../replication/writing/departed-writers.ts'
 import { logDataLoss } from '../../replication/replicas/data-loss-logger.ts'
@@ -136,6 +137,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     syncTimer.probe(deps.disk, `${deps.dataDirectory}/promhive/received`),
     origins.watch(clock, () => void openBlocks().catch(() => {})),
     logDataLoss(deps),
+    checkBacklog({ ...deps, own }),
     distributeBroughtBlocks({ ...deps, give: (...given) => responder.give(...given) }),
     trimLogs({ ...deps, needed: (shard) => (workers.holds(shard) ? hiveLog.needed(shard) : undefined) }),
     releaseDepartedWriters(deps),

@@ -5,7 +5,7 @@ import { Gaps } from '../../../src/storage/shared/gaps.ts'
 
 const end = 1_000
 
-function viewOf({ behind, isSure }) {
+function viewOf({ behind, isSure, ready = [1, 2], lacking = [1] }) {
   const peerView = (offset) => ({
     ends: [end],
     places: [{ log: 1, offset }],
@@ -15,9 +15,9 @@ function viewOf({ behind, isSure }) {
     completeMs: [],
   })
   return new HiveView({
-    shards: new Map([[0, { ready: [1, 2], droppedMs: -Infinity }]]),
+    shards: new Map([[0, { ready, droppedMs: -Infinity }]]),
     views: new Map().set(1, peerView(end)).set(2, peerView(end - behind)),
-    lacksSpooled: new Map().set(1, [0]).set(2, []),
+    lacksSpooled: new Map([1, 2].map((node) => [node, lacking.includes(node) ? [0] : []])),
     unreached: [],
     isTakenOver: true,
     acceptsGaps: true,
@@ -44,4 +44,15 @@ it.each([
   }
   expect(view.preferred(0, [1, 2])).toEqual([preferred])
   expect({ rule: hasGap(true), client: hasGap(false) }).toEqual({ rule: hasRuleGap, client: true })
+})
+
+it.each([
+  { name: 'its replica is far behind', behind: 201, isBacklogged: true },
+  { name: 'it has no in-sync replica', behind: 0, ready: [1], isBacklogged: true },
+  { name: 'its replica is current', behind: 200, isBacklogged: false },
+  { name: 'its current replica has yet to get the hints', behind: 0, lacking: [1, 2], isBacklogged: false },
+  { name: 'node 1 has the hints', behind: 201, lacking: [], isBacklogged: false },
+  { name: 'no current replica responds', behind: 201, ready: [2, 3], lacking: [2], isBacklogged: false },
+])('node 2 is backlogged if $name: $isBacklogged', ({ isBacklogged, ...state }) => {
+  expect(viewOf({ ...state, isSure: true }).isBacklogged(0, 2)).toBe(isBacklogged)
 })

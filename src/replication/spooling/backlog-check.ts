@@ -1,0 +1,34 @@
+// Checks whether rules can read this node's new samples while it sends a large spool. If they cannot, the node leaves
+// its work to others (actors/membership/backlogged-nodes.ts).
+import { pollEveryMs } from '../../../actors/membership/timers.ts'
+import { every } from '../../ports/clock.ts'
+import { ViewPoller, type ViewPollerDependencies } from '../reading/view-poller.ts'
+import type { Spool } from './spool.ts'
+
+export type BacklogCheckDependencies = ViewPollerDependencies &
+  Readonly<{ spool: Pick<Spool, 'hasBacklog' | 'isSettled'> }>
+
+/** Returns the function that stops the checks. */
+export function checkBacklog(deps: BacklogCheckDependencies): () => void {
+  const { membership, own, spool, clock } = deps
+  const { number, backloggedNodes } = membership
+  const poller = new ViewPoller(deps)
+  let isChecking = false
+
+  const check = async (): Promise<void> => {
+    const shards = [...membership.table.rows.keys()].filter((shard) => !spool.isSettled(shard))
+    if (shards.length === 0) return
+
+    const view = await poller.poll(shards, { onlyOwnSpool: true })
+    if (shards.some((shard) => view.isBacklogged(shard, number))) backloggedNodes.confirmOwn()
+  }
+
+  return every(clock, pollEveryMs, () => {
+    // A small spool does not begin the state, but the rest of a large one extends it
+    const isDue = spool.hasBacklog || backloggedNodes.has(number)
+    if (!isDue || isChecking || membership.isPartitioned || own.areLogsDown) return
+
+    isChecking = true
+    void check().finally(() => (isChecking = false))
+  })
+}
