@@ -1,10 +1,12 @@
 // Pure functions over a shard's row in the table, for when NATS has lost the shard's log. A new log then continues from
-// one replica, its base, and the row's entry for that log records what the base lacks:
+// the last record of one replica, and the row gets an entry for that log:
 //
+//   first   the offset of its first record, which also identifies the log. The original log is 1, and has no entry
+//   base    the offset in the previous log up to which that replica has the records
 //   gone    records that were applied once, but that no available replica has
 //   owed    nodes that may have further samples, and have yet to write them to the new log
-//   stray   diverged replicas: they were the base, but were down when the log was continued from a replica with fewer
-//           records
+//   stray   diverged replicas: the log first continued from them, but while they were down it was rebased on a replica
+//           with fewer records
 import { hasLeft } from '../../protocols/http/node-states.ts'
 import {
   logOf,
@@ -28,29 +30,28 @@ export function withNewLog(row: TableRow, node: NodeId, lost: number, next: Late
 }
 
 /**
- * Bases the newest log on the shorter replica of `node`, because the original base is lost or down. Null if the log was
- * replaced.
+ * Rebases the newest log on the shorter replica of `node`, because the in-sync replicas are lost or down. These become
+ * diverged, and the new losses are added to the recorded ones. Null if the log was replaced.
  */
-export function withBase(row: TableRow, node: NodeId, { first, base, gone, owed }: LaterLog): TableRow | null {
+export function withBase(row: TableRow, node: NodeId, rebased: LaterLog): TableRow | null {
+  const { first, base } = rebased
   if (logOf(row) !== first) return null
 
-  const { gone: before, owed: owedBefore, base: baseBefore, stray: diverged, splitMs } = row.logs!.at(-1)!
-  const down = [...new Set([...(diverged?.nodes ?? []), ...row.ready])].filter((other) => other !== node)
+  const before = row.logs!.at(-1)!
+  const gone = before.gone && rebased.gone ? sumOf([before.gone, rebased.gone]) : (rebased.gone ?? before.gone)
+  const owed = rebased.owed ? { ...rebased.owed, nodes: unionOf(before.owed?.nodes, rebased.owed.nodes) } : before.owed
 
-  return {
-    ...row,
-    logs: row.logs!.with(-1, {
-      first,
-      base,
-      ...(splitMs !== undefined && { splitMs }),
-      gone: before === undefined || gone === undefined ? (gone ?? before) : sumOf([before, gone]),
-      owed:
-        owed === undefined
-          ? owedBefore
-          : { ...owed, nodes: [...new Set([...(owedBefore?.nodes ?? []), ...owed.nodes])] },
-      stray: down.length === 0 ? undefined : { nodes: down, base: Math.max(baseBefore, diverged?.base ?? 0) },
-    }),
-  }
+  const divergedNodes = unionOf(before.stray?.nodes, row.ready).filter((other) => other !== node)
+  const divergedBase = Math.max(before.base, before.stray?.base ?? 0)
+  const stray = divergedNodes.length === 0 ? undefined : { nodes: divergedNodes, base: divergedBase }
+
+  const { splitMs } = before
+  const entry = { first, base, ...(splitMs !== undefined && { splitMs }), gone, owed, stray }
+  return { ...row, logs: row.logs!.with(-1, entry) }
+}
+
+function unionOf(earlier: readonly NodeId[] | undefined, added: readonly NodeId[]): NodeId[] {
+  return [...new Set([...(earlier ?? []), ...added])]
 }
 
 /**
@@ -69,8 +70,8 @@ export function divergenceOf(
 function recordsUntil(row: TableRow, offset: Offset): number {
   const logs = [{ first: 1, base: 0 }, ...(row.logs ?? [])]
   let records = 0
-  for (let at = logs.length - 1, end = offset; at >= 0; at--) {
-    const { first, base } = logs[at]!
+  let end = offset
+  for (const { first, base } of logs.toReversed()) {
     if (first <= end + 1) {
       records += end - first + 1
       end = base

@@ -1,5 +1,8 @@
 // The connection of a `HivePeer` to its counterpart on one other node. Changes are pushed in order, one request at a
 // time. After a failure they are dropped, and the next successful request exchanges the whole states instead.
+//
+// A request may also pull: it asks for `all` of the other node's state, or for its `recent` entries. This node then
+// pushes the same extent of its own state, so that both end up with the same entries.
 import type { StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import type { GossipPull, GossipResponse } from '../../protocols/bus/peer-message.ts'
@@ -27,6 +30,7 @@ export class HiveLink {
   readonly #deps: LinkDependencies
   #queue: StatePart[] = []
   #queuedBytes = 0
+  /** The pull that is due when the queue is empty. */
   #pull: GossipPull = 'none'
   #running: Promise<void> | null = null
 
@@ -67,10 +71,11 @@ export class HiveLink {
 
   async #exchange(): Promise<void> {
     const { clock, request, merge, ownState } = this.#deps
-    const pull = this.state !== 'up' ? 'all' : this.#queue.length === 0 ? this.#pull : 'none'
-    if (pull !== 'none') this.#pull = 'none'
+    const pull = this.#takePull()
     const response = await request(this.#takeBatch(), pull).catch(() => undefined)
     this.triedMs = clock.monotonicMs()
+
+    // A node that does not keep these states responds without a name
     if (response === undefined || response.name === '') {
       if (this.state === 'up') this.downMs = this.triedMs
       this.state = response === undefined ? 'down' : 'absent'
@@ -78,10 +83,20 @@ export class HiveLink {
       this.#queuedBytes = 0
       return
     }
+
     merge(response.parts)
     this.state = 'up'
     this.name = response.name
     for (const part of ownState(pull)) this.#enqueue(part)
+  }
+
+  /** A link that is not up may have missed anything. Otherwise, queued changes go before a pull. */
+  #takePull(): GossipPull {
+    if (this.state === 'up' && this.#queue.length > 0) return 'none'
+
+    const pull = this.state === 'up' ? this.#pull : 'all'
+    this.#pull = 'none'
+    return pull
   }
 
   /** Divides a large part between its entries. */

@@ -104,7 +104,7 @@ export function nextStepOf({ comparisons, scrapes, progress, problems, obstacles
   if (withVerdict(comparisons, 'different').length > 0) return 'Find the cause of each difference before you migrate.'
   if (!scrapes)
     return 'Run the trial with the flags and the --config.file of your Prometheus, to compare targets, stored series, alerts and cost.'
-  // Most targets of Prometheus 2 have bounds whose new spelling stays, whatever the rules say
+  // Stored series do not count: Prometheus 3 writes le="1" as le="1.0", so most targets differ even after the remedies
   if (comparisons.some((one) => isDifference(one) && one.subject !== 'stored'))
     return 'Apply the remedies before you migrate: a change in Prometheus can stop an alert from firing.'
   const isOpen = obstacles.length > 0 || comparisons.some(({ verdict }) => verdict !== 'equal')

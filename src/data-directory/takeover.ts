@@ -5,6 +5,10 @@
 //   wbl/ chunks_head/   all late samples ───────────────────────┴▶ appender ─▶ log          promhive/takeover.json: which files were read
 //
 //   takeover.json   {"version":2,"head":"‹names and sizes›","crc":‹CRC32C of that text›}      version 1 has no checksum
+//
+// A late sample is one that arrived out of order. Prometheus' write-ahead log (WAL) has all of them, even those that it
+// refused, and its write-behind log (WBL) has those that it accepted. So the import refuses late samples while it reads
+// the WAL, and accepts them afterwards.
 import { momentOf, printMoment } from '../model/moment.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Appender, ExemplarSample, HistogramSample, SeriesHandle } from '../model/appender.ts'
@@ -53,8 +57,9 @@ const sliceMsMin = 60_000
  * if the storage does.
  */
 export async function takeOver(dataDirectory: string, deps: TakeoverDependencies): Promise<Takeover | null> {
-  const { disk, appender, decompress, logger, chunkRangeMs } = deps
+  const { disk, logger } = deps
   if (!hasHead(disk, dataDirectory)) return null
+
   const head = headState(disk, dataDirectory)
   const record = readRecord(disk, recordPath(dataDirectory))
   if (record.why !== null) {
@@ -67,19 +72,28 @@ export async function takeOver(dataDirectory: string, deps: TakeoverDependencies
     return { series: 0, samples: 0, refused: 0, damages: 1 }
   }
   if (record.head === head) return null
+
+  const takeover = await appendHead(dataDirectory, deps)
+  writeRecord(disk, recordPath(dataDirectory), head)
+  return takeover
+}
+
+/** Appends the samples that no block has, and logs what was left out. */
+async function appendHead(dataDirectory: string, deps: TakeoverDependencies): Promise<Takeover> {
+  const { disk, appender, decompress, logger, chunkRangeMs } = deps
   const { fromMs, blocks, lateSamples } = newestBlockEnd(disk, dataDirectory, decompress)
   logger.info(
     { blocks, from: fromMs === -Infinity ? 'the start' : printMoment(momentOf(fromMs)) },
     'Taking over the head of a Prometheus',
   )
+
   const gathered = new GatheredBatch(appender)
   const sliceMs = Math.max(chunkRangeMs / 2, sliceMsMin)
   const steps = importHead(disk, dataDirectory, decompress, gathered, { fromMs, sliceMs })
   let step = steps.next()
   const { outOfOrderWindowMs } = appender
   try {
-    // The log also has late samples, including refused ones. Those that Prometheus accepted are in its log of late
-    // samples, so the others are refused here, whatever is configured now
+    // Refuses the late samples of the WAL, whatever is configured. `GatheredBatch.late` opens the window for the WBL.
     appender.outOfOrderWindowMs = 0
     for (; step.done !== true; step = steps.next()) await gathered.append()
     await gathered.append()
@@ -87,11 +101,13 @@ export async function takeOver(dataDirectory: string, deps: TakeoverDependencies
     appender.outOfOrderWindowMs = outOfOrderWindowMs
   }
   gathered.release()
+
   const { series, samples, orphans, damages } = step.value
   for (const damage of damages)
     logger.warn({ err: damage.message }, 'a part of the head cannot be read: everything before it is there')
   if (orphans > 0)
     logger.warn({ samples: orphans }, 'Samples of the head are of series that its log does not name: they are left out')
+
   const refused = gathered.refused(lateSamples)
   const { firstRefusal } = gathered
   if (refused > 0) {
@@ -99,8 +115,8 @@ export async function takeOver(dataDirectory: string, deps: TakeoverDependencies
       'Prometheus leaves out of its log what is out of order as well, and what an interrupted takeover had brought is refused as there already'
     logger.warn({ refused, samples, first: firstRefusal, hint }, 'Samples of the head were refused')
   }
+
   logger.info({ series, samples, refused, orphans }, 'The head of a Prometheus was taken over')
-  writeRecord(disk, recordPath(dataDirectory), head)
   return { series, samples, refused, damages: damages.length }
 }
 
@@ -129,18 +145,16 @@ function recordPath(dataDirectory: string): string {
 class GatheredBatch implements HeadSink {
   firstRefusal = ''
   #refused = 0
-  /**
-   * Number of samples that were refused as late while samples in order were read. If Prometheus accepted them, they are
-   * also in its log of late samples or in a block.
-   */
+  /** Number of samples from the WAL that were refused as late. */
   #outOfOrder = 0
-  /** Number of samples from the log of late samples that were accepted. */
+  /** Number of samples from the WBL that were accepted. */
   #takenLate = 0
   #late = false
   readonly #appender: TakeoverAppender
   readonly #labels: Labels[] = []
   readonly #handles: (SeriesHandle | undefined)[] = []
   readonly #columns = new SampleColumns(1 << 16)
+  /** For each sample in `#columns`, the handle of its series. */
   #owners = new Uint32Array(1 << 16)
   #histograms: HistogramSample[] = []
   #exemplars: ExemplarSample[] = []
@@ -149,10 +163,13 @@ class GatheredBatch implements HeadSink {
     this.#appender = appender
   }
 
+  /** Samples that are stored nowhere. A late sample of the WAL does not count if the WBL or a block has it too. */
   refused(lateInBlocks: number): number {
-    return this.#refused + Math.max(0, this.#outOfOrder - this.#takenLate - lateInBlocks)
+    const lateStored = this.#takenLate + lateInBlocks
+    return this.#refused + Math.max(0, this.#outOfOrder - lateStored)
   }
 
+  /** The import calls this before it passes on the late samples that Prometheus has accepted. */
   late(): void {
     this.#late = true
     this.#appender.outOfOrderWindowMs = Infinity
@@ -171,6 +188,7 @@ class GatheredBatch implements HeadSink {
       owners.set(this.#owners.subarray(0, into.length))
       this.#owners = owners
     }
+
     for (let i = 0; i < columns.length; i++) {
       const histogram = columns.histograms?.[i] ?? null
       if (histogram !== null && !isStaleAt(columns.bits, i)) {
@@ -182,6 +200,7 @@ class GatheredBatch implements HeadSink {
         })
         continue
       }
+
       const at = into.length++
       into.times[at] = columns.times[i]!
       into.bits[at * 2] = columns.bits[i * 2]! // copied as bits, because of staleness markers
@@ -211,12 +230,14 @@ class GatheredBatch implements HeadSink {
       histograms: this.#histograms,
       exemplars: this.#exemplars,
     })
+
     if (this.firstRefusal === '') this.firstRefusal = result.firstError
     this.#refused += result.outOfBounds + result.tooOld
     if (this.#late) {
       this.#refused += result.outOfOrder + result.duplicate
       this.#takenLate += result.appended
     } else this.#outOfOrder += result.outOfOrder + result.duplicate
+
     this.#columns.clear()
     this.#histograms = []
     this.#exemplars = []
@@ -234,7 +255,7 @@ class GatheredBatch implements HeadSink {
 /**
  * The end of the newest complete block of the Prometheus: earlier samples are in blocks.
  * Blocks with only late samples, or only some series, do not count.
- * lateSamples: number of samples in later blocks of late samples. These samples are in the log as well.
+ * lateSamples: number of samples in later blocks of late samples. These samples are in the WAL as well.
  */
 function newestBlockEnd(
   disk: Disk,

@@ -2,6 +2,10 @@
 //
 //   all alerts ─▶ inhibited? ─▶ outside of the route's active times, or within its mute times? ─▶ silenced? ─▶ notifiable
 //
+// There is one exception. A user may acknowledge an alert, which silences it until it resolves
+// (../muting/acknowledgements.ts). Receivers that were paged must still learn of its end. So the snapshot lists such an
+// alert as `followed`, and `forReceiver` makes its resolution notifiable for these receivers.
+//
 // Source of the order: alertmanager notify/notify.go, PipelineBuilder.
 import { compareAlerts, isResolved, type Alert, type AlertIdentity } from '../alerts/alert.ts'
 import { silencesOf } from '../muting/acknowledgements.ts'
@@ -41,7 +45,10 @@ export type GroupSnapshot = Readonly<{
   acknowledged: readonly Alert[]
   /** Ids of the acknowledgements to expire. */
   endedAcknowledgements: readonly string[]
-  /** The latest `refiredAtMs` of the notifiable alerts that fire, as `silencesOf` returns it. */
+  /**
+   * When a notifiable alert last began to fire again after an acknowledged incident; 0 if none did. Receivers whose
+   * last notification is older are paged.
+   */
   refiredAtMs: number
   /** Resolved alerts of the whole group. */
   resolved: readonly Alert[]
@@ -77,25 +84,33 @@ export function snapshotOf(
   const endedAcknowledgements: string[] = []
   let refiredAtMs = 0
   const { by: mutedBy, reason: muteReason } = timeMute(group.route, intervals, nowMs)
+  const isRouteMuted = mutedBy.length > 0
+
   for (const alert of alerts) {
     const { identity } = alert
-    const { ids: by, isAcknowledged, ended, refiredAtMs: refiredMs } = silencesOf(alert, silences, nowMs)
+    const { ids: silencedBy, isAcknowledged, ended, refiredAtMs: refiredMs } = silencesOf(alert, silences, nowMs)
     for (const id of ended) endedAcknowledgements.push(id)
-    if (mutedBy.length === 0 && (isAcknowledged || (sendsSilencedResolved && by.length > 0))) {
+
+    const isSilenced = silencedBy.length > 0
+    const sendsResolution = isAcknowledged || (sendsSilencedResolved && isSilenced)
+    if (sendsResolution && !isRouteMuted) {
       followed.push(alert)
+      // Its resolution is left to `forReceiver`. While it fires, it is also listed as silenced or inhibited below.
       if (isResolved(alert, nowMs)) continue
       if (isAcknowledged) acknowledged.push(alert)
     }
+
     const inhibition = inhibitor.inhibitionOf(identity, nowMs)
     if (inhibition !== null) inhibited.push({ alert: identity, by: inhibition })
-    else if (mutedBy.length > 0) muted.push(identity)
-    else if (by.length > 0) silenced.push({ alert: identity, by })
+    else if (isRouteMuted) muted.push(identity)
+    else if (isSilenced) silenced.push({ alert: identity, by: silencedBy })
     else {
       notifiable.push(alert)
       // A time in the future would stay later than the next notification, and cause another one at each flush
       if (!isResolved(alert, nowMs) && refiredMs <= nowMs) refiredAtMs = Math.max(refiredAtMs, refiredMs)
     }
   }
+
   return {
     atMs: nowMs,
     monotonicMs: Math.floor(monotonicMs),
@@ -114,8 +129,9 @@ export function snapshotOf(
 }
 
 /**
- * The snapshot for a receiver that believes these alerts to be firing. The resolutions of such followed alerts become
+ * The snapshot for one receiver, with only those followed alerts of which it was notified. The resolved ones become
  * notifiable. Those that still fire remain in `followed`, and cause no notification.
+ * @param notified hashes of the alerts that the receiver believes to be firing.
  */
 export function forReceiver(snapshot: GroupSnapshot, notified: Iterable<bigint>): GroupSnapshot {
   if (snapshot.followed.length === 0) return snapshot

@@ -43,7 +43,9 @@ export function dashboardIn(text: string): Json {
 /** @throws PromhiveError BAD_REQUEST, DECODE or TOO_LARGE. */
 export function edited(request: DraftRequest): Readonly<{ text: string; panel: EditedPanel | null }> {
   const text = request.text || `${JSON.stringify(emptyDashboard, null, 2)}\n`
+  // Throws if the text is too large or no dashboard
   dashboardIn(text)
+
   const json = mutable(JSON.parse(withoutBom(text)))
   const file = fileOf(json)
   let { path } = request

@@ -61,6 +61,7 @@ export class GrafanaApi {
   /** The rules that Grafana evaluates itself. Unlike the provisioning API, this path is open to viewers. */
   async alertRules(): Promise<string[]> {
     const names: string[] = []
+    // Each page adds the token of the next one. The loop ends at a token that is empty or was seen before.
     const tokens = new Set([''])
     for (const token of tokens) {
       const page = token === '' ? '' : `?group_next_token=${encodeURIComponent(token)}`

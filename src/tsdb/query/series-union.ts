@@ -1,4 +1,6 @@
-// Finds the series that several parts of the data have in common, which takes a read of all their labels.
+// Merges the series that a query has selected from several blocks and heads into one list without duplicates, and
+// records where each series occurs. This takes a read of all their labels.
+//
 // A rule over a day selects the same series from dozens of blocks at each evaluation, so the union of unchanged
 // selections is cached.
 import { firstCapacity, growTo } from '../../base/grow-column.ts'
@@ -7,21 +9,26 @@ import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { IdList, LabelIds, type PartSet } from '../../model/label-ids.ts'
 import { LabelSets } from '../../model/label-sets.ts'
 
-/** Entry k is series k − starts[s] of set s. Has no reference to the sets, and is never changed. */
+/**
+ * An entry is one occurrence of a series in one set. Entries are numbered through all sets in order: [a, b] and [b, c]
+ * have the entries 0 to 3, and those of b are 1 and 2. A union has no reference to the sets, and is never changed.
+ */
 export type SeriesUnion = Readonly<{
   ids: LabelIds
   /** The distinct series, in the order of their first entries. */
   merged: LabelSets
+  /** By set: the number of its first entry. */
   starts: Uint32Array
-  /** The entries of each distinct series are a linked list, in the order of the sets. */
+  /** By distinct series: the ends of the linked list of its entries. */
   first: Uint32Array
   last: Uint32Array
+  /** By entry: the next entry of the same series. */
   next: Uint32Array
 }>
 
 /**
- * Null for a small union that was needed only once. Most are of panels that nobody opens again, and take more memory
- * than time.
+ * By the ids of the selections. A small union is cached only at its second use, and null marks the first. Most small
+ * ones are for panels that nobody opens again, and are cheaper to build than to keep.
  */
 const unions = new Map<string, SeriesUnion | null>()
 const smallEntriesMax = 256
@@ -33,11 +40,14 @@ const seriesBytesMin = 48
 
 export function seriesUnion(sets: readonly PartSet[], reservePeak: ReservePeak): SeriesUnion {
   if (sets.some(({ selectionId }) => selectionId === undefined)) return buildUnion(sets, reservePeak)
+
   const key = sets.map(({ selectionId }) => selectionId).join()
-  const known = unions.get(key)
-  if (known) return known
+  const cached = unions.get(key)
+  if (cached) return cached
+
+  const isFirstUse = cached === undefined
   const union = buildUnion(sets, reservePeak)
-  if (known === undefined && union.next.length <= smallEntriesMax) threadCaches.selections.keep(unions, key, null)
+  if (isFirstUse && union.next.length <= smallEntriesMax) threadCaches.selections.keep(unions, key, null)
   else threadCaches.selections.keep(unions, key, union, sizeOf(union))
   return union
 }
@@ -57,8 +67,10 @@ function sizeOf({ ids, merged, starts, first, last, next }: SeriesUnion): number
 function buildUnion(sets: readonly PartSet[], reservePeak: ReservePeak): SeriesUnion {
   let total = 0
   for (const set of sets) total += set.length
+  const seriesMin = sets.reduce((most, { length }) => Math.max(most, length), 0)
   // A union that cannot fit fails now, instead of leaving garbage as large as a query may be
-  reservePeak(total * 4 + sets.reduce((most, { length }) => Math.max(most, length), 0) * seriesBytesMin)
+  reservePeak(total * Uint32Array.BYTES_PER_ELEMENT + seriesMin * seriesBytesMin)
+
   const ids = new LabelIds()
   const merged = new LabelSets(ids)
   const starts = new Uint32Array(sets.length)
@@ -66,6 +78,7 @@ function buildUnion(sets: readonly PartSet[], reservePeak: ReservePeak): SeriesU
   let first = new Uint32Array(firstCapacity)
   let last = new Uint32Array(firstCapacity)
   const list = new IdList()
+
   let entry = 0
   sets.forEach((set, s) => {
     starts[s] = entry
@@ -74,9 +87,10 @@ function buildUnion(sets: readonly PartSet[], reservePeak: ReservePeak): SeriesU
       if (entry % entriesPerReservation === 0) reservePeak(sizeOf({ ids, merged, starts, first, last, next }))
       list.length = 0
       reader(i, list)
-      const known = merged.count
+
+      const countBefore = merged.count
       const series = merged.add(list)
-      if (series < known) next[last[series]!] = entry
+      if (series < countBefore) next[last[series]!] = entry
       else {
         if (series === first.length) {
           first = growTo(first, series * 2)

@@ -13,9 +13,9 @@ export class ApiFailure extends Error {
 export const unreachable = 'The server cannot be reached. It may be restarting: this page tries again.'
 
 /** Whether the same request may succeed in a moment. */
-export const isPassing = (thrown: unknown): boolean =>
+export const isTransient = (thrown: unknown): boolean =>
   thrown instanceof ApiFailure && ['unreachable', 'starting'].includes(thrown.kind)
-export const againMs = 3_000
+export const retryAfterMs = 3_000
 
 export const messageOf = (thrown: unknown): string => (thrown instanceof Error ? thrown.message : String(thrown))
 
@@ -63,6 +63,7 @@ export async function callApi<T>(
   // Long queries do not fit into a URL
   const isLong = form.length > 4000
   const url = isLong || form === '' ? path : `${path}?${form}`
+
   let response: Response
   try {
     response = await fetch(url, { signal: signal ?? null, ...(isLong && { method: 'POST', body: formOf(parameters) }) })
@@ -70,9 +71,11 @@ export async function callApi<T>(
     if (signal?.aborted === true) throw thrown
     throw new ApiFailure('unreachable', unreachable)
   }
+
   syncClock(response.headers.get('date'))
   const parsed = response.status === 204 ? undefined : await read<Envelope<T>>(response, signal)
   const tookMs = performance.now() - startMs
+
   // An Alertmanager responds with the data itself, without a status
   if (typeof parsed !== 'object' || parsed === null || !['success', 'error'].includes(parsed.status)) {
     if (response.ok) return { data: parsed as T, warnings: [], infos: [], tookMs }
@@ -83,10 +86,7 @@ export async function callApi<T>(
   return { data: parsed.data, warnings: parsed.warnings ?? [], infos: parsed.infos ?? [], tookMs }
 }
 
-/**
- * The message in an error: Alertmanager's are a text or an object with a text, those of Prometheus' API have another
- * name for the text.
- */
+/** Alertmanager's errors are a string or `{ message }`, and those of Prometheus are `{ error }`. */
 export function errorMessageOf(parsed: unknown): string {
   if (typeof parsed === 'string') return parsed
   const { message, error } = parsed as { message?: unknown; error?: unknown }
@@ -106,24 +106,26 @@ const reloadAfterMs = 10_000
 /** The JSON of a response. Throws ApiFailure if it is not JSON. */
 export async function read<T>(response: Response, signal?: AbortSignal): Promise<T> {
   const isText = !response.ok && response.headers.get('content-type')?.startsWith('text/plain') === true
-  let said = ''
+  let errorText = ''
   try {
     if (!isText) return (await response.json()) as T
-    said = (await response.text()).trim()
-    throw new Error(said)
+    errorText = (await response.text()).trim()
   } catch {
-    if (signal?.aborted === true) throw new DOMException('aborted', 'AbortError')
-    if (response.status === 401) {
-      if (caller?.credential !== 'session')
-        throw new ApiFailure('unauthorized', 'The server asks for a user and a password.')
-      signInAgain()
-      throw new ApiFailure('unauthorized', 'The session has ended. Load the page again to sign in.')
-    }
-    // A proxy in front of a server that is down
-    if (response.status === 502) throw new ApiFailure('unreachable', unreachable)
-    if (response.status === 503)
-      throw new ApiFailure('starting', 'The server is starting or stopping: this page tries again.')
-    if (response.ok) throw new ApiFailure('broken', 'The answer was cut off. Try again.')
-    throw new ApiFailure('error', said || `The server answers ${response.status} ${response.statusText}.`)
+    // The body is incomplete or not JSON, so only the status can explain the failure
   }
+
+  if (signal?.aborted === true) throw new DOMException('aborted', 'AbortError')
+  if (response.status === 401) {
+    if (caller?.credential !== 'session')
+      throw new ApiFailure('unauthorized', 'The server asks for a user and a password.')
+    signInAgain()
+    throw new ApiFailure('unauthorized', 'The session has ended. Load the page again to sign in.')
+  }
+
+  // A proxy in front of a server that is down
+  if (response.status === 502) throw new ApiFailure('unreachable', unreachable)
+  if (response.status === 503)
+    throw new ApiFailure('starting', 'The server is starting or stopping: this page tries again.')
+  if (response.ok) throw new ApiFailure('broken', 'The answer was cut off. Try again.')
+  throw new ApiFailure('error', errorText || `The server answers ${response.status} ${response.statusText}.`)
 }

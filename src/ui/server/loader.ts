@@ -2,7 +2,7 @@
 //
 //   loading ──▶ current ◀──▶ outdated     a refresh has failed or is late; the previous answer stays
 //      └──▶ failed ──┘
-import { againMs, isPassing, messageOf } from './api.ts'
+import { retryAfterMs, isTransient, messageOf } from './api.ts'
 import { nowMs } from './clock.ts'
 
 /** `atMs` is when the answer arrived. An outdated answer without a problem is about to be replaced. */
@@ -86,7 +86,7 @@ export class Loader<T> {
     } catch (thrown) {
       if (signal.aborted) return
       this.#fail(messageOf(thrown))
-      if (isPassing(thrown)) after(againMs, () => this.refresh())
+      if (isTransient(thrown)) after(retryAfterMs, () => this.refresh())
     }
     this.#pendingSinceMs = null
     this.advance(this.#wantedTick)

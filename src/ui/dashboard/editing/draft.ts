@@ -1,7 +1,7 @@
 // The unsaved state of a dashboard. Edits go to the server in order, one request at a time, and each response replaces
 // the text. The text is also kept in the browser's tab, so that it survives a reload.
 import type { DashboardEdit, DraftData } from '../../../../protocols/http/dashboard-edits.ts'
-import { isPassing } from '../../server/api.ts'
+import { isTransient } from '../../server/api.ts'
 import { draft as keptDraft, keepDraft } from '../../browser/drafts.ts'
 import { drafted, messageOf, sourceOf } from './requests.ts'
 
@@ -135,7 +135,7 @@ export class Draft {
       return await this.#undoable(drafted(this.data!.text, edits, this.data!.panel?.path))
     } catch (thrown) {
       // The fields still show these edits, so the next edit or a save sends them again
-      if (isPassing(thrown)) this.#typed = [...edits.filter((edit) => !changesPaths(edit)), ...this.#typed]
+      if (isTransient(thrown)) this.#typed = [...edits.filter((edit) => !changesPaths(edit)), ...this.#typed]
       throw thrown
     } finally {
       if (edits.some(changesPaths)) this.#arePathsChanging = false

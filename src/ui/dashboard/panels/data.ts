@@ -1,7 +1,7 @@
 // Requests the data of a panel, while it is in view, and again as time passes.
 import { useMemo } from 'preact/hooks'
 import type { PanelData } from '../../../../protocols/http/dashboards.ts'
-import { isPassing, messageOf, gapsIn } from '../../server/api.ts'
+import { isTransient, messageOf, gapsIn } from '../../server/api.ts'
 import { type Loaded, useLoadState } from '../../server/load.ts'
 import { useReportedAnswer } from '../editor-slots.ts'
 import type { Frame } from '../frames.ts'
@@ -56,7 +56,7 @@ export function usePanelAnswer(
     signal.throwIfAborted()
     const failures = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []))
     // While the server cannot be reached, the previous data stays
-    if (failures.some(isPassing)) throw failures.find(isPassing)
+    if (failures.some(isTransient)) throw failures.find(isTransient)
     const answers = results.flatMap((result, i) =>
       result.status === 'fulfilled' ? [{ request: requests[i]!, ...result.value }] : [],
     )

@@ -10,24 +10,30 @@ import type { QueryResponse } from '../requests.ts'
 /** These panels show steps without a sample as gaps. */
 const withGaps: readonly PanelKind[] = ['graph', 'timeline', 'heat']
 
+/** `frames` are the results as tables, and `items` their fields with the settings that apply to each. */
 export async function preparedFrames(
   panel: PanelData,
   answers: readonly (QueryResponse & Readonly<{ request: PanelRequest }>)[],
 ): Promise<Readonly<{ frames: readonly Frame[]; untransformed: readonly Frame[]; items: readonly Item[] }>> {
-  const hasSeveral = panel.queries.filter(({ format, isHidden }) => format === 'table' && !isHidden).length > 1
+  const hasSeveralTables = panel.queries.filter(({ format, isHidden }) => format === 'table' && !isHidden).length > 1
   const untransformed = answers.flatMap(({ request, data }) => {
-    const frames = framesOf(request, data, hasSeveral)
+    const frames = framesOf(request, data, hasSeveralTables)
     // A heat map subtracts the buckets itself, because it also adds up histograms with different bounds
     return request.query.format === 'heatmap' && panel.kind !== 'heat' ? nonCumulative(frames) : frames
   })
+
   // Few panels have transformations, so their code is loaded separately
   const tables = panel.transformations.length > 0 ? await import('../transformations/tables.ts') : null
+
+  // Regular expressions of the dashboard that may be slow run in a worker, and match nothing until their results have
+  // arrived. So these steps are repeated until no result was missing.
   for (;;) {
     const changed = tables?.transformed(untransformed, panel.transformations) ?? untransformed
     const frames = withGaps.includes(panel.kind) ? changed.map(withPadding) : changed
     const items = itemsOf(panel, frames)
     requestPatterns(panel, items)
-    // A pattern that runs in the worker may not have its result yet
-    if (!(await settlePatterns())) return { frames, untransformed, items }
+
+    const wasIncomplete = await settlePatterns()
+    if (!wasIncomplete) return { frames, untransformed, items }
   }
 }

@@ -2,7 +2,7 @@
 // and their values are in the address.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { DashboardData, VariableData } from '../../../../protocols/http/dashboards.ts'
-import { callApi, gapsIn, isPassing, messageOf } from '../../server/api.ts'
+import { callApi, gapsIn, isTransient, messageOf } from '../../server/api.ts'
 import { useGaps } from '../../server/load.ts'
 import type { Shown } from '../queries.ts'
 import { stepsOf, stepVariables } from '../steps.ts'
@@ -161,7 +161,7 @@ async function optionsFor(
       responses.set(variable.name, response)
     } catch (thrown) {
       // While the server cannot be reached, the previous options stay
-      if (!isPassing(thrown) || response?.query !== query) throw thrown
+      if (!isTransient(thrown) || response?.query !== query) throw thrown
     }
   }
   return withFixedOptions(

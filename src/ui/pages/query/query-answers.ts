@@ -1,7 +1,7 @@
 // Runs the expressions of a panel, and repeats them if the server is unavailable; the previous results are kept until
 // then.
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { againMs, callApi, isPassing, messageOf } from '../../server/api.ts'
+import { retryAfterMs, callApi, isTransient, messageOf } from '../../server/api.ts'
 import { nowMs, useClockOffset } from '../../server/clock.ts'
 import { columnOf } from '../../graphs/columns.ts'
 import type { QueryData, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
@@ -125,14 +125,15 @@ export function useQueries(asked: Asked, isOff: boolean) {
       const failed = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []))
       const answers = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))
       // keeps the previous results while the server is unavailable
-      const isKept = answers.length === 0 && failed.some(isPassing)
+      const isKept = answers.length === 0 && failed.some(isTransient)
       setAnsweredKey(isKept ? '' : key)
       setState((before) => ({
         answers: isKept ? before.answers : answers,
         problems: [...new Set(failed.map((thrown) => messageOf(thrown)))],
       }))
       setRunning(false)
-      if (failed.some(isPassing)) window.setTimeout(() => own.signal.aborted || setRuns((count) => count + 1), againMs)
+      if (failed.some(isTransient))
+        window.setTimeout(() => own.signal.aborted || setRuns((count) => count + 1), retryAfterMs)
     })
     return () => own.abort()
   }, [key, runs, isOff, offset])
