@@ -7,6 +7,8 @@ export type OtlpOutcome = Readonly<{
   status: number
   /** Description of the problems, '' for none. With status 200, all except `rejected` data points are written. */
   message: string
+  /** The line of `message` that refuses a sample as too old or out of order, if there is one. */
+  lateRefusal?: string | undefined
   rejected: number
   retryAfterSeconds: number
 }>

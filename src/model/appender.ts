@@ -118,6 +118,8 @@ export type AppendResult = Readonly<{
   pending: boolean
   /** The reason for the first refusal in Prometheus' words; '' if there was none. */
   firstError: string
+  /** Whether that sample was too old or out of order, so that a longer out-of-order window would have admitted it. */
+  isFirstErrorLate?: boolean | undefined
 }>
 
 /** Writers try a refused series again after this time at most. */

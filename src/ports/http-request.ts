@@ -32,7 +32,17 @@ export function requestError(method: string, url: string, why: string, cause?: u
   const shown = redactUrl(url)
   const known = cause instanceof PromhiveError ? cause : null
   const message = `${method[0]}${method.slice(1).toLowerCase()} "${shown}": ${why}`
-  return new PromhiveError(known?.code ?? 'UNAVAILABLE', message, { ...known?.detail, url: shown }, cause)
+  return new PromhiveError(known?.code ?? 'UNAVAILABLE', message, { ...known?.detail, method, url: shown }, cause)
+}
+
+/** Marks the failure of a request for which no connection was established, so that the server has received nothing. */
+export function asUnsent({ code, message, detail, cause }: PromhiveError): PromhiveError {
+  return new PromhiveError(code, message, { ...detail, isUnsent: true }, cause)
+}
+
+/** False if the request may have arrived. */
+export function isUnsent(thrown: unknown): boolean {
+  return thrown instanceof PromhiveError && thrown.detail['isUnsent'] === true
 }
 
 const redirectsMax = 10
@@ -65,7 +75,7 @@ export async function follow<A extends Readonly<{ status: number; headers: Reado
   for (let count = 0; ; count++) {
     const { method, url } = hop
     if (url.protocol !== 'http:' && url.protocol !== 'https:')
-      throw requestError(method, url.href, `unsupported protocol scheme "${url.protocol.slice(0, -1)}"`)
+      throw asUnsent(requestError(method, url.href, `unsupported protocol scheme "${url.protocol.slice(0, -1)}"`))
     const response = await once(hop)
     const location = response.headers['location']
     if (!redirects || location === undefined || !redirectStatuses.has(response.status)) return response

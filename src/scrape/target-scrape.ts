@@ -301,7 +301,8 @@ export class TargetScrape {
     if (isCode(thrown, 'TOO_LARGE')) return 'body size limit exceeded'
     if (isCode(thrown, 'SCRAPE')) return messageOf(thrown)
     const message = messageOf(thrown)
-    if (message.startsWith('Get "')) return message
+    const namesRequest = thrown instanceof PromhiveError && thrown.detail['method'] === 'GET'
+    if (namesRequest) return message
     return `Get "${this.#target.url}": ${isCode(thrown, 'QUERY_TIMEOUT') ? 'context deadline exceeded' : message}`
   }
 

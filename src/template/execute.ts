@@ -90,6 +90,8 @@ type Ending = 'end' | 'break' | 'continue'
 export class Execution<E> {
   /** Whether the execution has failed because of `outputMax`. */
   isTooLong = false
+  /** Whether it has failed because a template or a field does not exist. */
+  hasUnknownName = false
   readonly #bodies: ReadonlyMap<string, TemplateBody>
   readonly #functions: FunctionTable<E>
   readonly #limits: ExecutionLimits
@@ -179,6 +181,11 @@ export class Execution<E> {
     if (++this.#depth > this.#limits.depthMax) this.#fail(`exceeded maximum template depth (${this.#limits.depthMax})`)
     this.#walkList(data, body.root)
     this.#depth--
+  }
+
+  #failOnName(message: string): never {
+    this.hasUnknownName = true
+    this.#fail(message)
   }
 
   #fail(message: string): never {
@@ -327,7 +334,7 @@ export class Execution<E> {
 
   #call(dot: unknown, statement: Statement & { kind: 'template' }): void {
     const body = this.#bodies.get(statement.name)
-    if (body === undefined) this.#fail(`template ${quote(statement.name)} not defined`)
+    if (body === undefined) this.#failOnName(`template ${quote(statement.name)} not defined`)
     const data = statement.pipe === null ? undefined : this.#pipe(dot, statement.pipe)
     const saved = { body: this.#body, node: this.#node, names: this.#names, values: this.#values }
     if (this.#depth >= this.#limits.depthMax) {
@@ -489,7 +496,7 @@ export class Execution<E> {
       if (hasArguments) this.#fail(`${name} is not a method but has arguments`)
       return receiver.entries.has(name) ? receiver.entries.get(name) : receiver.missing
     }
-    return this.#fail(`can't evaluate field ${name} in type ${type}`)
+    return this.#failOnName(`can't evaluate field ${name} in type ${type}`)
   }
 
   // Calls

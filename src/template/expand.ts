@@ -83,8 +83,11 @@ export type ExpandOptions<E> = Readonly<{
 /**
  * The text, or the reason why there is none. `message` starts with `template: …` if the error has a position in the
  * template. `isTooLong`: the output has exceeded its limit, so the template may work with less data.
+ * `isInvalid`: the template has invalid syntax or an unknown name, so other values would not help.
  */
-export type Expansion = Readonly<{ kind: 'ok'; text: string } | { kind: 'failed'; message: string; isTooLong?: true }>
+export type Expansion = Readonly<
+  { kind: 'ok'; text: string } | { kind: 'failed'; message: string; isTooLong?: true; isInvalid?: true }
+>
 
 /** Expands without waiting. Returns null if the template asks a question; then `expand` must be used. */
 export function expandNow<E>(template: Template<E>, options: Omit<ExpandOptions<E>, 'answer'>): Expansion | null {
@@ -148,7 +151,12 @@ function run<E>(
   } catch (thrown) {
     if (thrown instanceof Unanswered) return { kind: 'unanswered', question: thrown.question }
     if (thrown instanceof ExecutionError)
-      return { kind: 'failed', message: thrown.message, ...(execution.isTooLong && { isTooLong: true }) }
+      return {
+        kind: 'failed',
+        message: thrown.message,
+        ...(execution.isTooLong && { isTooLong: true }),
+        ...(execution.hasUnknownName && { isInvalid: true }),
+      }
     // The stack of the process ended before the depth limit was reached
     if (thrown instanceof RangeError)
       return { kind: 'failed', message: `template: ${template.name}: exceeded maximum template depth` }

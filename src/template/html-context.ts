@@ -49,6 +49,8 @@ export type HtmlContext = Readonly<{
   element: ElementKind
   /** Only in the error state. */
   error: string
+  /** Whether `error` is the complete message, to which no position must be added. */
+  isErrorComplete?: true
 }>
 type AttrKind = 'none' | 'script' | 'scriptType' | 'style' | 'url' | 'srcset' | 'metaContent'
 type ElementKind = 'none' | 'script' | 'style' | 'textarea' | 'title' | 'meta'

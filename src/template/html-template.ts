@@ -150,13 +150,13 @@ class TemplateEscaper {
 
   #error(node: Statement | null, message: string): HtmlContext {
     const where = node === null ? this.#body.name : locate(this.#body.source, node.from)
-    return errorContext(`html/template:${where}: ${message}`)
+    return completeError(`html/template:${where}: ${message}`)
   }
 
   /** Adds the line of the statement to an error without a position. */
   #placed(context: HtmlContext, node: Statement): HtmlContext {
-    if (context.state !== 'error' || context.error.startsWith('html/template')) return context
-    return errorContext(
+    if (context.state !== 'error' || context.isErrorComplete) return context
+    return completeError(
       `html/template:${this.#body.source.name}:${lineOf(this.#body.source.text, node.from)}: ${context.error}`,
     )
   }
@@ -260,7 +260,7 @@ class TemplateEscaper {
     if (original === undefined) {
       const message = `no such template ${quote(name)}`
       return {
-        context: at === null ? errorContext(`html/template: ${message}`) : this.#error(at, message),
+        context: at === null ? completeError(`html/template: ${message}`) : this.#error(at, message),
         name: derived,
       }
     }
@@ -428,4 +428,8 @@ class TemplateEscaper {
 
 function copyScope(scope: Scope): Scope {
   return { outputs: new Map(scope.outputs), bodies: new Map(scope.bodies), called: new Set(scope.called) }
+}
+
+function completeError(message: string): HtmlContext {
+  return { ...errorContext(message), isErrorComplete: true }
 }

@@ -134,6 +134,7 @@ export class OtlpReceiver {
   async #append(decoder: OtlpDecoder): Promise<OtlpOutcome> {
     const { problems, points, pointsTaken } = decoder
     let rejected = points - pointsTaken
+    let lateRefusal: string | undefined
     const more = decoder.problemCount - problems.length
     try {
       const { appender } = this.#deps
@@ -149,6 +150,7 @@ export class OtlpReceiver {
       if (limited !== undefined) problems.push(limited)
       if (result !== null && (result.firstError !== '' || result.overLimit > 0)) {
         if (result.firstError !== '') problems.push(result.firstError)
+        if (result.isFirstErrorLate) lateRefusal = result.firstError
         // the counts are of rejected samples, of which a histogram may have many
         const { outOfOrder, duplicate, outOfBounds, tooOld, overLimit } = result
         const rejectedMax = result.appended > 0 ? points - 1 : points
@@ -163,7 +165,8 @@ export class OtlpReceiver {
     }
     if (more > 0) problems.push(`and ${more} more`)
     const message = problems.join('\n')
-    return rejected === points && points > 0 ? refused(message) : { ...taken, message, rejected }
+    const outcome = rejected === points && points > 0 ? refused(message) : { ...taken, message, rejected }
+    return { ...outcome, lateRefusal }
   }
 
   #warn({ naming, emptyWithSum, emptyMetrics, emptyName, infiniteBounds }: OtlpDecoder): void {

@@ -61,6 +61,8 @@ export type WriteReceiverOptions = Readonly<{
 export type WriteOutcome = Readonly<{
   status: number
   message: string
+  /** The line of `message` that refuses a sample as too old or out of order, if there is one. */
+  lateRefusal?: string | undefined
   retryAfterSeconds: number
   written: Readonly<{ samples: number; histograms: number; exemplars: number }> | null
 }>
@@ -268,6 +270,7 @@ export class WriteReceiver {
   async #appendV1(transaction?: Transaction): Promise<WriteOutcome> {
     const { columns, problems, firstInvalid } = this.#v1
     let refusal = problems[0] ?? (firstInvalid === '' ? '' : `invalid labels for series: ${firstInvalid}`)
+    let lateRefusal: string | undefined
     const samples = columns.length + columns.histograms.length
     try {
       if (samples + columns.exemplars.length > 0) {
@@ -275,18 +278,21 @@ export class WriteReceiver {
         const appending = this.#appender.append({ ...columns.batch(), transaction })
         this.#v1.releaseLoose()
         const result = await appending
+        if (refusal === '' && result.isFirstErrorLate) lateRefusal = result.firstError
         refusal = [refusal || result.firstError, this.#v1.limited(result)].filter((text) => text !== '').join('\n')
         this.#withoutMetadata.inc(result.pending ? samples : result.appended)
       }
     } catch (thrown) {
       return this.#failed(thrown, false)
     }
-    return refusal === '' ? { status: 204, message: '', retryAfterSeconds: 0, written: null } : refused(400, refusal)
+    if (refusal === '') return { status: 204, message: '', retryAfterSeconds: 0, written: null }
+    return { ...refused(400, refusal), lateRefusal }
   }
 
   async #appendV2(): Promise<WriteOutcome> {
     const { columns, zeros, problems, withoutMetadata } = this.#v2
     const more = this.#v2.problemCount - problems.length
+    let lateRefusal: string | undefined
     const written = {
       samples: columns.length - zeros.between,
       histograms: columns.histograms.length - zeros.histogramsBetween,
@@ -304,6 +310,7 @@ export class WriteReceiver {
         written.histograms -= result.histogramsRefused
         written.exemplars -= result.exemplarsOutOfOrder
         if (result.firstError !== '') problems.push(result.firstError)
+        if (result.isFirstErrorLate) lateRefusal = result.firstError
       }
       this.#withoutMetadata.inc(Math.min(withoutMetadata, written.samples + written.histograms))
     } catch (thrown) {
@@ -311,7 +318,7 @@ export class WriteReceiver {
     }
     if (more > 0) problems.push(`and ${more} more`)
     if (problems.length === 0) return { status: 204, message: '', retryAfterSeconds: 0, written }
-    return { status: 400, message: problems.join('\n'), retryAfterSeconds: 0, written }
+    return { status: 400, message: problems.join('\n'), lateRefusal, retryAfterSeconds: 0, written }
   }
 
   #failed(thrown: unknown, second: boolean): WriteOutcome {

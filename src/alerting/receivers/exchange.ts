@@ -8,6 +8,7 @@ import { retryAfterMs } from '../../base/retry-after.ts'
 import type { Secret } from '../../base/secret.ts'
 import { hexOf, sha256 } from '../../base/digests.ts'
 import type { HttpClient, HttpRequest } from '../../ports/http.ts'
+import { isUnsent } from '../../ports/http-request.ts'
 import type { FailureReason, Notification } from '../notification.ts'
 import { alertmanagerVersion } from '../version.ts'
 import { ReceiverResponse } from './response.ts'
@@ -32,9 +33,6 @@ export type Post = Readonly<{
   /** 0 = no timeout of its own. */
   timeoutMs?: number
 }>
-
-/** Matches errors that occur before a connection exists, so that nothing was sent. */
-const neverSent = /\bdial |proxyconnect |\btls: |x509: |unsupported protocol/
 
 /**
  * Sends a request and resolves to the response, whatever its status. Connection errors may be retried.
@@ -74,7 +72,7 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
       const failure = new SendFailure(`cannot read the answer: ${why}`, true, 'other', { unsure: status < 300 })
       return new ReceiverResponse(status, {}, failure)
     }
-    const isUnsure = !neverSent.test(why)
+    const isUnsure = !isUnsent(thrown)
     if (signal.aborted) throw new SendFailure(why, true, 'contextCanceled', { unsure: isUnsure })
     const late = thrown instanceof PromhiveError && thrown.code === 'QUERY_TIMEOUT' && timeoutMs > 0
     throw new SendFailure(late ? `${why}: configured timeout reached (${timeoutMs}ms)` : why, true, 'requestError', {

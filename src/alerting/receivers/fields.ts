@@ -34,10 +34,11 @@ export function secretUrl(options: { templates?: boolean } = {}): Schema<Secret>
       if (address === '' && node.kind === 'scalar' && node.plain) return value
       if (address === '<secret>' || (options.templates === true && address.includes('{{'))) return value
       const why = webUrlProblem(address)
+      if (why === null) return value
+
       // the parser's message would contain the URL
-      return why === null
-        ? value
-        : reader.problem(node.at, path, why.startsWith('parse ') ? `not a URL${why.slice(why.lastIndexOf(': '))}` : why)
+      const isMalformed = parseGoUrl(address).problem !== null
+      return reader.problem(node.at, path, isMalformed ? `not a URL${why.slice(why.lastIndexOf(': '))}` : why)
     },
   }
 }

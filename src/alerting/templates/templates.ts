@@ -77,7 +77,7 @@ export function openTemplates(
     routeLabel: NotificationEnv['routeLabel'],
     escapes: DefaultEscapes | null = null,
   ): Expansion => {
-    if (parsed.kind === 'failed') return { kind: 'failed', message: parsed.message }
+    if (parsed.kind === 'failed') return { kind: 'failed', message: parsed.message, isInvalid: true }
     const env: NotificationEnv = { nowMs: clock.nowMs(), localZone, routeLabel, escapes }
     // never null, because no function of these templates is asynchronous
     return expandNow(parsed.template, { env, data, monotonicMs: () => clock.monotonicMs(), limits: expandLimits })!

@@ -40,9 +40,6 @@ export function checkConfigs(files: readonly string[], { mode, env, io }: Sessio
   return failed
 }
 
-/** Template errors that do not depend on the alert: invalid syntax, and unknown names. */
-const lasting = /^template: [^:]*:\d+: |not defined$|can't evaluate field|^html\/template/
-
 /**
  * Executes the templates of receivers with an example, because normally they are first executed with a notification.
  */
@@ -54,7 +51,7 @@ function templateMistakes({ receivers }: AlertmanagerConfig, templates: Template
     if (typeof value === 'string') {
       if (!value.includes('{{')) return
       const result = templates.text(value, data)
-      if (result.kind === 'failed' && lasting.test(result.message)) found.push(`${path}: ${result.message}`)
+      if (result.kind === 'failed' && result.isInvalid) found.push(`${path}: ${result.message}`)
     } else if (Array.isArray(value)) value.forEach((item, i) => visit(item, `${path}[${i}]`))
     else if (typeof value === 'object' && value !== null) {
       for (const [key, inner] of Object.entries(value))

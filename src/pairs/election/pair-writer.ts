@@ -400,5 +400,6 @@ function addResults(a: AppendResult, b: AppendResult): AppendResult {
     firstOverLimit: a.firstOverLimit ?? b.firstOverLimit,
     pending: a.pending || b.pending,
     firstError: a.firstError || b.firstError,
+    isFirstErrorLate: a.firstError === '' ? b.isFirstErrorLate : a.isFirstErrorLate,
   }
 }

@@ -7,7 +7,7 @@ import type { HttpClientOptions } from '../../model/http-options.ts'
 import { BodyBuffer } from '../body-buffer.ts'
 import type { Clock } from '../clock.ts'
 import type { Http, HttpResponse, HttpClient, HttpRequest } from '../http.ts'
-import { byteText, follow, requestError, requestHeaders, type Hop, type Secrets } from '../http-request.ts'
+import { byteText, asUnsent, follow, requestError, requestHeaders, type Hop, type Secrets } from '../http-request.ts'
 
 /** A request as the host sees it. Names of headers are in lower case; values of repeated ones are joined with ', '. */
 export type ServedRequest = Readonly<{
@@ -76,7 +76,7 @@ export function simulatedNetwork(clock: Clock, rng: Rng): SimulatedNetwork {
     await passes(`${served.from} ${to}`, over)
     const handler = hosts.get(to)
     if (handler === undefined || rng.chance(faults.refused))
-      throw new Error(`dial tcp ${to}: connect: connection refused`)
+      throw asUnsent(new PromhiveError('UNAVAILABLE', `dial tcp ${to}: connect: connection refused`))
     if (rng.chance(faults.resetBeforeHandler)) throw new Error('read: connection reset by peer')
     const response = await handler(served)
     await clock.sleep(latencyMs())

@@ -8,6 +8,8 @@ import { refusalText } from './refusal-text.ts'
 import type { Refusal } from '../shared/refusals.ts'
 import { assert } from '../../base/assert.ts'
 
+const lateOutcomes: readonly number[] = [outcome.outOfOrder, outcome.outOfBounds, outcome.tooOld]
+
 /** One call of `append`, until all its records are applied. */
 export class PendingAppend {
   parts = 0
@@ -28,6 +30,7 @@ export class PendingAppend {
   /** Time of the oldest sample. */
   oldestMs = Infinity
   firstError = ''
+  isFirstErrorLate = false
   failure: unknown = null
   readonly resolve: (result: AppendResult) => void
   readonly reject: (thrown: unknown) => void
@@ -55,7 +58,10 @@ export class PendingAppend {
     else if (reason === outcome.duplicate) this.duplicate++
     else if (reason === outcome.outOfBounds) this.outOfBounds++
     else this.tooOld++
-    if (this.firstError === '') this.firstError = refusalText(why())
+
+    if (this.firstError !== '') return
+    this.firstError = refusalText(why())
+    this.isFirstErrorLate = lateOutcomes.includes(reason)
   }
   /** Counts a sample of a series that a limit has refused. It must not be counted in `appended`. */
   limit(handle: SeriesHandle, cause: LimitCause, isHistogram: boolean): void {

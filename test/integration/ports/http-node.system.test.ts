@@ -15,6 +15,7 @@ import {
 import { networkInterfaces, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
+import { isUnsent } from '../../../src/ports/http-request.ts'
 import {
   defaultTlsOptions,
   defaultHttpClientOptions,
@@ -237,6 +238,15 @@ describe('proxies', () => {
     await expect(get(client({ proxyUrl: 'http://127.0.0.1:1', tls }), 'https://localhost:1/')).rejects.toThrow(
       'proxyconnect tcp: dial tcp 127.0.0.1:1: connect: connection refused',
     )
+  })
+
+  it('marks a request as unsent if its server or proxy cannot be reached, but not if the response is lost', async () => {
+    const rude = await plain((request) => request.socket.destroy())
+    const wasUnsent = (response: Promise<unknown>) => response.then(() => 'no error', isUnsent)
+
+    expect(await wasUnsent(get(client({}), 'http://127.0.0.1:1/'))).toBe(true)
+    expect(await wasUnsent(get(client({ proxyUrl: 'http://127.0.0.1:1' }), 'http://localhost:1/'))).toBe(true)
+    expect(await wasUnsent(get(client({}), `http://127.0.0.1:${rude}/`))).toBe(false)
   })
 
   it('leaves out what no_proxy lists, and takes proxies from the environment', async () => {

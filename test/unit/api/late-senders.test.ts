@@ -9,9 +9,9 @@ it('lists a bounded number of senders, each until six hours after its last refus
   const clock = simulatedClock()
   const notifications = new Notifications(() => 0, 1, new MetricsRegistry())
   const senders = new LateSenders(notifications, clock)
-  const note = (agent: string, message = 'too old sample') =>
-    senders.note({ remoteAddress: '::1', header: () => agent, scope: null }, message)
-  note('early', 'out of bounds: timestamp is too far in the future')
+  const note = (agent: string) =>
+    senders.note({ remoteAddress: '::1', header: () => agent, scope: null }, 'too old sample')
+  senders.note({ remoteAddress: '::1', header: () => 'punctual', scope: null }, undefined)
   expect(notifications.list()).toEqual([])
   for (let i = 0; i < 30; i++) note(`agent${i}`)
   expect(notifications.list()[0].details.slice(19)).toEqual(['agent19 at ::1: too old sample', 'and further senders'])

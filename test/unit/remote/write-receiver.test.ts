@@ -310,6 +310,17 @@ describe('remote write 1.x', () => {
     })
   }
 
+  it('reports a late sample as such, but not one that is too far in the future', async () => {
+    const { receiver, appender } = openReceiver()
+    const early = await receiver.receive(v1, compressed(encodeV1([{ ...up, samples: [[1, 2 * nowMs]] }])))
+    expect(early.message).toContain('too far in the future')
+    expect(early.lateRefusal).toBeUndefined()
+
+    appender.result = { appended: 0, tooOld: 1, firstError: 'too old sample', isFirstErrorLate: true }
+    const late = await receiver.receive(v1, compressed(encodeV1([up])))
+    expect(late.lateRefusal).toBe('too old sample')
+  })
+
   it('answers 503 with a pause where the storage cannot take anything, and 500 for our own faults', async () => {
     const { receiver, appender } = openReceiver()
     appender.result = new PromhiveError('STORAGE_FULL', 'no space left')

@@ -4,8 +4,6 @@ import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
 import type { ApiRequest, EdgeClock } from '../../edge/routes.ts'
 import { notices, type Notifications } from '../notifications.ts'
 
-/** The storage's refusals, in Prometheus' words, that an out-of-order window would prevent. */
-const lateRefusal = /^(out of bounds|out of order sample|too old sample)$/m
 const sendersMax = 20
 const agentCharsMax = 80
 const shownForMs = 6 * 3_600_000
@@ -22,12 +20,11 @@ export class LateSenders {
     this.#clock = clock
   }
 
-  /** @param message the response to a write. */
+  /** @param reason why a sample of the request was refused as late; undefined if none was. */
   note(
     { remoteAddress, header, scope }: Pick<ApiRequest, 'remoteAddress' | 'header' | 'scope'>,
-    message: string,
+    reason: string | undefined,
   ): void {
-    const reason = lateRefusal.exec(message)?.[0]
     if (reason === undefined) return
     const agent = header('user-agent').slice(0, agentCharsMax) || 'a sender'
     const line = `${agent} at ${remoteAddress}${scope === null ? '' : ` for ${scope.text}`}: ${reason}`

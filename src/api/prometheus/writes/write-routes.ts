@@ -91,8 +91,8 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         body.release() // all data has been copied into columns
         // The samples wait for the log under a limit of their own, but a longer message is kept until they are stored
         if (length <= wholeBytesMax) memory.release()
-        const { status, message: text, written, retryAfterSeconds } = await outcome
-        lateSenders.note(request, text)
+        const { status, message: text, lateRefusal, written, retryAfterSeconds } = await outcome
+        lateSenders.note(request, lateRefusal)
         const headers: Record<string, string> = {}
         if (written !== null) {
           headers['X-Prometheus-Remote-Write-Samples-Written'] = String(written.samples)
@@ -127,7 +127,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         const { header } = request
         const contentType = header('content-type').split(';')[0]!.trim().toLowerCase()
         const outcome = await receiveOtlp(edge, request, contentType, header('content-encoding').toLowerCase())
-        lateSenders.note(request, outcome.message)
+        lateSenders.note(request, outcome.lateRefusal)
         const { contentType: responseType, body } = otlpResponse(outcome, contentType)
         const headers: Record<string, string> =
           outcome.retryAfterSeconds > 0 ? { 'Retry-After': String(outcome.retryAfterSeconds) } : {}

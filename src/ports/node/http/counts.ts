@@ -1,6 +1,7 @@
 // Counts the connections of a client, and their failures.
 import type * as net from 'node:net'
-import { dial, DialTimeout, type Dialed, type Endpoint } from '../net/dial.ts'
+import { dial, type Dialed, type Endpoint } from '../net/dial.ts'
+import { DialTimeout } from '../net/errors.ts'
 import type { HostLookup } from '../net/lookup.ts'
 
 /** Failures by Prometheus' reasons. Like Prometheus, counts refused connections and timeouts also as `unknown`. */

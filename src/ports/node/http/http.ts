@@ -11,11 +11,19 @@ import { limits } from '../../../base/limits.ts'
 import { PromhiveError } from '../../../base/errors.ts'
 import type { HttpClientOptions, OAuth2Options } from '../../../model/http-options.ts'
 import type { Http, HttpResponse, HttpClient, HttpRequest } from '../../http.ts'
-import { follow, isRedirect, requestError, requestHeaders, type Hop, type RequestHeaders } from '../../http-request.ts'
+import {
+  asUnsent,
+  follow,
+  isRedirect,
+  requestError,
+  requestHeaders,
+  type Hop,
+  type RequestHeaders,
+} from '../../http-request.ts'
 import { parseHttpUrl } from '../../http-url.ts'
 import type { TlsConnect } from '../net/handshake.ts'
 import { countedDial, type DialCounts } from './counts.ts'
-import { failureReason } from '../net/errors.ts'
+import { failureReason, isConnectFailure } from '../net/errors.ts'
 import type { Proxy, Route } from './connect.ts'
 import { Deadline, ExchangeError, type RawResponse, type WireRequest } from './exchange.ts'
 import { CredentialFiles } from '../net/files.ts'
@@ -158,11 +166,11 @@ class NodeHttpClient implements HttpClient {
       if (proxy !== null) this.#options.checkUrl?.(proxy)
       return await this.#send(request, this.#prepare(request, hop, headers, proxy), deadline)
     } catch (thrown) {
-      if (!(thrown instanceof ExchangeError)) throw requestError(method, url.href, failureReason(thrown), thrown)
+      if (!(thrown instanceof ExchangeError)) throw transportError(method, url, thrown)
       const { cause, status } = thrown
       // If time or size is exceeded in the middle of the body, Go's error has no URL
       if (status > 0 && cause instanceof PromhiveError) throw withStatus(cause, status)
-      throw withStatus(requestError(method, url.href, failureReason(cause), cause), status)
+      throw withStatus(transportError(method, url, cause), status)
     }
   }
 
@@ -260,6 +268,11 @@ class NodeHttpClient implements HttpClient {
 
 function withStatus(error: PromhiveError, status: number): PromhiveError {
   return status === 0 ? error : new PromhiveError(error.code, error.message, { ...error.detail, status }, error.cause)
+}
+
+function transportError(method: string, url: URL, cause: unknown): PromhiveError {
+  const error = requestError(method, url.href, failureReason(cause), cause)
+  return isConnectFailure(cause) ? asUnsent(error) : error
 }
 
 function bodyBytesMax(request: HttpRequest): number {

@@ -4,7 +4,7 @@ import { createPrivateKey, randomUUID, sign, type KeyObject } from 'node:crypto'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import type { OAuth2Options } from '../../../model/http-options.ts'
 import type { HttpResponse, HttpClient } from '../../http.ts'
-import { byteText } from '../../http-request.ts'
+import { asUnsent, byteText, isUnsent } from '../../http-request.ts'
 import type { CredentialFiles } from '../net/files.ts'
 
 const jwtBearer = 'urn:ietf:params:oauth:grant-type:jwt-bearer'
@@ -111,7 +111,8 @@ export class TokenSource {
       })
     } catch (thrown) {
       if (thrown instanceof PromhiveError && thrown.code === 'QUERY_TIMEOUT') throw thrown
-      throw failure(`cannot fetch token: ${messageOf(thrown)}`, thrown)
+      const error = failure(`cannot fetch token: ${messageOf(thrown)}`, thrown)
+      throw isUnsent(thrown) ? asUnsent(error) : error
     }
   }
 }

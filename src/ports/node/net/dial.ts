@@ -5,7 +5,7 @@ import * as net from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { Cancellation } from '../../../base/cancel.ts'
 import type { Address } from '../../../model/net/address.ts'
-import { canceledError } from './errors.ts'
+import { canceledError, DialTimeout } from './errors.ts'
 import { machineNames, type HostLookup } from './lookup.ts'
 
 export type Endpoint = Address | Readonly<{ path: string }>
@@ -108,9 +108,6 @@ function attempt(connect: () => net.Socket, dueMs: number, done: Dialed): () => 
     socket.destroy()
   }
 }
-
-/** The deadline has passed during the lookup or the connection attempt. */
-export class DialTimeout extends Error {}
 
 const ignore = (): void => {}
 

@@ -23,6 +23,9 @@ export class ProxyConnectError extends Error {
   }
 }
 
+/** The deadline has passed during the lookup or the connection attempt. */
+export class DialTimeout extends Error {}
+
 type SystemError = Error & {
   code?: string
   address?: string
@@ -89,6 +92,23 @@ export function certificateRemedy(message: string): string {
   return remedy === undefined ? '' : `; ${remedy}`
 }
 
+/** Whether OpenSSL has found plain HTTP where it expected TLS. */
+function isPlainHttp({ code = '', message }: SystemError): boolean {
+  return /wrong version number|http request/i.test(message) && /^(ERR_SSL|EPROTO$)/.test(code)
+}
+
+/** Whether the lookup, the connection attempt or TLS has failed. */
+export function isConnectFailure(thrown: unknown): boolean {
+  if (thrown instanceof ProxyConnectError || thrown instanceof DialTimeout) return true
+  if (!(thrown instanceof Error) || isPlainHttp(thrown)) return false
+
+  const { code = '', syscall, message } = thrown as SystemError
+  if (syscall === 'connect' || syscall === 'getaddrinfo') return true
+  if (code in certificateReasons || code === 'ERR_TLS_CERT_ALTNAME_INVALID') return true
+  // With EPROTO, only OpenSSL's message says that the two sides have no version of TLS in common
+  return code.startsWith('ERR_SSL_') || (code === 'EPROTO' && message.includes('unsupported protocol'))
+}
+
 /** The part of the message after the URL. */
 export function failureReason(thrown: unknown): string {
   if (!(thrown instanceof Error)) return String(thrown)
@@ -107,8 +127,7 @@ export function failureReason(thrown: unknown): string {
     return `tls: failed to verify certificate: x509: ${certificate}${certificateRemedy(error.message)}`
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
     return `tls: failed to verify certificate: x509: ${error.reason ?? error.message}`
-  if (/wrong version number|http request/i.test(error.message) && /^(ERR_SSL|EPROTO$)/.test(code))
-    return 'http: server gave HTTP response to HTTPS client'
+  if (isPlainHttp(error)) return 'http: server gave HTTP response to HTTPS client'
   if (code === 'ERR_HTTP2_STREAM_ERROR')
     return error.message.replace(/^.*NGHTTP2_(\w+)$/, 'stream error: $1; received from peer')
   if (code.startsWith('ERR_SSL_')) return `remote error: tls: ${error.reason ?? error.message}`
