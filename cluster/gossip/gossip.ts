@@ -238,7 +238,7 @@ export class Gossip {
       return response.kind === 'ack' && response.sequence === ping.sequence
     } catch (thrown) {
       // a member with another name closes the stream without a response
-      if (messageOf(thrown) === 'EOF') return false
+      if (thrown instanceof PromhiveError && thrown.detail['isEof'] === true) return false
       throw thrown
     } finally {
       stream.close()

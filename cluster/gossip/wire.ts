@@ -53,7 +53,7 @@ export function readMessage(stream: Stream, label: string, clock: Clock, timeout
     let wanted = 1
     for (;;) {
       const part = await stream.read()
-      if (part === null) throw new PromhiveError('UNAVAILABLE', 'EOF')
+      if (part === null) throw new PromhiveError('UNAVAILABLE', 'EOF', { isEof: true })
       if (length + part.length > bytes.length) {
         const grown = new Uint8Array(Math.max(2 * bytes.length, length + part.length))
         grown.set(bytes.subarray(0, length))

@@ -3,7 +3,7 @@ import type { Cancellation } from '../../../base/cancel.ts'
 import type { PromhiveError } from '../../../base/errors.ts'
 import { BodyMemory, type BodyBuffer } from '../../body-buffer.ts'
 import type { Route } from './connect.ts'
-import { canceledError, deadlineError } from '../net/errors.ts'
+import { canceledError, deadlineError, EofError } from '../net/errors.ts'
 
 /** `packed`: the body is in gzip or zstd, and in this buffer, which has to be freed after decompression. */
 export type RawResponse = {
@@ -158,5 +158,5 @@ export class ExchangeError extends Error {
 /** Whether the error means that an idle connection was closed, and not that a response was wrong. */
 export function isConnectionClosed(error: Error): boolean {
   const { code } = error as { code?: unknown }
-  return code === 'ECONNRESET' || code === 'EPIPE' || error.message === 'EOF'
+  return code === 'ECONNRESET' || code === 'EPIPE' || error instanceof EofError
 }

@@ -11,6 +11,7 @@ import { ResponseReader } from './response-parser.ts'
 import { connect, reset, type Route } from './connect.ts'
 import type { Dial } from './counts.ts'
 import { ExchangeError, isConnectionClosed, packedMemory, type Exchange, type RawResponse } from './exchange.ts'
+import { EofError } from '../net/errors.ts'
 
 /** How long idle connections are kept, as in Prometheus: longer than any usual scrape interval. */
 const idleMsMax = 300_000
@@ -185,7 +186,7 @@ export class Connection {
   }
 }
 
-const eof = new Error('EOF')
+const eof = new EofError()
 
 /** Cache for the last Keep-Alive header, because servers always send the same. */
 let lastKeepAlive = ''

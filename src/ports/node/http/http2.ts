@@ -10,7 +10,7 @@ import type { TLSSocket } from 'node:tls'
 import { BodyBuffer } from '../../body-buffer.ts'
 import { contentLength, headerText, noHeaders } from './response-parser.ts'
 import type { Route } from './connect.ts'
-import { tooLarge } from '../net/errors.ts'
+import { EofError, tooLarge } from '../net/errors.ts'
 import { ExchangeError, isConnectionClosed, packedMemory, type Exchange } from './exchange.ts'
 import { isPacked } from './zstd.ts'
 
@@ -83,7 +83,7 @@ export class SharedConnection {
     })
     session.on('goaway', () => (this.#draining = true))
     session.on('error', (error: Error) => this.#end(error))
-    session.on('close', () => this.#end(new Error('EOF')))
+    session.on('close', () => this.#end(new EofError()))
     this.#watch = setInterval(() => this.#checkIdle(), 5_000).unref()
   }
 
@@ -200,7 +200,7 @@ class RequestStream {
     stream.on('trailers', (headers) => this.#addTrailers(headers))
     stream.on('end', () => this.#finish())
     stream.on('error', (error) => this.fail(error))
-    stream.on('close', () => this.fail(new Error(this.#status === 0 ? 'EOF' : 'unexpected EOF')))
+    stream.on('close', () => this.fail(this.#status === 0 ? new EofError() : new Error('unexpected EOF')))
   }
 
   fail(why: Error): void {

@@ -7,7 +7,7 @@
 //
 // Only lines and the body are copied. Error messages are those of Go's net/http, which Prometheus' users know.
 import type { BodyBuffer } from '../../body-buffer.ts'
-import { tooLarge } from '../net/errors.ts'
+import { EofError, tooLarge } from '../net/errors.ts'
 import { isPacked } from './zstd.ts'
 
 /**
@@ -111,7 +111,7 @@ export class ResponseReader {
   /** To be called when the other side has closed the connection. Throws if the response is incomplete. */
   end(): void {
     if (this.#state === state.untilEnd) this.#finish()
-    else if (this.#state !== state.done) throw new Error(this.touched ? 'unexpected EOF' : 'EOF')
+    else if (this.#state !== state.done) throw this.touched ? new Error('unexpected EOF') : new EofError()
   }
 
   #finish(): void {

@@ -26,6 +26,13 @@ export class ProxyConnectError extends Error {
 /** The deadline has passed during the lookup or the connection attempt. */
 export class DialTimeout extends Error {}
 
+/** The other side has closed the connection without a response. */
+export class EofError extends Error {
+  constructor() {
+    super('EOF')
+  }
+}
+
 type SystemError = Error & {
   code?: string
   address?: string

@@ -11,6 +11,7 @@ import {
   type TLSSocket,
 } from 'node:tls'
 import { unmapped } from '../../../model/net/address.ts'
+import { EofError } from './errors.ts'
 
 /** `servername` replaces the host's name. `known`: fingerprint of a certificate that needs no authority. */
 export type TlsConnect = Readonly<{
@@ -77,7 +78,7 @@ export function handshake(
       secured.destroy()
       reject(error)
     }
-    const closed = (): void => fail(new Error('EOF'))
+    const closed = (): void => fail(new EofError())
     secured.on('error', () => {}) // prevents unhandled errors until the caller listens
     secured.once('error', fail).once('close', closed)
     secured.once('secureConnect', () => {
