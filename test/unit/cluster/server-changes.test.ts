@@ -1,6 +1,7 @@
 import { expect, it, vi } from 'vitest'
 import { serverOn } from '../../../cluster/placement/plan-nats.ts'
 import { recordFormats } from '../../../protocols/bus/older-members.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 import { ServerChanges } from '../../../src/server/hive/managed/server-changes.ts'
 
@@ -34,4 +35,36 @@ it.each([
 
   await new ServerChanges(deps as never).poll()
   expect(membership.changeServers).toHaveBeenCalledTimes(moves)
+})
+
+it('reports a move of NATS until the node has contact through the new servers', async () => {
+  const clock = simulatedClock(1.7e12)
+  const nodes = [{ name: 'a', number: 1, zone: '', state: 'member' }]
+  const next = { id: 'second', number: 2, servers: nodes.map(serverOn), takeovers: [] }
+  const roster = { generation: { ...next, id: 'first', number: 1 }, adopt: (one) => (roster.generation = one) }
+  const membership = {
+    number: 1,
+    table: { nodes, rows: [], work: [1], nats: next },
+    fence: null,
+    isPartitioned: false,
+    isAlive: () => true,
+    slowPartOf: () => undefined,
+  }
+  const storage = { isOpen: true, saveRecords: async () => {} }
+  const changes = new ServerChanges({ membership, roster, storage, clock, greetings: { of: () => undefined } } as never)
+  const progressAfter = async (ms) => {
+    await clock.advance(ms)
+    await changes.poll()
+    return changes.progress
+  }
+
+  await changes.poll()
+  expect(roster.generation).toBe(next)
+  expect(await progressAfter(1_000)).toBe('NATS is starting on a')
+
+  membership.isPartitioned = true
+  expect(await progressAfter(30_000)).toBe('NATS is starting on a')
+
+  membership.isPartitioned = false
+  expect(await progressAfter(1_000)).toBeNull()
 })

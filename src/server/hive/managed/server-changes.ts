@@ -10,6 +10,7 @@ import { randomHex } from '../../../../actors/membership/joining.ts'
 import { revisionsAhead } from '../../../../actors/membership/local-table.ts'
 import { isPlanner, plannedRows } from '../../../../actors/membership/membership.ts'
 import type { NodeMembership } from '../../../../actors/membership/node-membership.ts'
+import { unresponsiveMs } from '../../../../actors/membership/timers.ts'
 import { chooseServers, needsNewServers } from '../../../../cluster/placement/plan-nats.ts'
 import { nodeOf, type ClusterTable } from '../../../../protocols/bus/cluster-table.ts'
 import type { Contact, Greeting } from '../../../../protocols/bus/member-messages.ts'
@@ -47,6 +48,8 @@ const takeoverRevisions = 1000 * revisionsAhead
 export class ServerChanges {
   readonly #deps: ChangeDependencies
   #preparation: Preparation | null = null
+  /** When this node last prepared for new servers; null once it has contact with the hive through them. */
+  #movingMs: number | null = null
 
   constructor(deps: ChangeDependencies) {
     this.#deps = deps
@@ -65,7 +68,7 @@ export class ServerChanges {
   get progress(): string | null {
     const { membership, roster } = this.#deps
     const { nodes, nats } = membership.table
-    if (nats?.id !== roster.generation.id || membership.here !== undefined)
+    if (nats?.id !== roster.generation.id || membership.here !== undefined || this.#movingMs !== null)
       return `NATS is starting on ${(this.#next ?? roster.generation).servers.map(({ name }) => name).join(', ')}`
     if (!needsNewServers(nodes, nats)) return null
     if (chooseServers(nodes, nats, this.#isAble) !== null) return 'NATS will move when the copies are complete'
@@ -76,9 +79,13 @@ export class ServerChanges {
 
   /** To be called every second. Throws UNAVAILABLE. */
   async poll(): Promise<void> {
-    const { membership, storage } = this.#deps
+    const { membership, storage, clock } = this.#deps
     const next = this.#next
     if (!storage.isOpen || membership.fence !== null) return
+
+    // A node takes some seconds to notice that the old servers are gone, and must not seem settled meanwhile
+    const hasNoticed = this.#movingMs !== null && clock.monotonicMs() - this.#movingMs > unresponsiveMs
+    if (hasNoticed && !membership.isPartitioned) this.#movingMs = null
 
     if (next !== null) this.#prepare(next)
     else if (isPlanner(membership) && !membership.isPartitioned && this.#planned(membership.table) !== null)
@@ -162,6 +169,7 @@ export class ServerChanges {
     if (this.#preparation?.id !== next.id)
       this.#preparation = { id: next.id, sinceMs: clock.monotonicMs(), state: 'due' }
     const preparation = this.#preparation
+    this.#movingMs = clock.monotonicMs()
 
     const responding = currentNodes(membership.table).flatMap(({ number }) => greetings.of(number) ?? [])
     const haveStopped = responding.every((greeting) => greeting.preparation?.id === next.id)
