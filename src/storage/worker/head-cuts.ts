@@ -176,16 +176,17 @@ export class HeadCuts {
   limitLateSamples(shard: Shard): void {
     const { jobs, deletions } = this.#deps
     const late = shard.head.outOfOrder
-    const memoryUsed = late.bytesOf(shard.id) / shard.limiter.lateBytesMax
-    const portionChunks = Math.max(latePortion.chunksLeast, latePortion.chunksPerSeries * late.size)
-    const portions = late.newChunksOf(shard.id) / portionChunks
-    if (memoryUsed < 0.5 && portions < hurryFromPortions) return
-    if (this.#hasJustFailed(shard) || deletions.areAhead(shard.id, shard.applied)) return
+    if (late.size === 0 || deletions.areAhead(shard.id, shard.applied)) return
 
     const name = `late cut ${shard.id}`
+    const portionChunks = Math.max(latePortion.chunksLeast, latePortion.chunksPerSeries * late.size)
+    const portions = (): number => late.newChunksOf(shard.id) / portionChunks
     // Records leave a background job hardly any time while they have a backlog
-    if (portions >= hurryFromPortions) jobs.advance(name, portions * lateCutMsPerRecord)
-    if (memoryUsed >= 0.5 || portions >= 1) jobs.start(name, this.#lateSteps(shard), { urgent: true })
+    if (portions() >= hurryFromPortions) jobs.advance(name, portions() * lateCutMsPerRecord)
+
+    const memoryUsed = late.bytesOf(shard.id) / shard.limiter.lateBytesMax
+    if ((memoryUsed < 0.5 && portions() < 1) || this.#hasJustFailed(shard)) return
+    jobs.start(name, this.#lateSteps(shard), { urgent: true })
     if (memoryUsed >= 1) jobs.finish(name)
   }
 
