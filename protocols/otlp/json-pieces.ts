@@ -1,5 +1,8 @@
-// Parses a large JSON text piece by piece while it is read. All its objects together would take ten times the memory of
-// the text, whereas those of one piece die young.
+// Parses the JSON of a large OTLP request lazily, in pieces of about 32 KiB. All its objects together would take ten
+// times the memory of the text, whereas those of one piece are soon garbage-collected.
+//
+// A small value is parsed at once. A large object or array stays text (`Unparsed`), and is split at its commas while
+// the caller iterates over it.
 import { PromhiveError } from '../../src/base/errors.ts'
 
 const pieceBytes = 32 << 10
@@ -65,27 +68,31 @@ class Unparsed {
       throw invalid('unexpected end of an object or array')
   }
 
-  /** Objects or arrays that have its members in order: many small ones, or one large one. */
+  /**
+   * Splits this object or array into smaller ones, in order. Each has either many small members or one large member.
+   */
   *pieces(): Generator<object, undefined> {
     const content = this.#content
+    // `start` and `end` enclose one member. The members from `pieceStart` on have not been yielded yet.
     let pieceStart = 0
     for (let start = 0, end; start <= content.length; start = end + 1) {
       end = nextSeparator(content, start, comma)
       if (end - start > pieceBytes) {
-        yield this.#parsed(content.subarray(pieceStart, Math.max(0, start - 1)))
-        yield this.#withLarge(content.subarray(start, end))
+        yield this.#parseMembers(content.subarray(pieceStart, Math.max(0, start - 1)))
+        yield this.#wrapLargeMember(content.subarray(start, end))
       } else if (end - pieceStart > pieceBytes || end === content.length)
-        yield this.#parsed(content.subarray(pieceStart, end))
+        yield this.#parseMembers(content.subarray(pieceStart, end))
       else continue
       pieceStart = end + 1
     }
   }
 
-  #parsed(members: Uint8Array): object {
+  #parseMembers(members: Uint8Array): object {
     return parse(this.isArray ? `[${utf8.decode(members)}]` : `{${utf8.decode(members)}}`) as object
   }
 
-  #withLarge(member: Uint8Array): object {
+  /** Returns an object or array with only this member, whose value is again parsed lazily. */
+  #wrapLargeMember(member: Uint8Array): object {
     if (this.isArray) return [parseInPieces(member, this.#level + 1)]
     const at = nextSeparator(member, 0, colon)
     const [name] = Object.keys(parse(`{${utf8.decode(member.subarray(0, at))}:0}`) as object)

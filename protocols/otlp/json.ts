@@ -6,6 +6,10 @@ import { ProtoWriter } from '../remote/protobuf.ts'
 import { itemsOf, membersOf, parseInPieces } from './json-pieces.ts'
 
 type Scalar = 'text' | 'bool' | 'int' | 'uint' | 'sint' | 'fixed' | 'double' | 'hex' | 'base64' | 'temporality'
+/**
+ * The schema of a message: the protobuf field number and type for each JSON name. The schema of a nested message is a
+ * function, because schemas are recursive.
+ */
 type Fields = Readonly<Record<string, readonly [field: number, type: Scalar | (() => Fields)]>>
 
 const value: Fields = {
@@ -27,7 +31,7 @@ const exemplar: Fields = {
   filteredAttributes: [7, () => attribute],
 }
 const times: Fields = { startTimeUnixNano: [2, 'fixed'], timeUnixNano: [3, 'fixed'] }
-const counted: Fields = { ...times, count: [4, 'fixed'], sum: [5, 'double'] }
+const timesCountAndSum: Fields = { ...times, count: [4, 'fixed'], sum: [5, 'double'] }
 const numberPoint: Fields = {
   ...times,
   asDouble: [4, 'double'],
@@ -37,27 +41,27 @@ const numberPoint: Fields = {
   flags: [8, 'uint'],
 }
 const histogramPoint: Fields = {
-  ...counted,
+  ...timesCountAndSum,
   bucketCounts: [6, 'fixed'],
   explicitBounds: [7, 'double'],
   exemplars: [8, () => exemplar],
   attributes: [9, () => attribute],
   flags: [10, 'uint'],
 }
-const side: Fields = { offset: [1, 'sint'], bucketCounts: [2, 'uint'] }
+const buckets: Fields = { offset: [1, 'sint'], bucketCounts: [2, 'uint'] }
 const exponentialPoint: Fields = {
-  ...counted,
+  ...timesCountAndSum,
   attributes: [1, () => attribute],
   scale: [6, 'sint'],
   zeroCount: [7, 'fixed'],
-  positive: [8, () => side],
-  negative: [9, () => side],
+  positive: [8, () => buckets],
+  negative: [9, () => buckets],
   flags: [10, 'uint'],
   exemplars: [11, () => exemplar],
   zeroThreshold: [14, 'double'],
 }
 const summaryPoint: Fields = {
-  ...counted,
+  ...timesCountAndSum,
   quantileValues: [6, () => ({ quantile: [1, 'double'], value: [2, 'double'] })],
   attributes: [7, () => attribute],
   flags: [8, 'uint'],
@@ -97,15 +101,15 @@ export function protobufOfJson(body: Uint8Array): Uint8Array {
   return writer.written()
 }
 
-const wrong = (path: readonly string[], wanted: string): PromhiveError =>
+const invalidField = (path: readonly string[], wanted: string): PromhiveError =>
   new PromhiveError('DECODE', `cannot read the request: ${path.join('.') || 'it'} is not ${wanted}`, {
     path: path.join('.'),
   })
 
 function writeMessage(w: ProtoWriter, given: unknown, fields: Fields, path: readonly string[]): void {
   const members = membersOf(given)
-  if (members === null) throw wrong(path, 'an object')
-  if (path.length > depthMax) throw wrong(path.slice(0, 8), `of at most ${depthMax} levels`)
+  if (members === null) throw invalidField(path, 'an object')
+  if (path.length > depthMax) throw invalidField(path.slice(0, 8), `of at most ${depthMax} levels`)
   for (const [name, inner] of members) {
     const camel = name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase())
     if (!Object.hasOwn(fields, camel) || inner === null) continue
@@ -117,15 +121,16 @@ function writeMessage(w: ProtoWriter, given: unknown, fields: Fields, path: read
   }
 }
 
+/** Writes one field. Its tag is `field * 8` plus the wire type: 0 for varints, 1 for 64 bits, 2 for strings. */
 function writeScalar(w: ProtoWriter, field: number, type: Scalar, given: unknown, path: readonly string[]): void {
   switch (type) {
     case 'text':
-      if (typeof given !== 'string') throw wrong(path, 'a text')
+      if (typeof given !== 'string') throw invalidField(path, 'a text')
       w.uvarint(field * 8 + 2)
       w.text(given)
       return
     case 'bool':
-      if (typeof given !== 'boolean') throw wrong(path, 'true or false')
+      if (typeof given !== 'boolean') throw invalidField(path, 'true or false')
       w.uvarint(field * 8)
       w.u8(given ? 1 : 0)
       return
@@ -156,7 +161,7 @@ function writeScalar(w: ProtoWriter, field: number, type: Scalar, given: unknown
       return
     }
     case 'hex':
-      if (typeof given !== 'string' || !/^([\da-f]{2})*$/i.test(given)) throw wrong(path, 'hexadecimal')
+      if (typeof given !== 'string' || !/^([\da-f]{2})*$/i.test(given)) throw invalidField(path, 'hexadecimal')
       w.data(
         field,
         Uint8Array.from(given.match(/../g) ?? [], (pair) => parseInt(pair, 16)),
@@ -177,7 +182,7 @@ function doubleOf(given: unknown, path: readonly string[]): number {
   if (typeof given === 'number') return given
   if (given === 'NaN') return NaN
   const number = typeof given === 'string' && given.trim() !== '' ? Number(given) : NaN
-  if (Number.isNaN(number)) throw wrong(path, 'a number')
+  if (Number.isNaN(number)) throw invalidField(path, 'a number')
   return number
 }
 
@@ -185,7 +190,7 @@ function doubleOf(given: unknown, path: readonly string[]): number {
 function integerOf(given: unknown, path: readonly string[]): bigint {
   if (typeof given === 'number' && Number.isInteger(given)) return BigInt.asUintN(64, BigInt(given))
   if (typeof given === 'string' && /^-?\d{1,20}$/.test(given)) return BigInt.asUintN(64, BigInt(given))
-  throw wrong(path, 'a whole number')
+  throw invalidField(path, 'a whole number')
 }
 
 function bytesOf(given: unknown, path: readonly string[]): Uint8Array {
@@ -194,5 +199,5 @@ function bytesOf(given: unknown, path: readonly string[]): Uint8Array {
   } catch {
     // reported below
   }
-  throw wrong(path, 'base64')
+  throw invalidField(path, 'base64')
 }

@@ -4,6 +4,9 @@
 //   ChunkedReadResponse   1 series*   2 index of the query       ChunkedSeries  1 labels*   2 chunks*
 //   Chunk                 1 first time   2 last time   3 encoding   4 data
 //
+// Numbers are protobuf field numbers, and * marks a repeated field. The readers compare tags, which are the field
+// number * 8 + the wire type: 0x0a is field 1 with a length, and 0x10 is field 2 as a varint.
+//
 // A series that is too long for one frame continues in the next. Source: prometheus prompb/remote.proto,
 // storage/remote/chunked.go.
 import { appendAll } from '../../src/base/append-all.ts'
@@ -18,7 +21,7 @@ export const chunkedContentType = 'application/x-streamed-protobuf; proto=promet
 export type ReadChunk = Readonly<{ minTime: number; maxTime: number; encoding: number; bytes: Uint8Array }>
 export type ChunkedSeries = Readonly<{ labels: Labels; chunks: readonly ReadChunk[] }>
 
-/** Encodes one series as frames of about `bytesMax` each. */
+/** Encodes one series as frames of about `bytesMax` each. `query` is the index of its query in the request. */
 export function encodeFrames(
   query: number,
   { labels, chunks }: ChunkedSeries,
@@ -89,17 +92,17 @@ function readFrame(reader: ProtoReader, results: { labels: Labels; chunks: ReadC
     else if (tag === 0x10) query = reader.int64()
     else reader.skip(tag)
   }
-  const into = results[query]
-  if (into === undefined) throw new PromhiveError('DECODE', `an answer to query ${query}, which was not asked`)
+  const querySeries = results[query]
+  if (querySeries === undefined) throw new PromhiveError('DECODE', `an answer to query ${query}, which was not asked`)
   for (const one of series) {
-    const last = into.at(-1)
+    const last = querySeries.at(-1)
     if (last !== undefined && labelsEqual(last.labels, one.labels)) appendAll(last.chunks, one.chunks)
-    else into.push(one)
+    else querySeries.push(one)
   }
 }
 
 function readSeries(reader: ProtoReader): { labels: Labels; chunks: ReadChunk[] } {
-  const outer = reader.end
+  const outerEnd = reader.end
   const stop = reader.span()
   reader.end = stop
   const pairs: (readonly [string, string])[] = []
@@ -110,13 +113,13 @@ function readSeries(reader: ProtoReader): { labels: Labels; chunks: ReadChunk[] 
     else if (tag === 0x12) chunks.push(readChunk(reader))
     else reader.skip(tag)
   }
-  reader.end = outer
+  reader.end = outerEnd
   return { labels: labelsFrom(pairs), chunks }
 }
 
 /** Reads a Label message, which all messages of remote storage share. */
 export function readLabel(reader: ProtoReader): readonly [string, string] {
-  const outer = reader.end
+  const outerEnd = reader.end
   const stop = reader.span()
   reader.end = stop
   let name = ''
@@ -127,12 +130,12 @@ export function readLabel(reader: ProtoReader): readonly [string, string] {
     else if (tag === 0x12) value = reader.text()
     else reader.skip(tag)
   }
-  reader.end = outer
+  reader.end = outerEnd
   return [name, value]
 }
 
 function readChunk(reader: ProtoReader): ReadChunk {
-  const outer = reader.end
+  const outerEnd = reader.end
   const stop = reader.span()
   reader.end = stop
   let minTime = 0
@@ -150,6 +153,6 @@ function readChunk(reader: ProtoReader): ReadChunk {
       reader.at = end
     } else reader.skip(tag)
   }
-  reader.end = outer
+  reader.end = outerEnd
   return { minTime, maxTime, encoding, bytes: data }
 }

@@ -7,9 +7,11 @@ import type { CompiledMatcher } from '../model/matching.ts'
 import { compileAlertMatcher } from './matching/compile.ts'
 import type { Silence } from './shared-state.ts'
 
+/** One set of matchers of the silence `id`. A silence matches an alert if any of its sets does. */
 type Entry = Readonly<{
   id: string
   matchers: readonly CompiledMatcher[]
+  /** The lists that contain this entry, each given as a map and a key in it. */
   lists: readonly (readonly [Map<string, Entry[]>, string])[]
 }>
 
@@ -17,10 +19,12 @@ type Entry = Readonly<{
 const longList = 8
 
 export class SilenceIndex {
+  /** By the id of their silence. */
   readonly #entries = new Map<string, readonly Entry[]>()
   /** Label name → value → sets of matchers that require this value. */
   readonly #byValue = new Map<string, Map<string, Entry[]>>()
-  readonly #others = new Map<string, Entry[]>([['', []]])
+  /** Entries that require no exact value. Their only list has the key '', so that it is addressed like the others. */
+  readonly #unindexed = new Map<string, Entry[]>([['', []]])
 
   get size(): number {
     return this.#entries.size
@@ -36,7 +40,7 @@ export class SilenceIndex {
       .filter((set) => set.length > 0)
       .map((set) => {
         const matchers = set.map(compileAlertMatcher)
-        const entry: Entry = { id, matchers, lists: this.#places(matchers) }
+        const entry: Entry = { id, matchers, lists: this.#chooseLists(matchers) }
         return entry
       })
     for (const entry of entries) {
@@ -53,7 +57,7 @@ export class SilenceIndex {
         const list = lists.get(key)!
         const at = list.indexOf(entry)
         assert(at >= 0, 'a silence is missing from its index, so another one would be removed')
-        if (list.length === 1 && lists !== this.#others) lists.delete(key)
+        if (list.length === 1 && lists !== this.#unindexed) lists.delete(key)
         else list.splice(at, 1)
       }
     }
@@ -73,7 +77,7 @@ export class SilenceIndex {
       }
     }
     for (let i = 0; i < labels.length; i += 2) test(this.#byValue.get(labels[i]!)?.get(labels[i + 1]!))
-    test(this.#others.get(''))
+    test(this.#unindexed.get(''))
     tested(count)
     return found
   }
@@ -83,11 +87,13 @@ export class SilenceIndex {
    * of acknowledgements may have the same `alertname`, and under that, each of their alerts would be tested against all
    * of them.
    */
-  #places(matchers: readonly CompiledMatcher[]): [Map<string, Entry[]>, string][] {
+  #chooseLists(matchers: readonly CompiledMatcher[]): [Map<string, Entry[]>, string][] {
     let best: CompiledMatcher | null = null
     let bestCost = Infinity
     for (const matcher of matchers) {
       const { setMatches, isNegative, isEmptyMatch } = matcher
+      // `setMatches` lists the values of a matcher such as `="a"` or `=~"a|b"`. A matcher that accepts other values, or
+      // a missing label, cannot be found by an alert's labels.
       if (setMatches === null || setMatches.length === 0 || isNegative || isEmptyMatch) continue
       const lists = this.#byValue.get(matcher.name)
       const cost = setMatches.reduce(
@@ -98,7 +104,8 @@ export class SilenceIndex {
       best = matcher
       bestCost = cost
     }
-    if (best === null) return [[this.#others, '']]
+
+    if (best === null) return [[this.#unindexed, '']]
     let values = this.#byValue.get(best.name)
     if (values === undefined) this.#byValue.set(best.name, (values = new Map()))
     return best.setMatches!.map((value) => [values, value])

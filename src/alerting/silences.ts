@@ -42,12 +42,15 @@ export type SilenceOptions = StateOptions &
     tenantLabel?: () => string
   }>
 
-/** The last version of a silence, with its encoding for files and peers. */
+/**
+ * The last version of a silence. `mesh` is the silence with the fields that peers exchange, and `bytes` is its
+ * encoding. `expiresAtMs` is the end of its retention, not the end of the silence.
+ */
 type Version = Readonly<{ mesh: MeshSilence; bytes: Uint8Array; expiresAtMs: number; memoryBytes: number }>
 
 /**
- * A silence with its encoding, its compiled matchers and its entries in the index, and its share of a list of all
- * silences.
+ * Estimates the bytes that a silence takes in memory: its encoding, its compiled matchers, its entries in the index,
+ * and its share of a list of all silences.
  */
 function memoryOfSilence({ matcherSets, annotations }: Silence, encodedBytes: number): number {
   const ownBytes = 1_500 + 5 * encodedBytes + 100 * Object.keys(annotations).length
@@ -121,26 +124,27 @@ export class SilenceStore implements Silences, GossipedState {
       for (const [state, count] of Object.entries(this.count())) states.labels(state).set(count)
       return []
     })
+
     this.#file =
       file === null
         ? null
         : new StateFile(
             { ...file, clock, logger },
-            ({ whole, message }) => void this.#keep(decodeSilence(message), whole, 'load_snapshot'),
+            ({ whole, message }) => void this.#storeIfNewer(decodeSilence(message), whole, 'load_snapshot'),
             () => Array.from(this.#versions.values(), ({ bytes }) => bytes),
           )
-    this.#maintenance = new Maintenance(options, this.#metrics, this.#file, () => this.#collect())
+    this.#maintenance = new Maintenance(options, this.#metrics, this.#file, () => this.#collectGarbage())
   }
 
   get(id: string): Silence | null {
     this.#metrics.queries.inc()
     const version = this.#versions.get(id)
-    return version === undefined || this.#isForgotten(version) ? null : version.mesh.silence
+    return version === undefined || this.#isPastRetention(version) ? null : version.mesh.silence
   }
 
   *all(): Generator<Silence> {
     this.#metrics.queries.inc()
-    for (const version of this.#versions.values()) if (!this.#isForgotten(version)) yield version.mesh.silence
+    for (const version of this.#versions.values()) if (!this.#isPastRetention(version)) yield version.mesh.silence
   }
 
   matching(labels: Labels, withExpired = false): Silence[] {
@@ -165,7 +169,7 @@ export class SilenceStore implements Silences, GossipedState {
     const nowMs = this.#options.clock.nowMs()
     const counts = { active: 0, pending: 0, expired: 0 }
     for (const version of this.#versions.values())
-      if (!this.#isForgotten(version)) counts[silenceState(version.mesh.silence, nowMs)]++
+      if (!this.#isPastRetention(version)) counts[silenceState(version.mesh.silence, nowMs)]++
     return counts
   }
 
@@ -203,20 +207,23 @@ export class SilenceStore implements Silences, GossipedState {
     checkDraft(draft, startsAtMs, this.#options.isLabelName)
     const before = draft.id === '' ? null : this.get(draft.id)
     if (draft.id !== '' && before === null) throw new PromhiveError('NOT_FOUND', 'silence not found', { id: draft.id })
+
     if (before !== null && mayChangeInPlace(before, draft, startsAtMs, nowMs)) {
       const { mesh } = this.#versions.get(draft.id)!
       // the API has only milliseconds: if these are unchanged, the start keeps its nanoseconds
       const startsAtNs = nsToMs(mesh.startsAtNs) === startsAtMs ? mesh.startsAtNs : msToNs(startsAtMs)
-      await this.#change(this.#next(draft, draft.id, startsAtNs, mesh.unknown))
+      await this.#change(this.#versionFromDraft(draft, draft.id, startsAtNs, mesh.unknown))
       return draft.id
     }
+
     const { silencesMax } = this.#options
-    const held = silencesMax > 0 ? this.#heldCount(this.#tenantsOf(draft)) : 0
+    const held = silencesMax > 0 ? this.#countOfTenants(this.#tenantsOf(draft)) : 0
     if (silencesMax > 0 && held + 1 > silencesMax) {
       throw new PromhiveError('BAD_REQUEST', `exceeded maximum number of silences: ${held} (limit: ${silencesMax})`)
     }
+
     const id = randomId(this.#options.random)
-    const next = this.#next(draft, id, msToNs(Math.max(startsAtMs, nowMs)), new Uint8Array(0))
+    const next = this.#versionFromDraft(draft, id, msToNs(Math.max(startsAtMs, nowMs)), new Uint8Array(0))
     this.#creating.set(id, next.silence)
     try {
       // the new silence begins before the old one ends, so that no alert gets through in between
@@ -229,7 +236,7 @@ export class SilenceStore implements Silences, GossipedState {
 
   async #expire(id: string): Promise<void> {
     const version = this.#versions.get(id)
-    if (version === undefined || this.#isForgotten(version))
+    if (version === undefined || this.#isPastRetention(version))
       throw new PromhiveError('NOT_FOUND', 'silence not found', { id })
     const { mesh } = version
     const nowMs = this.#options.clock.nowMs()
@@ -240,7 +247,11 @@ export class SilenceStore implements Silences, GossipedState {
     )
   }
 
-  #next(draft: SilenceDraft, id: string, startsAtNs: bigint, unknown: Uint8Array): MeshSilence {
+  /**
+   * Throws BAD_REQUEST if the version exceeds a size limit.
+   * @param unknown encoded fields that this release does not know, which are preserved
+   */
+  #versionFromDraft(draft: SilenceDraft, id: string, startsAtNs: bigint, unknown: Uint8Array): MeshSilence {
     const { matcherSets, createdBy, comment, annotations } = draft
     const silence: Silence = {
       id,
@@ -261,6 +272,7 @@ export class SilenceStore implements Silences, GossipedState {
       rememberNs: 0n,
       unknown,
     })
+
     const { silenceBytesMax } = this.#options
     const size = silenceBytes(next)
     if (silenceBytesMax > 0 && size > silenceBytesMax) {
@@ -297,7 +309,7 @@ export class SilenceStore implements Silences, GossipedState {
   async #change(mesh: MeshSilence): Promise<void> {
     const bytes = encodeSilence(mesh)
     const apply = (): void => {
-      const kept = this.#keep(mesh, bytes, 'index')
+      const kept = this.#storeIfNewer(mesh, bytes, 'index')
       if (kept !== null) this.broadcast(kept)
     }
     if (this.#file === null) apply()
@@ -306,10 +318,11 @@ export class SilenceStore implements Silences, GossipedState {
 
   encode(): Uint8Array {
     const parts: Uint8Array[] = []
-    for (const version of this.#versions.values()) if (!this.#isForgotten(version)) parts.push(version.bytes)
+    for (const version of this.#versions.values()) if (!this.#isPastRetention(version)) parts.push(version.bytes)
     return Buffer.concat(parts)
   }
 
+  /** Takes silences from a peer. With `passOn`, those that are news here are broadcast to the other peers. */
   merge(data: Uint8Array, passOn: boolean): void {
     if (this.#closed) return
     const { logger, clock } = this.#options
@@ -317,7 +330,7 @@ export class SilenceStore implements Silences, GossipedState {
       try {
         const mesh = decodeSilence(message)
         if (nsToMs(mesh.expiresAtNs) < clock.nowMs()) return
-        const kept = this.#keep(mesh, whole, 'index')
+        const kept = this.#storeIfNewer(mesh, whole, 'index')
         if (kept === null) return this.#resendEnd(mesh)
         this.#write(kept)
         if (!passOn) return
@@ -336,7 +349,7 @@ export class SilenceStore implements Silences, GossipedState {
    */
   #resendEnd(old: MeshSilence): void {
     const version = this.#versions.get(old.silence.id)!
-    if (!this.#isForgotten(version) || old.updatedAtNs >= version.mesh.updatedAtNs) return
+    if (!this.#isPastRetention(version) || old.updatedAtNs >= version.mesh.updatedAtNs) return
     const expiresAtMs = this.#options.clock.nowMs() + this.#options.retentionMs
     const mesh = { ...version.mesh, expiresAtNs: msToNs(expiresAtMs) }
     const bytes = encodeSilence(mesh)
@@ -351,17 +364,21 @@ export class SilenceStore implements Silences, GossipedState {
   }
 
   /** Stores a version if it is newer than the known one. @returns the stored bytes, or null */
-  #keep(mesh: MeshSilence, encoded: Uint8Array, stage: 'index' | 'load_snapshot'): Uint8Array | null {
+  #storeIfNewer(mesh: MeshSilence, encoded: Uint8Array, stage: 'index' | 'load_snapshot'): Uint8Array | null {
     const { silence } = mesh
     const before = this.#versions.get(silence.id)?.mesh
     if (before !== undefined && before.updatedAtNs >= mesh.updatedAtNs) return null
+
+    // A peer may send an older version until that version's retention ends. Remember this one for as long, but at most
+    // for `rememberMs`.
     const latestNs = msToNs(this.#options.clock.nowMs() + rememberMs)
     const olderNs =
       before === undefined ? 0n : before.expiresAtNs > before.rememberNs ? before.expiresAtNs : before.rememberNs
     const rememberNs = olderNs > latestNs ? latestNs : olderNs
-    const isLonger = rememberNs > mesh.expiresAtNs && rememberNs > mesh.rememberNs
-    const kept = isLonger ? { ...mesh, rememberNs } : mesh
-    const bytes = isLonger ? encodeSilence(kept) : new Uint8Array(encoded)
+    const mustRememberLonger = rememberNs > mesh.expiresAtNs && rememberNs > mesh.rememberNs
+    const kept = mustRememberLonger ? { ...mesh, rememberNs } : mesh
+    const bytes = mustRememberLonger ? encodeSilence(kept) : new Uint8Array(encoded)
+
     this.#versions.set(silence.id, {
       mesh: kept,
       bytes,
@@ -378,7 +395,7 @@ export class SilenceStore implements Silences, GossipedState {
     return bytes
   }
 
-  #isForgotten({ expiresAtMs }: Version): boolean {
+  #isPastRetention({ expiresAtMs }: Version): boolean {
     return expiresAtMs <= this.#options.clock.nowMs()
   }
 
@@ -389,6 +406,7 @@ export class SilenceStore implements Silences, GossipedState {
         'BAD_REQUEST',
         `silences exceeded their maximum total size: ${excess.total} bytes (limit: ${excess.bytesMax} bytes)`,
       )
+
     const { memoryBytesMax = Infinity } = this.#options
     if (
       this.#excess(silence, memoryOfSilence(silence, size), ({ memoryBytes }) => memoryBytes, memoryBytesMax) !== null
@@ -413,9 +431,11 @@ export class SilenceStore implements Silences, GossipedState {
     const growth = size - (before === undefined ? 0 : sizeOf(before))
     const totalOf = (versions: readonly Version[]): number =>
       versions.reduce((sum, version) => sum + sizeOf(version), growth)
-    const held = [...this.#versions.values()].filter((version) => !this.#isForgotten(version))
+    const held = [...this.#versions.values()].filter((version) => !this.#isPastRetention(version))
     const total = totalOf(held)
+    // The last part of the limit is reserved for tenants that hold little. Below it, the tenant's size is irrelevant.
     if (growth <= 0 || total <= limitForTenant(limit, total)) return null
+
     const tenants = this.#tenantsOf(silence)
     const tenantBytes =
       tenants === '' ? 0 : totalOf(held.filter(({ mesh }) => this.#tenantsOf(mesh.silence) === tenants))
@@ -423,9 +443,9 @@ export class SilenceStore implements Silences, GossipedState {
     return total > bytesMax ? { total, bytesMax } : null
   }
 
-  #heldCount(tenants: string): number {
+  #countOfTenants(tenants: string): number {
     const held = new Map(this.#creating)
-    for (const [id, version] of this.#versions) if (!this.#isForgotten(version)) held.set(id, version.mesh.silence)
+    for (const [id, version] of this.#versions) if (!this.#isPastRetention(version)) held.set(id, version.mesh.silence)
     return [...held.values()].filter((silence) => this.#tenantsOf(silence) === tenants).length
   }
 
@@ -433,7 +453,7 @@ export class SilenceStore implements Silences, GossipedState {
     return tenantsKey(matcherSets, this.#options.tenantLabel?.() ?? '')
   }
 
-  #collect(): void {
+  #collectGarbage(): void {
     const nowMs = this.#options.clock.nowMs()
     for (const [id, { mesh, expiresAtMs }] of this.#versions) {
       if (expiresAtMs > nowMs) continue

@@ -23,12 +23,13 @@ import type { StateOptions } from './state-options.ts'
 
 /** The file is rewritten when it has grown to this many times its size after the last rewrite. */
 const growthMax = 4
+/** For `growthMax`, a smaller file counts as having this size, so that it is not rewritten all the time. */
 const smallBytes = 4 << 20
 /** A rewrite holds about this much of the file in memory. */
 const batchBytes = 4 << 20
 const retryMs = 5_000
 
-type Waiting = Readonly<{ bytes: Uint8Array; done: (isDurable: boolean) => void }>
+type PendingAppend = Readonly<{ bytes: Uint8Array; done: (isDurable: boolean) => void }>
 type Dependencies = Pick<StateOptions, 'clock' | 'logger'> & NonNullable<StateOptions['file']>
 
 export class StateFile {
@@ -39,9 +40,11 @@ export class StateFile {
   readonly #all: () => Iterable<Uint8Array>
   /** Null until the file has been both read and opened for writing. A file that was never read must not be replaced. */
   #file: DiskFile | null = null
+  /** The offset of the next append. */
   #end = 0
+  /** The size of the file when it was last opened or rewritten. */
   #compactedBytes = 0
-  #waiting: Waiting[] = []
+  #pendingAppends: PendingAppend[] = []
   #compactions: { done: (bytes: number) => void; fail: (thrown: unknown) => void }[] = []
   #running: Promise<void> | null = null
   /** Whether the file may lack changes, so that only a rewrite makes it complete again. */
@@ -78,10 +81,10 @@ export class StateFile {
     const disk = this.#disk
     const path = this.#path
     makeDurableDirectory(disk, directoryOf(path))
-    const known = disk.exists(path)
+    const existed = disk.exists(path)
     const file = disk.open(path, 'append')
     try {
-      if (!known) disk.syncDirectory(directoryOf(path))
+      if (!existed) disk.syncDirectory(directoryOf(path))
       const { validBytes, rest, problem } = this.#load()
       if (rest.length > 0) {
         // a damaged length that points past the end looks like an unfinished message, but whole ones may follow it
@@ -153,7 +156,7 @@ export class StateFile {
    */
   append(bytes: Uint8Array, apply: () => void = () => {}): Promise<boolean> {
     return new Promise((resolve) => {
-      this.#waiting.push({ bytes, done: (isDurable) => (apply(), resolve(isDurable)) })
+      this.#pendingAppends.push({ bytes, done: (isDurable) => (apply(), resolve(isDurable)) })
       this.#run()
     })
   }
@@ -181,8 +184,8 @@ export class StateFile {
   async #work(): Promise<void> {
     // messages that are appended in the same turn of the event loop share one write
     await Promise.resolve()
-    while (this.#waiting.length > 0 || this.#compactions.length > 0) {
-      if (this.#waiting.length > 0) await this.#write(this.#waiting.splice(0))
+    while (this.#pendingAppends.length > 0 || this.#compactions.length > 0) {
+      if (this.#pendingAppends.length > 0) await this.#write(this.#pendingAppends.splice(0))
       else {
         const requests = this.#compactions.splice(0)
         try {
@@ -196,7 +199,7 @@ export class StateFile {
     this.#running = null
   }
 
-  async #write(batch: readonly Waiting[]): Promise<void> {
+  async #write(batch: readonly PendingAppend[]): Promise<void> {
     if (!this.#isFailing) {
       const parts = batch.map(({ bytes }) => bytes)
       try {

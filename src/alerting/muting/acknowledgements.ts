@@ -1,11 +1,12 @@
-// An acknowledgement is a silence for one incident of one alert. Its matchers are the alert's labels, and its comment
-// names the alert and the start of the incident (protocols/http/acknowledgements.ts). Other programs see an ordinary
-// silence.
+// A user acknowledges an alert to stop its repeated notifications for the current incident: one period in which the
+// alert fires, identified by its start. This file creates acknowledgements, and finds those that apply to an alert.
 //
-// The pipeline expires it when the incident is over, but nothing here relies on that: an acknowledgement that a
-// partition or a backup has kept active mutes no later incident. A restarted sender also reports a later start. That
-// cannot be distinguished from a new outage whose predecessor's end was lost, so repeats resume: a needless page is
-// safer than a missing one.
+// An acknowledgement is stored as a silence. Its matchers are the alert's labels, and its comment names the alert and
+// the start of the incident (protocols/http/acknowledgements.ts). Other programs see an ordinary silence.
+//
+// The pipeline expires the silence when the incident is over. Even if a partition or a backup has kept it active, it
+// does not mute an incident with a later start. A restarted sender also reports a later start. That looks the same as a
+// new outage after a lost resolution, so repeats resume: a needless page is safer than a missing one.
 //
 // The `ACK!` silences of karma and kthxbye remain ordinary ones, because they name no incident and often cover many
 // alerts.
@@ -19,6 +20,7 @@ export type Acknowledgement = Readonly<{
   alert: AlertIdentity
   /** The start of the incident, by the sender's clock. */
   firingSinceMs: number
+  /** Who has acknowledged the alert. */
   name: string
   /** May be empty. */
   note: string
@@ -75,11 +77,13 @@ export type AlertSilences = Readonly<{
 }>
 const noSilences: AlertSilences = { ids: [], isAcknowledged: false, ended: [], refiredAtMs: 0 }
 
+/** How silences and acknowledgements affect an alert now. */
 export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, nowMs: number): AlertSilences {
-  // The first route that sees the end of an incident expires its acknowledgement, which slower routes and retries still
-  // need
+  // Includes expired silences. The first route that sees the end of an incident expires its acknowledgement, but slower
+  // routes and retries must still know that the alert was acknowledged.
   const found = silences.matching(alert.identity.labels, true)
   if (found.length === 0) return noSilences
+
   const ids: string[] = []
   const ended: string[] = []
   let isAcknowledged = false
@@ -87,17 +91,21 @@ export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, n
   for (const silence of found) {
     const state = silenceState(silence, nowMs)
     if (state === 'pending') continue
+
     const acknowledgement = acknowledgementOf(silence)
     if (acknowledgement !== null) {
       // The matchers also match alerts with more labels
       if (acknowledgement.alert.key !== alert.identity.key) continue
       if (state === 'active' && isOver(acknowledgement, alert, nowMs)) ended.push(silence.id)
+
       if (!covers(acknowledgement, alert)) {
-        // Unlike the latest start, `startsAt` does not advance when a sender merely restarts
+        // The acknowledgement is for an earlier start. Either the alert has fired again, or its sender has merely
+        // restarted, in which case `startsAt` has not advanced.
         if (alert.startsAt.ms > acknowledgement.firingSinceMs)
           refiredAtMs = Math.max(refiredAtMs, Math.min(alert.startsAt.ms, acknowledgement.endsAtMs))
         continue
       }
+
       isAcknowledged ||= state === 'active' || isResolved(alert, Math.min(acknowledgement.endsAtMs, nowMs))
     }
     if (state === 'active') ids.push(silence.id)

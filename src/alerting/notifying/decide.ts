@@ -1,12 +1,19 @@
 // Decides about the next notification to a receiver of a group, from the group's alerts and the notification log.
+//
+// A flush is one pass of a group through the pipeline. Alertmanager peers take turns in it: each takes a snapshot of
+// the group, waits for the peers before it, and takes another. The shared log then shows what these peers have sent.
+//
+// An alert is "held" if it is not resolved, but no sender or rule confirms that it still fires. It causes no repeats.
 import { isHeld, isResolved } from '../alerts/alert.ts'
 import type { NotificationReason } from '../notification.ts'
 import type { GroupSnapshot } from './group-snapshot.ts'
 import { reasonToNotify, type LastNotification } from './reason.ts'
 
 /**
- * The result of a flush for an integration. `earlier`: settled as of the first snapshot; later changes wait for the
- * next flush.
+ * The result of a flush for an integration.
+ * - `settled`: the receiver is up to date.
+ * - `earlier`: it is up to date as of the first snapshot; later changes wait for the next flush.
+ * - `failed`: it may lack changes, so resolved alerts stay in the group for the next flush.
  */
 export type Outcome = 'settled' | 'earlier' | 'failed'
 
@@ -39,7 +46,7 @@ export type Decision =
   | Readonly<{ kind: 'send'; reason: Exclude<NotificationReason, 'none'> }>
   /** The resolution is only written to the notification log, because the receiver does not want resolved alerts. */
   | Readonly<{ kind: 'record'; reason: Exclude<NotificationReason, 'none'> }>
-  /** `byOther`: another peer has notified the receiver since this one's first snapshot. */
+  /** Nothing is sent. `byOther`: another peer has notified the receiver since this peer's first snapshot. */
   | Readonly<{ kind: 'end'; outcome: Outcome; why: string; byOther: boolean }>
   /** Only a repeat is due, and all firing alerts are held. */
   | Readonly<{ kind: 'hold' }>
@@ -71,6 +78,7 @@ export function decide(view: DecisionView): Decision {
   return { kind, reason: reason === 'all alerts resolved' && view.staysOpen === true ? 'some alerts resolved' : reason }
 }
 
+/** Why the receiver needs a notification of this snapshot. `held`: only a repeat of held alerts is due. */
 function reasonOf(
   { entry, unsure, sendResolved, repeatIntervalMs }: DecisionView,
   snapshot: GroupSnapshot,
@@ -82,7 +90,8 @@ function reasonOf(
     due === 'repeat interval elapsed' && notifiable.every((alert) => isResolved(alert, atMs) || isHeld(alert, atMs))
   if (due !== 'none' && !isHeldBack) return due
 
-  // No flush has seen the end of the acknowledged incident, so the log does not show that the next one is new
+  // An acknowledged alert has resolved and fired again between two flushes. The log still lists it as firing, but the
+  // new incident must page.
   if (entry !== null && entry.sentAtMs < snapshot.refiredAtMs) return 'new alerts added'
 
   // The log gives no reason, but a failed notification may have left the receiver with an outdated state.

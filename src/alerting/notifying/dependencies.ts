@@ -1,4 +1,5 @@
-// The dependencies of notifying that do not depend on the configuration.
+// What the notification pipeline needs from the rest of the Alertmanager. These objects outlive a reload of the
+// configuration. Peers are the Alertmanagers of a cluster, which notify in turns to avoid duplicates.
 import type { Logger } from '../../base/logger.ts'
 import type { Rng } from '../../base/rng.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -28,6 +29,7 @@ export type NotificationResult = Readonly<{
 export interface NotificationRecorder {
   /** @param alerts those in the notification, with their state at `snapshotMs`. */
   notified(alerts: readonly Alert[], snapshotMs: number, result: NotificationResult): void
+  /** Called once per flush, to record the inhibited, silenced and muted alerts of the snapshot. */
   suppressed(group: AlertGroup, snapshot: GroupSnapshot): void
 }
 
@@ -40,8 +42,9 @@ export type PipelineDependencies = Readonly<{
   peer: Pick<Peer, 'position' | 'turns' | 'sharesAlerts' | 'settled' | 'members' | 'resumedMs'>
   /** How long this peer waits for each peer before it. */
   peerTimeoutMs: number
-  /** Absent without peers. */
+  /** The notifications that peers are still sending. Absent without peers. */
   sends?: RunningSends | undefined
+  /** Records why alerts were or were not notified, so that users can look it up. */
   decisions: Decisions
   /** Only in an embedded Alertmanager. */
   incidents?: NotificationRecorder | undefined

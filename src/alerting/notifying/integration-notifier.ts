@@ -4,6 +4,13 @@
 //   wait while a peer is sending ─▶ changed? ─▶ gate of the receiver ─▶ send ─▶ notification log
 //     ▲                                                                  │ temporary failure
 //     └─────────────────── wait, longer each time ───────────────────────┘
+//
+// Terms:
+// - flush: one pass of a group through the pipeline. A round is the attempts of one flush for one integration.
+// - turn: each Alertmanager peer waits one peer timeout for each peer before it, so that only one of them sends.
+// - lease: a peer's announcement that its request is still running (running-sends.ts).
+// - gate: limits the concurrent requests to a receiver, and closes while the receiver asks for a pause (gate.ts).
+// - followed alert: an acknowledged or silenced alert whose resolution must still be sent (group-snapshot.ts).
 import { assert } from '../../base/assert.ts'
 import { Cancel } from '../../base/cancel.ts'
 import type { Labels } from '../../model/labels.ts'
@@ -39,12 +46,15 @@ const flushMsMin = 10_000
 const attemptMsMin = 1_000
 /** After waiting this long for a receiver, the group is checked again before the notification is sent. */
 const staleMs = 1_000
+/** After a lease has ended, peers take turns that are this many times shorter than usual. */
 const shortTurnsPerTurn = 5
+
 type Problem = Readonly<{ message: string; reason: FailureReason }>
 const tooLate: Problem = { message: 'the receiver had no time for it', reason: 'contextDeadlineExceeded' }
 const rateLimited: Problem = { message: 'the receiver wants to be left alone for now', reason: 'rateLimited' }
 const unconfirmed = 'not repeated, because no sender or rule confirms that the alerts still fire'
 const failed = 'Notify for alerts failed'
+
 /**
  * First wait between attempts. Waits grow, and vary randomly by half.
  * @see github.com/cenkalti/backoff ExponentialBackOff
@@ -62,17 +72,18 @@ type Round = {
   readonly receiver: Receiver
   readonly name: NotifiedReceiver
   readonly gate: Gate
-  /** No attempt lasts longer. */
+  /** The deadline of all attempts. The times of a round are on the monotonic clock. */
   endMs: number
   /** When the first attempt began; null before that. */
   startedMs: number | null
   /** Until when this round waits at most for each peer that it has seen sending. */
   readonly waitsUntilMs: Map<string, number>
-  /** As `forReceiver` returns it. */
+  /** The group's alerts for this receiver, as of the latest decision. */
   snapshot: GroupSnapshot
   attempts: number
   /** Average wait before the next attempt. */
   retryMs: number
+  /** What is reported if the round fails: the last attempt's error, or `tooLate` if there was no attempt. */
   problem: Problem
 }
 
@@ -82,8 +93,8 @@ export class IntegrationNotifier {
   readonly #ending: Ending
   readonly #gates = new Map<Receiver, Gate>()
   /**
-   * By group and integration. Shared with the notifiers of earlier configurations, whose last requests may still be
-   * running.
+   * Alerts that a failed attempt may have delivered, by `sendKey`. Shared with the notifiers of earlier configurations,
+   * whose last requests may still be running.
    */
   readonly #unsure: Map<string, Unsure>
 
@@ -124,8 +135,10 @@ export class IntegrationNotifier {
     }
     const round: Round = { group, receiver, name, gate, endMs, snapshot: second, ...progress }
     const repeatIntervalMs = repeatMs(group.route, log.retentionMs)
+
     let latest = second
-    let isCounted = false
+    let isCountedInMetrics = false
+    // Whether this round has entered the gate. `refused`: the gate did not admit it in time.
     let admission: 'outside' | 'inside' | 'refused' = 'outside'
     try {
       for (;;) {
@@ -134,6 +147,7 @@ export class IntegrationNotifier {
           if (this.#ending.isLeaving) return 'failed'
           latest = snapshotAgain()
         }
+
         const { attempts } = round
         // another peer may have notified the receiver while this one waited or between two attempts
         const entry = log.lookUp(group.key, name)
@@ -156,8 +170,9 @@ export class IntegrationNotifier {
           staysOpen,
           ...settings,
         })
+
         if (decision.kind === 'hold') {
-          this.#note(group, name, snapshot, 'held', unconfirmed)
+          this.#noteDecision(group, name, snapshot, 'held', unconfirmed)
           await this.#keepInLog(group, entry, staysFiring)
           return 'settled'
         }
@@ -166,38 +181,42 @@ export class IntegrationNotifier {
           // An earlier peer is notifying this receiver as fast as allowed. If both peers did, the receiver would
           // sometimes get duplicates.
           if (decision.byOther && gate.isLimited && peer.position() > 0) gate.close(turnMs(this.#deps))
-          if (snapshot.notifiable.length > 0) this.#note(group, name, snapshot, 'deduplicated', decision.why)
+          if (snapshot.notifiable.length > 0) this.#noteDecision(group, name, snapshot, 'deduplicated', decision.why)
           if (decision.outcome === 'settled') await this.#keepInLog(group, entry, staysFiring)
           return decision.outcome
         }
-        if (!isCounted) metrics.attempted(receiver, name.groupName)
-        isCounted = true
+
+        if (!isCountedInMetrics) metrics.attempted(receiver, name.groupName)
+        isCountedInMetrics = true
         const { reason } = decision
         const data = reason === 'first notification' ? noData : (entry?.data ?? noData)
         if (decision.kind === 'record') {
           await this.#recordInLog(group, name, snapshot, data)
-          this.#note(group, name, snapshot, 'deduplicated', `${reason}, and send_resolved is false`)
+          this.#noteDecision(group, name, snapshot, 'deduplicated', `${reason}, and send_resolved is false`)
           return 'settled'
         }
+
         if (admission === 'refused') {
           if (round.problem === tooLate && gate.isLimited) round.problem = rateLimited
-          this.#note(group, name, snapshot, 'failed', round.problem.message)
+          this.#noteDecision(group, name, snapshot, 'failed', round.problem.message)
           this.#recordIncidents(round, 'failed', '', round.problem.message)
-          return this.#fail(round, failed)
+          return this.#giveUp(round, failed)
         }
         if (admission === 'outside') {
           const sinceMs = clock.monotonicMs()
           admission = (await gate.enter(round.endMs - attemptMsMin, attempts > 0)) ? 'inside' : 'refused'
           const waitedMs = clock.monotonicMs() - sinceMs
           if (waitedMs >= staleMs) latest = snapshotAgain()
+          // The notification log may have changed during the wait, so decide again
           if (waitedMs > 0 || admission === 'refused') continue
         }
+
         const result = await this.#attempt(round, this.#notification(round, reason, data, entry))
         admission = 'outside'
         const outcome =
           result.kind === 'sent'
-            ? await this.#sent(round, reason, result.data ?? data, result.fallback)
-            : await this.#failed(round, result)
+            ? await this.#afterSuccess(round, reason, result.data ?? data, result.fallback)
+            : await this.#afterFailure(round, result)
         if (outcome !== 'again') return outcome
       }
     } finally {
@@ -228,7 +247,7 @@ export class IntegrationNotifier {
     const { clock, peer } = this.#deps
     const sinceMs = clock.monotonicMs()
     const extraMs = turnMs(this.#deps) / shortTurnsPerTurn
-    this.#note(round.group, round.name, round.snapshot, 'waiting', 'another peer is still sending')
+    this.#noteDecision(round.group, round.name, round.snapshot, 'waiting', 'another peer is still sending')
     for (let waitMs; (waitMs = this.#untilPeersEndMs(round, extraMs)) > 0 && !this.#ending.isLeaving;)
       await this.#ending.sleep(Math.ceil(waitMs))
     await this.#ending.orLeaving(peer.settled)
@@ -243,7 +262,7 @@ export class IntegrationNotifier {
     const startedMs = clock.monotonicMs()
     round.startedMs ??= startedMs
     const request = this.#send(receiver, notification, endMs)
-    // A peer whose attempts have failed for a whole turn leaves the next one its chance
+    // After a whole turn of failed attempts, this peer stops announcing them, so that the next peer can try
     const hasTurn = startedMs - round.startedMs < peerTimeoutMs
     const result = await (hasTurn && sends !== undefined ? sends.announce(sendKey(group, name), request) : request)
     round.attempts++
@@ -254,30 +273,34 @@ export class IntegrationNotifier {
   }
 
   /** Waits before the next attempt if there is time for one. */
-  async #failed(round: Round, result: Extract<SendResult, { kind: 'failed' }>): Promise<Outcome | 'again'> {
+  async #afterFailure(round: Round, result: Extract<SendResult, { kind: 'failed' }>): Promise<Outcome | 'again'> {
     const { clock, random, logger } = this.#deps
     const { group, receiver, name, snapshot, endMs, attempts, retryMs } = round
-    this.#note(group, name, snapshot, 'failed', result.message)
+    this.#noteDecision(group, name, snapshot, 'failed', result.message)
     this.#recordIncidents(round, 'failed', '', result.message)
     if (result.unsure === true && receiver.sendResolved) this.#markUnsure(group, name, snapshot)
-    const isKnown = result.message === round.problem.message
+
+    const isSameError = result.message === round.problem.message
     round.problem = result
-    if (!result.retry) return this.#fail(round, `${failed}: another attempt would not help`)
+    if (!result.retry) return this.#giveUp(round, `${failed}: another attempt would not help`)
+
     // if the receiver has asked for a pause, the gate delays all groups instead
     const isLimited = asksForPause(result)
     const waitMs = isLimited ? 0 : retryMs * (0.5 + random.next())
-    if (this.#ending.isLeaving || clock.monotonicMs() + waitMs + attemptMsMin >= endMs) return this.#fail(round, failed)
-    if (!isKnown) {
+    if (this.#ending.isLeaving || clock.monotonicMs() + waitMs + attemptMsMin >= endMs)
+      return this.#giveUp(round, failed)
+    if (!isSameError) {
       const logFields = { receiver: labelOf(name), aggrGroup: group.key, attempts, err: result.message }
       logger.warn(logFields, 'Notify attempt failed, will retry later')
     }
     if (isLimited) return 'again'
+
     round.retryMs = Math.min(retryMs * retryGrowth, retryMsMax)
     await this.#ending.sleep(waitMs)
-    return this.#ending.isLeaving ? this.#fail(round, failed) : 'again'
+    return this.#ending.isLeaving ? this.#giveUp(round, failed) : 'again'
   }
 
-  #fail({ receiver, name, group, attempts, problem }: Round, why: string): Outcome {
+  #giveUp({ receiver, name, group, attempts, problem }: Round, why: string): Outcome {
     const { metrics, logger } = this.#deps
     metrics.failed(receiver, name.groupName, this.#ending.isLeaving ? 'contextCanceled' : problem.reason)
     logger.error({ receiver: labelOf(name), aggrGroup: group.key, attempts, err: problem.message }, why)
@@ -307,7 +330,13 @@ export class IntegrationNotifier {
     incidents.notified(alerts, snapshot.atMs, result)
   }
 
-  #note(group: AlertGroup, name: NotifiedReceiver, snapshot: GroupSnapshot, kind: DecisionKind, why: string): void {
+  #noteDecision(
+    group: AlertGroup,
+    name: NotifiedReceiver,
+    snapshot: GroupSnapshot,
+    kind: DecisionKind,
+    why: string,
+  ): void {
     const { clock, decisions } = this.#deps
     const alerts = snapshot.notifiable.map(({ identity }) => identity)
     decisions.note(group.key, kind, clock.nowMs(), alerts, why, labelOf(name))
@@ -339,7 +368,8 @@ export class IntegrationNotifier {
   ): Promise<void> {
     const { log, mutedInLog = false } = this.#deps
     const { firing, resolved } = hashesOf(snapshot)
-    // See `openHashes`
+    // Silenced alerts that are not acknowledged are logged as both firing and resolved. So their resolution is sent,
+    // but they also page again when the silence ends (`openHashes` in reason.ts).
     const leftOut = new Set(snapshot.followed).difference(new Set(snapshot.acknowledged))
     const entry = {
       groupKey: key,
@@ -352,7 +382,7 @@ export class IntegrationNotifier {
     return log.record(entry, logKeepMs(route, log.retentionMs))
   }
 
-  async #sent(
+  async #afterSuccess(
     { group, receiver, name, snapshot, attempts }: Round,
     reason: NotificationReason,
     data: ReceiverData,
@@ -363,7 +393,13 @@ export class IntegrationNotifier {
     this.#unsure.delete(sendKey(group, name))
     this.#recordIncidents({ group, receiver, name, snapshot }, 'sent', reason, fallback?.message ?? '')
     await this.#recordInLog(group, name, snapshot, data)
-    this.#note(group, name, snapshot, 'sent', fallback === undefined ? reason : afterFallback(reason, fallback.message))
+    this.#noteDecision(
+      group,
+      name,
+      snapshot,
+      'sent',
+      fallback === undefined ? reason : afterFallback(reason, fallback.message),
+    )
     if (fallback !== undefined) metrics.fellBack(receiver, name.groupName, fallback)
     events?.record(
       notified({
@@ -426,12 +462,12 @@ export class IntegrationNotifier {
     const { clock } = this.#deps
     if (this.#ending.isLeaving)
       return { kind: 'failed', retry: true, reason: 'contextCanceled', message: 'the Alertmanager has stopped' }
-    const over = new Cancel()
-    const end = (): void => over.cancel()
+    const cancellation = new Cancel()
+    const end = (): void => cancellation.cancel()
     const timer = clock.after(endMs - clock.monotonicMs(), end)
     this.#ending.whenCut.addEventListener('abort', end)
     try {
-      return await receiver.send(notification, over)
+      return await receiver.send(notification, cancellation)
     } finally {
       timer.cancel()
       this.#ending.whenCut.removeEventListener('abort', end)
@@ -469,6 +505,7 @@ export function nameOf({ route }: AlertGroup, { integration, index }: Receiver):
 function labelOf({ groupName, integration, index }: NotifiedReceiver): string {
   return `${groupName}/${integration}[${index}]`
 }
+
 function sendKey({ key }: AlertGroup, name: NotifiedReceiver): string {
   return `${labelOf(name)} ${key}`
 }

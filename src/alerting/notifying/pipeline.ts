@@ -1,6 +1,10 @@
-// Notifies the receivers of a group that is due.
+// Flushes a group of alerts: notifies its receivers when its `group_wait` or `group_interval` is over.
 //
-//   settled? ─▶ snapshot ─▶ wait for this peer's turn ─▶ snapshot ─▶ each integration: changed? ─▶ send, retry ─▶ notification log
+//   wait until the peers are known ─▶ snapshot ─▶ wait for this peer's turn ─▶ snapshot
+//     ─▶ each integration: changed? ─▶ send, retry ─▶ notification log
+//
+// The peers of a cluster notify in turns, and skip what the shared notification log shows as sent. A snapshot is the
+// group's alerts at one moment, divided into muted and notifiable ones.
 //
 // The second snapshot prevents notifications of an alert that was resolved while this peer waited. Alerts that arrived
 // meanwhile wait for the next flush, at which the first peer notifies first again. So a receiver is notified only if
@@ -27,6 +31,7 @@ export type PipelineOptions = Muting &
 
 const confirmationPollMs = 1_000
 
+/** `followed` alerts count too: they are acknowledged or silenced, but their resolution is sent. */
 const mayNotify = ({ notifiable, followed }: GroupSnapshot): boolean => notifiable.length > 0 || followed.length > 0
 
 export class Pipeline {
@@ -54,7 +59,10 @@ export class Pipeline {
     this.#ending.cut()
   }
 
-  /** An incident that was opened under the route's legacy key must be resolved under it. */
+  /**
+   * Makes the group use its legacy key while the notification log has firing alerts under it. Receivers identify an
+   * incident by the group's key, so it must be resolved under the key that opened it.
+   */
   chooseKey(group: AlertGroup): void {
     const { legacyKey } = group
     if (legacyKey !== null) group.usesLegacyKey = this.lastNotifiedMs(group, legacyKey) !== null
@@ -104,14 +112,17 @@ export class Pipeline {
     await this.#ending.orLeaving(peer.settled)
     if (this.#ending.isLeaving) return
     this.chooseKey(group)
+
     while (this.#awaitsRules(group)) {
       await this.#ending.sleep(confirmationPollMs)
       await this.#ending.orLeaving(peer.settled)
       if (this.#ending.isLeaving) return
     }
+
     const first = this.#snapshot(group)
     this.#reportSuppressed(first)
     this.#deps.incidents?.suppressed(group, first)
+
     let second = first
     if (mayNotify(first) && peer.position() > 0) {
       const identities = [...first.notifiable, ...first.followed].map(({ identity }) => identity)
@@ -131,32 +142,41 @@ export class Pipeline {
       if (group.key !== key) return
       second = this.#snapshot(group)
     }
-    const isQuiet = !mayNotify(first) || !mayNotify(second)
+
+    const hasNothingToSend = !mayNotify(first) || !mayNotify(second)
     const snapshotAgain = (): GroupSnapshot => this.#snapshot(group)
-    const outcomes = isQuiet
+    const outcomes = hasNothingToSend
       ? []
       : await Promise.all(
           this.#receiversOf(group).map((one) => this.#notifier.notify(group, one, first, second, snapshotAgain)),
         )
     if (second.notifiable.length === 0 && this.#deps.mutedInLog === true)
       await this.#noteMuted(group, mutedHashes(second))
-    const { resolved: settled, endedAcknowledgements } = isQuiet || outcomes.includes('earlier') ? first : second
+
+    // Clean up by the snapshot that all receivers have handled. The outcome `earlier` means only the first one.
+    const { resolved: settled, endedAcknowledgements } =
+      hasNothingToSend || outcomes.includes('earlier') ? first : second
     if (endedAcknowledgements.length > 0)
       await Promise.all(endedAcknowledgements.map((id) => this.#options.silences.expire(id)))
     if (outcomes.includes('failed')) return
+
     // alerts that have changed since, because they fire again, stay in the group
     const gone = settled.filter((alert) => group.has(alert))
-    if (gone.length > 0) await this.#forget(group, gone)
+    if (gone.length > 0) await this.#removeFromLog(group, gone)
     group.forget(gone)
     if (group.size === 0) for (const receiver of this.#receiversOf(group)) this.#notifier.forget(group, receiver)
     for (const alert of gone) events?.record(alertResolved(group, alert, second.atMs))
   }
 
-  /** Whether the group waits for rules to confirm stored alerts. Records that as a decision. */
+  /**
+   * Whether the group must wait, after a downtime, for rules to confirm that its stored alerts still fire
+   * (unconfirmed.ts). Records the wait as a decision.
+   */
   #awaitsRules(group: AlertGroup): boolean {
     const { clock, decisions, log, peer } = this.#deps
     const { resumedMs } = peer
     if (resumedMs === undefined) return false
+
     const entries = this.#receiversOf(group).map((receiver) => log.lookUp(group.key, nameOf(group, receiver)))
     const notified = entries.map((entry) => new Set(entry === null ? [] : openHashes(entry)))
     const isNotified = ({ identity }: Alert): boolean => notified.every((hashes) => hashes.has(identity.hash))
@@ -190,7 +210,7 @@ export class Pipeline {
    * they fire again before `repeat_interval` is over. The log still has them as firing if their end was not sent,
    * because they were muted or because of `send_resolved`.
    */
-  async #forget(group: AlertGroup, resolved: readonly Alert[]): Promise<void> {
+  async #removeFromLog(group: AlertGroup, resolved: readonly Alert[]): Promise<void> {
     const { log } = this.#deps
     const gone = new Set(resolved.map(({ identity }) => identity.hash))
     for (const receiver of this.#receiversOf(group)) {
@@ -210,14 +230,14 @@ export class Pipeline {
       const name = nameOf(group, receiver)
       const entry = log.lookUp(group.key, name)
       if (String(entry?.muted ?? '') === String(muted)) continue
-      const nothing = {
+      const emptyEntry = {
         groupKey: group.key,
         receiver: name,
         firing: new BigUint64Array(),
         resolved: new BigUint64Array(),
         data: {},
       }
-      await log.amend({ ...(entry ?? nothing), muted }, logKeepMs(group.route, log.retentionMs))
+      await log.amend({ ...(entry ?? emptyEntry), muted }, logKeepMs(group.route, log.retentionMs))
     }
   }
 
@@ -250,6 +270,7 @@ export class Pipeline {
     )
     if (snapshot.muted.length > 0)
       decisions.note(group.key, 'muted', snapshot.atMs, snapshot.muted, snapshot.mutedBy.join(', '))
+
     const quiet = [
       ...snapshot.inhibited.map(({ alert }) => alert),
       ...snapshot.silenced.map(({ alert }) => alert),

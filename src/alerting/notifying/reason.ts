@@ -32,7 +32,7 @@ export function nextFlushMsMax({ groupIntervalMs }: Pick<Intervals, 'groupInterv
   return 2 * groupIntervalMs + lateMsMax
 }
 
-/** The part of a log entry that the comparison needs. */
+/** The part of a log entry that the comparison needs. `firing` and `resolved` are hashes of alerts. */
 export type LastNotification = Readonly<{
   firing: BigUint64Array
   resolved: BigUint64Array
@@ -40,6 +40,7 @@ export type LastNotification = Readonly<{
   sentMonotonicMs: number
 }>
 
+/** `firing` and `resolved` are the hashes of the group's current alerts. Returns `none` if nothing is due. */
 export function reasonToNotify(
   last: LastNotification | null,
   firing: readonly bigint[],
@@ -47,15 +48,17 @@ export function reasonToNotify(
   options: Readonly<{ sendResolved: boolean; repeatIntervalMs: number; monotonicMs: number }>,
 ): NotificationReason {
   if (last === null) return firing.length > 0 ? 'first notification' : 'none'
+
   const open = openHashes(last)
   if (!isSubset(firing, open)) return open.length === 0 ? 'first notification' : 'new alerts added'
+
   // Only alerts that the receiver believes to be firing count: another peer may have sent their end and then another
   // notification, whose entry no longer shows that end.
-  const isEnd = meets(resolved, last.firing)
+  const hasNewlyResolved = intersects(resolved, last.firing)
   // also for receivers without `send_resolved`: the log must no longer list the alerts as firing,
   // or there would be no notification when they fire again
-  if (firing.length === 0) return isEnd ? 'all alerts resolved' : 'none'
-  if (options.sendResolved && isEnd) return 'some alerts resolved'
+  if (firing.length === 0) return hasNewlyResolved ? 'all alerts resolved' : 'none'
+  if (options.sendResolved && hasNewlyResolved) return 'some alerts resolved'
   return last.sentMonotonicMs < options.monotonicMs - options.repeatIntervalMs ? 'repeat interval elapsed' : 'none'
 }
 
@@ -70,15 +73,18 @@ export function openHashes({ firing, resolved }: Pick<LastNotification, 'firing'
   return firing.filter((hash) => !closed.has(hash))
 }
 
+/** For fewer hashes, a linear search is cheaper than building a set. */
+const hashesForSetMin = 8
+
 function isSubset(hashes: readonly bigint[], of: BigUint64Array): boolean {
   if (hashes.length > of.length) return false
-  if (hashes.length < 8) return hashes.every((hash) => of.includes(hash))
+  if (hashes.length < hashesForSetMin) return hashes.every((hash) => of.includes(hash))
   const known = new Set(of)
   return hashes.every((hash) => known.has(hash))
 }
 
-function meets(hashes: readonly bigint[], others: BigUint64Array): boolean {
-  if (hashes.length < 8) return hashes.some((hash) => others.includes(hash))
+function intersects(hashes: readonly bigint[], others: BigUint64Array): boolean {
+  if (hashes.length < hashesForSetMin) return hashes.some((hash) => others.includes(hash))
   const known = new Set(others)
   return hashes.some((hash) => known.has(hash))
 }

@@ -1,3 +1,5 @@
+// Finds the stored alerts whose notification must wait after a downtime.
+//
 // An alert may end while its server is down. If it was muted until then, and its silence or time interval has ended
 // too, the stored alert would page for an outage that is over. So its group waits until the rule has confirmed or
 // resolved the alert.
@@ -23,11 +25,14 @@ export function awaitedAlerts(
   }: Readonly<{ route: Route; resumedMs: number; isNotified: (alert: Alert) => boolean }>,
   { silences, intervals }: Muting,
 ): readonly Alert[] {
+  // Only alerts of the server's own rules have an origin. One is awaited if its rule last saw it before the downtime,
+  // and a time interval muted it then, or one of its silences has ended since.
   const isAwaited = ({ origin, identity }: Alert): boolean =>
     origin !== undefined &&
     origin.seenAtMs < resumedMs &&
     (timeMute(route, intervals, origin.seenAtMs).by.length > 0 ||
       silences.matching(identity.labels, true).some(({ endsAtMs }) => origin.seenAtMs < endsAtMs && endsAtMs <= atMs))
+
   const unnotified = notifiable.filter((alert) => !isResolved(alert, atMs) && !isNotified(alert))
   return unnotified.every(isAwaited) ? unnotified : []
 }

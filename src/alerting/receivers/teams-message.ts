@@ -17,7 +17,11 @@ const textBytesMin = 2_000
 /** A text alone cannot mention anybody in Teams. */
 export const teamsMarkup: Markup = { ...markdown, label: withoutNamedLinks }
 
-/** @param template that of the message's text @param message puts the text into the JSON of a card */
+/**
+ * Throws SendFailure unless the message was delivered. If the attempt has a `plain` form, that replaces the template.
+ * @param template the template of the message's text
+ * @param message puts the text into the JSON of a card
+ */
 export async function sendToTeams(
   client: HttpClient,
   url: string,
@@ -27,21 +31,26 @@ export async function sendToTeams(
 ): Promise<void> {
   const sizeOf = (text: string): number => utf8Length(jsonText(text))
   let max = Math.max(messageBytesMax - utf8Length(jsonText(message(''))), textBytesMin)
+
   for (;;) {
     // Teams ignores a single line break
     const text = plain?.text({ lineBreak: '\n\n' }) ?? texts.say(template, { max, sizeOf })
     const response = await exchange(client, { url, json: message(text) }, signal)
-    const reported = /\bHTTP error (\d{3})\b/.exec(response.errorBody)?.[1]
+    const statusInBody = /\bHTTP error (\d{3})\b/.exec(response.errorBody)?.[1]
+
+    // A templated text that was too large is sent again with half the size
     max = sizeOf(text) >>> 1
-    if ((response.status === 413 || reported === '413') && max >= textBytesMin && plain === null) continue
+    if ((response.status === 413 || statusInBody === '413') && max >= textBytesMin && plain === null) continue
+
     accept(response)
-    if (reported === '429') throw new SendFailure('Microsoft Teams takes no more messages for now', true, 'rateLimited')
-    if (reported !== undefined) {
-      const reason = reasonOf(Number(reported))
+    if (statusInBody === '429')
+      throw new SendFailure('Microsoft Teams takes no more messages for now', true, 'rateLimited')
+    if (statusInBody !== undefined) {
+      const reason = reasonOf(Number(statusInBody))
       // Microsoft asks to retry 412, which reports concurrent changes of a conversation
-      const retry = reason === 'serverError' || reported === '412'
-      throw new SendFailure(`Microsoft Teams did not deliver the message: HTTP error ${reported}`, retry, reason, {
-        isContent: contentStatuses.includes(Number(reported)),
+      const retry = reason === 'serverError' || statusInBody === '412'
+      throw new SendFailure(`Microsoft Teams did not deliver the message: HTTP error ${statusInBody}`, retry, reason, {
+        isContent: contentStatuses.includes(Number(statusInBody)),
       })
     }
     if (/\bdelivery failed\b/i.test(response.errorBody)) throw new SendFailure(response.errorBody.slice(0, 200), true)

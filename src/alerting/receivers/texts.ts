@@ -1,7 +1,10 @@
-// The texts of one notification, from the templates of the configuration. If a template for people fails, they get the
-// alerts as plain text with the error, because a page with the wrong text is better than none. If the template of an
-// address fails, nothing can be sent. A text that exceeds the limit of a service lists the alerts that fit, and ends
-// with the number of the others.
+// Expands the configured templates for one attempt to send a notification. Integrations choose a method by what should
+// happen if the template fails:
+// - `say`, `title`, `html`, `fit`: people get the alerts as plain text, because a plain page is better than none.
+// - `extra`, `oneOf`: the optional value is left out.
+// - `fill`: the attempt fails, because nothing can be sent without an address.
+//
+// A text that exceeds the limit of a service lists the alerts that fit, and ends with the number of the others.
 import type { Logger } from '../../base/logger.ts'
 import { escapeHtml } from '../../template/escape-text.ts'
 import type { Expansion } from '../../template/expand.ts'
@@ -48,6 +51,7 @@ export class Texts {
   get fallback(): Fallback | null {
     return this.#problems.fallback
   }
+
   /** Records and logs that plain text was sent instead of the whole message. */
   fallBack(fallback: Fallback): void {
     this.#problems.fallback = fallback
@@ -66,17 +70,19 @@ export class Texts {
 
   /** Text that decides where the notification goes: an address, a key, a channel. Throws if the template fails. */
   fill(template: string): string {
-    const result = this.#text(template)
+    const result = this.#expand(template)
     if (result.kind === 'ok') return result.text
     throw new SendFailure(`cannot execute template: ${result.message}`, false, 'templateError')
   }
+
   /** Optional text, such as a link, a colour or an icon; '' if the template fails. */
   extra(template: string): string {
-    const result = this.#text(template)
+    const result = this.#expand(template)
     if (result.kind === 'ok') return result.text
     this.#logMistake(result.message)
     return ''
   }
+
   /**
    * One of the values that a service knows, such as a severity. Case and surrounding spaces do not matter. Null for any
    * other text.
@@ -91,20 +97,23 @@ export class Texts {
       )
     return value ?? null
   }
+
   /** Text for people, with the alerts as plain text if the template fails. */
   say(template: string, limit?: SizeLimit): string {
     if (limit !== undefined) return this.fit(template, limit, 'text').text
-    return this.#or(this.#message(template), (mistake) => this.#plainText(mistake))
+    return this.#textOrFallback(this.#expandWithMarkup(template), (mistake) => this.#plainText(mistake))
   }
+
   /** One line of text for people. */
   title(template: string): string {
     const { label } = this.#options.markup
-    const result = this.#text(template, { label, annotation: unchanged })
-    return this.#or(result, () => plainTitle(this.#notification, label))
+    const result = this.#expand(template, { label, annotation: unchanged })
+    return this.#textOrFallback(result, () => plainTitle(this.#notification, label))
   }
+
   /** A part of an HTML page. */
   html(template: string): string {
-    return this.#or(this.#options.templates.html(template, this.data), (mistake) =>
+    return this.#textOrFallback(this.#options.templates.html(template, this.data), (mistake) =>
       preformatted(this.#plainText(mistake)),
     )
   }
@@ -114,11 +123,14 @@ export class Texts {
     const total = this.#notification.alerts.length
     const fits = (text: string): boolean => limit.sizeOf(text) <= limit.max
     const expand = (texts: Texts): Expansion =>
-      format === 'html' ? this.#options.templates.html(template, texts.data) : texts.#message(template)
+      format === 'html' ? this.#options.templates.html(template, texts.data) : texts.#expandWithMarkup(template)
+
     const whole = expand(this)
     if (whole.kind === 'ok' && fits(whole.text)) return { text: whole.text, shortened: 'no' }
 
     if (whole.kind === 'failed' && whole.isTooLong !== true) return this.#fitPlainText(whole, limit, format)
+
+    // The text is too long: list as many alerts as fit
     const withNote = (text: string, listed: number): string =>
       (limit.addNote ?? addParagraph)(text, moreAlerts(total - listed))
     let text = ''
@@ -131,6 +143,7 @@ export class Texts {
     })
     if (listed > 0) return { text, shortened: 'fewerAlerts' }
 
+    // Not even one alert fits: cut the text
     const first = total > 1 ? expand(this.listingOnly(1)) : whole
     if (first.kind === 'failed') return this.#fitPlainText(first, limit, format)
     const listsAlerts = whole.kind === 'failed' || whole.text !== first.text
@@ -162,7 +175,7 @@ export class Texts {
   }
 
   #fitPlainText(failed: Expansion, limit: SizeLimit, format: 'text' | 'html'): FittedText {
-    const mistake = this.#or(failed, (message) => message)
+    const mistake = this.#textOrFallback(failed, (message) => message)
     const textOf = (count: number): string => {
       const plain = this.#plainText(mistake, count)
       return format === 'html' ? preformatted(plain) : plain
@@ -184,25 +197,28 @@ export class Texts {
     return [...alertLines(this.#notification, count, markup.escape), ...link, '', why].join('\n')
   }
 
-  #text(template: string, escapes?: DefaultEscapes): Expansion {
+  #expand(template: string, escapes?: DefaultEscapes): Expansion {
     return template.includes('{{')
       ? this.#options.templates.text(template, this.data, escapes)
       : { kind: 'ok', text: template }
   }
+
   /** Executes the template of a field in which the service reads markup. */
-  #message(template: string): Expansion {
+  #expandWithMarkup(template: string): Expansion {
     const { label, escape, escapesDefaults } = this.#options.markup
-    return this.#text(
+    return this.#expand(
       template,
       escapesDefaults ? { label: escape, annotation: escape } : { label, annotation: unchanged },
     )
   }
-  #or(result: Expansion, instead: (mistake: string) => string): string {
+
+  #textOrFallback(result: Expansion, instead: (mistake: string) => string): string {
     if (result.kind === 'ok') return result.text
     this.#logMistake(result.message)
     this.#problems.fallback ??= { reason: 'templateError', message: result.message }
     return instead(result.message)
   }
+
   #logMistake(err: string): void {
     if (!this.#problems.isMistakeLogged)
       this.#options.logger.error({ err }, 'A notification template has a mistake; plain text is sent instead')

@@ -97,11 +97,11 @@ function alertFilter(backend: AlertmanagerBackend, form: Form): (alert: Alert) =
 
 async function listAlerts(backend: AlertmanagerBackend, form: Form, clock: EdgeClock): Promise<ApiResponse> {
   const filter = alertFilter(backend, form)
-  const isChosen = receiverFilter(backend, form)
+  const matchesReceiver = receiverFilter(backend, form)
   const found: Readonly<{ alert: Alert; suppression: Suppression; receivers: readonly string[] }>[] = []
   await inSlices(backend.alerts(), clock, (alert) => {
     const receivers = backend.routesOf(alert.identity.labels).map(({ receiver }) => receiver)
-    if (!isChosen(receivers)) return
+    if (!matchesReceiver(receivers)) return
     const suppression = filter(alert)
     if (suppression !== null) found.push({ alert, suppression, receivers })
   })
@@ -111,7 +111,7 @@ async function listAlerts(backend: AlertmanagerBackend, form: Form, clock: EdgeC
 
 async function listGroups(backend: AlertmanagerBackend, form: Form, clock: EdgeClock): Promise<ApiResponse> {
   const filter = alertFilter(backend, form)
-  const isChosen = receiverFilter(backend, form)
+  const matchesReceiver = receiverFilter(backend, form)
   const showsMuted = flagOf(form.first('muted'))
   const nowMs = backend.nowMs()
   const shown: Readonly<{
@@ -121,22 +121,25 @@ async function listGroups(backend: AlertmanagerBackend, form: Form, clock: EdgeC
   }>[] = []
   /** The receivers of all groups that contain an alert. Most alerts are in one group and share its list. */
   const receivers = new Map<AlertIdentity, readonly string[]>()
+
   await inSlices(backend.groups(), clock, (group) => {
     const { receiver } = group.route
     const mutedBy = backend.mutedBy(group)
-    if (!isChosen([receiver])) return
+    if (!matchesReceiver([receiver])) return
     const alerts = [...group.alerts()].filter(({ endsAt }) => endsAt.ms >= nowMs).sort(compareAlerts)
     const kept = alerts.flatMap((alert) => {
       const suppression = filter(alert)
       return suppression === null ? [] : [{ alert, suppression }]
     })
     if (kept.length > 0) shown.push({ group, mutedBy, kept })
+
     const only = [receiver]
     for (const { alert } of kept) {
       const names = receivers.get(alert.identity)
       receivers.set(alert.identity, names === undefined ? only : [...names, receiver].sort(compareText))
     }
   })
+
   const listed = shown.filter(({ mutedBy }) => showsMuted || mutedBy.length === 0)
   return jsonList(listed, clock, ({ group, mutedBy, kept }) => {
     const alerts = kept.map(({ alert, suppression }) =>
@@ -147,6 +150,7 @@ async function listGroups(backend: AlertmanagerBackend, form: Form, clock: EdgeC
   })
 }
 
+/** The JSON of one alert. `mutedBy` names the time intervals that mute its group. */
 function alertText(
   alert: Alert,
   { silencedBy, inhibitedBy }: Suppression,
@@ -154,8 +158,8 @@ function alertText(
   mutedBy: readonly string[],
 ): string {
   const { identity, annotations, startsAt, endsAt, updatedAtMs, generatorUrl } = alert
-  const isQuiet = silencedBy.length + inhibitedBy.length + mutedBy.length > 0
-  const status = isQuiet ? JSON.stringify({ inhibitedBy, mutedBy, silencedBy, state: 'suppressed' }) : active
+  const isSuppressed = silencedBy.length + inhibitedBy.length + mutedBy.length > 0
+  const status = isSuppressed ? JSON.stringify({ inhibitedBy, mutedBy, silencedBy, state: 'suppressed' }) : activeStatus
   return (
     `{"annotations":${jsonPairs(annotations)},"endsAt":"${apiTime(endsAt)}","fingerprint":"${identity.fingerprint}",` +
     `"receivers":${JSON.stringify(receivers.map((name) => ({ name })))},"startsAt":"${apiTime(startsAt)}","status":${status},` +
@@ -163,4 +167,5 @@ function alertText(
     `"labels":${jsonPairs(identity.labels)}}`
   )
 }
-const active = JSON.stringify({ inhibitedBy: [], mutedBy: [], silencedBy: [], state: 'active' })
+
+const activeStatus = JSON.stringify({ inhibitedBy: [], mutedBy: [], silencedBy: [], state: 'active' })

@@ -53,7 +53,10 @@ export type AlertmanagerApiTools = Readonly<{
 
 const apiPrefix = '/api/v2/'
 
-/** @param closing aborts when the server begins to stop. */
+/**
+ * Returns all that the HTTP server needs to serve an Alertmanager: routes, error responses and request metrics.
+ * @param closing aborts when the server begins to stop.
+ */
 export function alertmanagerSurface(
   options: AlertmanagerApiOptions,
   backend: AlertmanagerBackend,
@@ -74,6 +77,7 @@ export function alertmanagerSurface(
     [100, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8],
     labels,
   )
+
   const bounded = boundedHandlers(options, tools)
   const errorResponse = (thrown: unknown): ApiResponse => {
     const known = problemResponse(thrown)
@@ -82,13 +86,14 @@ export function alertmanagerSurface(
     logger.error({ err: messageOf(thrown), stack }, 'Error while serving a request')
     return json(messageOf(thrown), 500)
   }
+
   const routes: Route[] = [
-    ...withScopes(backend, (own) => [
-      ...alertRoutes(own, tools.clock),
-      ...silenceRoutes(own),
-      ...acknowledgementRoutes(own),
-      ...statusRoutes(own, options.versionInfo),
-      ...explainRoutes(own),
+    ...withScopes(backend, (scopedBackend) => [
+      ...alertRoutes(scopedBackend, tools.clock),
+      ...silenceRoutes(scopedBackend),
+      ...acknowledgementRoutes(scopedBackend),
+      ...statusRoutes(scopedBackend, options.versionInfo),
+      ...explainRoutes(scopedBackend),
     ]),
     ...(options.hostRoutes ?? []),
     ...processRoutes(backend, countedScrapes(metrics, tools.gather)),
@@ -102,6 +107,7 @@ export function alertmanagerSurface(
       handler: (request) => profileResponse(options.profiles, options.externalUrl, request),
     },
   ]
+
   const procedures = rpcRoutes(backend, options.versionInfo, options.rpc, tools, closing)
   const preflightPaths = options.corsOrigin === '' ? [] : [`${apiPrefix}*`, ...procedures.web.map(({ path }) => path)]
   return {
@@ -149,28 +155,30 @@ function boundedHandlers(
       ['method'],
     )
     .labels('get')
-  const within = async (response: ReturnType<Handler>): Promise<Awaited<ReturnType<Handler>>> => {
+
+  const withTimeout = async (response: ReturnType<Handler>): Promise<Awaited<ReturnType<Handler>>> => {
     if (requestTimeoutMs <= 0) return response
-    const late = Promise.withResolvers<ApiResponse>()
+    const timedOut = Promise.withResolvers<ApiResponse>()
     const timer = clock.after(requestTimeoutMs, () =>
-      late.resolve(plainError(503, `Exceeded configured timeout of ${requestTimeoutMs / 1000}s.`)),
+      timedOut.resolve(plainError(503, `Exceeded configured timeout of ${requestTimeoutMs / 1000}s.`)),
     )
     try {
-      return await Promise.race([response, late.promise])
+      return await Promise.race([response, timedOut.promise])
     } finally {
       timer.cancel()
     }
   }
+
   return (handler: Handler): Handler =>
     async (request) => {
-      if (request.method !== 'GET') return within(handler(request))
+      if (request.method !== 'GET') return withTimeout(handler(request))
       if (inFlight.value >= getRequestsMax) {
         refused.inc()
         return plainError(503, `Limit of concurrent GET requests reached (${getRequestsMax}), try again later.`)
       }
       inFlight.inc()
       try {
-        return await within(handler(request))
+        return await withTimeout(handler(request))
       } finally {
         inFlight.inc(-1)
       }

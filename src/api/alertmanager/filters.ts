@@ -9,12 +9,13 @@ import { allReceivers, type AlertmanagerBackend } from './backend.ts'
 
 /** `filter=a="b"&filter=…`. Throws BAD_REQUEST. */
 export function matchersOf(form: Form, name: string, mode: MatcherMode): readonly CompiledMatcher[] {
-  let bytes = 0
+  let patternBytes = 0
   return form.all(name).flatMap((text) => {
     const { matchers, problem } = readMatcher(text, mode)
     if (matchers === null)
       throw new PromhiveError('BAD_REQUEST', name === 'filter' ? problem : `failed to parse ${name} param: ${problem}`)
-    bytes = checkPatterns(matchers, bytes)
+    // The size limit applies to all regular expressions of the parameter together
+    patternBytes = checkPatterns(matchers, patternBytes)
     return matchers
   })
 }

@@ -37,12 +37,13 @@ function wrongJson(what: string, path: string, wanted: string): RequestProblem {
 
 /**
  * Reads members of a JSON object like Go: names in any case, lone surrogates as U+FFFD.
- * `path` is the object's position in messages: `0.` for the first of a list.
+ * For error messages, `what` names the body, and `path` is the object's position: `0.` for the first of a list.
  */
 export class JsonObject {
   readonly #members: Members
   readonly #what: string
   readonly #path: string
+
   constructor(value: unknown, what: string, path: string) {
     if (typeof value !== 'object' || value === null || Array.isArray(value))
       throw wrongJson(what, path || what, 'an object')
@@ -50,35 +51,42 @@ export class JsonObject {
     this.#what = what
     this.#path = path
   }
+
   #get(name: string): unknown {
     if (Object.hasOwn(this.#members, name)) return this.#members[name]
     const folded = name.toLowerCase()
-    const like = Object.keys(this.#members).findLast(
+    const matchingKey = Object.keys(this.#members).findLast(
       (key) => key.length === name.length && key.toLowerCase() === folded,
     )
-    return like === undefined ? undefined : this.#members[like]
+    return matchingKey === undefined ? undefined : this.#members[matchingKey]
   }
+
   has(name: string): boolean {
     return (this.#get(name) ?? null) !== null
   }
+
   need(...names: readonly string[]): void {
     for (const name of names) if (!this.has(name)) throw missingValue(this.#path + name)
   }
+
   text(name: string): string {
     const value = this.#get(name) ?? ''
     if (typeof value !== 'string') throw wrongJson(this.#what, this.#path + name, 'a string')
     return value.toWellFormed()
   }
+
   flag(name: string, otherwise: boolean): boolean {
     const value = this.#get(name) ?? otherwise
     if (typeof value !== 'boolean') throw wrongJson(this.#what, this.#path + name, 'true or false')
     return value
   }
+
   list(name: string): readonly unknown[] {
     const value = this.#get(name) ?? []
     if (!Array.isArray(value)) throw wrongJson(this.#what, this.#path + name, 'a list')
     return value
   }
+
   /** Null if missing. */
   time(name: string): Moment | null {
     const text = this.text(name)
@@ -90,6 +98,7 @@ export class JsonObject {
     if (moment === null) throw wrongType(this.#path + name, 'date-time', text)
     return moment
   }
+
   /** Reads a map from names to texts, sorted by name. A null is an empty text, as in Go. */
   pairs(name: string, keepEmpty: boolean): Labels {
     const value = this.#get(name) ?? {}

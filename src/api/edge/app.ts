@@ -21,6 +21,7 @@ export type AppDependencies = RouteDependencies & Readonly<{ guard: WebGuard; pe
 export async function buildApp(surface: Surface, dependencies: AppDependencies): Promise<FastifyInstance> {
   const { guard, peers } = dependencies
   const apiPath = prefixOf(surface) + surface.apiPrefix
+  // Calls `next` unless the web configuration rejects the request, or its path needs a redirect (`//`, `..`)
   const admit = ({ raw, method, url }: FastifyRequest, reply: FastifyReply, next: () => void): void => {
     const finish = (rejection: ApiResponse | null): void => {
       const response = rejection ?? uncleanPathResponse(method, url, surface)
@@ -64,7 +65,9 @@ export async function buildApp(surface: Surface, dependencies: AppDependencies):
     const response = surface.errorResponse(thrown, request.routeOptions.config.api === true)
     send(reply.removeHeader('Content-Encoding'), thrown instanceof MemoryRefusal ? thrown.response(response) : response)
   })
+
   if (peers !== undefined) {
+    // Fastify reads `:` as the start of a parameter, and `::` as a colon
     app.all(peers.path.replaceAll(':', '::'), { config: { peersOnly: true } }, ({ raw }, reply) =>
       peers.serve(raw, reply.hijack().raw),
     )

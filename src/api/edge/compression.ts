@@ -21,13 +21,16 @@ export function compressBody(
   )
 }
 
-/** zlib allocates and clears its tables for each body, so they should not be larger than it. */
+/** zlib allocates and clears its tables for each body, so they should not be larger than the body. */
 function optionsForSmall(bytes: number): ZlibOptions {
   const windowBits = Math.ceil(Math.log2(bytes))
   return { level, windowBits, memLevel: windowBits - 8, chunkSize: bytes >> 2, info: true }
 }
 
-/** These fields are not documented. If Node renames them, memory is only freed later. */
+/**
+ * Replacements for the compressor's references. Node does not document these fields; if it renames them, memory is only
+ * freed later.
+ */
 const emptyFields = { _outBuffer: Buffer.alloc(0), buffers: null, cb: (): void => {} }
 
 /** @param result what zlib gives with the option `info`, which its types do not describe. */

@@ -1,6 +1,8 @@
+// Keeps a half-closed connection open for its response, if the client seems to be a script.
+//
 // `nc` and some versions of BusyBox' `wget` end their side of the connection after the request, and still read the
 // response. On the wire, that looks like a client that has given up, whose query must be cancelled at once. So only
-// requests that look like theirs get more time.
+// requests with the headers of such tools get a grace period.
 import type { ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
 import type { EdgeClock } from './routes.ts'
@@ -33,7 +35,10 @@ export function allowHalfClose(
   )
 }
 
-/** Browsers and HTTP libraries accept compression, or keep their connections and say so or give their name. */
+/**
+ * Guesses whether a script has sent the request. Browsers and HTTP libraries send Accept-Encoding, or they keep the
+ * connection alive and send User-Agent or Connection.
+ */
 function isForScript({ req: { headers }, shouldKeepAlive }: ServerResponse): boolean {
   if (headers['accept-encoding'] !== undefined) return false
   return !shouldKeepAlive || (headers['user-agent'] === undefined && headers.connection === undefined)

@@ -16,12 +16,15 @@ export function uncleanPathResponse(method: string, url: string, surface: Surfac
   // Fastify's router skips the first character, and would take `*` for `/`.
   if (!path.startsWith('/')) return plainError(404, '404 page not found')
   if (!unclean.test(path)) return null
+
   const segments: string[] = []
   for (const segment of path.split('/')) {
     if (segment === '..') segments.pop()
     else if (segment !== '' && segment !== '.') segments.push(segment)
   }
+
   const end = path.endsWith('/') && segments.length > 0 ? '/' : ''
+  // Percent-encodes quotes, backslashes, and everything but visible ASCII
   const location = (locationOf(`/${segments.join('/')}${end}`, path, surface) + url.slice(path.length)).replace(
     /[^!#-[\]-~]/g,
     encodeURIComponent,
@@ -40,13 +43,14 @@ export function notFoundResponse({ server, method, url }: FastifyRequest, surfac
     return redirect(302, prefix, `<a href="${prefix}">Found</a>.\n\n`)
   if (prefix !== '' && path === prefix) return moved(`${pathOf(surface.externalUrl) || prefix}/`)
 
+  // Alertmanager's API v2 does not answer OPTIONS
   const answersOptions = method === 'OPTIONS' && !isInApiV2(path, surface)
-  const routed = answersOptions
+  const routedMethods = answersOptions
     ? server.supportedMethods.filter(
         (other) => server.findRoute({ method: other, url: path, constraints: {} }) !== null,
       )
     : []
-  if (routed.length > 0) return optionsResponse(routed)
+  if (routedMethods.length > 0) return optionsResponse(routedMethods)
   if (answersOptions && path === '/') return optionsResponse(['GET'])
 
   const isApi = path.startsWith(prefix + surface.apiPrefix)
@@ -56,8 +60,8 @@ export function notFoundResponse({ server, method, url }: FastifyRequest, surfac
       ? surface.notFound(path, method, allowed)
       : plainError(405, 'Method Not Allowed', { Allow: allowed.join(', ') })
 
-  const otherEnd = path.endsWith('/') ? path.slice(0, -1) : `${path}/`
-  const intended = [otherEnd, path.toLowerCase(), otherEnd.toLowerCase()].find(
+  const withSlashToggled = path.endsWith('/') ? path.slice(0, -1) : `${path}/`
+  const intended = [withSlashToggled, path.toLowerCase(), withSlashToggled.toLowerCase()].find(
     (other) => other !== '' && hasRoute(server, method, other),
   )
   if (intended !== undefined) return moved(locationOf(intended, path, surface))
@@ -70,8 +74,10 @@ export function notFoundResponse({ server, method, url }: FastifyRequest, surfac
  */
 function locationOf(to: string, from: string, surface: Surface): string {
   const prefix = prefixOf(surface)
-  const isChanged = (pathOf(surface.externalUrl) || prefix) !== prefix
-  if (!isChanged || !to.startsWith(`${prefix}/`) || !from.startsWith(`${prefix}/`)) return to
+  const proxyChangesPrefix = (pathOf(surface.externalUrl) || prefix) !== prefix
+  if (!proxyChangesPrefix || !to.startsWith(`${prefix}/`) || !from.startsWith(`${prefix}/`)) return to
+
+  // Goes up from the folder of `from` to the prefix, and then down to `to`
   const folders = from.slice(prefix.length).split('/').slice(1, -1)
   const depth = folders.reduce(
     (levels, name) => (name === '..' ? Math.max(0, levels - 1) : name === '.' ? levels : levels + 1),

@@ -3,17 +3,20 @@
 import type { FastifyInstance } from 'fastify'
 import { prefixOf, splitUrl, type Surface } from './routes.ts'
 
+/** A `#`, an encoded slash, or a trailing slash. */
 const unusual = /#|%2f|[^/]\/$/i
 
 export function canonicalUrl(app: FastifyInstance, method: string, url: string, surface: Surface): string {
   const given = splitUrl(url).path
   if (!unusual.test(given)) return url
 
-  // Fastify would end the path at `#`, and push to another group
+  // Fastify would end the path at `#`, so a push to `/metrics/job/a#b` would go to the job `a`
   let path = given.replaceAll('#', '%23')
+  // Alertmanager's API v2 ignores one trailing slash
   if (isInApiV2(path, surface)) path = path.replace(/(?<!\/)\/$/, '')
 
-  // In a parameter, such as the name of a rule group, an encoded slash belongs to the value
+  // Encoded slashes stay if the path has a route with them: they then belong to a parameter, such as the name of a rule
+  // group
   const isRouted = (one: string): boolean => app.findRoute({ method, url: one, constraints: {} }) !== null
   const decoded = path.replace(/%2f/gi, '/')
   if (!isRouted(path) && (isRouted(decoded) || method === 'OPTIONS')) path = decoded

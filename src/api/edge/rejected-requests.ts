@@ -7,6 +7,7 @@ import { allowHalfClose } from './half-close.ts'
 import { RequestHead, requestLine } from './request-head.ts'
 import type { EdgeClock } from './routes.ts'
 
+/** What Node adds to a parser's error: llhttp's code, the rejected packet, and the position of the error in it. */
 type Rejection = Readonly<{ code?: string; rawPacket?: Buffer; bytesParsed?: number }>
 type ParserError = Error & Rejection
 
@@ -23,7 +24,7 @@ const rewritableCodes: ReadonlySet<string> = new Set([
   // A repeated length
   'HPE_UNEXPECTED_CONTENT_LENGTH',
 ])
-const badStatus: Readonly<Record<string, string>> = {
+const statusByErrorCode: Readonly<Record<string, string>> = {
   HPE_HEADER_OVERFLOW: '431 Request Header Fields Too Large',
   HPE_CHUNK_EXTENSIONS_OVERFLOW: '413 Payload Too Large',
   ERR_HTTP_REQUEST_TIMEOUT: '408 Request Timeout',
@@ -37,7 +38,10 @@ export type RejectedRequestOptions = Readonly<{
   readTimeoutMs: number
   /** Returns the last response on a connection; null if there was no request. */
   lastResponse: (socket: object) => ServerResponse | null
-  /** Tries to serve a connection that the parser rejected for another reason; `rest` is not parsed yet. */
+  /**
+   * Offers a rejected connection to another protocol, HTTP/2 without TLS. `rest` is the unparsed part of the packet.
+   * Returns whether the connection was taken.
+   */
   takeOther: ((code: string, rest: Uint8Array, socket: Socket) => boolean) | undefined
 }>
 
@@ -45,9 +49,9 @@ export function handleRejectedRequests(server: Server, options: RejectedRequestO
   const { onRequest, clock, headerBytesMax, readTimeoutMs, lastResponse, takeOther } = options
 
   // This server has no port: it gets connections that the other server has accepted
-  const second = createServer({ maxHeaderSize: headerBytesMax }, withReadTimeout(onRequest, clock, readTimeoutMs))
-  second.on('clientError', ({ code = '' }: ParserError, stream) => refuse(stream, code, lastResponse(stream)))
-  allowHalfClose(second, clock, lastResponse)
+  const secondServer = createServer({ maxHeaderSize: headerBytesMax }, withReadTimeout(onRequest, clock, readTimeoutMs))
+  secondServer.on('clientError', ({ code = '' }: ParserError, stream) => refuse(stream, code, lastResponse(stream)))
+  allowHalfClose(secondServer, clock, lastResponse)
 
   /** Sockets that another server serves. The first one still has a timer for the rejected request. */
   const handedOver = new WeakSet<Socket>()
@@ -57,7 +61,7 @@ export function handleRejectedRequests(server: Server, options: RejectedRequestO
 
     if (rawPacket !== undefined && isRewritable({ code, rawPacket, bytesParsed }, response)) {
       handedOver.add(socket)
-      readHead(socket, rawPacket, options, (request) => second.emit('connection', servedAgain(socket, request)))
+      readHead(socket, rawPacket, options, (request) => secondServer.emit('connection', replayStream(socket, request)))
     } else if (
       rawPacket !== undefined &&
       response === null &&
@@ -68,6 +72,10 @@ export function handleRejectedRequests(server: Server, options: RejectedRequestO
   })
 }
 
+/**
+ * Whether rewriting may fix the error, and the packet begins with the rejected request.
+ * @param previous the last response on the connection; null on a new one
+ */
 function isRewritable({ code, rawPacket, bytesParsed }: Required<Rejection>, previous: ServerResponse | null): boolean {
   if (!rewritableCodes.has(code)) return false
   const text = rawPacket.toString('latin1')
@@ -122,7 +130,7 @@ function refuse(socket: InstanceType<typeof Duplex>, code: string, response: Ser
 
   // Like Node's default handler: a response in progress must not be mixed with another one
   if (socket.writable && (response === null || response.writableFinished || !response.headersSent))
-    socket.write(`HTTP/1.1 ${badStatus[code] ?? '400 Bad Request'}\r\nConnection: close\r\n\r\n`)
+    socket.write(`HTTP/1.1 ${statusByErrorCode[code] ?? '400 Bad Request'}\r\nConnection: close\r\n\r\n`)
   socket.end(() => socket.destroy())
 }
 
@@ -142,7 +150,7 @@ function withReadTimeout(onRequest: RequestListener, clock: EdgeClock, timeoutMs
 }
 
 /** A stream over the same connection that begins with these bytes. */
-function servedAgain(socket: Socket, request: Buffer): InstanceType<typeof Duplex> {
+function replayStream(socket: Socket, request: Buffer): InstanceType<typeof Duplex> {
   const stream = new Duplex({
     read: () => void socket.resume(),
     write: (chunk: Buffer, _encoding, done) => void socket.write(chunk, done),

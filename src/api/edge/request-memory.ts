@@ -1,7 +1,13 @@
-// Limits the memory of the requests that are being served at one address. A request reserves its body as that arrives,
-// and what the body will be parsed into before it is parsed. For that it waits while others have the memory, because
-// Grafana, pushing jobs and senders of alerts do not retry. What waiting requests already hold has a bound of its own,
-// so they cannot block each other.
+// Limits the memory of the HTTP requests that are being served at one address. They share a `RequestPool`, in which
+// each has a reservation (`RequestMemory`) that grows in two steps:
+//
+// 1. The body is reserved as it arrives. If there is no room, the request is refused at once.
+// 2. The memory for parsing is reserved before the body is parsed. If there is no room, the request waits.
+//
+// Requests wait because Grafana, pushing jobs and senders of alerts do not retry. The memory that waiting requests
+// already hold counts against a separate limit, so that they cannot block each other.
+//
+// The shares below are factors of the pool's limit.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { memoryExcess } from '../../base/memory/client-memory.ts'
@@ -13,17 +19,18 @@ type Timers = Readonly<{ after: (delayMs: number, task: () => void) => { cancel(
 /** Requests up to this size may exceed the limit by a quarter, so that large ones cannot keep alerts or queries out. */
 export const smallBytesMax = 1 << 20
 const smallShare = 1.25
-/** Half of that quarter is kept for bodies, which cannot wait. */
+/** For parsing, small requests get only half of the extra quarter. The rest is kept for bodies, which cannot wait. */
 const smallParsedShare = 1.125
 /**
- * What waiting requests may hold. Very large ones in a row would leave garbage faster than the allocator returns it.
+ * What waiting requests may hold, together and each. A queue of very large requests would leave garbage faster than the
+ * allocator returns it.
  */
 const waitingShares = { all: 1 / 4, each: 1 / 16 }
 /** Below the 30 seconds after which Grafana and remote write give up, so that they show the reason. */
 const waitMsMax = 20_000
 /**
- * Parsing takes several times a body's size. Bodies that filled the pool would all be refused then, after taking the
- * memory.
+ * A large body is refused while the bodies of other requests take more than this. Parsing needs several times a body's
+ * size, so if bodies filled the pool, none of them could be parsed.
  */
 const otherBodiesShare = 1 / 4
 
@@ -56,7 +63,10 @@ export class RequestPool {
     this.#collect = collect
   }
 
-  /** Adds `bytes` to a reservation of `heldBytes` if there is room. */
+  /**
+   * Adds `bytes` to a reservation of `heldBytes`, and returns whether there was room.
+   * @param shareIfSmall the factor of the limit that applies if the reservation stays small
+   */
   take(heldBytes: number, bytes: number, shareIfSmall: number): boolean {
     if (this.reservedBytes + bytes > this.bytesMax * (heldBytes + bytes <= smallBytesMax ? shareIfSmall : 1))
       return false
@@ -71,7 +81,8 @@ export class RequestPool {
   wait(heldBytes: number, bytes: number, onEnd: (isTaken: boolean) => void): () => void {
     const isTooLarge = heldBytes > Math.max(smallBytesMax, this.bytesMax * waitingShares.each)
     if (this.#clock === undefined || isTooLarge || this.#waitingBytes + heldBytes > this.bytesMax * waitingShares.all)
-      throw busy(this)
+      throw busyError(this)
+
     const end = (isTaken: boolean): void => {
       if (!this.#waiting.delete(retry)) return
       timer.cancel()
@@ -82,6 +93,7 @@ export class RequestPool {
     const retry = (): void => {
       if (this.take(0, heldBytes + bytes, smallParsedShare)) end(true)
     }
+
     const timer = this.#clock.after(waitMsMax, () => end(false))
     this.reservedBytes -= heldBytes
     this.#waitingBytes += heldBytes
@@ -94,14 +106,14 @@ export class RequestPool {
     for (const retry of this.#waiting) retry()
   }
 
-  /** V8 frees what small requests leave with the young objects, but may keep that of large ones for a long time. */
+  /** Ends a reservation. A large one counts as garbage, because V8 may keep its memory for a long time. */
   release(bytes: number): void {
     this.reservedBytes -= bytes
     if (bytes > Math.max(smallBytesMax, this.bytesMax / 64)) this.discard(bytes)
     this.#wake()
   }
 
-  /** Counts memory that only a collection frees. */
+  /** Counts memory that only a full garbage collection frees, and runs one when that exceeds half of the limit. */
   discard(bytes: number): void {
     this.#garbageBytes += bytes
     if (this.#garbageBytes <= this.bytesMax / 2) return
@@ -110,7 +122,7 @@ export class RequestPool {
   }
 }
 
-const busy = ({ bytesMax }: RequestPool): MemoryRefusal =>
+const busyError = ({ bytesMax }: RequestPool): MemoryRefusal =>
   new MemoryRefusal('UNAVAILABLE', `cannot accept the request now: ${memoryExcess('all running requests', bytesMax)}`)
 
 /** The reservation of one request. The edge releases it when the handler has ended. */
@@ -145,7 +157,7 @@ export class RequestMemory {
   /** To be called before memory is allocated, by code that cannot wait. Throws MemoryRefusal. */
   reserve(bytes: number): void {
     this.expect(bytes)
-    if (!this.#pool.take(this.#bytes, bytes, smallShare)) throw busy(this.#pool)
+    if (!this.#pool.take(this.#bytes, bytes, smallShare)) throw busyError(this.#pool)
     this.#bytes += bytes
   }
 
@@ -156,10 +168,11 @@ export class RequestMemory {
       this.#bytes += bytes
       return
     }
-    if (this.#cancellation?.aborted === true) throw busy(this.#pool)
+
+    if (this.#cancellation?.aborted === true) throw busyError(this.#pool)
     await new Promise<void>((resolve, reject) => {
       this.#endWait = this.#pool.wait(this.#bytes, bytes, (isTaken) => {
-        if (!isTaken) return reject(busy(this.#pool))
+        if (!isTaken) return reject(busyError(this.#pool))
         this.#bytes += bytes
         resolve()
       })
@@ -171,7 +184,7 @@ export class RequestMemory {
   reserveBody(bytes: number): void {
     const pool = this.#pool
     const isLarge = this.#bodyBytes + bytes > smallBytesMax
-    if (isLarge && pool.bodyBytes - this.#bodyBytes > pool.bytesMax * otherBodiesShare) throw busy(pool)
+    if (isLarge && pool.bodyBytes - this.#bodyBytes > pool.bytesMax * otherBodiesShare) throw busyError(pool)
     this.reserve(bytes)
     this.#bodyBytes += bytes
     pool.bodyBytes += bytes
@@ -183,8 +196,8 @@ export class RequestMemory {
   }
 
   /**
-   * A handler that has outlived its timeout may still reserve, and nobody would release that. So it no longer counts
-   * for the others.
+   * Returns all reserved memory to the pool. A handler that has outlived its timeout may reserve more, which nobody
+   * would release, so later reservations go to a private pool.
    */
   release(): void {
     this.#endWait?.()

@@ -17,7 +17,10 @@ const sliceBytes = 256 << 10
 /** While the process is busy, each chunk waits for its turn, so chunks are larger than Node's default. */
 const streaming = { level, chunkSize: 64 << 10 }
 
-/** @param progress is updated while the client reads a streamed body. */
+/**
+ * Sends the response's `body`, and then its `rest`: further parts that are produced while the client reads.
+ * @param progress is updated while the client reads a streamed body.
+ */
 export function send(reply: FastifyReply, response: ApiResponse, progress: Progress = { takenBytes: 0 }): void {
   const { status, contentType, body, rest, headers = {} } = response
   const parts = partsOf(body)

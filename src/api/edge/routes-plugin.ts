@@ -1,4 +1,7 @@
 // The Fastify plugin that registers a program's routes, with the hooks that apply to all of them.
+//
+// The `Surface` describes the program's routes (routes.ts). With an access file, each request has a caller, who needs
+// the route's right. A request's scope is the series and alerts to which it is restricted, such as those of a tenant.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Readable } from 'node:stream'
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify'
@@ -101,6 +104,7 @@ export async function routesPlugin(app: FastifyInstance, { surface, dependencies
       unique.set(JSON.stringify([method, url, constraints]), { method, url, constraints, config, handler })
     }
   }
+
   for (const route of [...(access === null ? [] : loginRoutes(access, surface)), ...surface.routes])
     add(route, prefix.replaceAll(':', '::') + route.path)
   for (const route of prefix === '' ? [] : surface.routes)
@@ -143,19 +147,19 @@ function observeRequests(app: FastifyInstance, { clock, logger, tracer }: RouteD
 function checkOrigins(app: FastifyInstance, policy: CrossOriginPolicy): void {
   app.addHook('onRequest', ({ headers, method, routeOptions: { config } }, reply, next) => {
     const { origin = '' } = headers
-    const vary = config.api
-      ? config.compress
-        ? 'Accept-Encoding, Origin'
-        : 'Origin'
-      : config.compress
-        ? 'Accept-Encoding'
-        : ''
+    const vary = varyHeader(config.api, config.compress)
     if (vary !== '') reply.raw.setHeader('Vary', vary)
     if (config.api && origin !== '')
       for (const [name, value] of policy.headersFor(origin)) reply.raw.setHeader(name, value)
     if (config.readsOnly === true || !isUnsafeMethod(method) || policy.allowsChange(headers)) next()
     else send(reply, crossOriginRefusal)
   })
+}
+
+/** The request headers on which a route's responses depend; '' if there are none. */
+function varyHeader(isApi: boolean | undefined, isCompressed: boolean | undefined): string {
+  if (isApi) return isCompressed ? 'Accept-Encoding, Origin' : 'Origin'
+  return isCompressed ? 'Accept-Encoding' : ''
 }
 
 /** Rejects requests with missing or wrong credentials before their bodies are read. */
@@ -221,8 +225,8 @@ async function serve(route: Route, context: ServeContext, request: FastifyReques
   // The client left while its password was checked. Node has discarded the body, and no later event would release the
   // handler's resources.
   if (raw.aborted || reply.raw.destroyed) return
-  // An abandoned query must not keep others from waiting for memory. Alerts and samples are still wanted after their
-  // sender has left
+
+  // Only a read stops waiting for memory when its client leaves. Alerts and samples are still wanted after that.
   const pending = apiRequest(
     request,
     prefix,
@@ -236,7 +240,9 @@ async function serve(route: Route, context: ServeContext, request: FastifyReques
   } finally {
     pending.memory.release()
   }
+
   const isClosed = cancellation.aborted || reply.raw.destroyed
+  // A streaming handler writes the raw response itself
   if (typeof response === 'function') {
     try {
       if (!isClosed) await response(reply.hijack().raw)
@@ -246,6 +252,9 @@ async function serve(route: Route, context: ServeContext, request: FastifyReques
     }
     return
   }
+
+  // A body of bytes counts against the memory limit of responses until the client has read it. `hold` is a reservation
+  // that the handler has already made for it.
   const { body, hold } = response
   if (isClosed) hold?.release()
   if (typeof body === 'string') send(reply, response)

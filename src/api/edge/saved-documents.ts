@@ -1,4 +1,7 @@
 // Reads what all requests for saved documents have in common: the owner, the expected version and the text.
+//
+// Saved documents are the dashboards, rule groups and alert routes that users store through the API. A request's scope
+// is the matchers that restrict it, and tenants are the values of the caller's `scopeLabel`.
 import { utf8Text } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { parsingCosts, type TextCost } from '../../base/memory/text-cost.ts'
@@ -17,6 +20,7 @@ export function ownerOf({ scope, caller }: Pick<ApiRequest, 'scope' | 'caller'>)
       'FORBIDDEN',
       `saved documents belong to whole tenants, but the request is restricted to ${scope.text}`,
     )
+
   const owner = scope.matchers.find(({ kind }) => kind === '=')?.value ?? ''
   if (owner === '')
     throw badRequest(`the request is for ${scope.text}: choose one tenant with the header X-Scope-OrgID`)

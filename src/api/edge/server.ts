@@ -96,6 +96,7 @@ export async function startEdge(
   const source = tools.access ?? null
   const guard = new WebGuard(file, clock, logger, source === null ? new Set(options.openPaths) : 'all')
   const memory = new ResponseMemory(options.responseBytesMax, clock, logger)
+
   // Imported here, so that programs that use `promhive/exporter` with their own server do not load Fastify.
   const { buildApp } = await import('./app.ts')
   const surface = surfaceOf(closing.signal)
@@ -105,6 +106,7 @@ export async function startEdge(
       : new (await import('./access/guard.ts')).AccessGuard({ source, surface, web: guard, clock, logger })
   const requestPool = new RequestPool(options.requestBytesMax, options.collectGarbage, clock)
   const app = await buildApp(surface, { ...tools, guard, memory, requestPool, access })
+
   const connections = new Connections(options.connectionsMax, logger, tools.connections)
   const sessions = new Http2Sessions(clock, connections, options.readTimeoutMs)
   const onRequest: OnRequest = (request, response) => {
@@ -115,7 +117,8 @@ export async function startEdge(
   }
   const takeHttp2 = options.http2WithoutTls === true ? http2WithoutTls(headerBytesMax, onRequest, sessions) : undefined
   const lastResponse = (socket: object) => connections.lastResponse(socket)
-  const ofRejected = { onRequest, clock, headerBytesMax, readTimeoutMs: options.readTimeoutMs, lastResponse }
+  const rejectedOptions = { onRequest, clock, headerBytesMax, readTimeoutMs: options.readTimeoutMs, lastResponse }
+
   const servers: Server[] = []
   try {
     const addresses: string[] = []
@@ -127,7 +130,7 @@ export async function startEdge(
       const server = makeServer(options, file, onRequest, logger, sessions)
       connections.watch(server)
       const isSecure = 'setSecureContext' in server
-      handleRejectedRequests(server, { ...ofRejected, takeOther: isSecure ? undefined : takeHttp2 })
+      handleRejectedRequests(server, { ...rejectedOptions, takeOther: isSecure ? undefined : takeHttp2 })
       if (!isSecure) allowHalfClose(server, clock, lastResponse)
       servers.push(server)
       addresses[index] = await listen(server, address, addresses)
@@ -183,6 +186,7 @@ function makeServer(
   if (file === null || web === null || web.tls === null || options.webConfig === null) {
     return createHttp({ ...timeouts, noDelay: true }, onRequest)
   }
+
   const { tls } = web
   const secure = { ...secureContext(tls, options.webConfig.files), ...clientAuthOf(tls) }
   let server: HttpsServer | Http2SecureServer
@@ -213,6 +217,7 @@ function makeServer(
       logger.error({ err: messageOf(thrown) }, 'Unable to load the web configuration; the TLS settings before it stay')
     }
   })
+
   server.prependListener('secureConnection', (socket: TLSSocket) => {
     let problem: string | null
     try {
@@ -260,16 +265,18 @@ async function closeAll(
   const closing = servers.map(
     (server) => new Promise<void>((resolve) => (server.listening ? server.close(() => resolve()) : resolve())),
   )
+
   // A connection whose request is still being served becomes idle later, and its client would keep it open
   const closeIdle = (): void => {
     for (const server of servers) if ('closeIdleConnections' in server) server.closeIdleConnections()
-    again = clock.after(idleCheckMs, closeIdle)
+    idleTimer = clock.after(idleCheckMs, closeIdle)
   }
-  let again = null as ReturnType<EdgeClock['after']> | null
+  let idleTimer = null as ReturnType<EdgeClock['after']> | null
   closeIdle()
+
   sessions.close()
   const deadline = clock.after(graceMs, () => connections.closeAll())
   await Promise.all(closing)
-  again?.cancel()
+  idleTimer?.cancel()
   deadline.cancel()
 }

@@ -19,11 +19,13 @@ export class WebConfigFile {
   readonly #files: WebFiles
   #version = ''
   #options: WebOptions | null = null
-  #shown = { version: '', fingerprint: '' }
+  #lastCertificate = { version: '', fingerprint: '' }
+
   constructor(path: string, files: WebFiles) {
     this.path = path
     this.#files = files
   }
+
   /** Throws PromhiveError CONFIG_INVALID, or the error from reading the file. */
   current(): WebOptions {
     const version = this.#files.version(this.path)
@@ -33,6 +35,7 @@ export class WebConfigFile {
     }
     return this.#options
   }
+
   /** Certificates and keys for a new connection. `version` changes with them. */
   certificates(): { version: string; context: () => SecureContextOptions } {
     const { tls } = this.current()
@@ -42,16 +45,17 @@ export class WebConfigFile {
     const version = [this.#version, ...named.map((path) => this.#files.version(path))].join('\n')
     return { version, context: () => secureContext(tls, this.#files) }
   }
+
   /**
    * SHA-256 of the certificate for new connections. While its files are being replaced, the hash of the previous one.
    */
   fingerprint(): string {
     try {
       const { version, context } = this.certificates()
-      if (version !== this.#shown.version)
-        this.#shown = { version, fingerprint: new X509Certificate(context().cert as string).fingerprint256 }
+      if (version !== this.#lastCertificate.version)
+        this.#lastCertificate = { version, fingerprint: new X509Certificate(context().cert as string).fingerprint256 }
     } catch {}
-    return this.#shown.fingerprint
+    return this.#lastCertificate.fingerprint
   }
 }
 
@@ -129,14 +133,14 @@ export function clientAuthOf(tls: WebTlsOptions): { requestCert: boolean; reject
   }
 }
 
-type ShownClient = Readonly<{
+type ClientSocket = Readonly<{
   authorized: boolean
   authorizationError: unknown
   getPeerCertificate: () => Readonly<{ subjectaltname?: string | undefined }>
 }>
 
 /** Returns the problem with a client's certificate after the handshake, or null. */
-export function clientProblem(tls: WebTlsOptions, socket: ShownClient): string | null {
+export function clientProblem(tls: WebTlsOptions, socket: ClientSocket): string | null {
   if (tls.clientAuth === 'NoClientCert') return null
   const certificate = socket.getPeerCertificate()
   const given = Object.keys(certificate).length > 0
@@ -151,6 +155,7 @@ export function clientProblem(tls: WebTlsOptions, socket: ShownClient): string |
   ) {
     return `client's certificate is not trusted: ${String(socket.authorizationError)}`
   }
+
   if (tls.clientAllowedSans === null) return null
   const names = subjectNames(certificate.subjectaltname ?? '').map(canonicalName)
   if (tls.clientAllowedSans.some((allowed) => names.includes(canonicalName(allowed)))) return null
@@ -188,15 +193,15 @@ export class WebGuard {
   readonly #clock: EdgeClock
   readonly #openPaths: ReadonlySet<string> | 'all'
   #users: WebOptions['users'] = {}
+  /** The random key with which credentials are hashed for the two caches below, so that these hold no passwords. */
   #key: Uint8Array | null = null
-  /**
-   * Each user's correct credentials, which those of others never evict. Both caches hold keyed hashes, not passwords.
-   */
+  /** The hash of each user's correct credentials. Wrong ones are cached apart, so that they cannot evict these. */
   readonly #accepted = new Map<string, string>()
   readonly #rejected = new Set<string>()
   /** Runs one comparison at a time, because each uses most of a core. */
   readonly #comparisons = new Serial()
   #waiting = 0
+  /** The token bucket of the rate limit; -1 until the first request fills it. */
   #tokens = -1
   #filledAtMs = 0
 
@@ -221,8 +226,9 @@ export class WebGuard {
       return plainError(500, 'Internal Server Error')
     }
     this.#users = options.users
-    if (!this.#admit(options)) return plainError(429, 'Too Many Requests')
+    if (!this.#takeToken(options)) return plainError(429, 'Too Many Requests')
     for (const [name, value] of Object.entries(options.headers)) response.setHeader(name, value)
+
     if (this.#openPaths === 'all' || Object.keys(options.users).length === 0 || this.#openPaths.has(request.url ?? ''))
       return null
     const given = basicCredentials(request.headers.authorization ?? '')
@@ -250,22 +256,23 @@ export class WebGuard {
     if (Object.keys(this.#users).length === 0) return false
     const known = this.hasUser(user)
     const hash = known ? this.#users[user]! : nobodyHash
-    const entry = createHmac('sha256', (this.#key ??= randomBytes(32)))
+    const cacheKey = createHmac('sha256', (this.#key ??= randomBytes(32)))
       .update(JSON.stringify([user, hash, password]))
       .digest('base64')
-    const remembered = this.#cachedVerdict(user, entry)
+    const remembered = this.#cachedVerdict(user, cacheKey)
     if (remembered !== undefined) return remembered
+
     if (this.#waiting >= waitingMax) return Promise.resolve(null)
     this.#waiting++
     return this.#comparisons
       .run(async () => {
-        const before = this.#cachedVerdict(user, entry)
+        const before = this.#cachedVerdict(user, cacheKey)
         if (before !== undefined) return before
-        const good = (await comparePassword(password, hash)) && known
-        if (good) this.#accepted.set(user, entry)
-        else this.#rejected.add(entry)
+        const isCorrect = (await comparePassword(password, hash)) && known
+        if (isCorrect) this.#accepted.set(user, cacheKey)
+        else this.#rejected.add(cacheKey)
         if (this.#rejected.size > rejectedMax) this.#rejected.delete(this.#rejected.keys().next().value!)
-        return good
+        return isCorrect
       })
       .catch((thrown: unknown) => {
         this.#logger.error({ err: messageOf(thrown) }, 'Unable to check a password')
@@ -274,12 +281,12 @@ export class WebGuard {
       .finally(() => this.#waiting--)
   }
 
-  #cachedVerdict(user: string, entry: string): boolean | undefined {
-    if (this.#accepted.get(user) === entry) return true
-    return this.#rejected.has(entry) ? false : undefined
+  #cachedVerdict(user: string, cacheKey: string): boolean | undefined {
+    if (this.#accepted.get(user) === cacheKey) return true
+    return this.#rejected.has(cacheKey) ? false : undefined
   }
 
-  #admit(options: WebOptions): boolean {
+  #takeToken(options: WebOptions): boolean {
     const { rateLimit } = options
     if (rateLimit === null || rateLimit.intervalMs <= 0) return true
     const nowMs = this.#clock.monotonicMs()

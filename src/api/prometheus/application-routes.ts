@@ -1,5 +1,5 @@
-// Endpoints for the web application that Prometheus' API doesn't have: the parts of a query, running queries,
-// and the embedded Alertmanager.
+// Endpoints for the web application that Prometheus' API doesn't have: the parts of a query, running queries, counts of
+// alerts and targets, dashboards with data, replicas, and the embedded Alertmanager.
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import type { ListedDashboard } from '../../../protocols/http/dashboards.ts'
 import type { AlertCounts } from '../../../protocols/http/prometheus-responses.ts'
@@ -22,10 +22,10 @@ const severitiesMax = 50
 
 export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
   const { queries, language, cluster, status, rules, targets } = backend
-  const own = { api: true, serverOnly: true }
+  const serverApi = { api: true, serverOnly: true }
   const routes: Route[] = [
     {
-      ...own,
+      ...serverApi,
       methods: ['GET', 'POST'],
       readsOnly: true,
       path: '/api/promhive/query_parts',
@@ -45,6 +45,7 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
         const targetCounts = await targets.counts({}, warnings)
         const targetsDown = targetCounts.reduce((sum, { health, count }) => sum + (health === 'down' ? count : 0), 0)
         const nodesSilent = cluster?.status().nodes.filter((node) => !hasLeft(node) && !node.alive).length ?? 0
+
         const counts = { firing: 0, pending: 0 }
         const severities = new Map<string, number>()
         for (const group of options.agent ? [] : await rules.groups(warnings)) {
@@ -55,11 +56,12 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
               counts[state]++
               if (state === 'pending') continue
               const severity = labelValue(labels, 'severity')
-              const known = severities.has(severity) || severities.size < severitiesMax ? severity : ''
-              severities.set(known, (severities.get(known) ?? 0) + 1)
+              const countedAs = severities.has(severity) || severities.size < severitiesMax ? severity : ''
+              severities.set(countedAs, (severities.get(countedAs) ?? 0) + 1)
             }
           }
         }
+
         const down = { targetsDown, sitesDown: await sites, nodesSilent }
         return success({ ...counts, severities: Object.fromEntries(severities), ...down } satisfies AlertCounts, [
           ...warnings,
@@ -75,7 +77,7 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
       handler: async ({ form }) => success(await discoveredCounts(targets, form.first('search'))),
     },
     {
-      ...own,
+      ...serverApi,
       methods: ['GET'],
       path: '/api/promhive/dashboards_with_data',
       right: 'read',
@@ -90,7 +92,7 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
       handler: () => success(status.flagDefaults()),
     },
     {
-      ...own,
+      ...serverApi,
       methods: ['GET'],
       path: '/api/promhive/queries',
       right: 'read',
@@ -102,7 +104,7 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
       },
     },
     {
-      ...own,
+      ...serverApi,
       methods: ['POST'],
       path: '/api/promhive/queries/stop',
       right: 'admin',
@@ -121,7 +123,7 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
   ]
   if (cluster !== null)
     routes.push({
-      ...own,
+      ...serverApi,
       methods: ['GET'],
       path: '/api/promhive/copies',
       right: 'read',
@@ -131,8 +133,8 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
 }
 
 /**
- * Their scrapes succeed, because the blackbox exporter responds. This is no query, so that open pages do not fill the
- * query log.
+ * Counts the sites whose blackbox probe fails. Their targets are up, because the exporter itself responds. Reads the
+ * series without PromQL, so that open pages do not fill the query log.
  */
 async function sitesDown({ series, queries }: ApiBackend, endMs: number, signal: Cancellation): Promise<number> {
   const matchers = [[equals(metricNameLabel, 'probe_success')]]

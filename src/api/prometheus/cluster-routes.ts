@@ -32,7 +32,7 @@ export interface ClusterBackend {
 const nodesIn = (form: Form): readonly string[] => (form.all('node').length > 0 ? form.all('node') : [''])
 
 export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBackend): Route[] {
-  const order = (path: string, give: (form: Form) => Promise<void>): Route => ({
+  const commandRoute = (path: string, execute: (form: Form) => Promise<void>): Route => ({
     methods: ['POST', 'PUT'],
     path: `/api/v1/cluster/${path}`,
     right: 'admin',
@@ -44,7 +44,7 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
           'UNAVAILABLE',
           'orders to the hive are part of the admin API: start this node with --web.enable-admin-api',
         )
-      await give(form)
+      await execute(form)
       return success(cluster.status())
     },
   })
@@ -57,8 +57,8 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
       needsReady: false,
       handler: () => success(cluster.status()),
     },
-    order('drain', (form) => cluster.drain(nodesIn(form))),
-    order('drain-dead', async (form) => {
+    commandRoute('drain', (form) => cluster.drain(nodesIn(form))),
+    commandRoute('drain-dead', async (form) => {
       if (cluster.drainDead === undefined)
         throw new PromhiveError(
           'BAD_REQUEST',
@@ -66,8 +66,8 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
         )
       await cluster.drainDead(nodesIn(form))
     }),
-    order('restore', (form) => cluster.restore(form.first('node'))),
-    order('rebalance', () => cluster.rebalance()),
-    order('reshard', (form) => cluster.reshard(Number(form.first('shards')))),
+    commandRoute('restore', (form) => cluster.restore(form.first('node'))),
+    commandRoute('rebalance', () => cluster.rebalance()),
+    commandRoute('reshard', (form) => cluster.reshard(Number(form.first('shards')))),
   ]
 }

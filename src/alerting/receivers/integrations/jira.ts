@@ -1,5 +1,8 @@
 // Jira: one issue per group, identified by a label. The issue is created, updated, closed and reopened. Source:
 // alertmanager notify/jira.
+//
+// `Attempt.plain` is null at first. If the content is refused, the notification is sent again with it: this "plain
+// form" has a title and a text that use no templates (../plain-form.ts).
 import {
   anything,
   bool,
@@ -147,20 +150,23 @@ function issueFields(
     plain?.text({ escape: markup.escape }) ??
     texts.withMarkup(markup).say(options.description.template, isV3 ? documentLimit : textLimit)
   const text = isV3 ? descriptionText.trim() : descriptionText
+
   const priority = texts.extra(options.priority)
   // Jira refuses a label with a space
   const plainLabel = (template: string): string[] =>
     /^\S{1,255}$/.exec(texts.extra(template).replace(/\s+/g, '_')) ?? []
   const labels = plain === null ? options.labels.map((one) => texts.fill(one)) : options.labels.flatMap(plainLabel)
-  const own = {
+
+  const configuredFields = {
     ...(priority !== '' && { priority: { name: priority } }),
     ...(fillStructure(options.fields, texts) as object),
   }
   // A project may require any of these fields, so the plain form omits only those that Jira has named.
   // Without its security level, an issue would be visible to more people
-  const kept = Object.entries(own).filter(
+  const keptFields = Object.entries(configuredFields).filter(
     ([name]) => plain === null || name === 'security' || !plain.cause.fields.includes(name),
   )
+
   const fields: Record<string, unknown> = {
     ...(text !== '' &&
       (!exists || options.description.enable_update !== false) && { description: description(text, isV3) }),
@@ -170,13 +176,14 @@ function issueFields(
     ...((!exists || options.summary.enable_update !== false) && {
       summary: summaryOf(plain?.title ?? texts.title(options.summary.template)),
     }),
-    ...Object.fromEntries(kept),
+    ...Object.fromEntries(keptFields),
   }
   return Object.fromEntries(Object.entries(fields).sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0)))
 }
 
-/** Searches and transitions have no content that the plain form would change. */
+/** No status of a search or transition means refused content: the plain form would not change these requests. */
 const lookupRules: StatusRules = { content: [] }
+/** Jira names the refused fields as the keys of `errors`. */
 const issueRules: StatusRules = { fields: (body) => Object.keys(jsonObject(body)['errors'] ?? {}) }
 
 function open(options: JiraOptions, { client }: IntegrationDependencies): Send {
@@ -186,7 +193,7 @@ function open(options: JiraOptions, { client }: IntegrationDependencies): Send {
     (options.api_type === 'auto' && new URL(options.api_url).host.endsWith('atlassian.net'))
   const searchUrl = isCloud ? `${base}/search/jql`.replace('/rest/api/2/', '/rest/api/3/') : `${base}/search`
 
-  const ask = async (
+  const callApi = async (
     { signal }: Attempt,
     method: 'GET' | 'POST' | 'PUT',
     url: string,
@@ -204,15 +211,20 @@ function open(options: JiraOptions, { client }: IntegrationDependencies): Send {
   }
 
   /** Reopens a closed issue if its group fires, and closes an open one if it does not. */
-  const move = async (attempt: Attempt, issue: Issue, firing: boolean): Promise<void> => {
+  const transitionIssue = async (attempt: Attempt, issue: Issue, firing: boolean): Promise<void> => {
     const category = issue.fields?.status?.statusCategory?.key
     const wanted = firing ? options.reopen_transition : options.resolve_transition
-    if (category === undefined || (category === 'done') !== firing || wanted === '') return
+    const isClosed = category === 'done'
+    const needsTransition = isClosed === firing
+    if (category === undefined || !needsTransition || wanted === '') return
+
     const url = `${base}/issue/${issue.key}/transitions`
-    const { transitions = [] } = (await ask(attempt, 'GET', url)) as { transitions?: { id: string; name: string }[] }
+    const { transitions = [] } = (await callApi(attempt, 'GET', url)) as {
+      transitions?: { id: string; name: string }[]
+    }
     const found = transitions.find(({ name }) => name === wanted)
     if (found === undefined) throw new SendFailure(`can't find transition ${wanted} for issue ${issue.key}`, false)
-    await ask(attempt, 'POST', url, { transition: { id: found.id } })
+    await callApi(attempt, 'POST', url, { transition: { id: found.id } })
   }
 
   return async (attempt) => {
@@ -221,14 +233,15 @@ function open(options: JiraOptions, { client }: IntegrationDependencies): Send {
     const label = `ALERT{${groupHash(notification)}}`
     const project = texts.fill(options.project)
     const search = { fields: ['status'], jql: query(options, project, label, firing), maxResults: 2 }
-    const { issues = [] } = (await ask(attempt, 'POST', searchUrl, search)) as { issues?: Issue[] }
+    const { issues = [] } = (await callApi(attempt, 'POST', searchUrl, search)) as { issues?: Issue[] }
     const issue = issues[0]
     if (issue === undefined && !firing) return
+
     const json = { fields: issueFields(options, attempt, { project, label, exists: issue !== undefined }) }
-    if (issue === undefined) await ask(attempt, 'POST', `${base}/issue`, json, issueRules)
+    if (issue === undefined) await callApi(attempt, 'POST', `${base}/issue`, json, issueRules)
     else {
-      await ask(attempt, 'PUT', `${base}/issue/${issue.key}`, json, issueRules)
-      await move(attempt, issue, firing)
+      await callApi(attempt, 'PUT', `${base}/issue/${issue.key}`, json, issueRules)
+      await transitionIssue(attempt, issue, firing)
     }
   }
 }

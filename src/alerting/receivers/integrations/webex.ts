@@ -1,4 +1,5 @@
-// Webex. Source: alertmanager notify/webex.
+// Sends notifications to a Webex room: as Markdown, or as plain text (`plain`) if that message was refused.
+// Source: alertmanager notify/webex.
 import { always, field, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
 import { filled, post } from '../exchange.ts'
 import { commonFields, templated, webUrl } from '../fields.ts'
@@ -36,6 +37,7 @@ function inherit(entry: WebexOptions, global: ReceiverGlobals, report: Report): 
 
 function open(options: WebexOptions, { client }: IntegrationDependencies): Send {
   return async ({ texts, plain, signal }) => {
+    // Webex accepts messages of up to 7,439 bytes
     const content =
       plain === null
         ? { markdown: texts.say(options.message, bytes(7439)) }

@@ -38,10 +38,10 @@ export interface DashboardEditing {
 
 type Edge = EdgeOf<Readonly<{ dashboards: Readonly<{ editing: (() => Promise<DashboardEditing>) | null }> }>>
 
-/** A dashboard's text as a JSON string, and an edit of the same size. */
+/** Leaves room for a dashboard's text, escaped as a JSON string, and for an edit of the same size. */
 const draftBytesMax = 4 * limits.dashboardBytesMax
 const editsMax = 100
-/** Of the thresholds or value mappings of one panel. */
+/** The maximum number of thresholds, or of value mappings, in one panel. */
 const entriesMax = 1_000
 
 export function dashboardEditRoutes({ backend }: Edge): Route[] {
@@ -87,11 +87,14 @@ function addressOf(request: ApiRequest): Address {
   const label = caller?.scopeLabel ?? ''
   const { uid, tenant } = splitTenantUid(form.first('uid'))
   if (tenant === '' || label === '') return { uid: form.first('uid'), tenant: ownerOf(request) }
+  // `ownerOf` throws if the request's own scope excludes the named tenant
   return { uid, tenant: ownerOf({ caller, scope: new Scope([equals(label, tenant), ...(scope?.matchers ?? [])]) }) }
 }
 
 async function change(editing: DashboardEditing, request: ApiRequest): Promise<ApiResponse> {
   const { method, form, header, caller, audited } = request
+  // The version to replace: null for a new dashboard, undefined if the request names none. `If-Match: *` does not
+  // count, because it could overwrite somebody else's change.
   const expected = header('if-match') === '*' ? undefined : expectedVersionOf(request)
   if (expected === undefined || (expected === null && method === 'DELETE'))
     return failure(
@@ -99,6 +102,7 @@ async function change(editing: DashboardEditing, request: ApiRequest): Promise<A
       'bad_data',
       'cannot change the dashboard: send If-Match with the ETag of its source, or If-None-Match: * for a new one',
     )
+
   const text =
     method === 'DELETE'
       ? null
@@ -109,11 +113,14 @@ async function change(editing: DashboardEditing, request: ApiRequest): Promise<A
     { uid, text, expected, resolves: form.first('resolve') === '1', author: caller?.name ?? '' },
     tenant,
   )
+
   if (text === null) return success({ version })
   audited['version'] = version
   return { ...success({ version }), headers: { ETag: `"${version}"` } }
 }
 
+// The rest of this file validates the JSON of a draft, which is a dashboard's text and the edits to preview. A `Shape`
+// checks a value and returns it, or throws an error that names its position `at`.
 const optional = <T>(shape: Shape<T>): Shape<T | undefined> => withDefault<T | undefined>(shape, undefined)
 const numberOrNull: Shape<number | null> = (value, at) =>
   value === null || Number.isFinite(value) ? (value as number | null) : fail(at, 'not a number')

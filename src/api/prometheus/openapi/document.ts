@@ -57,6 +57,10 @@ export function documentOf(
   }
 }
 
+/**
+ * Describes one method of a route. If a route has both GET and POST, the POST takes the parameters as a form, whose
+ * schema is added to `forms`.
+ */
 function operationOf(
   operation: Operation,
   methods: readonly string[],
