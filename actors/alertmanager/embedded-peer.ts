@@ -3,8 +3,11 @@
 //   notifications wait   after a start or a stall, until the other nodes of a hive have sent their state
 //   alerts are renewed   until the server's rules run, and while a node that may be evaluating rules cannot be reached
 //
-// If --alertmanager.cluster.listen-address is set too, a node has the same name in both clusters, and their members
-// form one order.
+// The peer is "settling" while notifications wait. Renewing postpones the expiry of alerts, so that their senders have
+// time to repeat them. Peers notify in the order of their names, each one peer timeout (a "turn") after the previous.
+//
+// If --alertmanager.cluster.listen-address is set too, a node has the same name in the hive and in that gossip cluster,
+// and the members of both form one order.
 import { manualTopics } from '../../protocols/http/manual-topics.ts'
 import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.ts'
 import { gossipGauges } from '../../cluster/gossip/metrics.ts'
@@ -40,7 +43,9 @@ const pollEveryMs = 1_000
 /** If no poll ran for this long, the process was suspended or its clock was set. */
 const stallMs = 3_000
 /**
- * After a shorter stall, rules do not send their alerts again, so waiting for a confirmation would only delay pages.
+ * After a stall of this length, rules must confirm the stored alerts, as after a start
+ * (src/alerting/notifying/unconfirmed.ts). After a shorter one, rules do not send their alerts again, so waiting for a
+ * confirmation would only delay pages.
  */
 const freezeMs = 60_000
 /** Exchanging all states can itself stall an overloaded node, so it follows only one stall in this time. */
@@ -48,7 +53,8 @@ const reconnectEveryMs = 60_000
 /** How long notifications wait for nodes that do not respond. */
 const settleMsMax = 15_000
 /**
- * The first peers wait whole turns. All others share one more turn, because they are needed only if all of these fail.
+ * Peers up to this position wait one turn for each earlier peer. All later peers share one more turn, because they are
+ * needed only if all of the first peers fail.
  */
 const wholeTurns = 2
 const absentNotice =
@@ -59,24 +65,29 @@ export class EmbeddedPeer implements Peer {
   readonly #deps: EmbeddedPeerDependencies
   #alerts: DurableAlerts | null = null
   #hive: HivePeer | null = null
+  /** Null before `start` and after `close`. */
   #timer: Timer | null = null
-  /** On the wall clock too, because the monotonic clock stops while a machine sleeps. */
+  /** The last poll on the wall clock, which is needed because the monotonic clock stops while a machine sleeps. */
   #polledMs: number
-  /** On the monotonic clock. */
+  /** The last poll on the monotonic clock. */
   #polledMonotonicMs: number
   #settlingSinceMs: number
+  /** The earliest end of settling, on the monotonic clock. With `lacksAlerts`, Infinity until the rules start. */
   #notBeforeMs: number
+  /** Notifications wait for this promise. Null once the peer has settled. */
   #settling: PromiseWithResolvers<void> | null = Promise.withResolvers()
   #reconnectedMs = -Infinity
   /**
-   * The nodes that were already unreachable before a short stall. A survivor must not wait for a dead machine after
-   * each one.
+   * The addresses of nodes that were already unreachable before a short stall. Settling does not wait for them, or a
+   * dead machine would delay notifications after every stall.
    */
   #unawaited: readonly string[] = []
+  /** The wall time of the start, or of the end of the last freeze. */
   #resumedMs: number
-  /** On the monotonic clock. */
+  /** Until when rules may confirm the stored alerts, on the monotonic clock. */
   #confirmingUntilMs = Infinity
   #areRulesRunning = false
+  /** The nodes without an Alertmanager that were last reported, joined by commas. */
   #absent = ''
 
   constructor(deps: EmbeddedPeerDependencies) {
@@ -137,18 +148,23 @@ export class EmbeddedPeer implements Peer {
     const alerts = this.#alerts!
     const hive = this.#hive
     const nowMs = clock.monotonicMs()
+
     const hasStalled = this.#hasStalled()
     const wasFrozen = this.#hasStalled(freezeMs)
     if (wasFrozen) {
       this.#resumedMs = clock.nowMs()
       this.#confirmingUntilMs = nowMs + confirmationMsMax
     }
+
     this.#polledMs = clock.nowMs()
     this.#polledMonotonicMs = nowMs
     this.#timer.cancel()
     this.#timer = clock.after(untilSecond(clock, pollEveryMs), () => this.#poll())
+
     if (!hasStalled) alerts.endExpired()
     if (hasStalled || !this.#areRulesRunning || hive?.mayMissAlerts === true) alerts.renew()
+
+    // Settling begins again after a stall, and when this node is no longer a member
     const mayReconnect = Math.abs(this.#polledMs - this.#reconnectedMs) >= reconnectEveryMs
     if (this.#settling === null && ((hasStalled && mayReconnect) || hive?.isMember === false)) {
       this.#settling = Promise.withResolvers()
@@ -159,8 +175,11 @@ export class EmbeddedPeer implements Peer {
     }
     // A node that is restored waits for the state of the others like one that starts
     if (hive?.isMember === false) this.#settlingSinceMs = nowMs
+
     hive?.poll()
     this.#reportAbsent(hive?.addresses('absent') ?? [])
+
+    // Settling ends when all awaited nodes have sent their state, or after `settleMsMax`
     const isAwaiting = hive?.addresses('down').some((address) => !this.#unawaited.includes(address)) === true
     const hasState = hive === null || (hive.isMember && (!isAwaiting || nowMs - this.#settlingSinceMs >= settleMsMax))
     if (!hasState || nowMs < this.#notBeforeMs) return
@@ -181,6 +200,7 @@ export class EmbeddedPeer implements Peer {
   get hasAllNodes(): boolean {
     return this.#hive === null || this.#hive.addresses('down').length === 0
   }
+
   get sharesAlerts(): boolean {
     return this.#hive !== null && this.members().length === this.#hive.members().length
   }
@@ -190,16 +210,20 @@ export class EmbeddedPeer implements Peer {
     if (this.#hive === null) return status
     return this.#settling !== null || status === 'settling' ? 'settling' : 'ready'
   }
+
   members(): readonly Member[] {
     const all = [...(this.#hive?.members() ?? []), ...this.#deps.gossip.members()]
     return [...new Map(all.map((member) => [member.name, member])).values()].sort((a, b) => compareText(a.name, b.name))
   }
+
   missing(): readonly string[] {
     return [...(this.#hive?.addresses('down') ?? []), ...this.#deps.gossip.missing()]
   }
+
   position(): number {
     return this.members().filter(({ name }) => compareText(name, this.name) < 0).length
   }
+
   turns(): number {
     const position = this.position()
     if (position <= wholeTurns || !this.sharesAlerts) return position

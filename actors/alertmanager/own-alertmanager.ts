@@ -1,4 +1,5 @@
-// The embedded Alertmanager as the rules of its server see it.
+// Lets the rules of a server use its embedded Alertmanager without HTTP: they post alerts to it, and read back which of
+// their alerts it holds as firing.
 import { hasEnded } from '../../src/alerting/alerts/versions.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { momentOf } from '../../src/model/moment.ts'
@@ -10,12 +11,13 @@ import type { EmbeddedPeer } from './embedded-peer.ts'
 export type OwnAlertmanager = StoredAlerts &
   Pick<EmbeddedPeer, 'rulesStarted'> &
   Readonly<{
-    /** Returns false where its API would respond with an error. The valid alerts are stored all the same. */
+    /** Posts alerts. Returns false if the HTTP API would respond with an error; the valid alerts are still stored. */
     take: (alerts: readonly OutgoingAlert[]) => boolean
-    /** Whether a URL leads to its API. Missing if it has none. */
+    /** Whether a URL leads to this Alertmanager's HTTP API. Missing if it has no such API. */
     listensAt?: (url: string) => boolean
   }>
 
+/** @param lacksAlerts whether earlier notifications may have had alerts that were not stored. */
 export function ownAlertmanager(
   alertmanager: Alertmanager,
   peer: EmbeddedPeer,
@@ -30,7 +32,8 @@ export function ownAlertmanager(
     lacksAlerts,
     rulesStarted: (intervalMs) => peer.rulesStarted(intervalMs),
     take(alerts) {
-      // An alert that its rule has not confirmed for long may have ended, so it can only keep one firing
+      // An expired alert has not been confirmed by its rule for long, and may have ended. So it may extend an alert
+      // that is already firing, but must not start one.
       const posted = alerts
         .filter((alert) => alert.hasExpired !== true || isFiring(alert))
         .map(({ startsAtMs, endsAtMs, hasExpired: _, ...rest }) => ({

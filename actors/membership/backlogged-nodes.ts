@@ -1,6 +1,7 @@
-// Tracks the nodes whose new samples no rule can read yet, because they queue behind a spool that no current replica
-// has (src/replication/spooling/backlog-check.ts). This happens after a long partition. An outage of such a node's
-// targets would page nobody, so it leaves its work to the others (work-assigner.ts).
+// Tracks the backlogged nodes of a hive. A node spools its records on its own disk while it cannot reach NATS. After a
+// long partition, its new samples queue behind a spool that no current replica has, so no rule can read them yet
+// (src/replication/spooling/backlog-check.ts detects this). An outage of that node's targets would page nobody, so it
+// leaves its work to the others (work-assigner.ts).
 import type { Heartbeat } from '../../protocols/bus/heartbeat.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { NodeId } from '../../src/model/ids.ts'
@@ -9,7 +10,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 type LocalNode = Readonly<{ number: NodeId; isPartitioned: boolean }>
 
 /**
- * The state ends unless a check confirms it within this time. That outlasts a slow check, and keeps work from moving
+ * This node is backlogged for this long after `confirmOwn`. That outlasts a slow check, and keeps work from moving
  * back and forth while a replica is almost current.
  */
 const confirmedForMs = 15_000
@@ -38,7 +39,7 @@ export class BackloggedNodes {
     else this.#nodes.delete(number)
   }
 
-  /** Begins or extends the state of this node. */
+  /** Marks this node as backlogged for the next `confirmedForMs`. */
   confirmOwn(): void {
     this.#confirmedMs = this.#clock.monotonicMs()
   }

@@ -1,6 +1,6 @@
 // Tracks the nodes that can store no samples, because NATS accepts no records and their own disk has no room for the
 // spool. Both happen at once when a node shares its disk with the only NATS server. The table cannot change then, so
-// each node leaves them out by itself.
+// each node by itself leaves the full nodes out when it decides who scrapes targets and evaluates rules.
 import type { Logger } from '../../src/base/logger.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -37,7 +37,8 @@ export class FullNodes {
   }
 
   /**
-   * Only room ends the state: a node without work writes nothing, and so would not notice whether NATS has recovered.
+   * Updates whether this node is full. Only free disk space ends that state: a node without work writes nothing, and so
+   * would not notice whether NATS has recovered.
    */
   checkOwnDisk(freeBytes: number): void {
     const nowMs = this.#clock.monotonicMs()

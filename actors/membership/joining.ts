@@ -49,6 +49,7 @@ export type MembershipOptions = Readonly<{
   /** Number of slots that targets and rule groups are hashed into. The default is enough for 64 nodes. */
   workSlots?: number
 }>
+/** `wasDrained`: whether the node had left the hive before this start. */
 export type Joined = Readonly<{ number: NodeId; localTable: LocalTable; wasDrained: boolean }>
 export type ReachedBy = Required<Pick<ClusterNode, 'address' | 'certificate'>>
 export type MembershipDependencies = Readonly<{
@@ -70,44 +71,44 @@ const nodesMax = 64
 export async function join(options: MembershipOptions, deps: MembershipDependencies): Promise<Joined> {
   const { directory } = options
   makeDurableDirectory(deps.disk, directory)
-  const known = readIdentity(deps.disk, directory)
-  const localTable = new LocalTable({ ...deps, path: `${directory}/table.json` }, known !== null)
-  if (known !== null && known.called !== options.hive)
+  // The hive and the node number that this data directory has from an earlier start; null for a new node
+  const identity = readIdentity(deps.disk, directory)
+  const localTable = new LocalTable({ ...deps, path: `${directory}/table.json` }, identity !== null)
+  if (identity !== null && identity.called !== options.hive)
     throw new PromhiveError(
       'CONFIG_INVALID',
-      `cannot join hive ${options.hive}: ${directory} belongs to hive ${known.called}`,
+      `cannot join hive ${options.hive}: ${directory} belongs to hive ${identity.called}`,
     )
+
   const showsDrain = (table: ClusterTable | null): boolean =>
-    known !== null && table !== null && hasLeft(nodeOf(table, known.number))
+    identity !== null && table !== null && hasLeft(nodeOf(table, identity.number))
   // Check the saved table first: if this node was restored while it was down, the table in NATS no longer shows the
   // drain
   const wasDrained = showsDrain(localTable.table)
+
+  // A returning member can start without NATS, from the table on its disk, so it does not wait.
   let found: ClusterTable | null
   try {
     found = await untilAvailable(
       deps,
       () => localTable.refresh(),
-      known !== null && localTable.table !== null ? 0 : joinDeadlineMs,
+      identity !== null && localTable.table !== null ? 0 : joinDeadlineMs,
     )
   } catch (thrown) {
-    // A returning member can start without NATS, from the table on its disk.
-    if (
-      known === null ||
-      localTable.table === null ||
-      !(thrown instanceof PromhiveError) ||
-      thrown.code !== 'UNAVAILABLE'
-    )
-      throw thrown
+    const isNatsDown = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
+    if (identity === null || localTable.table === null || !isNatsDown) throw thrown
     deps.logger.warn({ err: messageOf(thrown) }, 'NATS is down: this node starts with the table it has kept')
-    return { number: known.number, localTable, wasDrained }
+    return { number: identity.number, localTable, wasDrained }
   }
-  // Two hives of one name merge by themselves, unless this node has lost its table, or both use the same streams.
+
+  // NATS may hold the table of another hive of the same name. The two merge by themselves, unless this node has lost
+  // its saved table (and so has adopted the other one), or both hives use the same streams (have the same scope).
   const other = localTable.foreign ?? found
   const own = localTable.table
   if (
-    known !== null &&
+    identity !== null &&
     other !== null &&
-    other.hive !== known.hive &&
+    other.hive !== identity.hive &&
     (own === other || scopeOf(own!) === scopeOf(other))
   )
     throw new PromhiveError(
@@ -115,10 +116,13 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
       `cannot join hive ${options.hive}: ${directory} belongs to another one of this name: use the servers it was on, or another data directory. ` +
         'If a new node has founded that hive, see "A new node on empty servers" in docs/runbook.md',
     )
+
   // The hive may have moved to other NATS servers. A member starts as during an outage, and lost-table.ts then searches
   // for the hive.
-  if (found === null && known !== null && localTable.table !== null)
-    return { number: known.number, localTable, wasDrained }
+  if (found === null && identity !== null && localTable.table !== null)
+    return { number: identity.number, localTable, wasDrained }
+
+  // Without a table, this node founds a hive, unless the hive is known to exist
   if (found === null && (options.mayFound === false || (await isAnybodyHere(deps)))) {
     deps.logger.warn({}, 'NATS has lost the table of the hive: this node waits until a member gives it back')
     found = await untilAvailable(
@@ -132,13 +136,15 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
     await untilAvailable(deps, () => localTable.found(first), joinDeadlineMs)
     await untilAvailable(deps, () => localTable.refresh(), joinDeadlineMs)
   }
-  let number = await enter(localTable, options, known)
+
+  let number = await writeOwnEntry(localTable, options, identity)
   if (number === null) {
     deps.logger.info({ hive: options.hive }, 'This node has existing samples, which it adds to the hive')
     await options.setDataAside!()
     makeDurableDirectory(deps.disk, directory)
-    number = (await enter(localTable, { ...options, setDataAside: null }, known))!
+    number = (await writeOwnEntry(localTable, { ...options, setDataAside: null }, identity))!
   }
+
   localTable.keep()
   writeIdentity(deps.disk, directory, { hive: localTable.table!.hive, called: options.hive, number })
   const name = nodeOf(localTable.table!, number)?.name ?? options.name
@@ -181,42 +187,46 @@ export function reachedBy({ address, reachedBy: now }: MembershipOptions): Reach
  * Adds this node to the table, or updates its entry. The founding node gets a replica of every shard and all the work.
  * @returns the node's number; null if the hive already has other nodes, and this one must first move its data aside.
  */
-async function enter(
+async function writeOwnEntry(
   localTable: LocalTable,
   options: MembershipOptions,
-  known: Identity | null,
+  identity: Identity | null,
 ): Promise<number | null> {
   const { name, zone } = options
   const { address, certificate } = reachedBy(options)
-  let number = known?.number ?? 0
-  let isTooLate = false
+  let number = identity?.number ?? 0
+  let mustSetDataAside = false
   await localTable.change((table) => {
     // A node without an identity may already have an entry, if it missed the response to its write or lost its disk.
     // The node reuses the entry's number, because the shards assigned to that number would otherwise have no node.
-    const before =
-      known === null
+    const oldEntry =
+      identity === null
         ? table.nodes.find((one) => one.name === name && one.address === address && !hasLeft(one))
         : nodeOf(table, number)
-    isTooLate = known === null && options.setDataAside !== null && before === undefined && table.nodes.length > 0
-    if (isTooLate) return null
-    if (before !== undefined) number = before.number
-    if (before === undefined || hasLeft(before)) checkRoom(table, name, 'CONFIG_INVALID')
-    if (before === undefined)
-      number = Math.max(known?.number ?? 0, 1 + Math.max(0, largest(table.nodes.map((node) => node.number))))
-    const isTaken = table.nodes.some((node) => node.name === name && node.number !== number && !hasLeft(node))
-    const state = before?.state === 'draining' ? 'draining' : 'member'
+    mustSetDataAside =
+      identity === null && options.setDataAside !== null && oldEntry === undefined && table.nodes.length > 0
+    if (mustSetDataAside) return null
+
+    if (oldEntry !== undefined) number = oldEntry.number
+    if (oldEntry === undefined || hasLeft(oldEntry)) checkRoom(table, name, 'CONFIG_INVALID')
+    if (oldEntry === undefined)
+      number = Math.max(identity?.number ?? 0, 1 + Math.max(0, largest(table.nodes.map((node) => node.number))))
+
+    const isNameTaken = table.nodes.some((node) => node.name === name && node.number !== number && !hasLeft(node))
+    const state = oldEntry?.state === 'draining' ? 'draining' : 'member'
     const node: ClusterNode = {
       number,
-      name: isTaken ? `${name}-${number}` : name,
-      zone: zone ?? before?.zone ?? '',
+      name: isNameTaken ? `${name}-${number}` : name,
+      zone: zone ?? oldEntry?.zone ?? '',
       address,
       certificate,
       reads: recordFormats.newest,
       headBytes: headBytesOf(options),
       state,
-      incarnation: before?.incarnation,
+      incarnation: oldEntry?.incarnation,
     }
-    if (before !== undefined && JSON.stringify(before) === JSON.stringify(node)) return null
+    if (oldEntry !== undefined && JSON.stringify(oldEntry) === JSON.stringify(node)) return null
+
     const isFirst = table.nodes.length === 0
     return {
       nodes: [...table.nodes.filter((other) => other.number !== number), node].sort((a, b) => a.number - b.number),
@@ -226,7 +236,7 @@ async function enter(
       }),
     }
   }, joinDeadlineMs)
-  return isTooLate ? null : number
+  return mustSetDataAside ? null : number
 }
 
 /** Throws if the hive cannot take one more member. Nodes that have left stay in the table, but do not count. */
@@ -256,6 +266,7 @@ function fail(why: string): never {
   throw new PromhiveError('UNAVAILABLE', why)
 }
 
+/** Retries `work` while it throws UNAVAILABLE, for up to `deadlineMs`. */
 async function untilAvailable<T>(
   { clock, logger }: Pick<MembershipDependencies, 'clock' | 'logger'>,
   work: () => Promise<T>,

@@ -41,7 +41,7 @@ export class LocalTable {
    * The table last seen in NATS: null if there was none, undefined if the value is unreadable or NATS has not responded
    * yet.
    */
-  #served: ClusterTable | null | undefined
+  #tableInNats: ClusterTable | null | undefined
   /** The value that was decoded last. */
   #decoded: Readonly<{ bytes: Uint8Array; table: ClusterTable }> | null = null
   #unwatch: (() => void) | null = null
@@ -49,25 +49,27 @@ export class LocalTable {
    * Whether the table is saved to disk. Only members save it, so that a data directory refused by one hive can still
    * join another.
    */
-  #isKept: boolean
+  #savesToDisk: boolean
+  /** Set by the membership. While it is true, changes that only move leadership or work are not saved. */
   isDiskSlow: () => boolean = () => false
-  /** When NATS last responded to a read, and when NATS first responded after its last outage. */
+  /** When NATS last responded to a read. */
   #answeredMs: number
-  #backMs = -Infinity
+  /** When NATS first responded after its last outage. */
+  #outageEndedMs = -Infinity
   /** Why this process may no longer write the table; null until it is fenced. */
   #fencedBecause: string | null = null
 
   /** @param isMember whether this node has been in the hive before. */
   constructor(deps: LocalTableDependencies, isMember: boolean) {
     this.#deps = deps
-    this.#isKept = isMember
+    this.#savesToDisk = isMember
     this.#answeredMs = deps.clock.monotonicMs()
     this.#table = isMember ? readSavedTable(deps) : null
   }
 
   /** Saves the table to disk now and after every change. Called once this node is a member. */
   keep(): void {
-    this.#isKept = true
+    this.#savesToDisk = true
     this.#save()
   }
 
@@ -88,21 +90,21 @@ export class LocalTable {
    */
   get isMissing(): boolean {
     const own = this.#table
-    const served = this.#served
+    const served = this.#tableInNats
     if (own === null || served === undefined) return false
     return served === null || served.hive !== own.hive || own.revision - served.revision > revisionsAhead / 2
   }
 
   /** The table of another hive of the same name, if NATS has such a table in place of this hive's. */
   get foreign(): ClusterTable | null {
-    const served = this.#served ?? null
+    const served = this.#tableInNats ?? null
     return served !== null && served.hive !== this.#table?.hive ? served : null
   }
 
   /** For how long NATS has been responding since its last outage; 0 during an outage. */
   get answeringMs(): number {
     const nowMs = this.#deps.clock.monotonicMs()
-    return nowMs - this.#answeredMs > outageMs ? 0 : nowMs - this.#backMs
+    return nowMs - this.#answeredMs > outageMs ? 0 : nowMs - this.#outageEndedMs
   }
 
   onChange(handler: (table: ClusterTable) => void): () => void {
@@ -126,14 +128,15 @@ export class LocalTable {
   async refresh(): Promise<ClusterTable | null> {
     const value = await this.#deps.table.read()
     const nowMs = this.#deps.clock.monotonicMs()
-    if (nowMs - this.#answeredMs > outageMs) this.#backMs = nowMs
+    if (nowMs - this.#answeredMs > outageMs) this.#outageEndedMs = nowMs
     this.#answeredMs = nowMs
+
     this.#version = value?.version ?? 0
     // If decoding throws, the table must count as unknown rather than missing.
-    this.#served = undefined
-    this.#served = value === null ? null : this.#decode(value.value)
-    if (this.#served !== null) this.#adopt(this.#served)
-    return this.isMissing ? null : this.#served
+    this.#tableInNats = undefined
+    this.#tableInNats = value === null ? null : this.#decode(value.value)
+    if (this.#tableInNats !== null) this.#adopt(this.#tableInNats)
+    return this.isMissing ? null : this.#tableInNats
   }
 
   /**
@@ -146,7 +149,7 @@ export class LocalTable {
     const version = await this.#deps.table.write(encodeTable(table), this.isMissing ? this.#version : 0)
     if (version === null) return false
     this.#version = version
-    this.#served = table
+    this.#tableInNats = table
     this.#adopt(table)
     return true
   }
@@ -166,13 +169,14 @@ export class LocalTable {
     for (;;) {
       this.#checkFence()
       try {
-        if (this.#served === undefined) await this.refresh()
+        if (this.#tableInNats === undefined) await this.refresh()
         // Only lost-table.ts may restore the table, because it first checks that the hive has not moved to other NATS
         // servers.
         if (this.isMissing)
           throw new PromhiveError('UNAVAILABLE', 'cannot change the table of the hive: NATS has lost it')
         const known = this.#table ?? (await this.refresh())
         if (known === null) throw new PromhiveError('UNAVAILABLE', 'cannot change the table of the hive: there is none')
+
         const changed = step(known)
         if (changed === null) return
         const next = { ...known, ...changed, revision: known.revision + 1 }
@@ -181,7 +185,7 @@ export class LocalTable {
         const version = await table.write(encodeTable(next), this.#version)
         if (version !== null) {
           this.#version = version
-          this.#served = next
+          this.#tableInNats = next
           this.#adopt(next)
           return
         }
@@ -204,10 +208,10 @@ export class LocalTable {
 
   #hear({ version, value }: TableValue): void {
     this.#version = version
-    this.#served = undefined
+    this.#tableInNats = undefined
     try {
-      this.#served = this.#decode(value)
-      this.#adopt(this.#served)
+      this.#tableInNats = this.#decode(value)
+      this.#adopt(this.#tableInNats)
     } catch (thrown) {
       this.#deps.logger.error(
         { version, err: messageOf(thrown) },
@@ -227,14 +231,17 @@ export class LocalTable {
     const table = this.#table === null ? given : withShardsOf(given, this.#table)
     // A member stays with its hive. A node that is still joining takes whichever hive NATS has now.
     const isStale =
-      table.hive === this.#table?.hive ? table.revision <= this.#table.revision : this.#table !== null && this.#isKept
+      table.hive === this.#table?.hive
+        ? table.revision <= this.#table.revision
+        : this.#table !== null && this.#savesToDisk
     if (isStale) return
     assertTable(table)
+
     // Saving blocks the main thread, so on a slow disk this node would look dead just while it hands over its
     // leadership. A restart can do without such a change, like a node that was down during it.
     const maySkip = this.#table !== null && this.isDiskSlow() && withoutRoles(table) === withoutRoles(this.#table)
     this.#table = table
-    if (this.#isKept && !maySkip) this.#save()
+    if (this.#savesToDisk && !maySkip) this.#save()
     for (const handler of this.#handlers) handler(table)
   }
 

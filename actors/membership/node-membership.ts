@@ -1,5 +1,9 @@
 // Implements a node's membership in the hive. Every second, the node publishes a heartbeat, and works out from the
 // table and the others' heartbeats which shards it leads and which work it owns (work-assigner.ts).
+//
+// membership.ts documents the public members, and member-machine.ts the life cycle. Each run of a node's process is an
+// incarnation, whose epoch grows with each start. A process is fenced, and no longer acts as a member, once it learns
+// of a newer incarnation or of an older hive of the same name.
 import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
@@ -61,7 +65,7 @@ export class NodeMembership implements Membership {
   readonly #localTable: LocalTable
   readonly #liveness: Liveness
   readonly #directory: string
-  readonly #life = new LifeCycle(memberMachine)
+  readonly #lifeCycle = new LifeCycle(memberMachine)
   /** Revision of the first table that this node saw after it started, or after it was taken back into the hive. */
   #joinedRevision: number
   /** Null until the storage is open. A process that fails to start must not fence one that is running. */
@@ -69,9 +73,12 @@ export class NodeMembership implements Membership {
   /** Until when an earlier incarnation may still answer queries as a leader, by the monotonic clock. */
   #predecessorUntilMs = -Infinity
   readonly #handlers = new Set<() => void>()
-  readonly #endings: (() => void)[]
+  readonly #cleanups: (() => void)[]
   readonly #warnings: NodeWarnings
-  /** Until its storage is open, this node cannot know which nodes have foreign blocks. */
+  /**
+   * Whether a draining node must stay a member; see `holdDrainsBy`. The default keeps all live nodes, because until its
+   * storage is open, this node cannot know which nodes have foreign blocks.
+   */
   #isNeeded = (node: NodeId): boolean => this.isAlive(node)
   #diskReport: () => DiskReport | undefined = () => undefined
   readonly #assigner: WorkAssigner
@@ -84,7 +91,7 @@ export class NodeMembership implements Membership {
   #timer: Timer | null = null
   readonly #entry: OwnEntry
   readonly #planner: Planner
-  readonly #lost: LostTable
+  readonly #lostTable: LostTable
   readonly #unreached: UnreachedNodes
   readonly #slow: SlowNodes
   #isFetchingTable = false
@@ -124,7 +131,7 @@ export class NodeMembership implements Membership {
     })
     this.work = this.#assigner.work
 
-    this.#lost = new LostTable(number, localTable, deps)
+    this.#lostTable = new LostTable(number, localTable, deps)
     this.#planner = new Planner({
       ...deps,
       membership: this,
@@ -134,23 +141,27 @@ export class NodeMembership implements Membership {
       isNeeded: (node) => this.#isNeeded(node),
     })
 
-    this.#endings = [
-      subscribe(this.bus, subjects.heartbeat, (sent) => this.#hear(currentHeartbeat(sent))),
+    this.#cleanups = [
+      subscribe(this.bus, subjects.heartbeat, (sent) => this.#onHeartbeat(currentHeartbeat(sent))),
       serve(deps.bus, subjects.anyMember, () => null),
-      localTable.onChange(() => this.#changed()),
+      localTable.onChange(() => this.#applyChanges()),
       () => this.#assigner.stop(),
     ]
     localTable.watch()
-    this.#changed()
+    this.#applyChanges()
     this.#heartbeat()
   }
 
   /** Throws as `join` does. */
   static async open(options: MembershipOptions, deps: MembershipDependencies): Promise<NodeMembership> {
     const membership = new NodeMembership(await join(options, deps), options, deps)
-    for (let waitedMs = 0; membership.#life.state === 'joining' && waitedMs < admissionWaitMs; waitedMs += busyPollMs)
+    for (
+      let waitedMs = 0;
+      membership.#lifeCycle.state === 'joining' && waitedMs < admissionWaitMs;
+      waitedMs += busyPollMs
+    )
       await deps.clock.sleep(busyPollMs)
-    if (membership.#life.state === 'joining')
+    if (membership.#lifeCycle.state === 'joining')
       deps.logger.warn(
         {},
         'No member of the hive has contact: this node takes no writes until one has, or all are drained',
@@ -175,7 +186,7 @@ export class NodeMembership implements Membership {
   }
 
   get isAdmitted(): boolean {
-    return this.#life.hasTag('admitted')
+    return this.#lifeCycle.hasTag('admitted')
   }
 
   /**
@@ -186,7 +197,8 @@ export class NodeMembership implements Membership {
     const { disk, clock, random } = this.#deps
     const claimed = nodeOf(this.table, this.number)?.incarnation?.epoch ?? 0
     const stored = readEpoch(disk, this.#directory)
-    // The copy of a running node's disk looks like a crash, and the original may only be suspended or partitioned.
+    // An earlier process may still run if the table has a newer epoch than the disk, or after an apparent crash: the
+    // copy of a running node's disk looks like one, and the original may only be suspended or partitioned.
     if (claimed > stored || (stored > 0 && !hasEnded)) this.#predecessorUntilMs = this.#liveness.startMs + partitionedMs
 
     const epoch = Math.max(stored, claimed, newest, Math.floor(clock.nowMs() / 1000)) + 1
@@ -216,7 +228,7 @@ export class NodeMembership implements Membership {
   }
 
   #fence(kind: Fence, why: string): void {
-    if (!this.#life.send({ type: kind })) return
+    if (!this.#lifeCycle.send({ type: kind })) return
     this.fence = { kind, why }
     this.#localTable.fence(why)
     this.#deps.logger.error({ node: this.number }, `This process takes no more writes: ${why}`)
@@ -236,12 +248,13 @@ export class NodeMembership implements Membership {
     if (foreign !== null && isOlder(foreign, table))
       this.#fence('displaced', 'an older hive of the same name has returned, and this node joins it')
 
-    if (this.#life.send({ type: state }) && this.#life.state === 'joining') this.#joinedRevision = table.revision
+    if (this.#lifeCycle.send({ type: state }) && this.#lifeCycle.state === 'joining')
+      this.#joinedRevision = table.revision
     if (
-      this.#life.state === 'joining' &&
+      this.#lifeCycle.state === 'joining' &&
       needsNoAdmission(table, number, (node) => this.sinceHeartbeatMs(node) > lostMs)
     )
-      this.#life.send({ type: 'admitted' })
+      this.#lifeCycle.send({ type: 'admitted' })
   }
 
   /**
@@ -263,11 +276,11 @@ export class NodeMembership implements Membership {
   }
 
   get here(): readonly number[] | undefined {
-    return this.#localTable.isMissing ? this.#lost.here : undefined
+    return this.#localTable.isMissing ? this.#lostTable.here : undefined
   }
 
   findOthersBy(others: FindOthers): void {
-    this.#lost.others = this.#unreached.others = others
+    this.#lostTable.others = this.#unreached.others = others
   }
 
   learn(table: ClusterTable): void {
@@ -299,6 +312,7 @@ export class NodeMembership implements Membership {
     if (this.isPartitioned) return false
     if (this.#deps.clock.monotonicMs() < this.#predecessorUntilMs) return true
     const { nodes, rows } = this.table
+    // A node whose led shards are not known yet may lead any shard of which it has an in-sync replica
     const claims = (node: NodeId): boolean =>
       this.#liveness.ledShardsOf(node)?.includes(shard) ?? rows[shard]!.ready.includes(node)
     return nodes.some(({ number }) => number !== this.number && this.isAlive(number) && claims(number))
@@ -398,8 +412,12 @@ export class NodeMembership implements Membership {
   /** Hands this node's shards and work over to others. Resolves when it has left the hive, or is the last member. */
   async leave(): Promise<void> {
     const { clock } = this.#deps
-    const isLast = ({ number, state }: ClusterNode): boolean => number === this.number || state !== 'member'
-    while (this.fence === null && !hasLeft(nodeOf(this.table, this.number)) && !this.table.nodes.every(isLast)) {
+    const isSelfOrLeaving = ({ number, state }: ClusterNode): boolean => number === this.number || state !== 'member'
+    while (
+      this.fence === null &&
+      !hasLeft(nodeOf(this.table, this.number)) &&
+      !this.table.nodes.every(isSelfOrLeaving)
+    ) {
       // If NATS is unavailable, the next iteration tries again.
       await this.drain(this.number).catch(() => {})
       await clock.sleep(heartbeatEveryMs)
@@ -422,7 +440,7 @@ export class NodeMembership implements Membership {
   stop(): void {
     this.#stopped = true
     this.#timer?.cancel()
-    for (const end of this.#endings) end()
+    for (const end of this.#cleanups) end()
     this.#localTable.close()
   }
 
@@ -443,7 +461,7 @@ export class NodeMembership implements Membership {
     if (this.fence !== null) return
 
     this.#assigner.poll()
-    void this.#lost.poll()
+    void this.#lostTable.poll()
     void this.#fetchTableIfSlow()
     void this.#unreached.poll(this)
     void this.#entry.publish()
@@ -485,10 +503,10 @@ export class NodeMembership implements Membership {
     publish(this.bus, subjects.heartbeat, heartbeat)
   }
 
-  #hear(heartbeat: Heartbeat): void {
+  #onHeartbeat(heartbeat: Heartbeat): void {
     // NATS servers without the table may not be the ones that the hive uses, so their heartbeats must not count for
     // liveness.
-    if (this.#localTable.isMissing) return this.#lost.hear(heartbeat.number)
+    if (this.#localTable.isMissing) return this.#lostTable.hear(heartbeat.number)
 
     const { number, epoch } = heartbeat
     if (number === this.number) this.noteEpoch(epoch ?? 0)
@@ -499,11 +517,11 @@ export class NodeMembership implements Membership {
     this.#assigner.hear(heartbeat)
     this.#slow.hear(heartbeat)
     if (
-      this.#life.state === 'joining' &&
+      this.#lifeCycle.state === 'joining' &&
       knowsOfJoin(heartbeat, this.#joinedRevision) &&
       isEstablished(this.table, number)
     )
-      this.#life.send({ type: 'admitted' })
+      this.#lifeCycle.send({ type: 'admitted' })
 
     this.#unreached.hear(number)
     this.#warnings.checkSkew(number, this.clocks.skewMs(number))
@@ -511,7 +529,7 @@ export class NodeMembership implements Membership {
 
   /** Recomputes leadership, and calls the handlers, if anything that `#describeLiveNodes` describes has changed. */
   #checkForChanges(): void {
-    if (this.#describeLiveNodes() !== this.#liveNodes) this.#changed()
+    if (this.#describeLiveNodes() !== this.#liveNodes) this.#applyChanges()
   }
 
   /** Describes the live nodes as a string that is easy to compare. */
@@ -522,7 +540,7 @@ export class NodeMembership implements Membership {
       .join()
   }
 
-  #changed(): void {
+  #applyChanges(): void {
     this.#liveNodes = this.#describeLiveNodes()
     this.#followTable()
     this.#announceLeadership()

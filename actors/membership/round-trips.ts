@@ -6,6 +6,7 @@ import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { heartbeatEveryMs } from './timers.ts'
 
+/** Older measurements are ignored. */
 const validMs = 10 * heartbeatEveryMs
 
 export class RoundTrips {
@@ -29,12 +30,15 @@ export class RoundTrips {
   }
 
   /**
-   * @param peers the other live nodes, by number. All nodes rotate through theirs in step, so that each gets about one
-   * echo a second.
+   * Makes the fields for the next heartbeat. The echo is the peer's send time plus the time that has passed here since
+   * the arrival, so the peer gets the round trip by subtracting the echo from its clock.
+   * @param peers the other live nodes, sorted by number. All nodes rotate through their peers in step, so that each
+   * node gets about one echo a second.
    */
   report(peers: readonly NodeId[]): Pick<LatencyReport, 'sentMs' | 'echo'> {
     const sentMs = this.#clock.monotonicMs()
-    const turn = peers.filter((node) => node < this.#own).length + Math.round(this.#clock.nowMs() / heartbeatEveryMs)
+    const ownPosition = peers.filter((node) => node < this.#own).length
+    const turn = ownPosition + Math.round(this.#clock.nowMs() / heartbeatEveryMs)
     const node = peers[turn % peers.length] ?? 0
     const offsetMs = this.#offsetsMs.get(node)
     return { sentMs, ...(offsetMs !== undefined && { echo: { node, sentMs: sentMs + offsetMs } }) }

@@ -21,10 +21,10 @@ const measures = [
 ] as const
 const slowFactor = 4
 /**
- * The number of successive checks, a heartbeat apart. Elapsed time would not do, because a single freeze would count as
- * lasting.
+ * A node declares itself slow after this many slow checks in succession, a heartbeat apart. Elapsed time would not do,
+ * because a single freeze would count as lasting slowness.
  */
-const checksLeast = 10
+const slowChecksMin = 10
 /**
  * How long a slow node must be quick before it gets work again. The time doubles with each relapse, because the work
  * itself may be what slows the node down. It starts over after the longest of these times without a relapse.
@@ -38,12 +38,16 @@ export class SlowNodes {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #roundTrips: RoundTrips
+  /** From each node's last heartbeat; undefined if its release sends no report. */
   readonly #reports = new Map<NodeId, LatencyReport | undefined>()
   #slowChecks = 0
-  #ownPart: SlowPart | undefined
+  /** What this node has declared to be slow; undefined if nothing is. */
+  #ownSlowPart: SlowPart | undefined
   #recoveryMs: number = recoveryMs.first
+  /** When this node last recovered. While it is slow, the earliest time at which it may recover. */
   #recoveredMs = -Infinity
-  #parts: ReadonlyMap<NodeId, SlowPart> = new Map()
+  /** The nodes that are treated as slow, which may be fewer than have declared it. */
+  #slowParts: ReadonlyMap<NodeId, SlowPart> = new Map()
 
   constructor(node: LocalNode, clock: Clock, logger: Logger) {
     this.#node = node
@@ -54,7 +58,7 @@ export class SlowNodes {
 
   /** See `Membership.slowPartOf`. */
   partOf(node: NodeId): SlowPart | undefined {
-    return this.#parts.get(node)
+    return this.#slowParts.get(node)
   }
 
   hear({ number, latency }: Heartbeat): void {
@@ -69,17 +73,19 @@ export class SlowNodes {
       ...this.#roundTrips.report(peers),
       roundTripMs: this.#roundTrips.medianMs,
       syncMs: this.syncMs(),
-      slow: this.#ownPart,
+      slow: this.#ownSlowPart,
     }
   }
 
   /** To be called before every regular heartbeat. */
   poll(): void {
     if (this.#node.isPartitioned) return
+
     const members = this.#members
     const alive = members.filter((node) => this.#node.isAlive(node))
     const majority = Math.floor(members.length / 2) + 1
     const reports = alive.map((node) => this.#reports.get(node))
+
     const own = this.report()
     const slow = measures.find(({ key, leastMs }) => {
       const ownMs = own[key] ?? 0
@@ -88,24 +94,26 @@ export class SlowNodes {
         reports.filter((report) => slowFactor * (report?.[key] ?? Infinity) < ownMs).length >= majority
       )
     })
-    this.#judge(slow?.part)
+    this.#updateOwnState(slow?.part)
+
     const declared = alive.flatMap((node, i) =>
       reports[i]?.slow === undefined ? [] : [[node, reports[i].slow] as const],
     )
-    // A majority must remain to do the work, so dead nodes count against the limit. A planner of an older release would
-    // move nothing.
-    this.#parts = new Map(reports.includes(undefined) ? [] : declared.slice(0, Math.max(0, alive.length - majority)))
+    // A majority must remain to do the work, so dead nodes count against the limit.
+    const slowNodesMax = Math.max(0, alive.length - majority)
+    // A node without a report may be a planner of an older release, which would move nothing.
+    this.#slowParts = new Map(reports.includes(undefined) ? [] : declared.slice(0, slowNodesMax))
   }
 
   get #members(): NodeId[] {
     return this.#node.table.nodes.filter(({ state }) => state === 'member').map(({ number }) => number)
   }
 
-  #judge(part: SlowPart | undefined): void {
+  #updateOwnState(part: SlowPart | undefined): void {
     const nowMs = this.#clock.monotonicMs()
     this.#slowChecks = part === undefined ? 0 : this.#slowChecks + 1
-    if (this.#slowChecks >= checksLeast) {
-      if (this.#ownPart === undefined) {
+    if (this.#slowChecks >= slowChecksMin) {
+      if (this.#ownSlowPart === undefined) {
         const isRelapse = nowMs - this.#recoveredMs < recoveryMs.max
         this.#recoveryMs = isRelapse ? nextWaitMs(this.#recoveryMs, recoveryMs.max) : recoveryMs.first
         this.#logger.warn(
@@ -113,10 +121,10 @@ export class SlowNodes {
           'This node is much slower than the others, and offers them its work',
         )
       }
-      this.#ownPart = part
+      this.#ownSlowPart = part
       this.#recoveredMs = nowMs + this.#recoveryMs
-    } else if (this.#ownPart !== undefined && part === undefined && nowMs >= this.#recoveredMs) {
-      this.#ownPart = undefined
+    } else if (this.#ownSlowPart !== undefined && part === undefined && nowMs >= this.#recoveredMs) {
+      this.#ownSlowPart = undefined
       this.#logger.info({}, 'This node is no longer slow, and takes work again')
     }
   }

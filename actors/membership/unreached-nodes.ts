@@ -12,7 +12,7 @@ import { heartbeatEveryMs, partitionedMs, unresponsiveMs } from './timers.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 
 export class UnreachedNodes {
-  /** Null until this node can send requests to the others. */
+  /** Polls all other nodes by HTTP. Null until this node can send requests to them. */
   others: FindOthers | null = null
   /** Whether the last poll reached too few nodes for a takeover, and none of them was connected to NATS. */
   isIsolated = false
@@ -43,6 +43,7 @@ export class UnreachedNodes {
     return this.has(node) ? this.#clock.monotonicMs() - this.#failingSinceMs.get(node)! + unnoticedMs : 0
   }
 
+  /** Forgets a node's failures, for example because its heartbeat has arrived. */
   hear(node: NodeId): void {
     this.#failingSinceMs.delete(node)
     this.#down.delete(node)
@@ -52,17 +53,20 @@ export class UnreachedNodes {
   async poll(membership: Pick<Membership, 'isPartitioned' | 'table'>): Promise<void> {
     this.isIsolated &&= membership.isPartitioned
     if (this.#isPolling || this.others === null || !membership.isPartitioned) return
+
     this.#isPolling = true
     const startMs = this.#clock.monotonicMs()
-    const { hearing, unresponsive } = await this.others().finally(() => (this.#isPolling = false))
+    const { hearing: connectedToNats, unresponsive } = await this.others().finally(() => (this.#isPolling = false))
     // heartbeats may have come meanwhile
     if (!membership.isPartitioned) return
+
     const nodes = currentNodes(membership.table)
     const hasAllShards = membership.table.rows.every(({ ready }) => ready.some((node) => !unresponsive.includes(node)))
-    const mayTakeOver = hearing === 0 && (hasAllShards || 2 * unresponsive.length <= nodes.length)
-    this.isIsolated = hearing === 0 && !mayTakeOver
+    const mayTakeOver = connectedToNats === 0 && (hasAllShards || 2 * unresponsive.length <= nodes.length)
+    this.isIsolated = connectedToNats === 0 && !mayTakeOver
+
     for (const { number, name } of nodes) {
-      if (hearing > 0 || !unresponsive.includes(number)) this.hear(number)
+      if (connectedToNats > 0 || !unresponsive.includes(number)) this.hear(number)
       else if (!this.#failingSinceMs.has(number)) this.#failingSinceMs.set(number, startMs)
       else if (
         mayTakeOver &&

@@ -1,5 +1,10 @@
 // Decides which nodes are candidates for targets and rule groups, from their heartbeats and configurations, and keeps
 // this node's share of the work (work-share.ts) up to date with them.
+//
+// Targets and rule groups (items) are hashed into slots, which the table assigns to nodes. A candidate is a node that
+// takes work; it stands in when a slot's node cannot do an item. While the candidates' configurations differ, they
+// exchange inventories, the lists of their items. A full node has no disk space for samples, and the new samples of a
+// backlogged node wait behind its spool; both leave their work to others.
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { NodeId } from '../../src/model/ids.ts'
@@ -37,14 +42,15 @@ const costsEveryMs = 30_000
 
 export class WorkAssigner {
   readonly work: OwnWork
+  /** The items in this node's configuration, including those that other nodes do. */
   known: KnownWork = { targets: () => [], groups: () => [], failingJobs: () => [] }
   readonly #node: LocalNode
   readonly #deps: WorkAssignerDependencies
   readonly #liveness: Liveness
   readonly #inventories: Inventories
   readonly #costs = { groups: new SlotCosts(), targets: new SlotCosts() }
-  #reportedMs = -Infinity
-  #configuration = ''
+  #costsReportedMs = -Infinity
+  #appliedChecksum = ''
 
   constructor(node: LocalNode, deps: WorkAssignerDependencies) {
     this.#node = node
@@ -60,8 +66,8 @@ export class WorkAssigner {
   }
 
   configure(checksum: string): void {
-    if (checksum === this.#configuration) return
-    this.#configuration = checksum
+    if (checksum === this.#appliedChecksum) return
+    this.#appliedChecksum = checksum
     this.#deps.sendHeartbeat()
     this.poll()
   }
@@ -72,15 +78,23 @@ export class WorkAssigner {
     if (costs !== undefined)
       for (const kind of ['groups', 'targets'] as const)
         this.#costs[kind].note(costs[kind], this.#deps.clock.monotonicMs())
-    const checksum = this.configurationOf(number)
+
+    const previousChecksum = this.configurationOf(number)
     const lastSignMs = this.#liveness.lastSignMs(number)
     this.#liveness.hear(heartbeat)
     this.#deps.backlogged.hear(heartbeat)
+
     // A starting process has no checksum yet. Its work moves at once, so that the scrapes missed during the restart are
     // made up for.
-    if (checksum !== '' && this.configurationOf(number) === '' && this.#deps.clock.nowMs() - lastSignMs < lostMs)
+    if (
+      previousChecksum !== '' &&
+      this.configurationOf(number) === '' &&
+      this.#deps.clock.nowMs() - lastSignMs < lostMs
+    )
       this.assign({ node: number, stoppedMs: lastSignMs - unwrittenMs })
-    if (!yieldsToOlder(heartbeat, checksum, this.work, this.#node.table.work)) return
+
+    // After a reload, a node of release 0.1 does all work until the others send its new checksum
+    if (!yieldsToOlder(heartbeat, previousChecksum, this.work, this.#node.table.work)) return
     this.#deps.sendHeartbeat()
     this.assign()
   }
@@ -95,7 +109,7 @@ export class WorkAssigner {
    * clock.
    */
   get checksum(): string {
-    return this.#node.fence !== null || this.#liveness.clocks.problem !== null ? '' : this.#configuration
+    return this.#node.fence !== null || this.#liveness.clocks.problem !== null ? '' : this.#appliedChecksum
   }
 
   /** Whether a node is neither dead nor shutting down. */
@@ -120,6 +134,7 @@ export class WorkAssigner {
     return able.length > 0 ? able : willing
   }
 
+  /** Whether a candidate runs a release up to 0.3, which hashes a target's options too. All nodes must then do so. */
   get #usesFullKeys(): boolean {
     return this.#candidates.some((node) => usesFullKeys(this.#liveness.latestOf(node)))
   }
@@ -140,19 +155,21 @@ export class WorkAssigner {
     // Older releases know nothing of full nodes, but take over from one without a checksum
     const checksum = this.#deps.full.has(number) && !this.#candidates.includes(number) ? '' : this.checksum
     const unseen = this.#offeredJobs
+
     const nowMs = this.#deps.clock.monotonicMs()
-    const own = nowMs - this.#reportedMs >= costsEveryMs ? known.costs?.() : undefined
-    if (own !== undefined) this.#reportedMs = nowMs
+    const ownCosts = nowMs - this.#costsReportedMs >= costsEveryMs ? known.costs?.() : undefined
+    if (ownCosts !== undefined) this.#costsReportedMs = nowMs
     const slots = this.#node.table.work.length
     // With full keys, these costs would be attributed to the wrong slots
-    const targets = own === undefined || this.#usesFullKeys ? [] : costsBySlot(own.targets, slots)
+    const targets = ownCosts === undefined || this.#usesFullKeys ? [] : costsBySlot(ownCosts.targets, slots)
+
     return {
       checksum,
       placesByLabels: true,
       ...checksumForOlder(checksum, this.#candidates, this.#liveness),
       ...(unseen.length > 0 && { unseen }),
       ...(this.#deps.backlogged.has(number) && { isBacklogged: true }),
-      ...(own && { costs: { groups: costsBySlot(own.groups, slots), targets } }),
+      ...(ownCosts && { costs: { groups: costsBySlot(ownCosts.groups, slots), targets } }),
     }
   }
 
@@ -175,19 +192,22 @@ export class WorkAssigner {
 
   poll(): void {
     const heard = this.#candidates.filter((node) => this.configurationOf(node) !== undefined)
-    const differ = new Set(heard.map((node) => this.configurationOf(node))).size > 1
-    this.#inventories.poll(differ ? heard : [], (node) => sharesByChecksum(this.#liveness.latestOf(node)))
+    const configurationsDiffer = new Set(heard.map((node) => this.configurationOf(node))).size > 1
+    this.#inventories.poll(configurationsDiffer ? heard : [], (node) => sharesByChecksum(this.#liveness.latestOf(node)))
     this.assign()
   }
 
+  /** Recomputes this node's share of the work. */
   assign(restart?: Restart): void {
     const candidates = this.#candidates.map((number) => ({
       number,
       inventory: this.#inventories.of(number),
       failingJobs: this.#failingJobsOf(number),
     }))
+
     const { work: slots, nodes, nats } = this.#node.table
-    // A hive with external NATS servers may have nodes of releases that would not follow this rule
+    // With `machines`, loopback targets stay on their own machine. That is pointless if all nodes share one machine.
+    // And a hive with external NATS servers may have nodes of releases that would not follow this rule.
     const machines = nats === undefined || nodes.every(({ address }) => isLoopbackUrl(address)) ? undefined : nodes
     const assignment = { slots, candidates, usesFullKeys: this.#usesFullKeys, machines }
     this.work.update(assignment, (node) => this.#stoppedMs(node), restart)

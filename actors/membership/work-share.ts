@@ -1,7 +1,9 @@
-// Follows the assignment of work over time, because nodes learn of a change at slightly different moments. During a
-// handover, both nodes scrape a target, since a duplicate scrape does no harm while a missed one leaves a gap. Neither
-// evaluates a rule group, since two evaluations would contradict each other, and the new owner can evaluate the missed
-// intervals late.
+// Says which targets and rule groups (items) this node runs. It remembers recent assignments of work too, because nodes
+// learn of a change at slightly different moments.
+//
+// For a few seconds after a change, the handover, both the old and the new owner scrape a target, since a duplicate
+// scrape does no harm while a missed one leaves a gap. Neither evaluates a rule group (an exclusive item), since two
+// evaluations would contradict each other, and the new owner can evaluate the missed intervals late.
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import {
@@ -44,6 +46,7 @@ type PastAssignment = {
    * another machine.
    */
   readonly restart: Restart | undefined
+  /** True for `handoverMs` after the assignment has ended. */
   isHandingOver: boolean
 }
 
@@ -64,6 +67,8 @@ export class OwnWork implements WorkShare {
     const isOwner = ownerOf(this.#current, item) === this.#node
     const recent = this.#past.filter(({ isHandingOver }) => isHandingOver)
     if (!item.isExclusive) return isOwner || recent.some(({ assignment }) => ownerOf(assignment, item) === this.#node)
+
+    // A rule group waits for the end of the handover, unless its previous owner had already stopped working
     const mayRunElsewhere = ({ assignment, stoppedMs }: PastAssignment): boolean => {
       const owner = ownerOf(assignment, item)
       return owner !== this.#node && stoppedMs.get(owner) === Infinity
@@ -71,6 +76,7 @@ export class OwnWork implements WorkShare {
     return isOwner && !recent.some(mayRunElsewhere)
   }
 
+  /** The wall time since which a newly taken item may have missed scrapes or evaluations; Infinity for other items. */
   missedFromMs(item: WorkItem): number {
     const last = this.#lastElsewhere(item, historyMs)
     if (last === undefined) return Infinity
@@ -113,6 +119,7 @@ export class OwnWork implements WorkShare {
   update(next: Assignment, stoppedMs: (node: NodeId) => number = () => Infinity, restart?: Restart): void {
     const assignment = this.#current
     if (isSameAssignment(assignment, next)) return
+
     const ended: PastAssignment = {
       assignment,
       endMs: this.#clock.monotonicMs(),
@@ -124,6 +131,7 @@ export class OwnWork implements WorkShare {
     this.#past = [...this.#past.filter(({ endMs }) => ended.endMs - endMs < historyMs), ended]
     this.#current = next
     this.#notify()
+
     this.#clock.after(handoverMs, () => {
       ended.isHandingOver = false
       this.#notify()

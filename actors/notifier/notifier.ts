@@ -17,6 +17,7 @@ import type { OwnAlertmanager } from '../alertmanager/own-alertmanager.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
 import { SendQueue } from './send-queue.ts'
 
+/** `R` is the type of one relabel config, which the notifier only passes to `compileRelabel`. */
 export type NotifierDependencies<R> = Readonly<{
   runtime: ActorRuntime
   http: Http
@@ -73,7 +74,7 @@ export class Notifier<R> {
   #relabel: Relabel = (labels) => labels
   #stopped = false
   /** Alertmanagers and clients that are finishing their work. `stop` waits for them. */
-  readonly #leaving = new Set<Promise<void>>()
+  readonly #closing = new Set<Promise<void>>()
 
   constructor(deps: NotifierDependencies<R>) {
     this.#deps = deps
@@ -100,6 +101,7 @@ export class Notifier<R> {
       }
       next.set(entry.key, same ?? this.#open(entry, definition))
     }
+
     for (const old of before) if (!kept.has(old)) this.#close(old)
     this.#entries = next
     this.#externalLabels = options.externalLabels
@@ -136,6 +138,8 @@ export class Notifier<R> {
     const relabelled = relabelAlerts(alerts, this.#externalLabels, this.#relabel)
     if (relabelled.length === 0) return
     this.#sendToOwn(relabelled)
+
+    // Expired alerts go only to the embedded Alertmanager, which uses them to extend alerts that are already firing
     const valid = relabelled.filter(({ hasExpired }) => hasExpired !== true)
     for (const entry of this.#entries.values()) {
       const own = entry.relabelAlerts === null ? valid : relabelAlerts(valid, emptyLabels, entry.relabelAlerts)
@@ -143,7 +147,10 @@ export class Notifier<R> {
     }
   }
 
-  /** The entries that name the Alertmanager in this process decide what it gets, as they would for a separate one. */
+  /**
+   * Sends alerts to the Alertmanager in this process. If entries name it, their alert relabelling applies, as it would
+   * for a separate Alertmanager.
+   */
   #sendToOwn(alerts: readonly OutgoingAlert[]): void {
     const { own } = this.#deps
     if (own === null) return
@@ -181,7 +188,7 @@ export class Notifier<R> {
     this.#stopped = true
     for (const entry of this.#entries.values()) this.#close(entry)
     this.#entries.clear()
-    await Promise.all(this.#leaving)
+    await Promise.all(this.#closing)
   }
 
   #open(options: AlertmanagerOptions<R>, definition: string): Entry<R> {
@@ -219,11 +226,11 @@ export class Notifier<R> {
   #close(entry: Entry<R>): void {
     const stops = Array.from(entry.alertmanagers.values(), (alertmanager) => this.#retire(alertmanager))
     entry.alertmanagers.clear()
-    void this.#leave(Promise.all(stops).then(() => entry.client.close()))
+    void this.#trackClosing(Promise.all(stops).then(() => entry.client.close()))
   }
 
   #retire(alertmanager: SendQueue): Promise<void> {
-    return this.#leave(
+    return this.#trackClosing(
       alertmanager.stop().then(() => {
         // another entry may send to the same URL
         const isUsed = [...this.#entries.values()].some((entry) => entry.alertmanagers.has(alertmanager.url))
@@ -232,12 +239,12 @@ export class Notifier<R> {
     )
   }
 
-  #leave(done: Promise<void>): Promise<void> {
+  #trackClosing(done: Promise<void>): Promise<void> {
     const settled = done.catch((thrown: unknown) =>
       this.#deps.logger.warn({ err: String(thrown) }, 'Closing an Alertmanager failed'),
     )
-    this.#leaving.add(settled)
-    void settled.then(() => this.#leaving.delete(settled))
+    this.#closing.add(settled)
+    void settled.then(() => this.#closing.delete(settled))
     return settled
   }
 

@@ -66,7 +66,8 @@ function latestSlot({ nowMs, intervalMs, phaseMs }: RuleGroupInput): number {
   return slotBefore(nowMs(), intervalMs, phaseMs)
 }
 
-const wasSetBack = (context: Context): boolean => context.slotMs - latestSlot(context) > context.intervalMs
+/** Whether the wall clock is now more than an interval before the last evaluated slot. */
+const clockWasSetBack = (context: Context): boolean => context.slotMs - latestSlot(context) > context.intervalMs
 
 /** How far back missed slots are evaluated. */
 const catchUpMsMax = 60_000
@@ -104,12 +105,16 @@ export const ruleGroup = setup({
       Math.min(intervalMs, Math.max(0, slotMs + intervalMs - nowMs())),
   },
   actions: {
+    // Continues after the slot that the lookup found (`lastMs`; null if none). Never repeats a slot that this machine
+    // has evaluated, and goes back at most `catchUpMsMax`.
     resumeAfterLookup: assign(({ context }, lastMs: number | null) => {
       const { slotMs, intervalMs, phaseMs, takenOverMs, evaluations } = context
       const doneMs = Math.max(lastMs ?? slotMs, evaluations > 0 ? slotMs : 0, takenOverMs! - catchUpMsMax)
       return { catchUpUntilMs: latestSlot(context), slotMs: slotBefore(doneMs, intervalMs, phaseMs) }
     }),
-    fallBack: assign(({ context }) => ({ takenOverMs: context.nowMs(), lookups: 0, isBehind: true })),
+    // A group that has fallen behind is treated as just taken over, because another node may have evaluated it
+    startCatchingUp: assign(({ context }) => ({ takenOverMs: context.nowMs(), lookups: 0, isBehind: true })),
+    // Chooses the slot to evaluate: the next one while catching up, and otherwise the latest
     takeSlot: assign(({ context }) => {
       const { slotMs, intervalMs, work, evaluations, catchUpUntilMs } = context
       if (slotMs < catchUpUntilMs) return { slotMs: slotMs + intervalMs, evaluations: evaluations + 1 }
@@ -126,9 +131,10 @@ export const ruleGroup = setup({
   },
   guards: {
     isTakenOver: ({ context }) => context.takenOverMs !== null && context.before === null,
-    looksBack: ({ context }) => context.takenOverMs !== null && context.lookups < lookupsMax,
+    mayRetryLookup: ({ context }) => context.takenOverMs !== null && context.lookups < lookupsMax,
     // If the clock was only corrected a little, no slot is evaluated twice
-    slotIsNew: ({ context }) => latestSlot(context) > context.slotMs || wasSetBack(context),
+    slotIsNew: ({ context }) => latestSlot(context) > context.slotMs || clockWasSetBack(context),
+    // In a hive: more than one slot is due, and the group is neither catching up already nor simply too slow
     slotsHavePassed: ({ context }) =>
       context.isShared &&
       (!context.isBehind || context.work.canCatchUp) &&
@@ -165,7 +171,7 @@ export const ruleGroup = setup({
       on: { stop: 'stopped' },
       after: {
         [lookupRetryMs]: [
-          { guard: 'looksBack', target: 'lookingBack' },
+          { guard: 'mayRetryLookup', target: 'lookingBack' },
           { target: 'waiting', actions: { type: 'resumeAfterLookup', params: null } },
         ],
       },
@@ -177,7 +183,7 @@ export const ruleGroup = setup({
       },
       after: {
         untilSlot: [
-          { guard: 'slotsHavePassed', target: 'lookingBack', actions: 'fallBack' },
+          { guard: 'slotsHavePassed', target: 'lookingBack', actions: 'startCatchingUp' },
           { guard: 'slotIsNew', target: 'evaluating', actions: 'takeSlot' },
           { target: 'waiting', reenter: true },
         ],
@@ -198,7 +204,7 @@ export const ruleGroup = setup({
         src: 'evaluate',
         input: ({ context }) => ({
           work: context.work,
-          slotMs: wasSetBack(context) ? context.nowMs() : Math.max(context.nowMs(), context.slotMs + 1),
+          slotMs: clockWasSetBack(context) ? context.nowMs() : Math.max(context.nowMs(), context.slotMs + 1),
         }),
         onDone: [{ guard: 'stopping', target: 'stopped' }, { target: 'waiting' }],
       },

@@ -1,5 +1,8 @@
 // Runs an actor (machine.ts) for each rule group of this node. In a hive, each group has one owner, and groups
 // are started and stopped as the ownership changes.
+//
+// A slot is a scheduled evaluation time. Nodes may keep their rule files in different directories, so they identify a
+// group by its name and the shortest ending of its file's path that makes it unique.
 import { appendAll } from '../../src/base/append-all.ts'
 import { Serial } from '../../src/base/serial.ts'
 import { sliceMs, takeSlices } from '../../src/base/slices.ts'
@@ -88,7 +91,7 @@ type Running = {
   actor: ActorHandle<typeof ruleGroup> | null
 }
 
-/** `state` is null if the running group is unchanged. */
+/** A group that this node should run under new options. `state` is null if the running group is unchanged. */
 type Wanted = Readonly<{ definition: string; isTakenOver: boolean; state: GroupState | null }>
 /** How many groups, including those of other nodes, have each name and ending of a path. By groupKey. */
 type Namesakes = ReadonlyMap<string, number>
@@ -103,7 +106,8 @@ export class RuleManager {
   readonly #environment: RuleEnvironment
   readonly #selectors: SelectorChecks | undefined
   readonly #groups = new Map<string, Running>()
-  readonly #leaving = new Set<Timer>()
+  /** One for each removed group whose series have yet to be marked stale. */
+  readonly #stalenessTimers = new Set<Timer>()
   /** Groups that have moved to another node, until their last evaluation has ended. */
   readonly #released = new Set<Promise<void>>()
   /** Reloads and the stop are carried out one after the other. */
@@ -111,7 +115,7 @@ export class RuleManager {
   /** The latest options, with the groups of all nodes. */
   #options: RuleManagerOptions | null = null
   #namesakes: Namesakes = new Map()
-  readonly #unshare: (() => void) | undefined
+  readonly #unsubscribeFromShare: (() => void) | undefined
   #poll: Timer | null = null
   #isStarted = false
   #stopped = false
@@ -155,14 +159,15 @@ export class RuleManager {
       settings: ruleSettings([], 0),
       places: new EvaluationPlaces(flags.maxConcurrentEvals),
       alertMemory: new AlertMemory(deps.alertBytes, deps.tenantLabel),
-      slices: () => this.#pauses(),
+      slices: () => this.#newYielder(),
       pausedUntilMs: ({ file, name }) => deps.pauses?.untilMs('group', name, ...pathEndings(file)) ?? 0,
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(groupItem(group)) === true }),
       notify: (expr, alerts, rule) => deps.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl, rule))),
     }
+
     this.#selectors =
       deps.selectors && new SelectorChecks({ ...deps.selectors, clock, logger, features, metrics: deps.metrics })
-    this.#unshare = deps.share?.onChange(() => {
+    this.#unsubscribeFromShare = deps.share?.onChange(() => {
       this.#release((group) => !deps.share!.isOwn(groupItem(group)))
       // The expressions have been parsed before, so this cannot fail
       void this.#changes.run(async () => (this.#options === null ? undefined : this.#apply(this.#options)))
@@ -214,11 +219,11 @@ export class RuleManager {
    */
   stop(): Promise<void> {
     this.#stopped = true
-    this.#unshare?.()
+    this.#unsubscribeFromShare?.()
     this.#poll?.cancel()
     this.#selectors?.stop()
-    for (const timer of this.#leaving) timer.cancel()
-    this.#leaving.clear()
+    for (const timer of this.#stalenessTimers) timer.cancel()
+    this.#stalenessTimers.clear()
     for (const { state } of this.#groups.values()) state.cancel()
     return this.#changes.run(async () => {
       await Promise.all([...Array.from(this.#groups.values(), (group) => this.#end(group)), ...this.#released])
@@ -283,7 +288,7 @@ export class RuleManager {
   }
 
   /** Returns a function for long loops to await, which yields to the event loop every few milliseconds. */
-  #pauses(): () => Promise<void> | undefined {
+  #newYielder(): () => Promise<void> | undefined {
     const { clock } = this.#deps
     let startMs = clock.monotonicMs()
     return () => {
@@ -295,41 +300,49 @@ export class RuleManager {
   async #apply(options: RuleManagerOptions): Promise<void> {
     if (this.#stopped) return
     const { share, clock } = this.#deps
-    const pause = this.#pauses()
+    const yieldIfDue = this.#newYielder()
     const configured = new Set(options.groups.map(groupKey))
     const prepared = await takeSlices(this.#prepare(options), clock, () => !this.#stopped)
     if (prepared === null) return
+
     const { wanted, namesakes, addresses } = prepared.value
     this.#namesakes = namesakes
     if (options !== this.#options) this.#deps.store.records.configure(addresses)
     this.#options = options
     Object.assign(this.#environment.settings, ruleSettings(options.externalLabels, options.queryOffsetMs))
+
+    // Stop the groups that have moved to other nodes, and then those that were changed or removed
     this.#release((group) => configured.has(groupKey(group)) && !wanted.has(groupKey(group)))
     const leaving = [...this.#groups].filter(([key]) => wanted.get(key)?.state !== null)
-    const slotsMs = new Map<string, number | undefined>()
+    const lastSlotsMs = new Map<string, number | undefined>()
     const endings: Promise<void>[] = []
     for (const [key, group] of leaving) {
-      await pause()
-      if (share !== undefined) slotsMs.set(key, group.actor?.snapshot()?.context.slotMs)
+      await yieldIfDue()
+      if (share !== undefined) lastSlotsMs.set(key, group.actor?.snapshot()?.context.slotMs)
       endings.push(this.#end(group))
     }
     await Promise.all(endings)
+
+    // A changed group passes its state to its successor, and the series of a removed one end
     for (const [key, { state }] of leaving) {
-      await pause()
+      await yieldIfDue()
       const successor = wanted.get(key)?.state
       if (successor !== undefined && successor !== null) successor.replace(state)
       else if (!configured.has(key)) this.#endSeriesLater(state)
       this.#groups.delete(key)
       if (successor === undefined) this.#environment.metrics.removeGroup(key)
     }
+
+    // Start the new and the changed groups
     for (const [key, { state, ...group }] of wanted) {
       if (state === null) continue
-      await pause()
+      await yieldIfDue()
       state.load()
-      const running: Running = { ...group, state, replacedSlotMs: slotsMs.get(key), actor: null }
+      const running: Running = { ...group, state, replacedSlotMs: lastSlotsMs.get(key), actor: null }
       this.#groups.set(key, running)
       if (this.#isStarted) this.#run(running)
     }
+
     const own = Array.from(this.#groups.values(), ({ state }) => state.options)
     this.#selectors?.configure(options, own)
   }
@@ -343,16 +356,19 @@ export class RuleManager {
     const namesakes = namesakesOf(options.groups)
     const addresses: RuleAddress[] = []
     for (const group of options.groups) appendAll(addresses, yield* addressSteps(group, sharedName(group, namesakes)))
+
     const wanted = new Map<string, Wanted>()
     for (const group of options.groups) {
       yield
       const key = groupKey(group)
       if (share !== undefined && !share.isOwn(groupItem(group))) continue
+
       const intervalMs = group.intervalMs ?? options.intervalMs
       // The group continues after the last evaluation of another node, or of this node before its restart
       const isTakenOver = share !== undefined && (this.#options === null || before.has(key)) && !this.#groups.has(key)
       const running = this.#groups.get(key)
       const mayHaveRun = this.#options === null || flags.restoreNewRuleGroups || isTakenOver
+
       // Rules of an unchanged file are the same objects
       const definition =
         running?.state.options === group && running.state.intervalMs === intervalMs
@@ -400,6 +416,7 @@ export class RuleManager {
     const missedFromMs = share?.missedFromMs?.(groupItem(options)) ?? Infinity
     const isShared = share !== undefined
     const takenOverMs = group.isTakenOver ? Math.min(clock.nowMs() - takeoverMs, missedFromMs) : null
+
     group.actor = runtime.start({
       id: key,
       kind: 'rule-group',
@@ -442,10 +459,10 @@ export class RuleManager {
     const { clock } = this.#deps
     const stoppedMs = clock.nowMs()
     const timer = clock.after(2 * state.intervalMs, () => {
-      this.#leaving.delete(timer)
+      this.#stalenessTimers.delete(timer)
       void state.writeStaleForAll(stoppedMs)
     })
-    this.#leaving.add(timer)
+    this.#stalenessTimers.add(timer)
   }
 }
 

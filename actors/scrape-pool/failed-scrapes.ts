@@ -10,11 +10,11 @@ export type LastScrape = Pick<TargetScrape, 'target' | 'health' | 'lastScrapeMs'
 export type ScrapeSummary = Readonly<{
   /** The failed scrapes, if the node itself may be their cause. */
   suspicious: readonly LastScrape[]
-  /** Of the scrapes of machines outside of the hive. */
+  /** How the scrapes of machines outside of the hive went; `none` if there were no such scrapes. */
   outcome: 'some-succeed' | 'all-fail' | 'none'
 }>
 
-/** The success of a job with a long interval may be from before the fault. */
+/** Only a success within this time shows that a host is reachable: an older one may be from before the fault. */
 const recentMs = 60_000
 
 export function summarizeScrapes(
@@ -22,29 +22,30 @@ export function summarizeScrapes(
   nodes: readonly Pick<ClusterNode, 'name' | 'address'>[],
   nowMs: number,
 ): ScrapeSummary {
+  // If the whole hive runs on one machine, each port counts as a host of its own
   const isOnOneMachine = nodes.every(({ address }) => isLoopbackUrl(address))
-  const placeOf = isOnOneMachine ? (url: string) => URL.parse(url)?.host ?? url : machineOf
+  const hostOf = isOnOneMachine ? (url: string) => URL.parse(url)?.host ?? url : machineOf
   // The default name of a node has its host name
-  const hiveMachines = new Set(nodes.flatMap(({ name, address }) => [splitHostPort(name).host, placeOf(address)]))
-  const isOfHive = ({ target: { url } }: LastScrape): boolean => hiveMachines.has(placeOf(url))
+  const hiveMachines = new Set(nodes.flatMap(({ name, address }) => [splitHostPort(name).host, hostOf(address)]))
+  const isOnHiveMachine = ({ target: { url } }: LastScrape): boolean => hiveMachines.has(hostOf(url))
 
   const failed: LastScrape[] = []
-  const reached = new Set<string>()
+  const reachedHosts = new Set<string>()
   let hasSucceeded = false
   for (const scrape of scrapes) {
     const { target, health, lastScrapeMs } = scrape
     // Another node would reach a different program at such an address
     if (!isOnOneMachine && (isLoopbackUrl(target.url) || target.unixSocket !== '')) continue
     if (health === 'down') failed.push(scrape)
-    if (health !== 'up' || isOfHive(scrape)) continue
+    if (health !== 'up' || isOnHiveMachine(scrape)) continue
 
     hasSucceeded = true
-    if (nowMs - lastScrapeMs <= recentMs) reached.add(placeOf(target.url))
-    // A single machine may be this one under another name or address
-    if (reached.size > 1) return { suspicious: [], outcome: 'some-succeed' }
+    if (nowMs - lastScrapeMs <= recentMs) reachedHosts.add(hostOf(target.url))
+    // Two hosts show that the network works. A single one may be this machine under another name or address.
+    if (reachedHosts.size > 1) return { suspicious: [], outcome: 'some-succeed' }
   }
 
   if (hasSucceeded)
-    return { suspicious: failed.filter(({ target }) => !reached.has(placeOf(target.url))), outcome: 'some-succeed' }
-  return { suspicious: failed, outcome: failed.every(isOfHive) ? 'none' : 'all-fail' }
+    return { suspicious: failed.filter(({ target }) => !reachedHosts.has(hostOf(target.url))), outcome: 'some-succeed' }
+  return { suspicious: failed, outcome: failed.every(isOnHiveMachine) ? 'none' : 'all-fail' }
 }

@@ -1,5 +1,8 @@
 // Manages all scraping of a process. Takes the jobs of a configuration and the target groups from discovery, and has a
 // pool for each job. It also serves the API's requests about targets.
+//
+// To sync a job is to send its newest target groups to its pool. Long work runs in time slices, between which the event
+// loop continues.
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -73,13 +76,15 @@ export class ScrapeManager {
   #failureLogs = new Map<string, FailureLog & { close(): void }>()
   /** The newest target groups by job. Jobs may not be configured yet. */
   #groups = new Map<string, readonly TargetGroup[]>()
-  readonly #waiting = new Set<string>()
-  readonly #unshare: (() => void) | null
-  #timer: Timer | null = null
+  /** Jobs with new target groups, which are synced when `#reloadTimer` fires. */
+  readonly #awaitingReloadInterval = new Set<string>()
+  readonly #unsubscribeFromShare: (() => void) | null
+  #reloadTimer: Timer | null = null
   /** Jobs whose targets are applied in the next slices. */
   readonly #unsynced = new Set<string>()
   /** Null if no job was synced in this turn of the event loop. */
   #sliceEndMs: number | null = null
+  /** Counts the changes of this node's share of the targets, so that pools notice when to check ownership again. */
   #shareChanges = 0
   #stopped = false
 
@@ -104,7 +109,7 @@ export class ScrapeManager {
       shareChanges: () => this.#shareChanges,
       pausedUntilMs: (scrapePool, url) => setup.pauses?.untilMs('target', scrapePool, url) ?? 0,
     }
-    this.#unshare = setup.share?.onChange(() => this.#syncAll()) ?? null
+    this.#unsubscribeFromShare = setup.share?.onChange(() => this.#syncAll()) ?? null
     setup.metrics.collect(() => this.#metadataMetrics())
   }
 
@@ -136,6 +141,7 @@ export class ScrapeManager {
       yield
     }
     this.#tidyDissolved()
+
     const problems: string[] = []
     for (const options of jobs) {
       const known = this.#jobs.get(options.jobName)
@@ -155,6 +161,7 @@ export class ScrapeManager {
       }
       yield
     }
+
     // Only now, because discovery reports the targets of removed jobs until the configuration is applied
     for (const [name] of removed) this.#groups.delete(name)
     if (problems.length > 0)
@@ -172,11 +179,11 @@ export class ScrapeManager {
       this.#syncSoon([jobName])
       return
     }
-    this.#waiting.add(jobName)
-    this.#timer ??= this.#setup.clock.after(this.#setup.discoveryReloadIntervalMs, () => {
-      this.#timer = null
-      const jobs = [...this.#waiting]
-      this.#waiting.clear()
+    this.#awaitingReloadInterval.add(jobName)
+    this.#reloadTimer ??= this.#setup.clock.after(this.#setup.discoveryReloadIntervalMs, () => {
+      this.#reloadTimer = null
+      const jobs = [...this.#awaitingReloadInterval]
+      this.#awaitingReloadInterval.clear()
       this.#syncSoon(jobs)
       this.#tidyDissolved()
     })
@@ -185,8 +192,8 @@ export class ScrapeManager {
   /** Stops all scraping. Nothing is written afterwards. */
   async stop(): Promise<void> {
     this.#stopped = true
-    this.#unshare?.()
-    this.#timer?.cancel()
+    this.#unsubscribeFromShare?.()
+    this.#reloadTimer?.cancel()
     const jobs = [...this.#jobs.values(), ...this.#dissolving]
     await Promise.all(jobs.map((job) => job.actor.stop(0)))
     this.#jobs.clear()
@@ -307,9 +314,11 @@ export class ScrapeManager {
 
   #reload(job: Job, options: ScrapeOptions): void {
     const before = job.options
+    // A job with a failure log is reloaded even if it is unchanged, because the log has been reopened
     if (before === options && options.scrapeFailureLogFile === '') return
     const unchanged = sameValue(before, options)
     if (unchanged && options.scrapeFailureLogFile === '') return
+
     const oldClient = job.client
     const sameClient = sameValue(before.http, options.http)
     const client = sameClient ? oldClient : this.#setup.http.client(options.http, options.jobName)
@@ -401,6 +410,7 @@ export class ScrapeManager {
     this.#jobs.get(jobName)?.actor.send({ type: 'sync', groups })
   }
 
+  /** Stops and forgets the removed jobs whose series have all been marked stale. */
   #tidyDissolved(): void {
     this.#dissolving = this.#dissolving.filter((job) => {
       if (job.pool.leavingCount > 0) return true

@@ -4,6 +4,11 @@
 //
 // Many new targets are relabelled and started in steps. Otherwise scrapes would wait for seconds, and so would the
 // node's heartbeats, so that the hive would give its work to other nodes, which then would stall too.
+//
+// A sync applies the newest groups from discovery. It moves targets between these collections:
+//
+//   unstarted ──▶ active ──no longer discovered──▶ leaving: until its series are marked stale, or it is found again
+//                   └──owned by another node──▶ handedOver: until one last scrape has ended its vanished series
 import { assert } from '../../src/base/assert.ts'
 import { Cancel } from '../../src/base/cancel.ts'
 import { messageOf } from '../../src/base/errors.ts'
@@ -23,9 +28,10 @@ import type { SlotSteps, SlotTimers } from '../target/slot-timers.ts'
 import { RelabelledGroup } from './relabelled-group.ts'
 import type { ItemCost } from '../../protocols/bus/heartbeat.ts'
 
-type Member = {
+type RunningTarget = {
   scrape: TargetScrape
   actor: ActorHandle<typeof targetMachine>
+  /** Cancels the scrape in progress. */
   ended: Cancel
   /** Whether the last sync had this target. */
   present: boolean
@@ -48,7 +54,7 @@ export type SlotDependencies = Readonly<{
 }>
 
 /** Limit of simultaneous scrapes that users have requested. */
-const askedTogether = 32
+const requestedScrapesMax = 32
 /**
  * How much later another node may start a target that continues the series of a removed one, for example with another
  * path. The staleness markers wait for its first samples, so that the storage refuses them as out of order.
@@ -63,11 +69,11 @@ export class ScrapePool {
   readonly #slotting: SlotDependencies
   #job: JobDependencies
   /** Targets that are scraped, by their key. */
-  readonly #active = new Map<string, Member>()
+  readonly #active = new Map<string, RunningTarget>()
   /** Targets that discovery no longer reports, and whose series have not been marked stale yet. */
-  readonly #leaving = new Map<string, Member>()
+  readonly #leaving = new Map<string, RunningTarget>()
   /** Targets of other nodes that this one has yet to scrape for the last time. */
-  readonly #handedOver = new Set<Member>()
+  readonly #handedOver = new Set<RunningTarget>()
   /** New targets that a later step starts. */
   readonly #unstarted = new Map<string, Target>()
   #groups: readonly TargetGroup[] = []
@@ -79,10 +85,12 @@ export class ScrapePool {
    * The targets of each group under the present configuration. Discovery hands over the same object for a group until
    * it changes.
    */
-  #populated = new WeakMap<TargetGroup, RelabelledGroup>()
+  #relabelCache = new WeakMap<TargetGroup, RelabelledGroup>()
+  /** The groups of the last sync that has finished relabelling. */
   #relabelled: readonly RelabelledGroup[] = []
   /** If not '', every scrape fails with this text. */
   #limitError = ''
+  /** Whether the job was removed from the configuration. */
   #dissolved = false
   #hasHadTargets = false
   /**
@@ -143,11 +151,11 @@ export class ScrapePool {
     const handOver = (target: Target): void => this.#handOver(target)
     for (let targets = 0; relabelled.length < this.#groups.length;) {
       const group = this.#groups[relabelled.length]!
-      let found = this.#populated.get(group)
+      let found = this.#relabelCache.get(group)
       if (found === undefined) {
         if (targets >= targetsPerStep) return
         targets += group.targets.length
-        found = this.#populate(group)
+        found = this.#relabel(group)
       }
       // The targets of other nodes are dropped right after relabelling, because short-lived objects are cheap to
       // garbage-collect.
@@ -156,6 +164,7 @@ export class ScrapePool {
     }
   }
 
+  /** Compares the relabelled targets with the running ones: keeps those in both, queues new ones, retires the rest. */
   #apply(relabelled: readonly RelabelledGroup[], startMs: number): void {
     const { metrics, clock } = this.#deps
     const { options } = this.#job
@@ -163,9 +172,11 @@ export class ScrapePool {
     const previous = this.#relabelled
     this.#relabelled = relabelled
     for (const member of this.#active.values()) member.present = false
+
     const targets = this.#relabelled.reduce((sum, { targetCount }) => sum + targetCount, 0)
     // In a hive, a target must have the same slot on all nodes, so the slot must not depend on what this node scrapes
     if (share === null) steps.set(this, targets / options.intervalMs)
+
     let problems = 0
     for (const group of this.#relabelled) {
       problems += group.problems.length
@@ -173,12 +184,15 @@ export class ScrapePool {
     }
     if (relabelled.length > 0) metrics.syncFailed.labels(options.jobName).inc(problems)
     this.#keepRescheduled()
+
     // The first targets after a start may have been scraped before it
     if (share !== null && this.#hasHadTargets && this.#unstarted.size > 0) this.#noteAdded(previous)
     this.#hasHadTargets ||= targets > 0
+
     for (const [key, member] of this.#active) if (!member.present) this.#leave(key, member)
     if (this.#handedOver.size > 0) this.#retireHandedOver(this.items)
     this.#applyTargetLimit(share === null ? this.#active.size + this.#unstarted.size : this.#countOfHive(targets))
+
     const seconds = (clock.monotonicMs() - startMs) / 1000
     metrics.poolSymbols.labels(options.jobName).set(0) // labels are stored as bytes, without a table of symbols
     metrics.syncLength.labels(options.jobName).observe(seconds)
@@ -186,10 +200,10 @@ export class ScrapePool {
     metrics.poolSyncs.labels(options.jobName).inc()
   }
 
-  #populate(group: TargetGroup): RelabelledGroup {
+  #relabel(group: TargetGroup): RelabelledGroup {
     const { options, logger } = this.#job
     const found = new RelabelledGroup(this.#job, group, this.#slotting.share !== null)
-    this.#populated.set(group, found)
+    this.#relabelCache.set(group, found)
     for (const problem of found.problems)
       logger.error({ scrape_pool: options.jobName, err: problem }, 'Creating target failed')
     return found
@@ -201,7 +215,7 @@ export class ScrapePool {
     const startMs = clock.monotonicMs()
     metrics.poolReloads.inc()
     this.#job = job
-    this.#populated = new WeakMap()
+    this.#relabelCache = new WeakMap()
     metrics.poolTargetLimit.labels(job.options.jobName).set(job.options.targetLimit)
     this.sync(this.#groups)
     // The previous HTTP client and failure log are being closed, so targets cannot wait for the end of the sync to get
@@ -213,7 +227,7 @@ export class ScrapePool {
 
   /** To be called after the pool's machine has failed: processes all groups again. Scraping is not interrupted. */
   recover(groups: readonly TargetGroup[]): void {
-    this.#populated = new WeakMap()
+    this.#relabelCache = new WeakMap()
     if (this.#dissolved) this.dissolve()
     else this.sync(groups)
   }
@@ -310,9 +324,9 @@ export class ScrapePool {
    */
   async scrapeNow(url: string): Promise<readonly TargetScrape[]> {
     const asked = [...this.#active.values()].filter((member) => url === '' || member.scrape.target.url === url)
-    for (let i = 0; i < asked.length; i += askedTogether) {
+    for (let i = 0; i < asked.length; i += requestedScrapesMax) {
       await Promise.all(
-        asked.slice(i, i + askedTogether).map(
+        asked.slice(i, i + requestedScrapesMax).map(
           ({ actor }) =>
             new Promise<void>((done) => {
               if (!actor.send({ type: 'scrape', done })) done()
@@ -369,6 +383,7 @@ export class ScrapePool {
     }
   }
 
+  /** Continues a discovered target if it is active or can return from leaving, and otherwise queues its start. */
   #keep(target: Target): void {
     const known = this.#active.get(target.key)
     if (known !== undefined) {
@@ -377,6 +392,7 @@ export class ScrapePool {
       this.#reconfigure(known, target)
       return
     }
+
     const leaving = this.#leaving.get(target.key)
     if (leaving !== undefined && leaving.actor.snapshot()?.matches('ending') === false) {
       this.#leaving.delete(target.key)
@@ -386,6 +402,7 @@ export class ScrapePool {
       leaving.actor.send({ type: 'return' })
       return
     }
+
     if (!this.#unstarted.has(target.key)) this.#unstarted.set(target.key, target)
   }
 
@@ -396,7 +413,7 @@ export class ScrapePool {
    */
   #keepRescheduled(): void {
     if (this.#unstarted.size === 0) return
-    const missing = new Map<string, Member>()
+    const missing = new Map<string, RunningTarget>()
     for (const member of this.#active.values())
       if (!member.present) missing.set(keyWithoutOptions(member.scrape.target), member)
     if (missing.size === 0) return
@@ -412,13 +429,14 @@ export class ScrapePool {
     }
   }
 
+  /** Fills `#added` with the unstarted targets that no node had in the previous sync. */
   #noteAdded(previous: readonly RelabelledGroup[]): void {
     const known = new Set(previous.flatMap(({ items }) => items.map(({ keyHash }) => keyHash)))
     for (const target of this.#unstarted.values())
       if (!known.has(targetItem(this.#job.options.jobName, target).keyHash)) this.#added.add(target)
   }
 
-  #reconfigure(member: Member, target: Target): void {
+  #reconfigure(member: RunningTarget, target: Target): void {
     const before = member.scrape.target
     if (before === target) return
     member.scrape.reconfigure(this.#job, target)
@@ -431,16 +449,22 @@ export class ScrapePool {
     return { intervalMs: target.intervalMs, offsetMs: Math.floor(slotOffset(target, seed) / stepMs) * stepMs }
   }
 
-  #start(target: Target): Member {
+  #start(target: Target): RunningTarget {
     const scrape = new TargetScrape(this.#deps, this.#job, target)
     scrape.forceError(this.#limitError)
-    const member: Omit<Member, 'actor'> & Partial<Member> = { scrape, ended: new Cancel(), present: true, item: null }
+    const member: Omit<RunningTarget, 'actor'> & Partial<RunningTarget> = {
+      scrape,
+      ended: new Cancel(),
+      present: true,
+      item: null,
+    }
     const work = {
-      scrape: (slotMs: number) => this.#scrape(member as Member, slotMs),
+      scrape: (slotMs: number) => this.#scrape(member as RunningTarget, slotMs),
       end: (timeMs: number) => member.scrape.end(timeMs),
     }
     const { timers, share } = this.#slotting
     if (share !== null) scrape.isMoving = () => share.isMoving?.(this.#itemOf(member)) === true
+
     const actor = this.#runtime.start({
       id: target.url,
       kind: 'target',
@@ -452,7 +476,7 @@ export class ScrapePool {
         missedFromMs: this.#added.has(target) ? Infinity : (share?.missedFromMs?.(this.#itemOf(member)) ?? Infinity),
         graceMs: share === null ? 0 : successorDelayMs,
       }),
-      onFailure: (thrown) => this.#renew(member as Member, thrown),
+      onFailure: (thrown) => this.#renew(member as RunningTarget, thrown),
       onEnd: () => {
         const { key } = member.scrape.target
         if (this.#leaving.get(key) === member) this.#leaving.delete(key)
@@ -462,11 +486,11 @@ export class ScrapePool {
     return Object.assign(member, { actor })
   }
 
-  #itemOf(member: Pick<Member, 'item' | 'scrape'>): WorkItem {
+  #itemOf(member: Pick<RunningTarget, 'item' | 'scrape'>): WorkItem {
     return (member.item ??= targetItem(this.#job.options.jobName, member.scrape.target))
   }
 
-  #scrape(member: Member, slotMs: number): Promise<unknown> {
+  #scrape(member: RunningTarget, slotMs: number): Promise<unknown> {
     const { scrape } = member
     const isPaused = this.#slotting.pausedUntilMs(this.#job.options.jobName, scrape.target.url) > 0
     const done = isPaused ? scrape.pause(slotMs) : scrape.scrape(slotMs, member.ended)
@@ -481,7 +505,7 @@ export class ScrapePool {
    * Replaces the scrape state of a target whose machine has failed, because its cached series layout may have caused
    * the failure.
    */
-  #renew(member: Member, thrown: unknown): void {
+  #renew(member: RunningTarget, thrown: unknown): void {
     const { target } = member.scrape
     member.ended.cancel()
     member.ended = new Cancel()
@@ -498,7 +522,8 @@ export class ScrapePool {
     before.release()
   }
 
-  #leave(key: string, member: Member): void {
+  /** Retires a target, whose actor then marks its series stale. */
+  #leave(key: string, member: RunningTarget): void {
     this.#active.delete(key)
     const before = this.#leaving.get(key)
     if (before !== undefined) this.#release(before)
@@ -506,7 +531,8 @@ export class ScrapePool {
     member.actor.send({ type: 'leave' })
   }
 
-  #release(member: Member): void {
+  /** Stops a target at once, without staleness markers. */
+  #release(member: RunningTarget): void {
     this.#handedOver.delete(member)
     member.ended.cancel()
     void member.actor.stop(0)

@@ -41,6 +41,7 @@ type HandOver = {
 const checkEveryMs = 5_000
 /** Limits the additional requests to targets that are really failing. */
 const probeEveryMs = 15_000
+/** The most targets that one round requests. */
 const probesMax = 3
 const successesToReturn = 3
 /** If no node reaches the probed targets for this long, they may be gone, and the node tries its jobs again. */
@@ -48,20 +49,23 @@ const unconfirmedMs = 300_000
 
 export class ReachCheck {
   readonly #deps: ReachCheckDependencies
-  readonly #endings: readonly (() => void)[]
+  readonly #cleanups: readonly (() => void)[]
   readonly #stopped = new Cancel()
+  /** Null while this node scrapes its share of all jobs. */
   #handOver: HandOver | null = null
+  /** Whether all scrapes of machines outside of the hive fail on this node, while some succeed on a peer. */
   #isFailing = false
   #isProbing = false
   #probedMs = -Infinity
+  /** Counts the rounds of probes, to rotate through peers and targets. */
   #rounds = 0
 
   constructor(deps: ReachCheckDependencies) {
     this.#deps = deps
-    this.#endings = [
+    this.#cleanups = [
       every(deps.clock, checkEveryMs, () => void this.#check()),
       serve(deps.bus, subjects.probeTargets(deps.membership.number), async (targets) => ({
-        reached: await this.#reached(targets.slice(0, probesMax)),
+        reached: await this.#probeLocally(targets.slice(0, probesMax)),
         isScraping: this.#summary().outcome === 'some-succeed',
       })),
     ]
@@ -79,7 +83,7 @@ export class ReachCheck {
 
   stop(): void {
     this.#stopped.cancel()
-    for (const end of this.#endings) end()
+    for (const end of this.#cleanups) end()
   }
 
   async #check(): Promise<void> {
@@ -93,12 +97,13 @@ export class ReachCheck {
 
     this.#isProbing = true
     this.#probedMs = nowMs
-    await (this.#handOver === null ? this.#examine(summary) : this.#tryReturning(this.#handOver))
+    await (this.#handOver === null ? this.#considerHandOver(summary) : this.#considerTakingBack(this.#handOver))
     this.#rounds++
     this.#isProbing = false
   }
 
-  async #examine({ suspicious, outcome }: ScrapeSummary): Promise<void> {
+  /** Hands jobs over if a peer reaches some failing targets, this node then does not, and the peer does again. */
+  async #considerHandOver({ suspicious, outcome }: ScrapeSummary): Promise<void> {
     // Each peer gets each part of the targets in turn
     const parts = Math.ceil(suspicious.length / probesMax)
     const part = Math.floor(this.#rounds / Math.max(1, this.#peers.length)) % parts
@@ -110,7 +115,7 @@ export class ReachCheck {
     if (reached.length === 0) return
 
     // A target may have recovered since its scrape, or have failed since the peer's request
-    if ((await this.#reached(reached)).length > 0) return
+    if ((await this.#probeLocally(reached)).length > 0) return
     const { reached: targets } = await this.#askPeer(reached)
     if (targets.length === 0) return
 
@@ -122,9 +127,9 @@ export class ReachCheck {
     )
   }
 
-  async #tryReturning(handOver: HandOver): Promise<void> {
+  async #considerTakingBack(handOver: HandOver): Promise<void> {
     const { clock, logger } = this.#deps
-    const isReached = (await this.#reached(handOver.targets)).length > 0
+    const isReached = (await this.#probeLocally(handOver.targets)).length > 0
     handOver.successes = isReached ? handOver.successes + 1 : 0
     if (!isReached && (await this.#askPeer(handOver.targets)).reached.length > 0)
       handOver.confirmedMs = clock.monotonicMs()
@@ -142,7 +147,8 @@ export class ReachCheck {
     return summarizeScrapes(scrapes.lastScrapes(), currentNodes(membership.table), clock.nowMs())
   }
 
-  async #reached(targets: readonly number[]): Promise<number[]> {
+  /** Requests targets from this node, and returns the key hashes of those that respond. */
+  async #probeLocally(targets: readonly number[]): Promise<number[]> {
     const results = await Promise.all(targets.map((keyHash) => this.#deps.scrapes.probe(keyHash, this.#stopped)))
     return targets.filter((_, i) => results[i])
   }

@@ -18,18 +18,20 @@ export class RelabelledGroup {
   readonly #group: TargetGroup
   /** Empty on a standalone server. */
   readonly #shared: readonly SharedTarget[]
-  /** Positions in the group. Their labels are made when somebody asks for them. */
+  /** The positions in the group of the targets that relabelling has dropped. Their labels are computed on demand. */
   readonly #dropped: readonly number[]
   #own: readonly Target[]
   readonly problems: readonly string[]
-  /** In a hive: the targets that are another machine for each node. */
+  /** In a hive: the URLs of loopback targets, which lead to a different machine on each node. */
   readonly loopbackUrls: readonly string[]
   /** The assignment of work by which the targets were last divided; null if they have not been. */
   #assignment: number | null = null
 
+  /** @param isShared whether the nodes of a hive share the targets. */
   constructor(job: JobDependencies, group: TargetGroup, isShared: boolean) {
     this.#job = job
     this.#group = group
+
     const own: Target[] = []
     const shared: SharedTarget[] = []
     const dropped: number[] = []
@@ -42,6 +44,7 @@ export class RelabelledGroup {
         shared.push({ index, item: targetItem(job.options.jobName, found.target), target: found.target })
       else own.push(found.target)
     }
+
     this.#own = compact(own)
     this.#shared = compact(shared)
     this.#dropped = compact(dropped)
@@ -82,8 +85,8 @@ export class RelabelledGroup {
 
   /**
    * Finds this node's targets, unless it has done so for this assignment already.
-   * @param assignment a number that changes whenever `isOwn` may. @param handOver gets each target that this node may
-   * have scraped so far.
+   * @param assignment a number that changes whenever the results of `isOwn` may change.
+   * @param handOver is called for each target of another node that this node may have scraped so far.
    */
   divide(assignment: number, isOwn: (item: WorkItem) => boolean, handOver: (target: Target) => void): void {
     if (assignment === this.#assignment) return

@@ -36,6 +36,7 @@ export class RequestDispatcher {
   readonly #nextTurn: (task: () => void) => void
   readonly #waiting: WorkerRequest[] = []
   readonly tasks: WorkerTasks
+  /** Shared with the main thread, which cancels a request by setting the element at the request's `slot`. */
   readonly #cancelFlags: Int32Array
   readonly #handlers: Readonly<Record<string, RequestHandler<unknown, unknown> | undefined>>
 
@@ -56,13 +57,13 @@ export class RequestDispatcher {
   /** @param isBusy whether another request runs, further up the call stack. */
   take(request: WorkerRequest, isBusy: boolean): void {
     if (!isBusy && this.#waiting.length === 0) return this.#beginNow(request)
-    this.#waiting.splice(this.#placeOf(request), 0, request)
+    this.#waiting.splice(this.#queuePositionOf(request), 0, request)
     if (this.#waiting.length === 1) this.#nextTurn(this.#beginNext)
   }
 
   /**
-   * The port delivers messages in order. After a long request they are all taken at once, so that records and rules can
-   * pass the rest.
+   * Starts a request without queueing it. If it took long, all messages that have arrived meanwhile are fetched at
+   * once, so that records and the requests of rules can overtake the rest. The port would deliver them in order.
    */
   #beginNow(request: WorkerRequest): void {
     const { ports, setup, takeMessages } = this.#deps
@@ -71,8 +72,8 @@ export class RequestDispatcher {
     if (request.op !== closeWorker.name && ports.clock.monotonicMs() - startMs > setup.sliceMs) takeMessages()
   }
 
-  /** A rule's request passes all others, each of which may take long until its first pause. */
-  #placeOf({ reservation }: WorkerRequest): number {
+  /** Requests of rules go before all other requests, each of which may run for long until its first pause. */
+  #queuePositionOf({ reservation }: WorkerRequest): number {
     const { pool } = this.#deps.memory
     if (!pool.isOfRule(reservation)) return this.#waiting.length
     return this.#waiting.findLastIndex((other) => pool.isOfRule(other.reservation)) + 1
@@ -92,8 +93,9 @@ export class RequestDispatcher {
       send({ kind: 'answer', id: request.id, body: null })
       return
     }
+
     const context = this.#context(request)
-    const { found } = damage
+    const { found: damageBefore } = damage
     const end = (): void => {
       context.memory.close()
       // before the response, because the main thread then gives the request's memory to other queries
@@ -107,19 +109,21 @@ export class RequestDispatcher {
       end()
       this.#deps.hinted.noteDamage(thrown)
       // A read that has met new damage starts over. It then skips that damage, and its caller knows of the loss.
-      const isNewDamage = damage.note(thrown) && damage.found > found
+      const isNewDamage = damage.note(thrown) && damage.found > damageBefore
       if (isNewDamage && (request.op === operations.query.name || spansOf(request.op, request.body).length > 0))
         this.take(request, true)
       else this.#fail(request, thrown)
     }
+
     const isUrgent = memory.pool.isOfRule(request.reservation)
     try {
       const handler = this.#handlers[request.op]
       if (handler === undefined) throw new Error(`BUG: a storage worker has no operation ${request.op}`)
-      const given = handler(request.body, context)
-      if ('next' in given) this.tasks.run<WorkerResponse>(given, context.cancelled, done, failed, isUrgent)
-      else if (given instanceof Promise) given.then(done).catch(failed)
-      else done(given)
+      const result = handler(request.body, context)
+      // A handler returns a generator if it may pause, and otherwise a promise or the response itself
+      if ('next' in result) this.tasks.run<WorkerResponse>(result, context.cancelled, done, failed, isUrgent)
+      else if (result instanceof Promise) result.then(done).catch(failed)
+      else done(result)
     } catch (thrown) {
       failed(thrown)
     }
@@ -135,6 +139,7 @@ export class RequestDispatcher {
       memory: memory.open(reservation),
       cancelled: () => Atomics.load(flags, slot) !== 0,
       monotonicMs: () => ports.clock.monotonicMs(),
+      // `freeze` lets the handler fix its view of the data before records are applied
       pause(freeze) {
         if (!tasks.isSliceOver()) return false
         freeze()

@@ -1,6 +1,9 @@
 // The handlers of a storage worker's operations (../../src/storage/shared/operations.ts). A plain function sees one
 // consistent state, because records are applied only between requests. A generator pauses while records are applied, so
 // it must read the head through a view.
+//
+// In a request's context, `shards` is a mask with a 1 for each shard to read; null means all. `hinted` holds records
+// that writers have sent directly while the log is unavailable, in temporary heads that reads must include.
 import { TemporaryHead } from '../../src/storage/worker/hints/temporary-head.ts'
 import { ChunkStore } from '../../src/tsdb/head/chunk-store.ts'
 import { smallest } from '../../src/base/extremes.ts'
@@ -75,6 +78,10 @@ export function workerRequests(
   }
 }
 
+/**
+ * Saves all shards so that other workers can take them over, or returns why that is not possible now.
+ * @param isTrial only checks for such a reason.
+ */
 function saveForOthers(state: WorkerState, isTrial: boolean): HandedOver | string {
   const { shards, hinted, cuts, deletions, queried } = state
   // Hinted records are in no snapshot, and queries would lack them until the log is back
@@ -86,7 +93,15 @@ function saveForOthers(state: WorkerState, isTrial: boolean): HandedOver | strin
 }
 
 type SeriesOperation =
-  'labelNames' | 'labelValues' | 'series' | 'listed' | 'latest' | 'lastFloats' | 'samples' | 'chunks' | 'exemplars'
+  | 'labelNames'
+  | 'labelValues'
+  | 'series'
+  | 'listed'
+  | 'latest'
+  | 'lastFloats'
+  | 'samples'
+  | 'chunks'
+  | 'exemplars'
 
 /** Memory of a label value in the set and list that are made of it, in this thread and in the main thread. */
 const labelValueBytes = 150
@@ -95,6 +110,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
   const { head, blocks, hinted, pages, queried } = state
   const source = ({ shards }: RequestContext): SeriesSource => storedSeries(state, { shards })
   const compiled = ({ matchers }: SelectRequest): CompiledMatcher[][] => matchers.map(compileMatchers)
+
   const names = (request: SelectRequest): string[] => {
     const found = labelNames(head, compiled(request), request.startMs, request.endMs)
     for (const one of hinted.heads()) {
@@ -103,6 +119,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
     for (const name of blocks.labelNames(compiled(request), request.startMs, request.endMs)) found.add(name)
     return [...found].sort(compareText)
   }
+
   const values = (request: SelectRequest & { name: string }, memory: MemoryAccount): string[] => {
     const { name, startMs, endMs } = request
     const found = new Set<string>()
@@ -115,6 +132,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
     add(blocks.labelValues(name, compiled(request), startMs, endMs, reserveValues))
     return [...found].sort(compareText)
   }
+
   const series = (request: SelectRequest, memory: MemoryAccount): Labels[] => {
     const { startMs, endMs } = request
     const list = new SeriesList(memory, request.limit, request.isCheck)
@@ -127,12 +145,13 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
   }
   return {
     // the caller removes duplicates from the responses of several nodes, so these need not be limited to some shards
-    labelNames: (request) => ({ body: cut(names(request), request.limit) }),
-    labelValues: (request, { memory }) => ({ body: cut(values(request, memory), request.limit) }),
-    series: (request, { memory }) => ({ body: packLabels(cut(series(request, memory), request.limit)) }),
+    labelNames: (request) => ({ body: limited(names(request), request.limit) }),
+    labelValues: (request, { memory }) => ({ body: limited(values(request, memory), request.limit) }),
+    series: (request, { memory }) => ({ body: packLabels(limited(series(request, memory), request.limit)) }),
     listed: (request, { memory }) => {
       const { kind, limit } = request
       refuseLosses(affecting(state.manifests.losses, [request]))
+
       const written = new WrittenResponse(pages, () => memory.reserve(sharedPageBytes))
       const { out } = written
       let truncated: boolean
@@ -148,6 +167,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
         written.drop()
         throw thrown
       }
+
       const { data, transfer } = written.finish()
       const holds = kind === 'series' || request.matchers.length > 0 ? null : holdsFor(state, request)
       return { body: { data, truncated, warnings: [], infos: [], holds } satisfies ListResponse, transfer }
@@ -169,7 +189,8 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
   }
 }
 
-function cut<T>(list: T[], limit: number): T[] {
+/** Keeps one element more than the limit, so that the caller can tell that the list is truncated. 0 is no limit. */
+function limited<T>(list: T[], limit: number): T[] {
   return limit > 0 && list.length > limit + 1 ? list.slice(0, limit + 1) : list
 }
 
@@ -179,6 +200,7 @@ function cut<T>(list: T[], limit: number): T[] {
  */
 function holdsFor({ setup, head, blocks }: WorkerState, { startMs, endMs }: SelectRequest): Holds | null {
   if (head.minTime > endMs || head.maxTime < startMs || startMs > endMs) return null
+
   const stamp = Atomics.load(new Int32Array(setup.labelStamps), setup.worker)
   let startAfter = -Infinity
   let startUntil = head.maxTime
@@ -272,6 +294,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
         maxTime < (request?.idleBeforeMs ?? -Infinity) && (asked === null || asked[id] === 1)
       const uncut = [...shards.values()].filter(isIdle).flatMap(uncutSamples)
       const ledger = request?.withLedger === true && { ledger: state.manifests.ledger(asked) }
+
       const { shard: id = -1, offset = 0 } = request?.since ?? {}
       const shard = asked === null || asked[id] === 1 ? shards.get(id) : undefined
       const since = shard && { since: { oldestMs: shard.oldestSince(offset), ledger: shard.ledger() } }
@@ -343,6 +366,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       state.scrub.recheck()
       for (const shard of shards.keys()) deletions.retry(shard)
       compaction.start()
+
       const response: MaintainResponse = {
         blocks: blocks.inOrder().map((block) => ({ meta: block.meta, sizeBytes: blocks.sizeOf(block) })),
         heads: Array.from(shards.values(), (shard) => ({
@@ -388,6 +412,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
   }
 }
 
+/** Links a shard's files into a directory, from which another node copies the replica. */
 function linkShard(
   state: WorkerState,
   { shard, directory, withManifest }: RequestOf<Operations['linkShard']>,
@@ -408,6 +433,7 @@ function linkShard(
   return files
 }
 
+/** Narrows a shard to the series of a larger modulus. Returns whether the files of the child shard were created. */
 function split(state: WorkerState, { shard: id, modulus, child }: RequestOf<Operations['split']>): boolean {
   const { shards, blocks, hinted, ports, setup } = state
   assert(child === null || child === id + modulus / 2, `shard ${child} is not the child of ${id} at modulus ${modulus}`)
@@ -415,6 +441,7 @@ function split(state: WorkerState, { shard: id, modulus, child }: RequestOf<Oper
   if (shard === undefined) throw new PromhiveError('UNAVAILABLE', `cannot split shard ${id}: it has been dropped`)
   if (!saveNow(state, shard))
     throw new PromhiveError('UNAVAILABLE', `cannot split shard ${id}: its snapshot cannot be written`)
+
   const own = [...blocks.of(id)].filter(({ meta }) => !isForeign(meta))
   // A replica that replays a split from an older snapshot may have blocks that already lack the child's series.
   const hasChild = child !== null && own.every(({ meta }) => meta.shard!.generation < modulus)
@@ -425,6 +452,7 @@ function split(state: WorkerState, { shard: id, modulus, child }: RequestOf<Oper
       { shard: id, blocks: own, manifest: state.manifests.of(id), hive: setup.hive },
       child,
     )
+
   state.compaction.unsavedSplits.add(shard)
   narrowShard(shard, modulus)
   hinted.narrow(shard)
@@ -451,6 +479,7 @@ function sizeOf(head: Head, shards: Uint8Array): Pick<WorkerStatus, 'series' | '
   let chunks = 0
   for (const series of members) {
     if (head.openFrom(series) < Infinity) chunks++
+    // A link is the index of a chunk plus 1, and 0 ends the list
     for (let link = head.newestChunk[series]!; link !== 0; link = head.chunks.previous[link - 1]!) chunks++
   }
   return { series: members.length, chunks }

@@ -1,5 +1,8 @@
 // Manages the open shards of a storage worker: applies and acks their records, handles the main thread's other messages
 // about shards, and runs a state machine for each (machine.ts).
+//
+// `ToWorker` in src/storage/shared/worker-protocol.ts explains each message. To cut is to write the oldest time window
+// of the head as a block.
 import { assert } from '../../src/base/assert.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { HistogramMetric } from '../../src/base/metrics.ts'
@@ -81,15 +84,15 @@ export class WorkerShards {
 
   /** Writes a snapshot of a shard's current state, unless there is one; false if this fails. */
   save(shard: Shard): boolean {
-    return this.#saved(shard, this.#deps.snapshots.save(shard))
+    return this.#afterSnapshot(shard, this.#deps.snapshots.save(shard))
   }
 
   /** Writes a snapshot of a shard; false if this fails. */
   snapshot(shard: Shard): boolean {
-    return this.#saved(shard, this.#deps.snapshots.now(shard))
+    return this.#afterSnapshot(shard, this.#deps.snapshots.now(shard))
   }
 
-  #saved(shard: Shard, isSaved: boolean): boolean {
+  #afterSnapshot(shard: Shard, isSaved: boolean): boolean {
     // the snapshot in progress was cancelled
     this.#machines.get(shard.id)!.send({ type: 'snapshotEnded' })
     return isSaved
@@ -103,61 +106,61 @@ export class WorkerShards {
     }
   }
 
-  hear(given: ShardMessage): void {
+  hear(message: ShardMessage): void {
     const { snapshots, deletions, cuts, send } = this.#deps
-    switch (given.kind) {
+    switch (message.kind) {
       case 'records':
-        return this.#apply(given.records)
+        return this.#apply(message.records)
       case 'skip':
-        this.#startBehindBlocks(this.#of(given.shard))
-        this.#noteSkip(this.#of(given.shard))
-        this.#of(given.shard).skip(given.until, given.cause)
-        send({ kind: 'applied', offsets: Float64Array.of(given.shard, given.until, 0), refusals: null })
+        this.#startBehindBlocks(this.#shard(message.shard))
+        this.#recordSkipAsLoss(this.#shard(message.shard))
+        this.#shard(message.shard).skip(message.until, message.cause)
+        send({ kind: 'applied', offsets: Float64Array.of(message.shard, message.until, 0), refusals: null })
         return
       case 'regressed':
-        this.#of(given.shard).regress(given.last)
-        deletions.regress(given.shard, given.last)
-        snapshots.regressed(this.#of(given.shard), given.last)
+        this.#shard(message.shard).regress(message.last)
+        deletions.regress(message.shard, message.last)
+        snapshots.regressed(this.#shard(message.shard), message.last)
         return
       case 'replaced':
-        deletions.lose(given.shard, this.#of(given.shard).applied, given.first)
-        this.#of(given.shard).follow(given.first)
+        deletions.lose(message.shard, this.#shard(message.shard).applied, message.first)
+        this.#shard(message.shard).follow(message.first)
         // the new log lacks the records before `first`, so they must be saved in a snapshot now
-        snapshots.now(this.#of(given.shard))
-        this.#machines.get(given.shard)!.send({ type: 'snapshotEnded' })
-        send({ kind: 'applied', offsets: Float64Array.of(given.shard, given.first - 1, 0), refusals: null })
+        snapshots.now(this.#shard(message.shard))
+        this.#machines.get(message.shard)!.send({ type: 'snapshotEnded' })
+        send({ kind: 'applied', offsets: Float64Array.of(message.shard, message.first - 1, 0), refusals: null })
         return
       case 'trimmed':
-        return this.#of(given.shard).decisions?.trim(given.first)
+        return this.#shard(message.shard).decisions?.trim(message.first)
       case 'caughtUp':
-        this.#startBehindBlocks(this.#of(given.shard))
-        this.#caughtUp.add(given.shard)
-        this.#of(given.shard).recent = this.#deps.recent
-        this.#machines.get(given.shard)!.send({ type: 'caughtUp' })
+        this.#startBehindBlocks(this.#shard(message.shard))
+        this.#caughtUp.add(message.shard)
+        this.#shard(message.shard).recent = this.#deps.recent
+        this.#machines.get(message.shard)!.send({ type: 'caughtUp' })
         // a replay cuts windows only if the head grows too large, so that blocks rarely contain samples that later
         // records delete
-        if (cuts.canCut(this.#of(given.shard))) this.#machines.get(given.shard)!.send({ type: 'windowPassed' })
+        if (cuts.canCut(this.#shard(message.shard))) this.#machines.get(message.shard)!.send({ type: 'windowPassed' })
         return
       case 'adopt':
-        this.#start(this.#deps.load(given.shard, given.modulus))
+        this.#start(this.#deps.load(message.shard, message.modulus))
         this.#deps.blocks.reload()
         return
       case 'abandon':
-        return this.#abandon(given.shard, given.keepsBlocks)
+        return this.#abandon(message.shard, message.keepsBlocks)
       case 'foreignDeletions':
-        return this.#deps.damage.deleteInForeign(given.deletions)
+        return this.#deps.damage.deleteInForeign(message.deletions)
     }
   }
 
-  #of(id: number): Shard {
+  #shard(id: number): Shard {
     return this.#deps.shards.get(id)!
   }
 
   /**
-   * The lost records may have had any sample that the shard would accept, up to now. A hive accounts for them in its
-   * table.
+   * Notes in the manifest that the shard may lack samples: the skipped records may have had any sample that it would
+   * accept, up to now. A hive accounts for lost records in its table instead.
    */
-  #noteSkip({ id, minValidMs, maxTime }: Shard): void {
+  #recordSkipAsLoss({ id, minValidMs, maxTime }: Shard): void {
     const { setup, clock, manifests } = this.#deps
     if (setup.hive !== undefined || setup.forgetsChunks === true) return
     const span = { startMs: minValidMs, endMs: Math.ceil(Math.max(maxTime, clock.nowMs())) }
@@ -175,17 +178,19 @@ export class WorkerShards {
     const { id } = shard
     snapshots.opened(id, shard.applied)
     this.#deps.hinted.load(shard)
+
     const lateSeconds = late.labels()
     shard.ingester.onLate = (behindMs) => lateSeconds.observe(behindMs / 1000)
     shard.ledger = () => this.#deps.manifests.of(id).ledger
-    shard.onDeletions = (offset, given) => {
-      deletions.apply(id, offset, given, shard.minValidMs)
-      this.#deps.hinted.delete(id, given)
+    shard.onDeletions = (offset, deleted) => {
+      deletions.apply(id, offset, deleted, shard.minValidMs)
+      this.#deps.hinted.delete(id, deleted)
     }
-    const onlyThis = new Uint8Array(id + 1).fill(1, id)
-    shard.blocks = () => blocks.parts(onlyThis)
+    const shardMask = new Uint8Array(id + 1).fill(1, id)
+    shard.blocks = () => blocks.parts(shardMask)
     shard.beforeRewind = () => cuts.abandon(id)
     shard.onCutStaleSeries = (offset) => cuts.startStaleCut(shard, offset, !this.#caughtUp.has(id))
+
     const machine = runtime.start({
       id: `shard ${id}`,
       kind: 'storage-shard',
@@ -207,6 +212,7 @@ export class WorkerShards {
     this.#machines.set(id, machine)
   }
 
+  /** Drops a shard and deletes its files. */
   #abandon(id: number, keepsBlocks: boolean): void {
     const { shards, setup, disk, blocks, cuts, deletions, schedule, hinted, send } = this.#deps
     this.#machines.get(id)!.send({ type: 'abandon' })
@@ -217,8 +223,8 @@ export class WorkerShards {
     this.#machines.delete(id)
     schedule.closed(id)
     hinted.forget(id)
-    this.#of(id).abandon()
-    this.#of(id).head.chunks.forget(id)
+    this.#shard(id).abandon()
+    this.#shard(id).head.chunks.forget(id)
     shards.delete(id)
     blocks.reload()
     this.#caughtUp.delete(id)
@@ -226,31 +232,38 @@ export class WorkerShards {
     send({ kind: 'abandoned', shard: id })
   }
 
-  /** Applies records in order. */
+  /**
+   * Applies records in order, and acks them in one message. Its `offsets` have a triple of shard, offset and publisher
+   * for each record. Rejected samples (refusals) are keyed by the index at which the record's triple starts.
+   */
   #apply(records: readonly WorkerRecord[]): void {
     const { schedule, hinted, cuts, send } = this.#deps
     const offsets = new Float64Array(records.length * 3)
     const recordBytes = records.reduce((total, { bytes }) => total + bytes.length, 0)
-    let refused: Map<number, Uint32Array> | null = null
+    let refusalsByAck: Map<number, Uint32Array> | null = null
     const counts = new Float64Array(countsLength)
     const refusals: number[] = []
     const areStored: boolean[] = []
+
     records.forEach((record, i) => {
-      const shard = this.#of(record.shard)
+      const shard = this.#shard(record.shard)
       assert(record.offset === shard.applied + 1, `shard ${shard.id}: record ${record.offset} follows ${shard.applied}`)
+
       refusals.length = 0
-      const before = sum(counts)
-      const created = shard.head.seriesCreated
+      const samplesBefore = sampleCount(counts)
+      const createdBefore = shard.head.seriesCreated
       const { histogramsAppended, replicaDuplicates } = shard.ingester
       areStored[i] = shard.apply(record.offset, record.publisher, record.sequence, record.bytes, counts, refusals)
       this.counters.histogramsAppended += shard.ingester.histogramsAppended - histogramsAppended
       this.counters.replicaDuplicates += shard.ingester.replicaDuplicates - replicaDuplicates
-      schedule.applied(record.shard, sum(counts) - before, shard.head.seriesCreated - created)
+      schedule.applied(record.shard, sampleCount(counts) - samplesBefore, shard.head.seriesCreated - createdBefore)
       hinted.applied(shard)
+
       offsets[i * 3] = record.shard
       offsets[i * 3 + 1] = record.offset
       offsets[i * 3 + 2] = record.publisher
-      if (refusals.length > 0) (refused ??= new Map()).set(i * 3, Uint32Array.from(refusals))
+      if (refusals.length > 0) (refusalsByAck ??= new Map()).set(i * 3, Uint32Array.from(refusals))
+
       if (cuts.canCut(shard)) {
         this.#machines.get(record.shard)!.send({ type: 'windowPassed' })
         cuts.catchUp(shard)
@@ -259,12 +272,13 @@ export class WorkerShards {
       if (shard.limiter.hasManyUnused && !this.#deps.deletions.areAhead(shard.id, shard.applied))
         cuts.removeUnused(shard, !this.#caughtUp.has(shard.id), [...this.#deps.shards.values()])
     })
+
     for (let i = 0; i < countsLength; i++) this.counters.totals[i]! += counts[i]!
     const { head } = this.#deps
     send({
       kind: 'applied',
       offsets,
-      refusals: refused,
+      refusals: refusalsByAck,
       areStored,
       headBytes: headBytes(head),
       series: head.live,
@@ -274,7 +288,7 @@ export class WorkerShards {
 }
 
 /** The number of all samples, accepted or rejected. */
-function sum(counts: Float64Array): number {
+function sampleCount(counts: Float64Array): number {
   let samples = 0
   for (let i = 0; i < counts.length; i++) samples += counts[i]!
   return samples

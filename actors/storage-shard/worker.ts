@@ -49,50 +49,54 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     if (!hasFailed) port.send(message, transfer)
   }
   const log = workerLogger(send, { worker: setup.worker })
+
+  // The main thread may reuse a response with label names or values until this worker's stamp changes
   const labelStamps = new Int32Array(setup.labelStamps)
   const onChange = (): void => void Atomics.add(labelStamps, setup.worker, 1)
   const onLosses = (losses: readonly Loss[]): void => {
     onChange()
     send({ kind: 'losses', losses })
   }
+
   const manifests = new Manifests({ disk, setup, log, onLosses })
   const head = openHead(setup, ports, log, manifests)
   const { chunks } = head
   const exemplars = new ExemplarRing(setup.exemplarsMax)
   const shards = new Map<number, Shard>()
   const schedule = new SnapshotSchedule(clock, { tailUs: setup.snapshotTailUs, quietMs: setup.snapshotQuietMs }, (id) =>
-    open.grew(id),
+    openShards.grew(id),
   )
   const loader = new ShardLoader({ disk, setup, log, head, exemplars, shards, manifests, schedule, send })
   loader.loadFirst()
 
   head.onLabels = onChange
   const jobs = new WorkerJobs(clock, setup.sliceMs)
-  const ofBlocks = { disk, clock, jobs, setup, log, metrics: new BlockMetrics() }
+  const commonDeps = { disk, clock, jobs, setup, log, metrics: new BlockMetrics() }
   const hinted: HintedRecords = new HintedRecords({
-    ...ofBlocks,
+    ...commonDeps,
     shards,
     openBlock: (path) => blocks.openTemporary(path),
   })
   const onReload = (): void => damage.reconcile()
-  const blocks = new WorkerBlocks({ ...ofBlocks, views: head.views, shards, manifests, hinted, onChange, onReload })
-  const damage: BlockDamage = new BlockDamage({ ...ofBlocks, shards, blocks, manifests })
-  const scrub = new Scrub({ ...ofBlocks, shards, blocks, damage, manifests })
+  const blocks = new WorkerBlocks({ ...commonDeps, views: head.views, shards, manifests, hinted, onChange, onReload })
+  const damage: BlockDamage = new BlockDamage({ ...commonDeps, shards, blocks, manifests })
+  const scrub = new Scrub({ ...commonDeps, shards, blocks, damage, manifests })
   blocks.reload()
+
   const hasCutsAhead = (id: number, closedMs: number): boolean => awaitsCut(shards.get(id)!, closedMs)
   const passOn: BlockDeletionsDependencies['passOn'] = (given) => send({ kind: 'foreignDeletions', deletions: given })
   const isInHive = setup.hive !== undefined
-  const deletions = new BlockDeletions({ ...ofBlocks, isInHive, blocks, manifests, damage, passOn, hasCutsAhead })
+  const deletions = new BlockDeletions({ ...commonDeps, isInHive, blocks, manifests, damage, passOn, hasCutsAhead })
   const compaction = new BlockCompaction({
-    ...ofBlocks,
+    ...commonDeps,
     blocks,
     deletions,
     damage,
-    isReplaying: () => open.isReplaying,
+    isReplaying: () => openShards.isReplaying,
   })
-  const cuts = new HeadCuts({ ...ofBlocks, blocks, deletions, onCut: () => compaction.start() })
+  const cuts = new HeadCuts({ ...commonDeps, blocks, deletions, onCut: () => compaction.start() })
   const snapshots = new WorkerSnapshots({
-    ...ofBlocks,
+    ...commonDeps,
     dataDirectory: setup.dataDirectory,
     chunks,
     deletions,
@@ -103,8 +107,8 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
 
   const metrics = new MetricsRegistry()
   const recent = new RecentSamples(head, clock, setup.hive !== undefined)
-  const open = new WorkerShards({
-    ...ofBlocks,
+  const openShards = new WorkerShards({
+    ...commonDeps,
     head,
     shards,
     load: (id, modulus) => loader.add(id, modulus),
@@ -142,11 +146,12 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     manifests,
     damage,
     scrub,
-    counters: open.counters,
-    save: (shard) => open.save(shard),
-    snapshot: (shard) => open.snapshot(shard),
+    counters: openShards.counters,
+    save: (shard) => openShards.save(shard),
+    snapshot: (shard) => openShards.snapshot(shard),
     families: () => [...headFamilies(chunks, loader.snapshotsDamaged, snapshots), ...metrics.families()],
   }
+
   const stopBackgroundWork = (): void => [jobs, scrub, schedule].forEach((part) => part.stop())
   const dispatcher = new RequestDispatcher({
     handlers: workerRequests(state),
@@ -167,12 +172,13 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     close: (isSaved) => {
       stopBackgroundWork()
       dispatcher.tasks.stop()
-      open.close(isSaved)
+      openShards.close(isSaved)
       hinted.close()
       blocks.close()
       chunks.close()
     },
   })
+
   /**
    * Ends the worker after a message was only partly handled, which may leave a shard without its blocks or without part
    * of a record. The exception alone would not end it, because the paused request further up the call stack catches it.
@@ -185,12 +191,14 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     })
     throw thrown
   }
+
+  /** @param isBusy whether a request runs further up the call stack. */
   const hear = (message: ToWorker, isBusy: boolean): void => {
     if (hasFailed) return
     if (message.kind === 'records') head.views.advance()
     queryPool.setHeadBytes(setup.worker, headBytes(head))
     if (message.kind === 'request') dispatcher.take(message, isBusy)
-    else open.hear(message)
+    else openShards.hear(message)
   }
   port.onMessage((message) => hear(message as ToWorker, false))
 }
