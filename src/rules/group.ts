@@ -1,5 +1,8 @@
 // Evaluates one rule group: takes each rule's result from group-queries.ts, passes it to group-alerts.ts if the rule
 // alerts, and queues its samples in group-writes.ts. Also ends the series of rules that were removed.
+//
+// A slot is the scheduled time of an evaluation. To end a series is to write its staleness marker. A rule's record
+// (records.ts) is its stored state, from which the rule continues after a restart or on another node.
 import { appendAll } from '../base/append-all.ts'
 import { PromhiveError, messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
@@ -36,11 +39,19 @@ const lateMsMax = 600_000
 /** One evaluation of a group. `samples` counts those of its rules. */
 type Evaluation = Readonly<{
   slotMs: number
+  /** The time of the queries and of the written samples: the slot minus the query offset. */
   sampleMs: number
   queries: GroupQueries
   spans: Map<Rule, Span | null>
 }> & { samples: number }
-type RuleResult = Readonly<{ samples: RuleSamples; lacks: QueryVector['lacks']; input: IncompleteInput | null }>
+
+type RuleResult = Readonly<{
+  samples: RuleSamples
+  /** Why the result may lack series; undefined if it is complete. */
+  lacks: QueryVector['lacks']
+  /** A recorded metric that the rule reads and that has missing samples; null if there is none. */
+  input: IncompleteInput | null
+}>
 
 /**
  * The rules of one group with their state. `evaluate` runs one slot; the actor that owns this object decides when.
@@ -51,7 +62,10 @@ export class GroupState {
   readonly options: RuleGroup
   readonly intervalMs: number
   readonly key: string
-  /** See GroupWork in actors/rule-group/machine.ts. */
+  /**
+   * Whether an evaluation since the last call of `lastSlot` was quick or could not read samples. If so, a late group is
+   * not simply too slow, and its actor may evaluate the missed slots.
+   */
   canCatchUp = false
   readonly #environment: RuleEnvironment
   readonly #rules: readonly Rule[]
@@ -60,6 +74,7 @@ export class GroupState {
   readonly #warmUp: GroupWarmUp
   readonly #alerts: GroupAlerts
   readonly #logger: Logger
+  /** Series of removed rules that still need their staleness markers. */
   #stale: WrittenSeries[] = []
   #evaluationMs = 0
   #lastEvaluationMs = 0
@@ -144,15 +159,13 @@ export class GroupState {
       .set(this.#rules.reduce((sum, rule) => sum + rule.evaluationMs, 0) / 1000)
   }
 
-  /**
-   * Gives the rules their alerts. Every evaluation does so too, because another node may have written a record since.
-   */
+  /** Restores alerts from the records. Every evaluation does so too, because another node may have written one. */
   load(): void {
     this.#clockLeadMs ??= this.#environment.nowMs() - this.#environment.monotonicMs()
     this.#records.load()
   }
 
-  /** See GroupAlerts. */
+  /** Resends alerts that would expire while evaluations are late. */
   sendExpiring(): void {
     this.#alerts.sendExpiring()
   }
@@ -171,6 +184,7 @@ export class GroupState {
     }
   }
 
+  /** Counts skipped slots in the metrics. */
   missed(iterations: number): void {
     const { metrics } = this.#environment
     metrics.iterationsMissed.labels(this.key).inc(iterations)
@@ -210,7 +224,10 @@ export class GroupState {
     return done === this.#rules.length ? evaluation.samples : null
   }
 
-  /** Resolves when the rule's write is queued. The rule gets its health when that has ended. Never rejects. */
+  /**
+   * Resolves when the rule's write is queued. The rule's health is set when the write has ended. Never rejects.
+   * @param batchedMs time already spent on the rule's query in a batch.
+   */
   async #evaluateRule(rule: Rule, evaluation: Evaluation, batchedMs: number): Promise<void> {
     const { metrics, nowMs, monotonicMs } = this.#environment
     const { slotMs } = evaluation
@@ -242,6 +259,7 @@ export class GroupState {
     await this.#writes.add({ rule, hasHistograms: histograms !== null, run })
   }
 
+  /** Marks the series of a recording rule as incomplete for the rules that read them (recorded-inputs.ts). */
   #noteUnwritten(rule: Rule, { sampleMs }: Evaluation): void {
     if (rule.alerting === null)
       rule.incompleteUntilMs = afterMissingSample(rule, sampleMs, this.#environment.lookbackMs ?? 0)
@@ -283,6 +301,8 @@ export class GroupState {
     const { alerting } = rule
     const result = await queries.take(rule)
     const input = incompleteInput(rule, this.options, store?.records.incompleteAt(sampleMs) ?? [], features)
+
+    // A doubt is a reason to distrust a successful query. Its result then counts as empty and incomplete
     const doubt = alerting === null ? null : await this.#alerts.doubtOf(rule, slotMs)
     const vector = doubt === null ? result : { ...noResult, lacks: [doubt] }
 
@@ -311,6 +331,7 @@ export class GroupState {
     const { refused } = await rule.written.write(samples, sampleMs, appender, isLate ? lateMsMax : 0)
     if (rule.alerting === null) rule.incompleteUntilMs = input?.untilMs ?? 0
 
+    // While the group moves between nodes, the other node may have written these samples first, which is no failure
     const { message, isFailure } = limitProblems(rule, isMoving?.(this.options) === true ? '' : refused)
     rule.health = isFailure ? 'err' : 'ok'
     rule.lastError = message
@@ -322,7 +343,10 @@ export class GroupState {
     if (rule.left.size > 0) await this.#endLeftSeries(rule, slotMs, sampleMs).catch(() => {})
   }
 
-  /** Does nothing until the rule has had a complete result. Rejects as the storage does. */
+  /**
+   * Ends the series that an earlier process or owner has left open, and that the rule no longer returns. To be called
+   * only after a complete result. Rejects as the storage does.
+   */
   async #endLeftSeries(rule: Rule, slotMs: number, sampleMs: number): Promise<void> {
     const { selectLast: select, appender } = this.#environment
     const left = rule.left.difference(new Set(rule.written.hashes()))
@@ -330,9 +354,11 @@ export class GroupState {
     // marker
     if (slotMs > rule.loadedMs) rule.left = left
     if (left.size === 0 || this.#stopped) return
+
     // An alerting rule goes on writing the series of unknown alerts, but a recording rule may lack some during a
     // warm-up
     if (rule.alerting === null && this.#warmUp.at(slotMs) !== null) return
+
     const later = await endLeftSeries(rule, left, {
       sampleMs,
       intervalMs: this.intervalMs,
@@ -368,7 +394,7 @@ export class GroupState {
     return (1000 * this.#rules.reduce((sum, { cost }) => sum + Math.sqrt(cost), 0)) / this.intervalMs
   }
 
-  /** See GroupWarmUp. */
+  /** Whether the group must run now, because a downtime has left its last slot without samples. */
   hasMissed(lastSlotMs: number): Promise<boolean> {
     return this.#warmUp.hasMissed(lastSlotMs, this.#abort.signal)
   }

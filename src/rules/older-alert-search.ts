@@ -1,5 +1,6 @@
 // Finds the alerts that a group had under an earlier program, such as Prometheus or an older release, which has left no
 // records. older-records.ts derives one rule's record; this file decides which rules need that, and when to try again.
+// A record is the stored state of a rule, with its alerts (records.ts).
 import { PromhiveError, messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import type { AlertEvaluation } from './alerting-rule.ts'
@@ -27,9 +28,9 @@ export class OlderAlertSearch {
   readonly #group: SearchedGroup
   readonly #environment: RuleEnvironment
   /** The time of the first search for such alerts. Later samples are this group's own. */
-  #searchedMs: number | null = null
-  /** The rules for which that search is over. */
-  readonly #searched = new Set<Rule>()
+  #firstSearchMs: number | null = null
+  /** The rules that need no further search. */
+  readonly #finishedRules = new Set<Rule>()
 
   /** @param mayHaveRun whether an earlier program may have evaluated the group. */
   constructor(group: SearchedGroup, mayHaveRun: boolean, environment: RuleEnvironment) {
@@ -39,7 +40,7 @@ export class OlderAlertSearch {
   }
 
   isOverFor(rule: Rule): boolean {
-    return !this.isPending || this.#searched.has(rule)
+    return !this.isPending || this.#finishedRules.has(rule)
   }
 
   /** Gives alerts to the rules without a current record. Stays pending until all samples can be read. Never rejects. */
@@ -48,38 +49,43 @@ export class OlderAlertSearch {
     const { store, ownAlertmanager, metrics, nowMs, monotonicMs } = this.#environment
     const started = monotonicMs()
 
-    if (this.#searchedMs === null)
-      for (const rule of rules) if (rule.alerting === null || !(await this.#lacksRecord(rule))) this.#searched.add(rule)
-    this.#searchedMs ??= nowMs()
+    // The first run excludes recording rules, and rules with a current record
+    if (this.#firstSearchMs === null)
+      for (const rule of rules)
+        if (rule.alerting === null || !(await this.#lacksRecord(rule))) this.#finishedRules.add(rule)
+    this.#firstSearchMs ??= nowMs()
 
     for (const rule of rules) {
-      if (this.#searched.has(rule) || isStopped()) continue
+      if (this.#finishedRules.has(rule) || isStopped()) continue
       const stored = ownAlertmanager?.firing(nameOf(rule)) ?? []
       try {
-        const record = await olderRecord(rule, evaluationOf(rule, this.#searchedMs), stored, this.#environment)
+        const record = await olderRecord(rule, evaluationOf(rule, this.#firstSearchMs), stored, this.#environment)
         if (record.slotMs > -Infinity) store?.noteEarlierWork(record.slotMs)
         records.apply(rule, record)
-        if (record.isComplete) this.#searched.add(rule)
+        if (record.isComplete) this.#finishedRules.add(rule)
       } catch (thrown) {
+        // The next run tries this rule again
         if (thrown instanceof PromhiveError && ['UNAVAILABLE', 'QUERY_CANCELED'].includes(thrown.code)) continue
         logger.error({ alertname: rule.options.name, err: messageOf(thrown) }, "Failed to restore 'for' state")
-        this.#searched.add(rule)
+        this.#finishedRules.add(rule)
       }
     }
 
-    this.isPending = this.#searched.size < rules.length
+    this.isPending = this.#finishedRules.size < rules.length
     metrics.groupLastRestoreDuration.labels(key).set((monotonicMs() - started) / 1000)
   }
 
   /**
-   * A record is outdated if the rule has written samples in what the store takes for a downtime: an older release has
-   * run meanwhile, or the file could not be written. The rule then forgets its alerts.
+   * Whether the rule's record is missing or outdated. It is outdated if the rule has written samples during the last
+   * recorded downtime: an older release has run meanwhile, or the file of records could not be written. In that case,
+   * this also clears the rule's alerts.
    */
   async #lacksRecord(rule: Rule): Promise<boolean> {
     const { records, signal } = this.#group
     if (!records.has(rule)) return true
 
     const { store, selectLast, nowMs } = this.#environment
+    // The last downtime, or an empty range if there was none
     const [startMs, endMs] = store!.unrecorded() ?? [Infinity, 0]
     if (startMs >= Math.min(endMs, nowMs()) || rule.alerting!.slotMs >= startMs) return false
 

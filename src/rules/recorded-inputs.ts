@@ -1,6 +1,8 @@
-// A recording rule writes nothing while its samples cannot be read. A query of its series then looks complete, but is
-// not. So the rule's record says until when its series are incomplete, and the rules that read them look that up, on
-// whichever node they run. Their alerts then cannot end. New ones begin as always, because another part of the
+// Keeps alerts from resolving only because a recording rule that they read has failed.
+//
+// A recording rule writes nothing while its input cannot be read. A query of its series then looks complete, but is
+// not. So the rule's record (its stored state, which all nodes have) says until when its series are incomplete. Until
+// then, the rules that read these series resolve no alerts. New alerts begin as always, because another part of the
 // expression may show a real outage.
 import type { RecordEntry } from '../../protocols/bus/rule-records.ts'
 import { labelsEqual, labelValue, metricNameLabel, type Labels } from '../model/labels.ts'
@@ -11,6 +13,7 @@ import type { RuleGroup } from './options.ts'
 import { identityOf, parseIdentity } from './records.ts'
 import type { Rule } from './rule-state.ts'
 
+/** A recorded metric that lacks samples in queries before `untilMs`. */
 export type IncompleteInput = Readonly<{ metric: string; untilMs: number }>
 
 /** A rule that keeps failing extends the time in steps of this length, because each step rewrites its record. */
@@ -25,12 +28,12 @@ export function afterMissingSample({ incompleteUntilMs }: Rule, sampleMs: number
   return incompleteUntilMs >= neededMs ? incompleteUntilMs : neededMs + stepMs
 }
 
-/** Only rules that were evaluated during a failure are parsed again. */
+/** A cache that is filled only while some recording rule is incomplete. */
 const knownSelectors = new WeakMap<Rule, readonly (readonly CompiledMatcher[])[]>()
 
 /**
- * Of the recording rules with these records, the one that `rule` reads and that stays incomplete longest; null if it
- * reads none.
+ * Finds the incomplete metric that `rule` reads, or of several the one that stays incomplete longest; null if none.
+ * @param incomplete the records of the recording rules whose series are incomplete.
  */
 export function incompleteInput(
   rule: Rule,
@@ -39,14 +42,17 @@ export function incompleteInput(
   features: PromqlFeatures,
 ): IncompleteInput | null {
   if (incomplete.length === 0) return null
+
   const selectors = knownSelectors.get(rule) ?? selectorsByName(rule.query, features)
   knownSelectors.set(rule, selectors)
-  const own = identityOf(group, rule.options)
+
+  const ownIdentity = identityOf(group, rule.options)
   let found: IncompleteInput | null = null
   for (const entry of incomplete) {
     const { owner, name, labels } = parseIdentity(entry)
-    // A tenant's rule must not hold anybody else's alerts
-    if (entry.identity === own || (owner.length > 0 && !labelsEqual(owner, group.owner ?? []))) continue
+    // A tenant's failing rule must not keep the alerts of other owners from resolving
+    if (entry.identity === ownIdentity || (owner.length > 0 && !labelsEqual(owner, group.owner ?? []))) continue
+
     const untilMs = entry.incompleteUntilMs!
     if (untilMs > (found?.untilMs ?? 0) && selectors.some((one) => maySelect(one, name, labels)))
       found = { metric: name, untilMs }
@@ -61,7 +67,10 @@ function selectorsByName(query: string, features: PromqlFeatures): (readonly Com
     .map(({ matchers }) => compileMatchers(matchers))
 }
 
-/** @param labels those that the rule gives all its series. */
+/**
+ * Whether a selector may match a recording rule's series. Labels that the rule does not set may have any value.
+ * @param labels the labels that the rule gives all its series.
+ */
 function maySelect(selector: readonly CompiledMatcher[], metric: string, labels: Labels): boolean {
   return selector.every((matcher) => {
     const value = matcher.name === metricNameLabel ? metric : labelValue(labels, matcher.name)

@@ -1,10 +1,15 @@
-// The records of all rules, also of those that other nodes of a hive evaluate. A record is the only way in which a rule
-// gets its alerts back, after a restart, a reload, a move or a restore.
+// Holds the records of all rules, including those that other nodes of a hive evaluate. A record is the stored state of
+// a rule, and the only way in which it gets its alerts back after a restart, a reload, a move or a restore.
 //
-// A record belongs to the rule with its tenant, name and labels. Expression, file and group only break ties, so a rule
-// keeps its alerts when it is edited or moved. The node that evaluates a rule writes its record. If two nodes do, the
-// higher version wins here, and the rule merges that one into its own alerts. The writer of the losing version adds its
-// firing alerts to the winner (lost-alerts.ts).
+//   identity   a rule's tenant, kind, name and labels. Rules with the same identity are namesakes
+//   place      its file, its group, and its position among the namesakes in that group
+//   address    its identity, its place, and the hash of its expression
+//   entry      a packed record with an address, an id that is unique among namesakes, and a version, which is a time
+//
+// Records are matched to rules by identity. Expression and place only break ties, so a rule keeps its alerts when it is
+// edited or moved. The node that evaluates a rule writes its record. If two nodes do, the higher version wins, and the
+// rule merges the winner into its own alerts. The writer of the losing version adds its firing alerts to the winner
+// (lost-alerts.ts).
 import {
   packRecord,
   unpackRecord,
@@ -36,6 +41,7 @@ type Namesakes = {
   rules: RuleAddress[]
   /** The places of the rules in the previous configuration. */
   formerPlaces: ReadonlySet<string>
+  /** By id. */
   readonly entries: Map<number, RecordEntry>
   /** The id of each rule's record, by place; null if it must be determined again. */
   ids: Map<string, number> | null
@@ -78,6 +84,7 @@ export function addressesOf(group: RuleGroup, name: string): readonly RuleAddres
 export function* addressSteps(group: RuleGroup, name: string): Steps<readonly RuleAddress[]> {
   const known = knownAddresses.get(group)
   if (known?.name === name) return known.addresses
+
   const counts = new Map<string, number>()
   const addresses: RuleAddress[] = []
   for (const rule of group.rules) {
@@ -94,9 +101,7 @@ export function* addressSteps(group: RuleGroup, name: string): Steps<readonly Ru
 export class RuleRecords {
   readonly #deps: RecordsDependencies
   readonly #byIdentity = new Map<string, Namesakes>()
-  /**
-   * Entries that this node has written beside older nodes. They are published when the last of those has been upgraded.
-   */
+  /** Entries written while the hive has nodes of an older release. They are published after the upgrade. */
   readonly #unpublished = new Set<RecordEntry>()
   /** Entries with firing alerts that this process has written. */
   readonly #ownFiring = new WeakSet<RecordEntry>()
@@ -111,7 +116,7 @@ export class RuleRecords {
 
   /** Sets the rules of all groups, including those of other nodes. */
   configure(rules: readonly RuleAddress[]): void {
-    const before = this.#used()
+    const usedBefore = this.#used()
     for (const namesakes of this.#byIdentity.values())
       Object.assign(namesakes, {
         formerPlaces: new Set(namesakes.rules.map(({ place }) => place)),
@@ -120,13 +125,18 @@ export class RuleRecords {
       })
     for (const rule of rules) this.#namesakes(rule).rules.push(rule)
     const used = this.#used()
+
     // A group writes its records once more when it stops, so each is looked up again
-    const stored = ({ identity, id }: RecordEntry): RecordEntry[] =>
+    const currentEntry = ({ identity, id }: RecordEntry): RecordEntry[] =>
       [this.#byIdentity.get(identity)?.entries.get(id) ?? []].flat()
-    const removed = new Set([...before, ...this.#removed].flatMap(stored)).difference(used)
+    const removed = new Set([...usedBefore, ...this.#removed].flatMap(currentEntry)).difference(used)
+
     let bytes = 0
-    for (const entry of removed) if ((bytes += entry.body.length) > removedBytesMax) this.#delete(entry)
-    this.#removed = [...removed].flatMap(stored)
+    for (const entry of removed) {
+      bytes += entry.body.length
+      if (bytes > removedBytesMax) this.#delete(entry)
+    }
+    this.#removed = [...removed].flatMap(currentEntry)
   }
 
   /** The records of the configured rules. */
@@ -153,7 +163,10 @@ export class RuleRecords {
     return this.#byIdentity.values().some(({ rules }) => rules.length > 0)
   }
 
-  /** @param id of the rule's record, if it knows that already. */
+  /**
+   * The rule's entry; undefined if there is none, or if a node of an older release may have made it outdated.
+   * @param id the id of the rule's record; null to find the record by the rule's address.
+   */
   find(rule: RuleAddress, id: number | null): RecordEntry | undefined {
     const namesakes = this.#namesakes(rule)
     const entry = namesakes.entries.get(id ?? this.#ids(namesakes).get(rule.place) ?? NaN)
@@ -171,12 +184,14 @@ export class RuleRecords {
   write(rule: RuleAddress, id: number | null, record: RuleRecord, incompleteUntilMs = 0): RecordEntry {
     const namesakes = this.#namesakes(rule)
     id ??= this.#newId(namesakes, rule)
+
     let body = packRecord(record)
     if (body.length > annotatedBytesMax)
       body = packRecord({
         ...record,
         alerts: record.alerts.map((alert) => ({ ...alert, annotations: [], replaced: undefined })),
       })
+
     const version = Math.max(record.slotMs, (namesakes.entries.get(id)?.version ?? 0) + 1)
     const entry: RecordEntry = {
       kind: 'record',
@@ -186,6 +201,7 @@ export class RuleRecords {
       body,
       ...(incompleteUntilMs > 0 && { incompleteUntilMs }),
     }
+
     this.#put(namesakes, entry)
     if (record.alerts.some(({ state }) => state === 'firing')) this.#ownFiring.add(entry)
     if (this.#deps.hasOlderNodes()) this.#unpublished.add(entry)
@@ -203,8 +219,10 @@ export class RuleRecords {
   merge(entry: RecordEntry): boolean {
     const namesakes = this.#namesakes(entry)
     const known = namesakes.entries.get(entry.id)
+    // With equal versions, the bytes decide, so that all nodes choose the same entry
     if (known !== undefined && (entry.version - known.version || Buffer.compare(entry.body, known.body)) <= 0)
       return false
+
     if (known?.place !== entry.place || known.exprHash !== entry.exprHash) namesakes.ids = null
     this.#put(namesakes, entry)
     if (known !== undefined && this.#ownFiring.has(known)) this.#keepAlerts(known, entry)
@@ -265,34 +283,40 @@ export class RuleRecords {
   #newId(namesakes: Namesakes, { place, exprHash }: RuleAddress): number {
     const ids = this.#ids(namesakes)
     let id = ids.get(place) ?? hashOf([place, String(exprHash)])
+    // Skips ids that the records of namesakes have taken
     while (!ids.has(place) && namesakes.entries.has(id)) id--
     ids.set(place, id)
     return id
   }
 
   /**
-   * Pairs rules and records, the most similar ones first. No record goes to two rules, because one would resolve the
-   * other's alerts.
+   * Returns the id of each rule's record, by place. Pairs rules and records, the most similar ones first. No record
+   * goes to two rules, because one would resolve the other's alerts.
    */
   #ids(namesakes: Namesakes): Map<string, number> {
     if (namesakes.ids !== null) return namesakes.ids
+
     const ids = (namesakes.ids = new Map<string, number>())
-    const free = new Set([...namesakes.entries.values()].sort((a, b) => b.version - a.version || a.id - b.id))
+    const unpaired = new Set([...namesakes.entries.values()].sort((a, b) => b.version - a.version || a.id - b.id))
     const pairBy = (keyOf: (address: RuleAddress) => unknown): void => {
-      if (free.size === 0) return
-      const candidates = Map.groupBy(free, keyOf)
+      if (unpaired.size === 0) return
+      const candidates = Map.groupBy(unpaired, keyOf)
       for (const rule of namesakes.rules) {
         const entry = ids.has(rule.place) ? undefined : candidates.get(keyOf(rule))?.shift()
         if (entry === undefined) continue
         ids.set(rule.place, entry.id)
-        free.delete(entry)
+        unpaired.delete(entry)
       }
     }
+
     pairBy(({ place, exprHash }) => `${exprHash};${place}`)
     pairBy(({ exprHash }) => exprHash)
     pairBy(({ place }) => place)
+
     // In a hive, a record of an unknown place may belong to a rule that only other nodes have
-    for (const entry of free) if (this.#deps.isShared && !namesakes.formerPlaces.has(entry.place)) free.delete(entry)
+    for (const entry of unpaired)
+      if (this.#deps.isShared && !namesakes.formerPlaces.has(entry.place)) unpaired.delete(entry)
+    // The remaining rules take any remaining record, the newest first
     pairBy(() => '')
     return ids
   }

@@ -1,4 +1,5 @@
-// The state of one rule in a running group.
+// The state of one rule in a running group: creates it from the configuration, and describes it for the API. group.ts
+// updates it in each slot, which is the scheduled time of an evaluation.
 import { alertLimits } from '../base/limits.ts'
 import type { Steps } from '../base/steps.ts'
 import { labelsKey } from '../model/labels.ts'
@@ -20,10 +21,11 @@ export type Rule = {
   /** Null for a recording rule. */
   readonly alerting: AlertingRule | null
   readonly labels: RulePairs
-  /** Without those of the owner, because Grafana matches a running rule with the saved one by its labels. */
+  /** `labels` without the tenant's, because Grafana matches a running rule with the saved one by its labels. */
   readonly shownLabels: RulePairs
   /** The text of the expression. Its syntax tree is not kept, because it would take ten times as much memory. */
   readonly query: string
+  /** Whether each alert in a result from partial data would also be there with all samples. */
   readonly isSureWhereSeen: boolean
   /** Whether it is an alerting rule that reads no series, such as `vector(1)`. Its alert shows that alerting works. */
   readonly isHeartbeat: boolean
@@ -31,19 +33,24 @@ export type Rule = {
   readonly namesakes: number
   /** The index of the last earlier rule whose series this one may read; −1 if there is none. */
   readonly lastDependency: number
-  /** These two are those of its last query; see QueryVector. */
+  /** The estimated work of the last query, in series; 0 before the first. */
   cost: number
+  /** Whether the last query would have succeeded in a batch with those of other rules. */
   canBatch: boolean
+  /** Determines the metadata of recorded samples. */
   readonly about: MetadataRule
   /** Metadata of the samples that were written last. */
   metadata: Metadata | null
-  /** Slot of the last evaluation that lacked samples. */
+  /** Slot of the last evaluation that lacked samples; −Infinity if none has. */
   lackedMs: number
-  /** Of a recording rule: see recorded-inputs.ts. 0 if its series are complete. */
+  /** Queries before this time lack samples of this recording rule (recorded-inputs.ts); 0 if none do. */
   incompleteUntilMs: number
-  /** The hashes of the series that its record lists, and that this process has neither written nor ended. */
+  /**
+   * The hashes of series left by an earlier run: the rule's stored record (records.ts) lists them, but this process has
+   * written neither a sample nor a staleness marker for them.
+   */
   left: ReadonlySet<number>
-  /** When it last loaded a record. Another node may have written the slots until then. */
+  /** When the rule last loaded a record; −Infinity if never. Another node may have written the slots until then. */
   loadedMs: number
   /** Whether the last evaluation failed, for another reason than missing samples. */
   isBroken: boolean
@@ -65,6 +72,7 @@ export function* openRules(
   const lastDependencyOf = dependencyFinder()
   const counts = new Map<string, number>()
   const rules: Rule[] = []
+
   for (const [i, rule] of options.rules.entries()) {
     const { expr, text } = readExpression(rule.expr, features)
     const alerting =
@@ -73,6 +81,7 @@ export function* openRules(
     const identity = ruleIdentity({ options: rule, labels })
     const namesakes = counts.get(identity) ?? 0
     counts.set(identity, namesakes + 1)
+
     rules.push({
       options: rule,
       alerting,
@@ -108,16 +117,19 @@ export function* openRules(
 }
 
 /**
- * Of the memory for all alerts, what a rule with a label that changes with the value needs for each new series in an
- * hour.
+ * If a label of a rule contains the alert's value, each new value creates series. Such a rule may create one series per
+ * hour for this many bytes of the memory for all alerts.
  */
 const bytesPerHourlySeries = 2_048
 
 function seriesSetOf({ isLimited = false }: RuleGroup, alerting: AlertingRule | null): WrittenSeriesSet {
+  // The first argument is how many new series in an hour are exempt from series limits
   if (alerting === null) return new WrittenSeriesSet(isLimited ? 0 : Infinity)
-  // Without a limit for its tenant, such a rule would fill the head. Other rules reopen known series, as often as their
-  // alerts flap
-  const openedMax = alerting.labelWarning === '' ? Infinity : alerting.memory.totalBytes / bytesPerHourlySeries
+
+  // A label that changes with the value would fill the head, unless the tenant has a limit. Other rules only reopen
+  // known series when their alerts flap
+  const hasStableLabels = alerting.labelWarning === ''
+  const openedMax = hasStableLabels ? Infinity : alerting.memory.totalBytes / bytesPerHourlySeries
   return new WrittenSeriesSet(alertLimits.exemptSeries[isLimited ? 'ofTenant' : 'other'], openedMax)
 }
 
@@ -151,9 +163,11 @@ export function statusOf(rule: Rule): RuleStatus {
     evaluationMs: rule.evaluationMs,
     lastEvaluationMs: rule.lastEvaluationMs,
   }
+
   const { alerting } = rule
   const showsMetadata = rule.metadata !== null && rule.about.keepsSeries !== null
   if (alerting === null) return { kind: 'recording', ...shared, ...(showsMetadata && { metadata: rule.metadata! }) }
+
   const alerts: AlertStatus[] = []
   for (const alert of alerting.active.values()) {
     if (alert.resolvedAtMs !== null) continue

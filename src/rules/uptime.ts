@@ -1,10 +1,10 @@
 // Records when the server, or any node of its hive, was scraping. The times in between are downtimes: they do not count
 // towards `for`, and a warm-up follows them (warm-up.ts). A freeze and a step of the clock count as downtimes too.
 //
-// After the clock was set back, a time may come again. Its slots have their samples already, so new scrapes are refused
-// as duplicates.
+// After the clock was set back, a range of time is repeated. The storage already has samples for that range, so new
+// scrapes are refused as duplicates.
 //
-// Nodes merge their periods by union, so a downtime of one node is none if another one has worked meanwhile.
+// Nodes merge their periods of uptime by union, so the hive has a downtime only while no node works.
 import type { Period, UptimeEntry } from '../../protocols/bus/rule-records.ts'
 
 /** `startMs` is −Infinity before the first start, and `endMs` is Infinity until scraping has begun. */
@@ -22,28 +22,35 @@ const aheadMsMax = 86_400_000
 export class Uptime {
   /** When samples last came by remote write or OTLP. */
   receivedMs = -Infinity
-  /** The times that come again. */
+  /** The ranges of time that are repeated because the clock was set back. */
   repeated: readonly Period[] = []
   readonly #clock: Clock
+  /** The periods of uptime, sorted and without overlaps. */
   #periods: Period[] = []
   /** The last sign of work; null before the first one in this process. */
-  #last: Readonly<{ wallMs: number; monotonicMs: number }> | null = null
+  #lastWork: Readonly<{ wallMs: number; monotonicMs: number }> | null = null
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
-  /** Notes that this node is working now, or another one that has reported its work until `reportedMs`. */
+  /**
+   * Notes that this node or another one is working now: extends the current period, or begins one after a pause.
+   * @param reportedMs until when the other node has reported its work; Infinity for this node's own work.
+   */
   extend(reportedMs = Infinity): void {
     const now = { wallMs: this.#clock.nowMs(), monotonicMs: this.#clock.monotonicMs() }
-    const { wallMs, monotonicMs } = this.#last ?? { wallMs: -Infinity, monotonicMs: -Infinity }
+    const { wallMs, monotonicMs } = this.#lastWork ?? { wallMs: -Infinity, monotonicMs: -Infinity }
     const continues = Math.max(Math.abs(now.wallMs - wallMs), now.monotonicMs - monotonicMs) <= pauseMsMax
-    this.#last = now
-    // A period that reaches the present is from before the clock was set back
+    this.#lastWork = now
+
+    // After a pause, a period can reach the present only if the clock was set back
     if (!continues) {
       this.#noteRepeated(this.#periods)
-      this.#periods = before(this.#periods, now.wallMs - 1)
+      this.#periods = clippedAt(this.#periods, now.wallMs - 1)
     }
+
+    // The added period starts at the last sign of work or at the other node's report, if these are recent
     const otherMs = Math.abs(now.wallMs - reportedMs) <= pauseMsMax ? Math.min(reportedMs, now.wallMs - 1) : Infinity
     this.#add([[Math.min(now.wallMs, continues ? wallMs : Infinity, otherMs), now.wallMs]])
   }
@@ -61,7 +68,7 @@ export class Uptime {
    */
   merge({ periods, receivedMs }: UptimeEntry): void {
     const nowMs = this.#clock.nowMs()
-    this.#add(before(periods, nowMs))
+    this.#add(clippedAt(periods, nowMs))
     this.receivedMs = Math.min(nowMs, Math.max(this.receivedMs, receivedMs))
   }
 
@@ -71,7 +78,7 @@ export class Uptime {
    */
   noteEarlierWork(untilMs: number): Downtime | undefined {
     const downtime = this.downtimes().find(({ startMs, endMs }) => startMs < untilMs && untilMs < endMs)
-    if (downtime !== undefined) this.#add(before([[Math.max(0, downtime.startMs), untilMs]], this.#clock.nowMs()))
+    if (downtime !== undefined) this.#add(clippedAt([[Math.max(0, downtime.startMs), untilMs]], this.#clock.nowMs()))
     return downtime
   }
 
@@ -79,12 +86,13 @@ export class Uptime {
     return { kind: 'uptime', periods: this.#periods, repeated: this.repeated, receivedMs: this.receivedMs, isWorking }
   }
 
+  /** The gap before each period, and an open-ended one if this process has seen no work yet. */
   downtimes(): Downtime[] {
-    const starts = [...this.#periods.map(([startMs]) => startMs), ...(this.#last === null ? [Infinity] : [])]
+    const starts = [...this.#periods.map(([startMs]) => startMs), ...(this.#lastWork === null ? [Infinity] : [])]
     return starts.map((endMs, i) => ({ startMs: this.#periods[i - 1]?.[1] ?? -Infinity, endMs }))
   }
 
-  /** How much of a time was downtime. */
+  /** The total downtime within a range. */
   downMs(fromMs: number, toMs: number): number {
     return this.downtimes().reduce(
       (sum, { startMs, endMs }) => sum + Math.max(0, Math.min(endMs, toMs) - Math.max(startMs, fromMs)),
@@ -92,12 +100,14 @@ export class Uptime {
     )
   }
 
+  /** Adds the parts of these periods that lie in the future to `repeated`. */
   #noteRepeated(periods: readonly Period[]): void {
     const nowMs = this.#clock.nowMs()
     const ahead = periods.filter(([, endMs]) => endMs > nowMs + pauseMsMax)
     if (ahead.length === 0) return
-    // Also if the present is in none of them, the latest samples are older than the state of the alerts until the next
-    // scrape
+
+    // The present is always added, so that a warm-up follows: until the next scrape, the samples that queries see are
+    // older than the state of the alerts
     const times = ahead.map(([startMs, endMs]): Period => [Math.max(startMs, nowMs), endMs])
     this.repeated = union(this.repeated, [
       [nowMs, nowMs],
@@ -107,11 +117,12 @@ export class Uptime {
 
   #add(more: readonly Period[]): void {
     const periods = (this.#periods = union(this.#periods, more))
+    // Forgets the oldest downtimes by joining the periods around them
     while (periods.length > periodsMax) periods.splice(0, 2, [periods[0]![0], periods[1]![1]])
   }
 }
 
-function before(periods: readonly Period[], timeMs: number): Period[] {
+function clippedAt(periods: readonly Period[], timeMs: number): Period[] {
   return periods.filter(([startMs]) => startMs <= timeMs).map(([startMs, endMs]) => [startMs, Math.min(endMs, timeMs)])
 }
 

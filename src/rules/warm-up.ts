@@ -4,47 +4,50 @@
 //   samples  ● ● ● ● ●            ●    ●    ●    ●
 //                    └─downtime─┘└─warm-up─┘
 //
-// The warm-up depends on no expression. The syntax tells neither which jobs a rule reads nor whether an outage is real,
-// and a cautious guess would hide real outages for as long as the rule's range.
+// A warm-up lasts two scrape intervals and a margin, whatever the rule's expression is. An expression tells neither
+// which jobs it reads nor whether an outage is real, and a cautious guess would hide real outages for as long as the
+// rule's range.
 import { largest, smallest } from '../base/extremes.ts'
 import type { Downtime, Uptime } from './uptime.ts'
 
-/** A downtime, and the end of its warm-up. That is Infinity until scraping has resumed. */
+/** A downtime and the warm-up after it. `untilMs` is Infinity until scraping has resumed. */
 export type WarmUp = Readonly<{ downtime: Downtime; lengthMs: number; untilMs: number }>
 export type ScrapeIntervals = Readonly<{ globalMs: number; ofJobsMs: readonly number[] }>
 
+/** The longest scrape interval that a warm-up waits for. */
 const intervalMsMax = 60_000
 /** The default timeout of a scrape. */
 export const warmUpMarginMs = 10_000
 /**
- * The end of the margin is for recording groups to catch up, at a poll every 5 s. The time before lets the second
+ * The last part of the margin, in which recording groups catch up; they poll every 5 s. The first part lets the second
  * scrape finish.
  */
 export const catchUpMs = 7_000
 export const warmUpMsMax = 2 * intervalMsMax + warmUpMarginMs
-/** If samples came this shortly before a downtime, their senders are expected back. */
+/** If samples came by remote write or OTLP this shortly before a downtime, their senders are expected back. */
 const sendersExpectedMs = 600_000
 
-/** The warm-up that a query at this time falls into; null if there is none. */
+/** The warm-up that a query at this time falls into, or of several the one that ends last; null if there is none. */
 export function warmUpAt(
   timeMs: number,
   uptime: Pick<Uptime, 'downtimes' | 'repeated' | 'receivedMs'>,
   intervals: () => ScrapeIntervals,
 ): WarmUp | null {
   let found: WarmUp | null = null
+  // Times that are repeated because the clock was set back count as downtimes
   for (const downtime of [...uptime.downtimes(), ...uptime.repeated.map(([startMs, endMs]) => ({ startMs, endMs }))]) {
     const { startMs, endMs } = downtime
     if (startMs === -Infinity || timeMs <= startMs || timeMs >= endMs + warmUpMsMax) continue
-    const lengthMs =
-      uptime.receivedMs > startMs - sendersExpectedMs ? warmUpMsMax : 2 * usualIntervalMs(intervals()) + warmUpMarginMs
+
+    // The scrape intervals of senders are unknown, so they get the longest warm-up
+    const expectsSenders = uptime.receivedMs > startMs - sendersExpectedMs
+    const lengthMs = expectsSenders ? warmUpMsMax : 2 * usualIntervalMs(intervals()) + warmUpMarginMs
     if (endMs + lengthMs > (found?.untilMs ?? timeMs)) found = { downtime, lengthMs, untilMs: endMs + lengthMs }
   }
   return found
 }
 
-/**
- * The global interval, unless all jobs are faster or all are slower. Jobs that no warm-up could wait for do not count.
- */
+/** The global interval, clamped to the range of the jobs' intervals. Jobs above `intervalMsMax` do not count. */
 function usualIntervalMs({ globalMs, ofJobsMs }: ScrapeIntervals): number {
   const fast = ofJobsMs.filter((ms) => ms <= intervalMsMax)
   return fast.length === 0

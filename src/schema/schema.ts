@@ -5,6 +5,9 @@
 //   const retention = struct('config.plain', { time: field(duration()), percentage: field(float()) }, { check })
 //
 // As in Prometheus' own decoder, null in the file means the zero value, and a missing key means the default.
+//
+// Throughout this file, `at` is an offset in the text, `path` names a value (`scrape_configs[0].job_name`), and `into`
+// is the Go type that Prometheus names in its error messages.
 import { Secret } from '../base/secret.ts'
 import { finishSteps, type Steps } from '../base/steps.ts'
 import { parseDuration, printDuration } from '../model/duration.ts'
@@ -21,8 +24,8 @@ import { parseGoUrl, redactUrl } from '../model/net/url.ts'
 
 type ReadSteps<T> = (node: YamlNode, reader: Reader, path: string) => Steps<T | undefined>
 /**
- * Structs and lists can also be read in steps. These belong to the function, so a schema that replaces `read` does not
- * inherit them.
+ * Structs and lists can also be read in steps, between which other work may run. `steps` is a property of the function,
+ * so a schema that replaces `read` does not inherit it.
  */
 type Read<T> = ((node: YamlNode, reader: Reader, path: string) => T | undefined) & Readonly<{ steps?: ReadSteps<T> }>
 
@@ -82,7 +85,7 @@ export class Reader {
   /** Accepts unknown keys (promtool --ignore-unknown-fields). */
   readonly ignoreUnknown: boolean
   readonly yamlVersion: 2 | 3
-  #values = 0
+  #valuesRead = 0
   readonly #places = new Map<object, { node: YamlNode; path: string; broken: boolean }>()
 
   constructor(
@@ -95,30 +98,38 @@ export class Reader {
     this.ignoreUnknown = options.ignoreUnknown ?? false
     this.yamlVersion = options.yamlVersion ?? 2
   }
+
   /** Counts a value that was read. Returns whether a step should end here. */
   endsStep(): boolean {
-    return ++this.#values % valuesPerStep === 0
+    return ++this.#valuesRead % valuesPerStep === 0
   }
+
   /** The message about a duplicate key, in the words of the go-yaml version that Prometheus uses for such files. */
   alreadySet(name: string, typeName: string, firstAt: number): string {
     if (this.yamlVersion === 3)
       return `mapping key ${quote(name)} already defined at line ${this.tree.place(firstAt).line}`
     return typeName === '' ? `key ${quote(name)} already set in map` : `field ${name} already set in type ${typeName}`
   }
+
+  /** Reports a problem. Returns undefined, so that a failing `read` can return the call. */
   problem(at: number, path: string, message: string): undefined {
     if (this.problems.length < problemsMax)
       this.problems.push({ file: this.file, ...this.tree.place(at), path, message })
     return undefined
   }
+
+  /** Stores the position of a struct or map, for problems that are found later. */
   remember(value: object, node: YamlNode, path: string, broken: boolean): void {
     this.#places.set(value, { node, path, broken })
   }
+
   /** Gives a changed copy of a struct the position of the original. */
   moved<T extends object>(from: object, to: T): T {
     const place = this.#places.get(from)
     if (place !== undefined) this.#places.set(to, place)
     return to
   }
+
   /**
    * Reports a problem with a struct that was read before, at the position of `where`, or as close to it as the file
    * permits.
@@ -130,6 +141,7 @@ export class Reader {
     let node: YamlNode | undefined = place?.node
     let at = node?.at ?? 0
     let path = place?.path ?? ''
+
     for (const step of steps) {
       path = typeof step === 'number' ? `${path}[${step}]` : joinPath(path, step)
       if (typeof step === 'number') {
@@ -144,14 +156,17 @@ export class Reader {
     }
     this.problem(at, path, message)
   }
+
   /** Line and column of a struct that was read before. */
   placeOf(value: object): { line: number; column: number } {
     return this.tree.place(this.#places.get(value)?.node.at ?? 0)
   }
+
   /** Whether one of the struct's own values could not be read: checks of the struct would only repeat that problem. */
   isBroken(value: object): boolean {
     return this.#places.get(value)?.broken ?? false
   }
+
   /** Whether the file contains the key in this struct, even with the value null. */
   hasKey(value: object, key: string): boolean {
     const node = this.#places.get(value)?.node
@@ -172,17 +187,19 @@ function mismatch(node: YamlNode, reader: Reader, path: string, into: string): u
   if (node.tag === expandedTag)
     return reader.problem(node.at, path, `cannot unmarshal the text from the environment into ${into}`)
 
-  const tag =
-    node.tag !== ''
-      ? node.tag
-      : node.kind === 'map'
-        ? '!!map'
-        : node.kind === 'list'
-          ? '!!seq'
-          : resolveScalar(node).tag
-  const text =
-    node.kind !== 'scalar' ? '' : node.text.length > 10 ? ` \`${node.text.slice(0, 7)}...\`` : ` \`${node.text}\``
-  return reader.problem(node.at, path, `cannot unmarshal ${tag}${text} into ${into}`)
+  return reader.problem(node.at, path, `cannot unmarshal ${tagOf(node)}${excerptOf(node)} into ${into}`)
+}
+
+function tagOf(node: YamlNode): string {
+  if (node.tag !== '') return node.tag
+  if (node.kind === 'map') return '!!map'
+  return node.kind === 'list' ? '!!seq' : resolveScalar(node).tag
+}
+
+/** The start of a scalar's text, shortened as by go-yaml. */
+function excerptOf(node: YamlNode): string {
+  if (node.kind !== 'scalar') return ''
+  return node.text.length > 10 ? ` \`${node.text.slice(0, 7)}...\`` : ` \`${node.text}\``
 }
 
 /** A key whose default is the zero value, unless given. Zero values are not printed. */
@@ -286,12 +303,13 @@ export function bool(): Schema<boolean> {
   }
 }
 
-function number(into: string, fits: (value: number) => number | null): Schema<number> {
+/** @param convert returns null for a number that the Go type cannot hold. */
+function number(into: string, convert: (value: number) => number | null): Schema<number> {
   return {
     read(node, reader, path) {
       if (isNull(node)) return 0
       const resolved = node.kind === 'scalar' ? resolveTyped(node) : null
-      const value = resolved?.tag === '!!int' || resolved?.tag === '!!float' ? fits(Number(resolved.value)) : null
+      const value = resolved?.tag === '!!int' || resolved?.tag === '!!float' ? convert(Number(resolved.value)) : null
       return value ?? mismatch(node, reader, path, into)
     },
     zero: () => 0,
@@ -303,9 +321,11 @@ function number(into: string, fits: (value: number) => number | null): Schema<nu
 export function float(): Schema<number> {
   return number('float64', (value) => value)
 }
+
 export function int(into = 'int'): Schema<number> {
   return number(into, (value) => (Math.abs(value) <= 2 ** 63 ? Math.trunc(value) : null))
 }
+
 export function uint(into = 'uint'): Schema<number> {
   return number(into, (value) => (value >= 0 && value <= 2 ** 64 ? Math.trunc(value) : null))
 }
@@ -336,6 +356,7 @@ export function duration(): Schema<number> {
     return problem === null ? ms : { problem }
   }, printDuration)
 }
+
 /** A duration in Go's format, text with units, or a number of nanoseconds. The value is in milliseconds. */
 export function goDuration(): Schema<number> {
   return {
@@ -352,10 +373,12 @@ export function goDuration(): Schema<number> {
     print: printGoDuration,
   }
 }
+
 /** A size in bytes. Numbers without a unit are rejected. */
 export function size(): Schema<number> {
   return measure(readSize, printSize)
 }
+
 function measure(
   parse: (text: string) => number | { problem: string },
   print: (value: number) => string,
@@ -424,6 +447,7 @@ function readList<T, Null>(
   return stepwise<readonly T[] | Null>(function* (node, reader, path) {
     if (isNull(node)) return ifNull
     if (node.kind !== 'list') return mismatch(node, reader, path, into)
+
     const out: T[] = []
     for (const [i, child] of node.items.entries()) {
       const itemPath = `${path}[${i}]`
@@ -434,6 +458,7 @@ function readList<T, Null>(
       if (value !== undefined) out.push(value)
       if (reader.endsStep()) yield
     }
+    // Invalid items are left out. The list itself fails only if all of them are invalid
     return out.length === 0 && node.items.length > 0 ? undefined : Object.freeze(out)
   })
 }
@@ -449,6 +474,7 @@ export function map<T>(
     read(node, reader, path) {
       if (isNull(node)) return Object.freeze({})
       if (node.kind !== 'map') return mismatch(node, reader, path, into)
+
       const entries: [string, T][] = []
       const seen = new Map<string, number>()
       let broken = false
@@ -468,6 +494,7 @@ export function map<T>(
         else entries.push([name, read])
       }
       if (broken) return undefined
+
       const out = Object.freeze(Object.fromEntries(entries))
       reader.remember(out, node, path, false)
       return out
@@ -498,9 +525,9 @@ function byYamlKey(a: string, b: string): number {
   const y = b.match(/\d+|\D/g) ?? []
   for (let i = 0; i < Math.min(x.length, y.length); i++) {
     if (x[i] === y[i]) continue
-    const left = /^\d/.test(x[i]!)
-    const right = /^\d/.test(y[i]!)
-    if (left && right && Number(x[i]) !== Number(y[i])) return Number(x[i]) - Number(y[i])
+    const leftDigits = /^\d/.test(x[i]!)
+    const rightDigits = /^\d/.test(y[i]!)
+    if (leftDigits && rightDigits && Number(x[i]) !== Number(y[i])) return Number(x[i]) - Number(y[i])
     const leftLetter = /\p{L}/u.test(x[i]!)
     const rightLetter = /\p{L}/u.test(y[i]!)
     if (leftLetter !== rightLetter) return leftLetter ? 1 : -1
@@ -552,9 +579,10 @@ export function struct<F extends Fields>(
   const names = Object.keys(fields)
   const known = new Map(Object.entries(fields))
   type Value = FieldsValue<F>
-  const at = (value: Value, name: string): unknown => (value as Record<string, unknown>)[name]
+  const valueOf = (value: Value, name: string): unknown => (value as Record<string, unknown>)[name]
   const zero = (): Value =>
     Object.freeze(Object.fromEntries(names.map((name) => [name, fields[name]!.schema.zero()]))) as Value
+
   return {
     fields,
     defaults: () => Object.freeze(Object.fromEntries(names.map((name) => [name, fields[name]!.initial()]))) as Value,
@@ -565,6 +593,7 @@ export function struct<F extends Fields>(
         return empty
       }
       if (node.kind !== 'map') return mismatch(node, reader, path, typeName)
+
       const out: Record<string, unknown> = {}
       let broken = false
       const seen = new Set<string>()
@@ -582,30 +611,32 @@ export function struct<F extends Fields>(
           reader.problem(key.at, joinPath(path, name), reader.alreadySet(name, typeName, first.key.at))
           continue
         }
+
         seen.add(name)
         const read = yield* readSteps(member.schema, value, reader, joinPath(path, name))
         if (read === undefined) broken = true
         out[name] = read === undefined ? member.initial() : read
       }
       for (const name of names) if (!seen.has(name)) out[name] = fields[name]!.initial()
-      let made = out as Value
-      reader.remember(made, node, path, broken)
+
+      let result = out as Value
+      reader.remember(result, node, path, broken)
       if (!broken && options.check !== undefined) {
         const before = reader.problems.length
-        const changed = options.check(made, (key, message) => reader.problemIn(made, key, message))
+        const changed = options.check(result, (key, message) => reader.problemIn(result, key, message))
         const failed = reader.problems.length > before
-        if (changed !== undefined && changed !== made) made = reader.moved(made, changed as Value)
-        if (failed) reader.remember(made, node, path, true)
+        if (changed !== undefined && changed !== result) result = reader.moved(result, changed as Value)
+        if (failed) reader.remember(result, node, path, true)
       }
-      return Object.freeze(made)
+      return Object.freeze(result)
     }),
     zero,
-    isZero: (value) => names.every((name) => fields[name]!.schema.isZero(at(value, name))),
+    isZero: (value) => names.every((name) => fields[name]!.schema.isZero(valueOf(value, name))),
     print: (value) =>
       new DumpMap(
         names
-          .filter((name) => fields[name]!.always || !fields[name]!.schema.isZero(at(value, name)))
-          .map((name) => [name, fields[name]!.schema.print(at(value, name))] as const),
+          .filter((name) => fields[name]!.always || !fields[name]!.schema.isZero(valueOf(value, name)))
+          .map((name) => [name, fields[name]!.schema.print(valueOf(value, name))] as const),
       ),
   }
 }

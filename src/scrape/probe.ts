@@ -11,7 +11,7 @@ export const probeTimeoutMsMax = 10_000
 /** Lets a target tell these requests from scrapes. */
 export const probeHeader = 'x-promhive-probe'
 
-/** Never rejects. */
+/** Whether the target responds with status 200, or with a body too long for an error page. Never rejects. */
 export async function probeTarget(
   target: Target,
   job: JobDependencies,

@@ -46,7 +46,10 @@ export function savedFiles(directory: string): DashboardFiles {
   }
 }
 
-/** @param path '' for the directory itself. */
+/**
+ * Why a dashboard cannot be saved to this file; '' if it can.
+ * @param path '' for the directory itself.
+ */
 function whyReadOnly(directory: string, path: string): string {
   const why = ifUsable(() => {
     const file = join(realpathSync(directory), path)

@@ -1,7 +1,8 @@
-// --config.fallback-path: a start with invalid files uses the configuration that was last applied, as a failed reload
-// does. Otherwise a mistake would do no harm until the next reboot, and then stop the only program that could report
-// it. The copy is JSON with the result of each read and glob, so that all paths stay the same. Files that control
-// access are never read through it, because a removed user must not return.
+// Implements --config.fallback-path: a start with invalid files uses a copy of the configuration that was last applied.
+// Otherwise a mistake would do no harm until the next reboot, and then stop the only program that could report it.
+//
+// The copy is JSON with the result of each read and glob, so that all paths stay the same. Files that control access
+// are never read from the copy, because a removed user must not return.
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
@@ -34,9 +35,12 @@ export const withoutFallback: FallbackFiles = {
 /** @param directory '' for no fallback. */
 export function fallbackFiles(directory: string, name: string, logger: Logger): FallbackFiles {
   if (directory === '') return withoutFallback
+
   const file = `${directory}/${name}.json`
+  // Records the reads of the real files, or replays the stored ones while `usesCopy` is set
   let copy: Copy = { contents: {}, globs: {} }
   let usesCopy = false
+
   return {
     readFile(path) {
       if (!usesCopy) copy.contents[path] = Buffer.from(nodeConfigFiles.readFile(path)).toString('base64')

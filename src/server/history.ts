@@ -1,4 +1,9 @@
-// The history of a server with a bucket. Loaded only with --objstore.config-file or --objstore.config.
+// Connects a server to its history: the samples in an object storage bucket. Loaded only with --objstore.config-file or
+// --objstore.config.
+//
+// A separate thread accesses the bucket, and `HistoryClient` calls that thread. The claim is the object in the bucket
+// that says which storage uses a set of external labels. The ledger lists the deletions that the local storage has
+// applied. Shipping is the upload of local blocks. See docs/internals/bucket.md.
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
@@ -110,6 +115,7 @@ export function checkHistory(settings: Settings, disk: Pick<Disk, 'read'>): void
   if (file !== '' && flags['objstore.config'] !== '')
     throw new PromhiveError('CONFIG_INVALID', 'cannot use both --objstore.config-file and --objstore.config')
   objstoreConfigOf(file === '' ? flags['objstore.config'] : decodeText(disk.read(file)), file || '--objstore.config')
+
   const { raw, fiveMinutes, hour } = retentionOf(settings)
   if (flags['history.compact'] === 'off' && raw + fiveMinutes + hour > 0)
     throw new PromhiveError(
@@ -118,6 +124,7 @@ export function checkHistory(settings: Settings, disk: Pick<Disk, 'read'>): void
     )
   if (flags['history.delete-other-servers'] && flags['history.compact'] !== 'on')
     throw new PromhiveError('CONFIG_INVALID', 'cannot use --history.delete-other-servers without --history.compact=on')
+
   if (raw > 0 && raw < 40 * hourMs)
     throw new PromhiveError(
       'CONFIG_INVALID',
@@ -169,7 +176,10 @@ function setupOf(
   }
 }
 
-/** The first start with a bucket fails if it does not exist or refuses the credentials. An outage stops no start. */
+/**
+ * The first start with a bucket fails if it does not exist or refuses the credentials. An outage stops no start.
+ * @param member null unless the server is a node of a hive.
+ */
 export async function openHistory(
   settings: Settings,
   externalLabels: Labels,
@@ -179,11 +189,14 @@ export async function openHistory(
 ): Promise<ServerHistory> {
   const { disk, clock, logger, listEveryMs = listEveryMsUsual } = ports
   const { flags, dataDirectory } = settings
+  // The interval for renewing the claim scales with that for listing
   const renewEveryMs = (listEveryMs * renewEveryMsUsual) / listEveryMsUsual
   const membership = member?.hive.membership ?? null
+
   // Other nodes of a hive may have samples of any time
   const newestMs = member === null ? await newestSampleMs(storage) : Infinity
   const downtime = downtimeOf(newestMs, storage.chunkRangeMs, clock.nowMs())
+
   const directory = `${dataDirectory}/promhive/history`
   makeDurableDirectory(disk, directory)
   const origin = readOrigin(disk, dataDirectory, logger)
@@ -195,11 +208,13 @@ export async function openHistory(
   }
   const writer = { seed: randomId(ports.random), hive: membership?.table.hive ?? '', node: membership?.number ?? 0 }
   const claim = { ...writer, renewEveryMs, origin }
+
   const isAlone = membership === null || membership.table.nodes.length === 1
   const hasSamples =
     hasHead(disk, dataDirectory) ||
     (isAlone ? (await newestSampleMs(storage)) > -Infinity : await hasForeignBlocks(storage))
   const unknownOrigin = unknownOriginOf({ disk, dataDirectory }, { hasSamples, isInHive: member !== null, isAlone })
+
   const ledger = await readLedgers(storage.workers)
   // The first check of the claim must know which deletions are the storage's own
   const deletions = requestsOf(ledger).map((one) => ({
@@ -207,6 +222,7 @@ export async function openHistory(
     owner: one.owner ?? externalLabels,
     isInherited: one.isInherited === true,
   }))
+
   const client = new HistoryClient({
     entry: historyWorker,
     ...ports,
@@ -224,6 +240,7 @@ export async function openHistory(
   }
 }
 
+/** What `openHistory` has prepared for `startParts`. */
 type Opened = Readonly<{
   client: HistoryClient
   directory: string
@@ -246,6 +263,7 @@ async function startParts(
   const { disk, clock, logger } = ports
   const membership = member?.hive.membership ?? null
   const status = (): HistoryStatus => client.status!
+
   const kept = new KeptSamples({ ...ports, externalUrl })
   kept.report(member?.missedDeletions ?? [])
   const state = new HistoryState({
@@ -259,6 +277,7 @@ async function startParts(
     },
   })
   const shared = { ...ports, state, status, list: () => client.call('list', null) }
+
   const freeBytes = (): number =>
     membership === null ? disk.space(dataDirectory).freeBytes : collectingBytes(membership)
   const checks = new BlockChecks({ ...shared, check: (request) => client.call('check', request) })
@@ -271,6 +290,7 @@ async function startParts(
     discard: (ulid) => client.call('discard', ulid),
     ship: (window) => client.call('ship', window),
   })
+
   const hive = member && {
     membership: member.hive.membership,
     turns: new HiveShipping({
@@ -281,6 +301,7 @@ async function startParts(
     }),
     exchange: new StateExchange({ bus: member.hive.bus, membership: member.hive.membership, state }),
   }
+
   const restored = member === null ? restoredKeys(disk, `${dataDirectory}/promhive`, logger) : []
   const deleting = new Deleting({
     ...shared,
@@ -293,12 +314,14 @@ async function startParts(
     upload: () => client.call('uploadDeletions', null),
   })
   await deleting.load(ledger, origin?.deletions)
+
   try {
     if (hive !== null) await hive.exchange.pull()
     else if (status().listedMs !== null) await shipping.observe().then(() => deleting.repeatMissed())
   } catch (thrown) {
     logger.warn({ err: messageOf(thrown) }, 'The storage cannot be compared with the bucket now: it is tried again')
   }
+
   const repair = new BucketRepair({
     ...shared,
     client,
@@ -308,6 +331,7 @@ async function startParts(
     firstShards: storage.hive?.firstShards ?? storage.shards,
     directory: `${dataDirectory}/promhive/incoming/bucket`,
   })
+
   const uploads = startUploadLoop({ ...ports, client, shipping, deleting, repair, hive })
   const withTrouble = (problems: readonly string[]): string[] =>
     [...new Set([...Object.values(uploads.troubles), ...problems])].filter((one) => one !== '')
@@ -318,6 +342,7 @@ async function startParts(
       check: checks.isFailing,
     }),
   )
+
   return {
     deleting,
     async repair() {
@@ -366,10 +391,12 @@ function identityOf(flags: Settings['flags'], externalLabels: Labels): HistoryId
   return { externalLabels, replicaLabels: flags['query.replica-label'] }
 }
 
+/** Identifies where a node uploads to: the bucket and the external labels. */
 function targetOf({ bucket, identity }: HistoryStatus, labels = identity.externalLabels): string {
   return `${bucket} ${printLabels(labels)}`
 }
 
+/** The blocks that nodes of this hive have uploaded under other external labels, as during a change of the labels. */
 function blocksOfOtherNodes(status: HistoryStatus, { targets: { last, all } }: StateExchange): SourceExtent[] {
   const own = targetOf(status)
   const others = new Set(last.values().filter((target) => target !== own))
@@ -391,7 +418,10 @@ function bucketLosses({ ownBlocks, trouble }: HistoryStatus, { coverage }: Histo
   ]
 }
 
-/** @param keys those of the restored blocks. */
+/**
+ * The operations on the local storage that deletions need.
+ * @param keys the keys of the restored blocks.
+ */
 function localDeletions(
   storage: Storage,
   keys: readonly string[],
@@ -412,7 +442,7 @@ function localDeletions(
 
 /** Adds what the nodes of a hive report to this node's overview. */
 function withWorks(found: Omit<HistoryOverview, 'waiting'>, works: readonly HistoryWork[]): HistoryOverview {
-  // the node that has listed the bucket last knows of most uploads
+  // The shortest list of waiting blocks is the most current one: its node knows of the most uploads
   const waiting = works.map((work) => work.waiting).reduce((least, one) => (one.length < least.length ? one : least))
   const known = new Set(found.problems)
   const problems = works.flatMap(({ node, problems: all }) =>
@@ -421,17 +451,17 @@ function withWorks(found: Omit<HistoryOverview, 'waiting'>, works: readonly Hist
   return { ...found, waiting, problems: [...problems, ...found.problems] }
 }
 
-/** Gives the client a status. Throws if the bucket has never been used from this directory, and refuses the list. */
+/** Sets `client.status`, and lists the bucket. Throws if the bucket refuses that on its first use by this directory. */
 async function firstList(
   client: HistoryClient,
   directory: string,
   { disk, clock, logger }: HistoryPorts,
 ): Promise<void> {
   client.status = await client.call('status', null)
-  const used = `${directory}/used`
-  const isFirstUse = !disk.exists(used) && !disk.exists(`${directory}/servers.json`)
+  const usedMarker = `${directory}/used`
+  const isFirstUse = !disk.exists(usedMarker) && !disk.exists(`${directory}/servers.json`)
   const listed = client.call('list', null).then(
-    () => void (isFirstUse && replaceFile(disk, used, new Uint8Array(0))),
+    () => void (isFirstUse && replaceFile(disk, usedMarker, new Uint8Array(0))),
     (thrown: unknown) => {
       if (isFirstUse && isRefusal(thrown)) throw thrown
       logger.warn({ err: messageOf(thrown) }, 'The history cannot be read now')

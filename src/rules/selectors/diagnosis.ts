@@ -2,6 +2,8 @@
 //
 //   node_md_disks{job="node", state="failed"}  ─▶  node_md_disks{job="node"}  ─▶  node_md_disks
 //   the selector                                   the metric of its targets      the metric
+//
+// A selector is current if it has a sample within the lookback, and empty otherwise.
 import type { EmptySelector } from '../../../protocols/bus/status.ts'
 import { suggestionOf } from '../../../protocols/http/similar-names.ts'
 import { isLegacyMetricName, metricNameLabel, quote } from '../../model/labels.ts'
@@ -18,6 +20,7 @@ export type Diagnosis = Readonly<{
   message: string
   /** Null if no sample is stored. */
   lastSampleMs: number | null
+  /** The targets that should still expose the metric. */
   sources: readonly ExpectedSource[]
   /** The diagnosis holds while `empty` has no sample since `sinceMs`, and `current` has series. */
   premises: Readonly<{ empty: Selector; sinceMs: number; current: Selector | null }>
@@ -29,8 +32,8 @@ const valueLengthMax = 100
 /** For a selector without a sample within the lookback. */
 export async function diagnose(stored: StoredSeries, selector: Selector): Promise<Diagnosis> {
   const targetLabels = await stored.targetLabels()
-  const ofTargets = narrowedTo(selector, ({ name }) => name === metricNameLabel || targetLabels.has(name))
-  const metric = narrowedTo(ofTargets, ({ name }) => name === metricNameLabel)
+  const ofTargets = withOnlyMatchers(selector, ({ name }) => name === metricNameLabel || targetLabels.has(name))
+  const metric = withOnlyMatchers(ofTargets, ({ name }) => name === metricNameLabel)
 
   // `empty` becomes the widest of the three without series, and `current` the next wider one
   let empty = selector
@@ -48,14 +51,14 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
     current,
   }
 
-  // Other jobs may have had the same metric for longer
+  // Finds when the series ended on the selector's own targets, because other jobs may have had the metric for longer
   const ended = empty === metric ? ofTargets : empty
-  const lastMs = ended === empty || lastOfEmptyMs === null ? lastOfEmptyMs : await stored.lastSampleMs(ended)
-  const sources = lastMs === null ? [] : await expectedSources(stored, ended, lastMs)
-  const found = { lastSampleMs: lastMs ?? lastOfEmptyMs, sources, premises }
+  const endedMs = ended === empty || lastOfEmptyMs === null ? lastOfEmptyMs : await stored.lastSampleMs(ended)
+  const sources = endedMs === null ? [] : await expectedSources(stored, ended, endedMs)
+  const found = { lastSampleMs: endedMs ?? lastOfEmptyMs, sources, premises }
 
   // The metric has series, but none with these labels
-  if (current !== null && sources.length === 0 && (lastMs === null || current === ofTargets))
+  if (current !== null && sources.length === 0 && (endedMs === null || current === ofTargets))
     return { ...found, reason: 'labels', message: await mismatchOf(stored, selector, current) }
 
   // The series existed once
@@ -64,7 +67,7 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
     return {
       ...found,
       reason: 'ended',
-      message: `${selectorText(lastMs === null ? empty : ended)} has ended.${suggestion}`,
+      message: `${selectorText(endedMs === null ? empty : ended)} has ended.${suggestion}`,
     }
   }
 
@@ -85,15 +88,18 @@ export async function stillHolds(
   return !(await stored.hasSamples(empty, sinceMs)) && (current === null || (await stored.isCurrent(current)))
 }
 
-/** Returns the selector itself if no matcher is left out, or if the rest would select everything. */
-function narrowedTo(selector: Selector, isKept: (matcher: Matcher) => boolean): Selector {
+/** Drops the other matchers. Returns the same object if none is dropped, or if the rest would select everything. */
+function withOnlyMatchers(selector: Selector, isKept: (matcher: Matcher) => boolean): Selector {
   const kept = selector.filter(isKept)
   return kept.length < selector.length && compileMatchers(kept).some(({ isEmptyMatch }) => !isEmptyMatch)
     ? kept
     : selector
 }
 
-/** Names the matcher that excludes everything. @param current a part of the selector that has series. */
+/**
+ * Names the matcher that excludes everything.
+ * @param current a part of the selector that has series.
+ */
 async function mismatchOf(stored: StoredSeries, selector: Selector, current: Selector): Promise<string> {
   const suspects = selector.filter((matcher) => !current.includes(matcher))
   for (const suspect of suspects) {
@@ -101,7 +107,8 @@ async function mismatchOf(stored: StoredSeries, selector: Selector, current: Sel
     if (await stored.isCurrent(others)) return exclusionText(suspect, others, await stored.values(suspect.name, others))
   }
 
-  // Several matchers are wrong, as when a wrong job has left a dashboard's variable empty. The job is then the cause
+  // Several matchers are wrong, as when a wrong job has left a dashboard's variable empty. The job is then the cause,
+  // so matchers with empty values are tried last
   for (const suspect of suspects.toSorted((a, b) => Number(a.value === '') - Number(b.value === ''))) {
     const values = await stored.values(suspect.name, current)
     if (values.length > 0 && !(await stored.isCurrent([...current, suspect])))

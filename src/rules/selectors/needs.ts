@@ -1,4 +1,6 @@
 // Finds the selectors without whose series an expression has no result.
+// A need is a tree of such selectors: `a / b` needs all of its parts, `a or b` needs any of them, and `absent(a)` needs
+// nothing. The checks of rules use this to find rules that cannot fire.
 import { labelValue, metricNameLabel } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import type { Binary, DurationExpr, Expr, VectorSelector } from '../../promql/ast.ts'
@@ -25,6 +27,7 @@ export function areSelectorsChecked(rule: RuleOptions): boolean {
   return rule.kind === 'record' || labelValue(rule.annotations, checkAnnotation) !== 'false'
 }
 
+/** @param reachMs how far the enclosing expressions reach into the past. */
 export function needOf(expr: Expr, reachMs = 0): SeriesNeed {
   switch (expr.kind) {
     case 'selector':
@@ -40,6 +43,7 @@ export function needOf(expr: Expr, reachMs = 0): SeriesNeed {
       if (expr.func === 'absent' || expr.func === 'absent_over_time') return nothing
       if (expr.func === 'info') return needOf(expr.args[0]!, reachMs)
   }
+
   const parts = childrenOf(expr).map((child) => needOf(child, reachMs))
   return parts.length === 1 ? parts[0]! : { kind: 'all', parts }
 }

@@ -1,4 +1,5 @@
-// What the checks of selectors read from the storage. They use its index and single samples, and run no PromQL.
+// Reads the storage for the checks that find out why a selector has no series. It uses the index and single samples,
+// and runs no PromQL.
 import { onFirstUse } from '../../base/first-use.ts'
 import { labelPairs, metricNameLabel, type Labels } from '../../model/labels.ts'
 import { equals, type Matcher } from '../../model/matcher.ts'
@@ -23,7 +24,9 @@ export interface SeriesReads {
 export type StoredSeriesOptions = Readonly<{
   nowMs: number
   lookbackMs: number
+  /** Only series with these labels of a tenant are read. Empty: all series. */
   owner: Labels
+  /** Whether selectors of classic histograms also match native ones. */
   nativeAsClassic: boolean
   storageName?: string
 }>
@@ -92,6 +95,7 @@ export class StoredSeries {
   /** The time of the last sample or staleness marker, rounded down; null if there is none. */
   async lastSampleMs(selector: Selector): Promise<number | null> {
     if (!(await this.hasSamples(selector, 0))) return null
+
     // Going back in growing steps finds a recent end without reading old blocks again
     let startMs = this.nowMs - this.lookbackMs
     let endMs = this.nowMs
@@ -100,6 +104,7 @@ export class StoredSeries {
       endMs = startMs
       startMs -= 4 * lengthMs
     }
+
     return lastWhere(Math.max(startMs, 0), endMs, (timeMs) => this.hasSamples(selector, timeMs))
   }
 

@@ -84,12 +84,15 @@ export async function openAlertmanager(
     retentionMs: flags['data.retention'],
     maintenanceMs: flags['data.maintenance-interval'],
   })
-  // Other nodes may have sent notifications. If only they waited for the rules, the turn of this one could coincide
-  // with theirs
+
+  // `lacksAlerts`: notifications may have been sent, but no alerts are stored, so this node must wait for the rules to
+  // send them again. In a hive, that also holds with an empty notification log (nflog), because other nodes may have
+  // notified. If only those nodes waited, their turns to notify could coincide with this node's
   const hasRunInHive = Boolean(embedded?.hive) && disk.exists(`${dataDirectory}/nflog`)
   const log = new NotificationStore(stateOptions('nflog'), embedded !== undefined)
   const lacksAlerts =
     embedded !== undefined && (hasRunInHive || !log.isEmpty) && !disk.exists(`${dataDirectory}/alerts`)
+
   const silenceStore = new SilenceStore({
     ...stateOptions('silences'),
     random,
@@ -102,6 +105,8 @@ export async function openAlertmanager(
   const silences = flags['log.silences']
     ? loggedSilences(silenceStore, logger.child({ component: 'silences' }), () => clock.nowMs())
     : silenceStore
+
+  // The peer: Alertmanager's own gossip cluster if one is configured, wrapped for an embedded Alertmanager
   const hasPeers = isClustered(settings) || Boolean(embedded?.hive)
   metrics
     .gauge('alertmanager_cluster_enabled', 'Indicates whether the clustering is enabled or not.')
@@ -119,9 +124,11 @@ export async function openAlertmanager(
     : lonePeer
   const embeddedPeer = embedded && new EmbeddedPeer({ ...ports, ...embedded, gossip, lacksAlerts })
   const peer = embeddedPeer ?? gossip
+
   const notificationMetrics = new NotificationMetrics(metrics, features.has('receiver-name-in-metrics'))
   if (!features.has('receiver-name-in-metrics'))
     for (const name of integrationNames) notificationMetrics.prepare(name, '')
+
   const events = features.has('event-recorder')
     ? new EventRecorder({
         ...ports.events,
@@ -136,8 +143,9 @@ export async function openAlertmanager(
   if (events === null && config.eventOutputs !== noEventOutputs) {
     logger.warn({}, 'event_recorder of the configuration has no effect without --enable-feature=event-recorder')
   }
+
   const runtime = new ActorRuntime({ clock, random, logger, metrics })
-  // A node that is down has older versions of the alerts that are resolved meanwhile
+  // Resolved alerts are not swept while a node is down, because it could bring back their older, firing versions
   const sweepUntilMs = (): number => (embeddedPeer!.hasAllNodes ? clock.nowMs() - resolvedKeptMs : -Infinity)
   const alertmanager: Alertmanager = new Alertmanager(options, {
     clock,
@@ -155,9 +163,9 @@ export async function openAlertmanager(
     tenancy,
     ...(embeddedPeer && {
       durability: {
-        save: (changed) => alerts!.save(changed),
+        save: (changed) => durableAlerts!.save(changed),
         sweepUntilMs,
-        onSwept: () => void alerts!.compact(),
+        onSwept: () => void durableAlerts!.compact(),
       },
     }),
     openReceivers: receiverOpener({
@@ -167,13 +175,16 @@ export async function openAlertmanager(
       externalUrl: options.externalUrl,
     }),
   })
+
   const decisionsFile = new DecisionsFile(
     { disk, path: `${dataDirectory}/decisions.json`, clock, logger, everyMs: flags['data.maintenance-interval'] },
     alertmanager.decisions,
   )
   alertmanager.apply(config)
   incidents?.watch({ alerts: () => alertmanager.store.all(), silences: silenceStore })
-  const alerts =
+
+  // Only an embedded Alertmanager stores its alerts. The callbacks of `durability` above refer to this object
+  const durableAlerts =
     embedded &&
     new DurableAlerts(alertmanager, {
       ...stateOptions('alerts'),
@@ -181,10 +192,11 @@ export async function openAlertmanager(
       onSave: incidents?.received.bind(incidents),
     })
   embeddedPeer?.start(
-    alerts!,
+    durableAlerts!,
     embedded?.hive ? [silenceStore, log, sends, sharedDecisions(alertmanager.decisions, alertmanager.store)] : [],
   )
   events?.record(started(alertmanagerVersion, `(promhive ${buildInfo.version})`))
+
   return {
     alertmanager,
     runtime,

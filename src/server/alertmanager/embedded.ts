@@ -40,7 +40,9 @@ export function embeddedAlertmanager(
   trial?: AlertmanagerTrial,
 ): EmbeddedAlertmanager {
   const destinations = new Destinations(flags['alertmanager.allowed-destination'].filter((text) => text !== ''))
-  const own = embeddedAlertmanagerFlagTable.flatMap((flag) => {
+
+  // Translates the server's --alertmanager.‹name› flags into the command line of a standalone Alertmanager
+  const args = embeddedAlertmanagerFlagTable.flatMap((flag) => {
     const { name } = flag
     if (name === 'alertmanager.allowed-destination' || name === 'web.enable-silences') return []
     const value =
@@ -50,19 +52,24 @@ export function embeddedAlertmanager(
     const texts = typeof value === 'object' ? value : [printFlag(flag, value)]
     return texts.map((text) => `--${ownName}=${text}`)
   })
-  if (flags['config.expand-env']) own.push('--config.expand-env')
-  const parsed = parseAlertmanagerFlags(own, { name: 'alertmanager', version: '' })
+  if (flags['config.expand-env']) args.push('--config.expand-env')
+
+  const parsed = parseAlertmanagerFlags(args, { name: 'alertmanager', version: '' })
   if (parsed.kind !== 'flags')
     throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
+
+  // If the files are invalid, the start uses the copy of the last valid ones
   const files = fallbackFiles(flags['config.fallback-path'], 'alertmanager', logger)
   if (files !== withoutFallback) files.loadFirst(() => checkAlertmanagerFiles(flags, files))
   const usesCopy = files.usesCopy()
+
   const settings = alertmanagerSettings(parsed.flags, parsed.features, memoryLimit(1) / 8, budgetOf(flags).limitBytes)
   const server = new AlertmanagerServer(settings, logger, access, files, trial)
+
   return {
     async start(host) {
       await server.start({ ...host, destinations, separatesGroups: flags['web.enable-config-api'] })
-      // The failure of this reload shows the mistake on pages and in metrics
+      // Reloading the invalid files fails, which shows their problem on pages and in metrics
       if (usesCopy) await server.reload().catch(() => {})
     },
     own: () => server.own,

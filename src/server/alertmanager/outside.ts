@@ -13,7 +13,9 @@ import { dialMetrics } from '../connection-metrics.ts'
 
 /** What `promhive try` replaces in an Alertmanager. */
 export type AlertmanagerTrial = Readonly<{
+  /** Restricts what the ports can reach. */
   confine: (ports: AlertmanagerOutside) => AlertmanagerOutside
+  /** Replaces a receiver with one that notifies nobody. */
   standIn: (receiver: Receiver) => Receiver
 }>
 

@@ -25,13 +25,15 @@ export type ReceiverOpening = Omit<ReceiverDependencies, 'templates'> &
     standIn?: ((receiver: Receiver) => Receiver) | undefined
   }>
 
+/** `used` has the names of the receivers that routes refer to. */
 type OpenReceivers = (config: AlertmanagerConfig, used: ReadonlySet<string>) => OpenedReceivers
 
-/** The result throws CONFIG_INVALID if a template file cannot be read, or is invalid. */
+/** The returned function throws CONFIG_INVALID if a template file cannot be read, or is invalid. */
 export function receiverOpener(deps: ReceiverOpening): OpenReceivers {
   let pathsInUse: readonly string[] = []
 
   return (config, used) => {
+    // An unreadable directory causes only a warning, unless it has template files that are in use
     const skipped = new SkippedDirectories(deps.templateFiles)
     const { templates, paths } = loadTemplates(config, skipped.files, deps.clock, deps.localZone)
     skipped.refuseLoss(pathsInUse, paths)
@@ -51,6 +53,7 @@ function openWithTemplates(
   deps: ReceiverOpening,
 ): OpenedReceivers {
   const { externalUrl, logger, standIn = (receiver) => receiver } = deps
+  // Receivers that were saved by API may connect only to the allowed destinations
   const confined = config.saved && confinedPorts(deps, deps.destinations ?? new Destinations([]))
   return {
     receivers: new Map(
@@ -59,9 +62,9 @@ function openWithTemplates(
         .map((receiver) => [receiver.name, openReceivers(receiver, { ...deps, ...confined, templates }).map(standIn)]),
     ),
     routeLabels({ route, labels }, alerts) {
-      const written = labelsFromObject(route.labels)
-      if (written.length === 0) return written
-      const rendered = templates.routeLabels(written, {
+      const labelTemplates = labelsFromObject(route.labels)
+      if (labelTemplates.length === 0) return labelTemplates
+      const rendered = templates.routeLabels(labelTemplates, {
         receiver: route.receiver,
         groupLabels: labels,
         alerts,

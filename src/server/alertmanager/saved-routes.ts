@@ -1,4 +1,5 @@
 // Runs the Alertmanager configurations that users have saved, on this node or on another, and checks new ones.
+// The owner of a configuration is the tenant that it belongs to.
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import type { SavedRoutesData } from '../../../protocols/http/saved-routes.ts'
 import type { Destinations } from '../../alerting/receivers/destinations.ts'
@@ -24,7 +25,7 @@ export type SavedRoutesDependencies = Readonly<{
   notices: Notices
 }>
 
-/** Each owner has one document. */
+/** The name of the document in the store. Each owner has one. */
 const name = 'alertmanager'
 const problemsShown = 10
 const invalidNotice = 'A saved configuration of the Alertmanager is invalid.'
@@ -37,24 +38,27 @@ export class SavedRoutes implements SavedRoutesBackend {
 
   constructor(deps: SavedRoutesDependencies) {
     this.#deps = deps
-    this.#follow()
-    this.stop = deps.store.onChange(() => this.#follow())
+    this.#applyChanges()
+    this.stop = deps.store.onChange(() => this.#applyChanges())
   }
 
   get(owner: string) {
     return this.#deps.store.get({ owner, name })
   }
 
+  /** @param version the version to show; '' for the current one. The problems are always those of the current one. */
   describe(owner: string, version: string): SavedRoutesData {
     const { store, destinations } = this.#deps
     const current = this.get(owner)
     const text = version === '' ? current?.text : store.text({ owner, name }, version)
+
     const problems = current?.conflict === undefined ? [] : [current.conflict]
     try {
       if (current !== null) appendAll(problems, this.#parse(current.text, destinations).warnings)
     } catch (thrown) {
       problems.push(messageOf(thrown))
     }
+
     return {
       parts: text === undefined ? null : readSavedParts(text).parts,
       version: current?.version ?? '',
@@ -64,12 +68,16 @@ export class SavedRoutes implements SavedRoutesBackend {
     }
   }
 
+  /** Checks and saves a configuration. A `text` of null removes it. */
   async change({ text, ...change }: RoutesChange): Promise<string> {
     if (text !== null) this.#parse(text, this.#deps.destinations)
     return this.#deps.store.change({ ...change, name, edit: () => text })
   }
 
-  /** Throws BAD_REQUEST with the problems. */
+  /**
+   * Throws BAD_REQUEST with the problems.
+   * @param destinations where receivers may connect; null skips this check.
+   */
   #parse(text: string, destinations: Destinations | null): AlertmanagerConfig {
     const { alertmanager, clock } = this.#deps
     const { config, problems } = parseSavedConfig(text, alertmanager.options.matcherMode, destinations)
@@ -80,25 +88,27 @@ export class SavedRoutes implements SavedRoutesBackend {
     return config
   }
 
-  #follow(): void {
+  #applyChanges(): void {
     const { store, alertmanager, notices } = this.#deps
     for (const owner of this.#tried.keys()) {
       if (this.get(owner) !== null) continue
       this.#tried.delete(owner)
       alertmanager.remove(owner)
     }
+
     for (const { owner, version, text } of store.list().filter((one) => one.name === name)) {
       if (this.#tried.get(owner)?.version !== version)
         this.#tried.set(owner, { version, problem: this.#apply(owner, text) })
     }
+
     const problems = [...this.#tried.values()].flatMap(({ problem }) => problem ?? [])
     if (problems.length === 0) notices.remove(invalidNotice)
     else notices.add(invalidNotice, problems, manualTopics.savedRoutes)
   }
 
   /**
-   * A document from a node of another release may be invalid here. Then the previous version keeps running. Returns the
-   * problem.
+   * Returns the problem, or null on success. A document from a node of another release may be invalid here. Then the
+   * previous version keeps running.
    */
   #apply(owner: string, text: string): string | null {
     try {

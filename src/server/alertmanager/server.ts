@@ -1,4 +1,6 @@
 // `promhive alertmanager` on a machine: files, sockets, the configuration file, and an orderly shutdown.
+// `promhive serve` embeds the same class, and is then called its host. AlertmanagerConfigs are Kubernetes resources
+// whose routes and receivers are added to the file's.
 //
 //   start: configuration ─▶ silences and notification log ─▶ cluster ─▶ accepts alerts (notifications wait until the cluster has settled) ─▶ listens
 //   stop:  listeners ─▶ running notifications ─▶ files ─▶ cluster
@@ -46,7 +48,7 @@ import { openAlertmanager, type OpenAlertmanager } from './assemble.ts'
 import { alertmanagerBackend } from './backend.ts'
 import { readClusterTls } from './cluster-tls.ts'
 import { checked } from './config-file.ts'
-import type * as OfConfigs from './kubernetes-configs.ts'
+import type * as KubernetesModule from './kubernetes-configs.ts'
 import { listenAddresses } from '../listen-addresses.ts'
 import { SavedRoutes } from './saved-routes.ts'
 import type { AlertmanagerSettings } from './settings.ts'
@@ -95,26 +97,26 @@ export class AlertmanagerServer {
   readonly #outside: AlertmanagerOutside
   readonly #trial: AlertmanagerTrial | undefined
   readonly #tracing: Tracing
-  readonly #reload: ReturnType<typeof reloadMetrics>
+  readonly #reloadMetrics: ReturnType<typeof reloadMetrics>
   /** The configuration at the start. */
-  readonly #first: AlertmanagerConfig
+  readonly #initialConfig: AlertmanagerConfig
   /** The texts of the current notices, with their details. */
-  readonly #shown = new Map<string, Readonly<{ details: readonly string[]; manual: ManualTopic | undefined }>>()
+  readonly #shownNotices = new Map<string, Readonly<{ details: readonly string[]; manual: ManualTopic | undefined }>>()
   #hostNotices: Notices | undefined
   readonly #notices: Notices = {
     add: (text, details = [], manual) => {
-      this.#shown.set(text, { details, manual })
+      this.#shownNotices.set(text, { details, manual })
       this.#hostNotices?.add(text, details, manual)
     },
-    remove: (text) => (this.#shown.delete(text), this.#hostNotices?.remove(text)),
+    remove: (text) => (this.#shownNotices.delete(text), this.#hostNotices?.remove(text)),
   }
   #open: OpenAlertmanager | null = null
   #api: Api | null = null
   #hostHandlers: ReadonlyMap<string, Handler> = new Map()
   #saved: SavedRoutes | null = null
   /** Loaded only with --kubernetes.configs. */
-  #ofConfigs: typeof OfConfigs | null = null
-  #configs: AlertmanagerConfigs | null = null
+  #kubernetesModule: typeof KubernetesModule | null = null
+  #kubernetesConfigs: AlertmanagerConfigs | null = null
   /** Whether AlertmanagerConfigs changed during the start, after they were read. Joining a cluster can take seconds. */
   #hasUnappliedConfigs = false
 
@@ -135,8 +137,8 @@ export class AlertmanagerServer {
     this.#hostAccess = hostAccess
     this.#settings = settings
     this.#logger = logger
-    this.#reload = reloadMetrics(this.#metrics)
-    this.#first = this.#load()
+    this.#reloadMetrics = reloadMetrics(this.#metrics)
+    this.#initialConfig = this.#load()
     const ports = { clock: this.#clock, random: this.#random, http: this.#outside.http, metrics: this.#metrics, logger }
     this.#tracing = openTracing('alertmanager', alertmanagerVersion, ports)
     this.#metrics.collect(processMetrics(this.#clock.nowMs(), apiVersionInfo, 'alertmanager'))
@@ -154,10 +156,11 @@ export class AlertmanagerServer {
   async start(host?: Host): Promise<void> {
     this.#hostNotices = host?.notices
     if (this.#trial !== undefined)
-      this.#shown.set('This is a trial. It notifies nobody, and keeps nothing when it ends.', {
+      this.#shownNotices.set('This is a trial. It notifies nobody, and keeps nothing when it ends.', {
         details: [],
         manual: manualTopics.trial,
       })
+
     const { options, flags, routePrefix } = this.#settings
     const clock = this.#clock
     const logger = this.#logger
@@ -165,7 +168,8 @@ export class AlertmanagerServer {
     const ownSecret = { path: `${this.#settings.dataDirectory}/cookie-secret` }
     const access = this.#hostAccess ?? (await openAccess(flags['web.access.file'], { clock, logger, ownSecret }))
     metrics.collect(() => access?.metrics() ?? [])
-    const config = flags['kubernetes.configs'] ? await this.#followConfigs() : this.#first
+
+    const config = flags['kubernetes.configs'] ? await this.#followConfigs() : this.#initialConfig
     const { disk, sockets, mail, openKafka, openLineFile } = this.#outside
     this.#open = await openAlertmanager(this.#settings, config, {
       clock,
@@ -196,15 +200,17 @@ export class AlertmanagerServer {
       clusterTls: flags['cluster.tls-config'] === '' ? null : readClusterTls(flags['cluster.tls-config']),
     })
     const { alertmanager, runtime } = this.#open
-    await this.#applied(config)
+    await this.#finishApplying(config)
     // reload logs its error
     if (this.#hasUnappliedConfigs) await this.reload().catch(() => {})
+
     const edgeTools = { clock, logger: logger.child({ component: 'web' }), tracer: this.#tracing }
-    const backend = alertmanagerBackend(alertmanager, clock, () => this.reload(), this.#shown)
+    const backend = alertmanagerBackend(alertmanager, clock, () => this.reload(), this.#shownNotices)
     if (host !== undefined) {
       this.#saved = new SavedRoutes({ ...host, alertmanager, clock, logger, notices: this.#notices })
       this.#hostHandlers = hostHandlers(backend, this.#saved, apiVersionInfo, clock)
     }
+
     const profiles = profilesBackend({
       profiler: nodeProfiler({ threads: () => [] }, logger),
       clock,
@@ -214,6 +220,7 @@ export class AlertmanagerServer {
       // An embedded Alertmanager has the command line of its server
       commandLine: commandLineForApi(process.argv),
     })
+
     const getRequestsMax =
       flags['web.get-concurrency'] > 0 ? flags['web.get-concurrency'] : Math.max(8, availableParallelism())
     this.#api = await startEdge(
@@ -261,12 +268,13 @@ export class AlertmanagerServer {
     )
   }
 
+  /** Starts to watch AlertmanagerConfigs, and reloads when they change. Returns the configuration to start with. */
   async #followConfigs(): Promise<AlertmanagerConfig> {
-    this.#ofConfigs = await import('./kubernetes-configs.ts')
+    this.#kubernetesModule = await import('./kubernetes-configs.ts')
     const ports = { clock: this.#clock, http: this.#outside.http, metrics: this.#metrics, logger: this.#logger }
-    this.#configs = this.#ofConfigs.followConfigs(
+    this.#kubernetesConfigs = this.#kubernetesModule.followConfigs(
       this.#settings,
-      () => this.#file().text,
+      () => this.#loadFile().text,
       ports,
       () => {
         // reload has logged the error
@@ -274,8 +282,9 @@ export class AlertmanagerServer {
         else this.#hasUnappliedConfigs = true
       },
     )
-    this.#configs.start()
-    await Promise.race([this.#configs.first, this.#clock.sleep(configsWaitMs)])
+
+    this.#kubernetesConfigs.start()
+    await Promise.race([this.#kubernetesConfigs.first, this.#clock.sleep(configsWaitMs)])
     this.#hasUnappliedConfigs = false
     return this.#load()
   }
@@ -288,14 +297,14 @@ export class AlertmanagerServer {
     const file = this.#settings.flags['config.file']
     try {
       if (this.#open === null) throw new PromhiveError('UNAVAILABLE', 'cannot reload: the server is not ready')
-      this.#configs?.refresh()
+      this.#kubernetesConfigs?.refresh()
       const config = this.#load()
       this.#open.alertmanager.apply(config)
-      await this.#applied(config)
+      await this.#finishApplying(config)
       this.#notices.remove(reloadFailed)
       this.#logger.info({ file }, 'Completed loading of configuration file')
     } catch (thrown) {
-      this.#reload.successful.set(0)
+      this.#reloadMetrics.successful.set(0)
       if (this.#open !== null) this.#notices.add(reloadFailed, reloadProblems(thrown), manualTopics.reloadFailed)
       this.#logger.error({ file, err: messageOf(thrown) }, 'Loading configuration file failed')
       throw thrown
@@ -327,19 +336,20 @@ export class AlertmanagerServer {
     return this.#hostHandlers.get(key) ?? null
   }
 
+  /** Loads the configuration file, and adds the sections of AlertmanagerConfigs. */
   #load(): AlertmanagerConfig {
     const { 'config.file': path, 'config.expand-env': expandsEnv } = this.#settings.flags
-    const file = this.#file()
+    const file = this.#loadFile()
     if (!expandsEnv) for (const warning of unexpandedWarnings(file.text, path)) this.#logger.warn({}, warning)
 
-    if (this.#configs === null || this.#ofConfigs === null) return file
-    const text = this.#ofConfigs.withSections(file.text, this.#configs.sections())
+    if (this.#kubernetesConfigs === null || this.#kubernetesModule === null) return file
+    const text = this.#kubernetesModule.withSections(file.text, this.#kubernetesConfigs.sections())
     return text === file.text
       ? file
       : checked(path, parseAlertmanagerConfig(text, path, this.#settings.options.matcherMode))
   }
 
-  #file(): AlertmanagerConfig {
+  #loadFile(): AlertmanagerConfig {
     const path = this.#settings.flags['config.file']
     const env = environmentIf(this.#settings.flags['config.expand-env'])
     return checked(
@@ -348,19 +358,19 @@ export class AlertmanagerServer {
     )
   }
 
-  async #applied(config: AlertmanagerConfig): Promise<void> {
+  async #finishApplying(config: AlertmanagerConfig): Promise<void> {
     this.#files.applied()
     await this.#tracing.apply(config.tracing)
-    this.#reload.successful.set(1)
-    this.#reload.time.set(this.#clock.nowMs() / 1000)
-    this.#reload.hash.set(hashOf(config.text))
+    this.#reloadMetrics.successful.set(1)
+    this.#reloadMetrics.time.set(this.#clock.nowMs() / 1000)
+    this.#reloadMetrics.hash.set(hashOf(config.text))
   }
 
   async stop(): Promise<void> {
     // Keeps the process alive until running notifications have been sent, because timers of the clock do not
     const alive = setInterval(() => {}, 2 ** 30)
     try {
-      this.#configs?.stop()
+      this.#kubernetesConfigs?.stop()
       this.#saved?.stop()
       await this.#api?.close()
       await this.#open?.close()

@@ -29,8 +29,12 @@ type Subject = readonly [parameters: readonly string[], respond: (form: Form) =>
 const requestBytesMax = 64 << 10
 const pendingMax = 32
 
+/**
+ * Subjects that end in `.status` only read. All others are orders, which must be enabled, and are logged for audits.
+ */
 export function actorSubjects(deps: SubjectDependencies): ServiceHandler {
   const audit = deps.logger.child({}, { ignoresLevel: true })
+
   const run = async (name: string, body: Uint8Array, warnings: Set<string>): Promise<unknown> => {
     const onMissing = (node: string): void => void warnings.add(`node ${node} has not responded`)
     const subjects = new Map(
@@ -39,9 +43,11 @@ export function actorSubjects(deps: SubjectDependencies): ServiceHandler {
     const subject = subjects.get(name)
     if (subject === undefined)
       throw new PromhiveError('NOT_FOUND', `unknown subject, expected one of: ${[...subjects.keys()].join(', ')}`)
+
     const [parameters, respond] = subject
     const form = formOf(body, parameters)
     if (name.endsWith('.status')) return respond(form)
+
     const fields = { credential: 'nats', subject: name, parameters: JSON.stringify(form.entries()) }
     try {
       demandOrders(deps.options)
@@ -53,14 +59,17 @@ export function actorSubjects(deps: SubjectDependencies): ServiceHandler {
       throw thrown
     }
   }
+
   let pending = 0
   return async (name, body, bytesMax) => {
     try {
       if (++pending > pendingMax)
         throw new PromhiveError('UNAVAILABLE', `cannot respond: ${pendingMax} requests are pending`)
+
       const warnings = new Set<string>()
       const reply = success(await run(name, body, warnings), [...warnings]).body as string
       if (Buffer.byteLength(reply) <= bytesMax) return reply
+
       const why = `the data exceeds the ${bytesMax} bytes of a NATS message: narrow the request, or use the HTTP API`
       if (name.endsWith('.status')) throw new PromhiveError('TOO_LARGE', why)
       // The order was carried out, so it must not look like a failure.
@@ -79,7 +88,9 @@ function subjectsOf(
   const { options, request } = deps
   const backend = { targets: targetsBackend(deps), rules: rulesBackend(deps) }
   const orders = actorOrders(backend, options)
+  // An absent parameter selects everything
   const selects = (form: Form, name: string, value: string): boolean => ['', value].includes(form.first(name))
+
   const targets = async (form: Form) => {
     const all = await backend.targets.active({ pool: form.first('scrapePool') })
     return {
@@ -88,19 +99,23 @@ function subjectsOf(
         .map((one) => targetData(one, options)),
     }
   }
+
   const rules = async (form: Form) => {
     const all = options.agent ? [] : await backend.rules.groups()
     return {
       groups: all.filter((one) => selects(form, 'group', one.name)).map((one) => groupData(one, one.rules, false)),
     }
   }
+
   const routes = async (form: Form) =>
     routesData((await request(channels.routes, null)).filter((one) => selects(form, 'receiver', one.receiver)))
+
   const flush = async (form: Form) => {
     const found = await request(channels.flushGroup, demanded(form, 'group'))
     if (found.length === 0) throw new PromhiveError('NOT_FOUND', `there is no group ${form.first('group')} now`)
     return routesData(found)
   }
+
   return {
     'targets.status': [['scrapePool', 'scrapeUrl'], targets],
     'targets.scrape': [['scrapePool', 'scrapeUrl'], orders['targets/scrape']],
@@ -136,6 +151,7 @@ function formOf(body: Uint8Array, known: readonly string[]): Form {
   }
   if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed))
     throw badRequest('the request is not a JSON object')
+
   const form = new Form()
   for (const [name, value] of Object.entries(parsed)) {
     if (!known.includes(name)) throw badRequest(`unknown parameter ${quote(name)}, expected: ${known.join(', ')}`)

@@ -1,4 +1,8 @@
 // The state of the hive for the API and /metrics, from this node's membership.
+//
+// The hive's table has a row for each shard. `ready` lists the nodes with an in-sync replica, and `learning` those that
+// are still building one. The API calls replicas "copies". A hive is settled when nothing remains to be moved or
+// repaired.
 import { currentNodes, findNode } from '../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
@@ -29,10 +33,11 @@ export type StatusSources = Readonly<{
   recordsSpooled: () => number
   /** Descriptions of what this node still has to do for its own replicas. */
   unsettled: () => readonly string[]
-  /** See ClusterStatus. */
+  /** Why JetStream currently rejects writes for lack of storage; null if it does not. */
   natsFull: () => string | null
   warnings: () => readonly string[]
   natsHealth: NatsHealth
+  /** Whether the nodes run in Kubernetes pods, whose addresses do not tell machines apart. */
   isInPods: boolean
 }>
 
@@ -160,6 +165,7 @@ function diskStatus(membership: NodeMembership, node: number, space: DiskSpace):
   const report = membership.diskOf(node)
   if (report === undefined) return {}
   const used = usedBytes(report)
+  // A node has room if one of the shards that it lacks would fit. If it has all shards, its current data must fit
   const otherSizes = membership.table.rows.flatMap(({ ready }, shard) =>
     ready.includes(node) ? [] : [space.sizeOf(node, shard)],
   )
@@ -170,43 +176,50 @@ function diskStatus(membership: NodeMembership, node: number, space: DiskSpace):
 /** Descriptions of what remains to be done until the hive is settled. */
 function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
   const { table } = membership
-  const many = (count: number, one: string, more: string): string[] =>
+  const counted = (count: number, one: string, more: string): string[] =>
     count === 0 ? [] : [`${count} ${count === 1 ? one : more}`]
   const copying = table.rows.reduce((sum, { learning }) => sum + learning.length, 0)
-  const short = underReplicatedShards(membership)
+  const underReplicated = underReplicatedShards(membership)
   const leaving = table.nodes.filter(({ state }) => state === 'draining')
+  // Set only while this node's NATS servers have no table: the nodes that are connected to them
   const { here } = membership
   const members = currentNodes(table).length
-  const isThere = (node: number): boolean => membership.sinceHeartbeatMs(node) <= lostMs
+  const isNotLost = (node: number): boolean => membership.sinceHeartbeatMs(node) <= lostMs
   const wrongClocks = currentNodes(table).filter(
     ({ number }) => membership.isAlive(number) && membership.clocks.isWrong(number),
   )
+
   const steps = [
     ...wrongClocks.map(({ name }) => `the clock of ${name} is wrong`),
     ...(membership.fence === null ? [] : [`this process takes no more writes: ${membership.fence.why}`]),
     ...(here === undefined
       ? []
       : [`the NATS servers of this node do not have the table: ${here.length} of ${members} nodes are there`]),
-    ...many(copying, 'copy is being made', 'copies are being made'),
-    ...many(
+    ...counted(copying, 'copy is being made', 'copies are being made'),
+    ...counted(
       table.rows.filter(({ verified }) => verified !== undefined).length,
       'shard is verified before a copy is dropped',
       'shards are verified before copies are dropped',
     ),
-    ...many(
+    ...counted(
       unavailableShards(membership),
       'shard has no whole copy on a living node',
       'shards have no whole copy on a living node',
     ),
-    ...many(short, 'shard has fewer copies than it should', 'shards have fewer copies than they should'),
-    ...many(shardsWithoutRoom(table, isThere, space).length, 'copy waits for disk space', 'copies wait for disk space'),
+    ...counted(underReplicated, 'shard has fewer copies than it should', 'shards have fewer copies than they should'),
+    ...counted(
+      shardsWithoutRoom(table, isNotLost, space).length,
+      'copy waits for disk space',
+      'copies wait for disk space',
+    ),
     ...leaving.map(({ name, number }) => {
       const shards = table.rows.filter(({ ready }) => ready.includes(number)).length
       return `${name} still has ${shards} ${shards === 1 ? 'shard' : 'shards'}`
     }),
   ]
-  const isPlanned = plannedRows(membership) === table.rows
-  return steps.length > 0 || isPlanned ? steps : ['shards are about to move']
+
+  const isAsPlanned = plannedRows(membership) === table.rows
+  return steps.length > 0 || isAsPlanned ? steps : ['shards are about to move']
 }
 
 /** Replicas on unresponsive nodes are not counted, because they may be lost. */
@@ -241,6 +254,7 @@ export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
   })
   const alive = (node: ClusterNode): boolean => membership.isAlive(node.number)
   const members = currentNodes(table)
+
   return [
     gauge('nodes', 'Nodes of the hive that have not left it.', [
       [['alive', 'true'], members.filter(alive).length],
@@ -261,6 +275,7 @@ export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
     gauge('logs_replaced', 'Logs of shards that were replaced, because the NATS servers had lost them.', [
       [
         [],
+        // Counts the logs of each shard after the one that its last split began
         table.rows.reduce(
           (sum, { logs = [] }) => sum + logs.length - 1 - logs.findLastIndex(({ splitMs }) => splitMs !== undefined),
           0,

@@ -28,9 +28,9 @@ export type JoinOptions = Readonly<{
   flags: ServeFlags
   dataDirectory: string
   routePrefix: string
-  /** Null with --cluster.nats. */
+  /** The parts with which a hive runs NATS itself; null with --cluster.nats. */
   managed: ManagedNode | null
-  /** See MembershipOptions. */
+  /** Null if it could not be determined. The node then keeps its previous zone. */
   zone: string | null
   /** Returns the SHA-256 of this node's current certificate; null for plain HTTP. */
   certificate: (() => string) | null
@@ -41,7 +41,7 @@ export type JoinOptions = Readonly<{
    * directory.
    */
   shards: number | null
-  /** See MembershipOptions. */
+  /** Moves existing samples aside, so that the node can join an existing hive; null if there are none. */
   setDataAside: (() => Promise<void>) | null
 }>
 export type JoinDependencies = Readonly<{ clock: Clock; random: Random; disk: Disk; logger: Logger }>
@@ -63,7 +63,7 @@ export interface Hive {
   close(): Promise<void>
 }
 
-/** @throws PromhiveError with what is in the way: flags, servers, another hive's data directory. */
+/** @throws PromhiveError if flags or servers are unusable, or if the data directory belongs to another hive. */
 export async function joinHive(options: JoinOptions, deps: JoinDependencies): Promise<Hive> {
   const { flags, dataDirectory, managed } = options
   const { clock, random, disk, logger } = deps
@@ -71,12 +71,14 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
   const { servers, tls, credentials } = parseNatsAddresses(
     managed?.servers.current().addresses.join() ?? flags['cluster.nats'],
   )
+
   const port = /:(\d+)$/.exec(flags['web.listen-address'][0] ?? '')?.[1] ?? '9090'
-  // not refused, because a hive of one node works that way
+  // Port 0 is not refused, because a hive of one node works with it
   if (Number(port) === 0 && flags['cluster.address'] === '' && managed === null)
     logger.warn({}, 'Other nodes cannot reach this one, because --web.listen-address has port 0: give it a fixed port')
   const name = managed?.name ?? (flags['cluster.name'] || `${hostname()}:${port}`)
   const layout = managed?.layout ?? { shards: flags['cluster.shards'], copies: flags['cluster.replicas'] }
+
   const ca = flags['cluster.nats-ca']
   const cert = flags['cluster.nats-cert']
   const key = flags['cluster.nats-key']
@@ -101,10 +103,13 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
     },
     Array.from(random.bytes(8), (byte) => byte.toString(36)).join(''),
   )
+
   try {
-    const before = readIdentity(disk, directory)
-    const isEarly = !nats.link.connected
-    if (before !== null) await checkIsOnly(nats.bus, before, dataDirectory)
+    // Refuses to start if another process is running as the same node
+    const storedIdentity = readIdentity(disk, directory)
+    const startsWithoutNats = !nats.link.connected
+    if (storedIdentity !== null) await checkIsOnly(nats.bus, storedIdentity, dataDirectory)
+
     const membership = await NodeMembership.open(
       {
         directory,
@@ -121,20 +126,23 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       },
       { table: nats.table, bus: nats.bus, clock, random, disk, logger },
     )
+
     const { table, number } = membership
     const streams = await nats.streamsOf(scopeOf(table))
     const identity = { hive: table.hive, called: flags['cluster.hive'], number }
     nats.link.whenConnected(() => {
-      // a process that started without NATS has not checked this yet
-      const asked = isEarly ? checkIsOnly(nats.bus, identity, dataDirectory) : Promise.resolve()
-      void asked
+      // A process that started without NATS could not yet check that it is the only one with this identity
+      const checked = startsWithoutNats ? checkIsOnly(nats.bus, identity, dataDirectory) : Promise.resolve()
+      void checked
         .catch((thrown: unknown) => logger.error({}, `${messageOf(thrown)}. End this process`))
         .then(() => announcePresence(nats.bus, identity, () => addressOf(options, port, nats)))
     })
+
     logger.info(
       { hive: flags['cluster.hive'], node: number, nodes: table.nodes.length, shards: table.rows.length },
       'Member of a hive',
     )
+
     const natsHealth = streams.watchServers(() => membership.table.rows.length)
     return {
       name,
@@ -189,6 +197,7 @@ export function checkHiveFlags(flags: ServeFlags): void {
     refuse('cluster.nats-cert', '--cluster.nats-cert and --cluster.nats-key belong together')
 }
 
+/** The URL at which other nodes reach this one. */
 function addressOf(
   { flags, routePrefix, certificate, managed }: JoinOptions,
   port: string,
@@ -196,6 +205,7 @@ function addressOf(
 ): string {
   if (managed !== null) return managed.address
   if (flags['cluster.address'] !== '') return flags['cluster.address'].replace(/\/+$/, '')
+
   const listens = splitHostPort(flags['web.listen-address'][0] ?? '').host
   const host = isWildcard(listens) ? (link.clientAddress ?? hostname()) : listens
   const prefix = routePrefix === '/' ? '' : routePrefix

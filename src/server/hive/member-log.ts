@@ -1,4 +1,8 @@
 // Opens the logs of a hive on one of its nodes, with the files in which that node keeps records that NATS may lack.
+//
+//   kept/        the spool: records that NATS has not accepted yet
+//   announced/   the labels of the series that spooled records refer to
+//   received/    records that this node's replicas have received from NATS
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
 import { logOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import { HiveLog } from '../../replication/writing/hive-log.ts'
@@ -31,27 +35,25 @@ export async function openMemberLog(
   replicas: Pick<SpoolDependencies, 'show' | 'appliedHere'>,
 ): Promise<LocalRecords> {
   const { log, disk, dataDirectory, logger, membership, clock } = deps
-  const results = await Promise.allSettled(
+  const logChecks = await Promise.allSettled(
     membership.table.rows.map(async (_, shard) => {
       await status.refresh(shard)
       const row = membership.table.rows[shard]!
-      if (
-        membership.isPartitioned ||
-        !isAlone(row, membership.number) ||
-        row.logs !== undefined ||
-        (await log.isThere(shard))
-      )
-        return
-      // if this node founds a hive with existing data, the logs continue after its snapshots
+
+      const mayCreateLog = !membership.isPartitioned && isAlone(row, membership.number) && row.logs === undefined
+      if (!mayCreateLog || (await log.isThere(shard))) return
+      // If this node founds a hive with existing data, the log continues after its snapshots
       await log.restart(shard, newestSnapshotOffset(disk, dataDirectory, shard) + 1)
     }),
   )
+
   const spoolLog = await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/kept` })
   const series = new SpooledSeries(await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/announced` }))
   await series.load(
     [...membership.table.rows.keys()].filter((shard) => spoolLog.first(shard) <= spoolLog.end(shard)),
     logger,
   )
+
   const received = new ReceivedRecords({ disk, directory: `${dataDirectory}/promhive/received`, clock, logger })
   const spool = { log: spoolLog, bytes: () => spoolLog.size().bytes, bytesMax: spoolBytesMax, ...replicas }
   const hiveLog = new HiveLog({
@@ -64,7 +66,8 @@ export async function openMemberLog(
     clock,
     logger,
   })
-  const failed = results.find((result) => result.status === 'rejected')
+
+  const failed = logChecks.find((result) => result.status === 'rejected')
   if (failed !== undefined)
     logger.warn(
       { err: String(failed.reason) },

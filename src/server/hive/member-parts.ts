@@ -1,4 +1,5 @@
 // Starts and connects the parts of replication on a node of a hive, once its storage is open.
+// Each part is explained at the head of its file in src/replication/.
 import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -52,7 +53,7 @@ export type MemberStorageDependencies = Readonly<{
   disk: Disk
   clock: Clock
   random: Random
-  /** See LogChanges. */
+  /** Lets a simulation choose where new logs begin. */
   nextLog?: (offset: Offset, chance: number) => Offset
   http: Http
   logger: Logger
@@ -75,12 +76,14 @@ export type OpenMember = Pick<PeerResponderDependencies, 'obey' | 'pushgateway' 
     hasCrashed: boolean
     /** Replicas that were too old at the start. */
     outdated: Iterable<ShardId>
+    /** Whether a replica that ends at this offset may have lost applied records in a crash. */
     isTorn: (shard: ShardId, offset: Offset) => boolean
     importsBlocks: () => boolean
     limitBytes: () => number
   }>
 
 export type MemberParts = Readonly<{
+  /** Reads each shard from one of its replicas, on any node. */
   holders: SeriesHolders
   replicas: ShardReplicas
   fetcher: ReplicaFetcher
@@ -88,6 +91,7 @@ export type MemberParts = Readonly<{
   responder: PeerResponder
   repair: ReplicaRepair
   splitter: ShardSplitter
+  /** Resolves when this process may no longer act as a member. */
   fenced: Promise<Fence>
   /** To be called when a replica begins to follow a log that replaces a lost one. */
   onLogReplaced(shard: ShardId, first: Offset): void
@@ -100,6 +104,8 @@ const copyBytesPerSecond = 50_000_000
 
 export function startMemberParts(deps: MemberStorageDependencies & OpenMember): MemberParts {
   const { membership, workers, hiveLog, peers, origins, clock, logger } = deps
+
+  // Building and dropping replicas
   const fetcher = new ReplicaFetcher({ ...deps, hive: membership.table.hive, bytesPerSecond: copyBytesPerSecond })
   const imports = new BlockImports(deps, `${repairDirectory(deps.dataDirectory)}/sizes`)
   const diskRoom = new DiskRoom({ ...deps, imports })
@@ -109,6 +115,8 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     fetcher,
     handOver: (...given) => handOver({ ...deps, holders }, ...given),
   })
+
+  // Queries, also while NATS is down
   const own = new ReplicaResponder({ ...deps, replicas })
   const holders: HiveHolders = new HiveHolders({ membership, own, peers, clock })
   // If NATS was down together with this node, the others have spooled records, and have yet to report that
@@ -117,6 +125,8 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   membership.fullNodes.isNatsRefusing = () => hiveLog.status.isDown || hiveLog.status.isFull
   const hints = new HintSender(deps)
   for (const shard of deps.outdated) replicas.renew(shard)
+
+  // Requests of other nodes, and repair
   const receiveBrought = broughtBlocksReceiver(fetcher, deps)
   const openBlocks = async (): Promise<void> => void (await workers.requestAll(operations.maintain, null))
   const responder = new PeerResponder({
@@ -129,10 +139,13 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   })
   const repair = new ReplicaRepair({ ...deps, imports, replicas, own, fetcher, responder })
   const lossReports = new LossReports(deps, workers.losses, imports, origins)
+
   // Records are written with O_DSYNC. Snapshots need fsync, which may be slow on its own, but are too rare to be
   // measured.
   const syncTimer = new SyncTimer(clock)
   membership.reportSyncsBy(() => Math.max(deps.writeTimer.durationMs, syncTimer.durationMs))
+
+  // Background tasks, each of which returns the function that stops it
   const stops = [
     syncTimer.probe(deps.disk, `${deps.dataDirectory}/promhive/received`),
     origins.watch(clock, () => void openBlocks().catch(() => {})),
@@ -142,10 +155,13 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     trimLogs({ ...deps, needed: (shard) => (workers.holds(shard) ? hiveLog.needed(shard) : undefined) }),
     releaseDepartedWriters(deps),
   ]
+
+  // Splitting of shards
   const splitter = new ShardSplitter({ ...deps, replicas })
   const activeSeries = (shard: ShardId): Promise<number> =>
     workers.requestOwner(shard, operations.activeSeries, { shard })
   const autoSplit = deps.autoSplit === true ? new AutoSplit({ ...deps, activeSeries }) : null
+
   let isStopped = false
   return {
     holders,
@@ -175,15 +191,23 @@ function unsettledLogs(
   replicas: ShardReplicas,
 ): string[] {
   const { rows } = membership.table
-  const owed = rows.filter(
+  // Counts only the shards that this node leads, as the first of their in-sync replicas
+  const shardsLackingSamples = rows.filter(
     ({ ready }, shard) => ready[0] === membership.number && owedUntilMs(membership, shard) > -Infinity,
   ).length
-  const lost = rows.filter((_, shard) => workers.isFollowing(shard) === false && !replicas.isSplitting(shard)).length
+  const shardsWithoutLog = rows.filter(
+    (_, shard) => workers.isFollowing(shard) === false && !replicas.isSplitting(shard),
+  ).length
   const { outdated } = replicas
   const recordsSpooled = hiveLog.spool.records
+
   return [
-    ...(lost === 0 ? [] : [`the NATS servers lack the logs of ${lost} shards, and new ones are begun`]),
-    ...(owed === 0 ? [] : [`${owed} shards lack samples that other nodes may have, and wait for them`]),
+    ...(shardsWithoutLog === 0
+      ? []
+      : [`the NATS servers lack the logs of ${shardsWithoutLog} shards, and new ones are begun`]),
+    ...(shardsLackingSamples === 0
+      ? []
+      : [`${shardsLackingSamples} shards lack samples that other nodes may have, and wait for them`]),
     ...(outdated === 0 ? [] : [`${outdated} copies of this node give the new logs what only they have`]),
     ...(recordsSpooled === 0 ? [] : [`${recordsSpooled} records wait on this node’s disk for the NATS servers`]),
   ]
@@ -198,13 +222,15 @@ async function findOthers(membership: Membership, peers: Peers): ReturnType<Find
   const views = await Promise.allSettled(
     others.map(({ number }) => peers.request(number, { kind: 'look', shards: [], revision }, viewDeadlineMs)),
   )
-  const found = views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : []))
-  for (const { table } of found) if (table !== null) membership.learn(decodeTable(table))
+
+  const responses = views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : []))
+  for (const { table } of responses) if (table !== null) membership.learn(decodeTable(table))
   for (const [i, view] of views.entries())
     if (view.status === 'fulfilled') membership.fullNodes.hear(others[i]!.number, view.value.isFull === true)
+
   return {
-    hearing: found.filter(({ isCutOff }) => !isCutOff).length,
+    hearing: responses.filter(({ isCutOff }) => !isCutOff).length,
     unresponsive: others.flatMap(({ number }, i) => (views[i]!.status === 'rejected' ? [number] : [])),
-    groups: found.flatMap(({ here }) => (here === undefined ? [] : [here])),
+    groups: responses.flatMap(({ here }) => (here === undefined ? [] : [here])),
   }
 }

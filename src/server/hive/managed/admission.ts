@@ -1,5 +1,6 @@
-// The checks of a new node, before it changes anything. Each refusal is one sentence with the cure. Its code is
-// UNAVAILABLE if waiting may help, and CONFIG_INVALID otherwise.
+// The checks that a new node, the applicant, makes before it joins a hive. Most use the introduction, in which a member
+// describes the hive. Each error says how to fix the problem. Its code is UNAVAILABLE if waiting may help, and
+// CONFIG_INVALID otherwise.
 import { toleranceMs } from '../../../../actors/membership/clock-check.ts'
 import { allAddresses, closedPorts, ReservedPorts } from '../../../../cluster/nats/managed/node-ports.ts'
 import { isBefore } from '../../../../cluster/nats/managed/program.ts'
@@ -15,11 +16,11 @@ import type { NodeOptions } from './node-options.ts'
 
 export type Applicant = NodeOptions & Readonly<{ release: string; freeBytes: number; nowMs: number }>
 
-/** Beside the replicas, for the spool and for NATS. */
+/** Disk space that the spool and NATS need in addition to the replicas. */
 const spareBytes = 64e6
 
 const refusal = (why: string): Error => new PromhiveError('CONFIG_INVALID', `cannot join: ${why}`)
-const delay = (why: string): Error => new PromhiveError('UNAVAILABLE', `cannot join: ${why}`)
+const temporaryRefusal = (why: string): Error => new PromhiveError('UNAVAILABLE', `cannot join: ${why}`)
 
 export const tableOf = ({ table }: Introduction): ClusterTable => decodeTable(utf8Bytes(table))
 
@@ -50,7 +51,7 @@ export async function findMember(client: MemberClient, seed: Address): Promise<A
 export function checkApplicant(applicant: Applicant, introduction: Introduction): void {
   const { name, release, freeBytes } = applicant
   const nodes = currentNodes(tableOf(introduction))
-  const drain = (node: string): string =>
+  const drainAdvice = (node: string): string =>
     `run \`promhive cluster drain --dead ${node}\` on a member if that machine is gone`
 
   const withoutPatch = (version: string): string => version.split('.', 2).join('.')
@@ -68,12 +69,12 @@ export function checkApplicant(applicant: Applicant, introduction: Introduction)
   }
 
   if (nodes.some((node) => node.name === name))
-    throw refusal(`the hive already has a node ${name}, so give another --cluster.name, or ${drain(name)}`)
+    throw refusal(`the hive already has a node ${name}, so give another --cluster.name, or ${drainAdvice(name)}`)
   const url = peerUrl(addressOf(applicant, introduction))
   const occupant = nodes.find(({ address }) => address === url)
   if (occupant !== undefined)
     throw refusal(
-      `the node ${occupant.name} has the address ${url}, so give another --cluster.address, or ${drain(occupant.name)}`,
+      `the node ${occupant.name} has the address ${url}, so give another --cluster.address, or ${drainAdvice(occupant.name)}`,
     )
 
   const neededBytes = introduction.usedBytes + spareBytes
@@ -83,7 +84,7 @@ export function checkApplicant(applicant: Applicant, introduction: Introduction)
     )
 
   if (!introduction.hasQuorum)
-    throw delay(
+    throw temporaryRefusal(
       'NATS does not work in the hive at the moment, so see `promhive cluster status` on a member, and try again',
     )
 }
@@ -96,20 +97,21 @@ export async function checkPorts(client: MemberClient, node: NodeOptions, introd
   const ports = new ReservedPorts()
 
   const check = async (member: Address, name: string): Promise<void> => {
-    const theirs = await closedPorts(member)
-    if (theirs.length > 0)
-      throw delay(
-        `this machine cannot reach ${name} at ${member.host}, so open TCP port ${theirs.join(', ')} in the firewall there`,
+    const closedThere = await closedPorts(member)
+    if (closedThere.length > 0)
+      throw temporaryRefusal(
+        `this machine cannot reach ${name} at ${member.host}, so open TCP port ${closedThere.join(', ')} in the firewall there`,
       )
 
-    const ours = await client.send(member, 'probe', own)
-    if (ours.length > 0)
-      throw delay(
-        `${name} cannot reach this machine at ${own.host}, so open TCP port ${ours.join(', ')} in the firewall here, or give another --cluster.address`,
+    const closedHere = await client.send(member, 'probe', own)
+    if (closedHere.length > 0)
+      throw temporaryRefusal(
+        `${name} cannot reach this machine at ${own.host}, so open TCP port ${closedHere.join(', ')} in the firewall here, or give another --cluster.address`,
       )
   }
 
   try {
+    // Listens on this node's ports during the test, so that members can probe them
     await ports.holdOnly(allAddresses(node.listen))
     await Promise.all(members.map((member) => check(member, names.get(member.node) ?? member.host)))
   } finally {

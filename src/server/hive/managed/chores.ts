@@ -23,7 +23,7 @@ export class Chores {
 
     try {
       const result = task()
-      // A synchronous task may be due again within the same turn
+      // A synchronous task is not awaited, so that it can run again within the same turn of the event loop
       if (result !== undefined) await result
       this.#failures.delete(what)
     } catch (thrown) {

@@ -1,5 +1,8 @@
-// What nodes exchange about their configuration: the targets of `promhive add`, a checksum of the rest, and on request
-// the files of a service.
+// Shares configuration between the nodes of a hive. Their greetings (greetings.ts) carry two digests:
+// - that of the target files of `promhive add`. A node that sees a different one fetches the files;
+// - that of the Alertmanager's configuration ("routes"). A difference is only reported.
+// A digest is '' if the node has no such files. A node that is installed as a service also serves its configuration
+// directory, for `promhive join` and `promhive cluster pull`.
 import { hash } from 'node:crypto'
 import { dirname, resolve } from 'node:path'
 import type { Greeting } from '../../../../protocols/bus/member-messages.ts'
@@ -31,7 +34,7 @@ export class ConfigSharing {
 
     port.handle('targetFiles', () => this.#targets.scan())
     port.handle('serviceFiles', () => {
-      // The directory of any other server may hold anything, such as a user's home
+      // Only a service's directory is served. That of any other server may hold anything, such as a user's home
       if (settings.flags['cluster.secret-file'] === serviceSecretFile) {
         const elsewhere = filesElsewhere([...this.loadedFiles, settings.flags['alertmanager.config.file']])
         return { ...readServiceFiles(serviceDirectory), elsewhere }
@@ -55,7 +58,8 @@ export class ConfigSharing {
 
     this.#targets.scan()
     if (this.#targets.digest === '') return
-    // Read-only directories do no harm while they are equal
+    // Marking the directories as shared fails if they are read-only, which does no harm while all nodes' files are
+    // equal
     ifUsable(() => this.#targets.mark(node.name))
 
     for (const contact of roster.others) {

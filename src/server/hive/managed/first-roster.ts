@@ -1,4 +1,6 @@
 // Decides at the start whether a node returns to its hive, joins one, or founds one.
+// The result is the node's initial roster (roster.ts): the addresses of all nodes, and the generation, which is the set
+// of nodes that run NATS.
 import { readIdentity } from '../../../../actors/membership/identity.ts'
 import { randomHex } from '../../../../actors/membership/joining.ts'
 import { readSavedTable } from '../../../../actors/membership/local-table.ts'
@@ -36,8 +38,8 @@ export type StartDependencies = Readonly<{
 
 export type Start = Readonly<{ role: 'member' | 'joiner' | 'founder'; state: RosterState }>
 
-const founder = 1
-/** The first node may be starting at the same time, or the hive may be changing its servers. */
+const founderNumber = 1
+/** How long a join is retried. The first node may be starting too, or the hive may be changing its NATS servers. */
 const joinMsMax = 120_000
 const retries: RestartPolicy = { firstMs: 500, maxMs: 4_000, quietMs: joinMsMax }
 
@@ -46,21 +48,22 @@ export async function firstRoster(deps: StartDependencies): Promise<Start> {
   const stored = readRoster(disk, directory)
   const identity = readIdentity(disk, `${settings.dataDirectory}/promhive`)
   if (identity !== null) {
-    const state = stored ?? rebuilt(identity.number, deps)
+    const state = stored ?? rebuildRoster(identity.number, deps)
     return { role: 'member', state: { ...state, own: { ...state.own, node: identity.number } } }
   }
 
   await findNatsServer()
   await checkPortsAreFree(deps.node.listen)
 
+  // A joining node has the number 0 until the hive assigns one, so such a roster is left from an interrupted join
   const interrupted = stored?.own.node === 0 && seeds.length > 0 ? stored : null
   const mayFound = settings.flags['cluster.init'] && interrupted === null
   const joined = await untilAdmitted(deps, mayFound, interrupted)
-  return joined === null ? { role: 'founder', state: founded(deps) } : { role: 'joiner', state: joined }
+  return joined === null ? { role: 'founder', state: founderRoster(deps) } : { role: 'joiner', state: joined }
 }
 
 /** Replaces a roster that is lost or damaged. */
-function rebuilt(number: number, { settings: { dataDirectory }, disk, logger }: StartDependencies): RosterState {
+function rebuildRoster(number: number, { settings: { dataDirectory }, disk, logger }: StartDependencies): RosterState {
   const table = readSavedTable({ disk, logger, path: `${dataDirectory}/promhive/table.json` })
   if (table?.nats === undefined)
     throw new PromhiveError(
@@ -72,16 +75,22 @@ function rebuilt(number: number, { settings: { dataDirectory }, disk, logger }: 
   return { generation: table.nats, own: contacts.find(({ node }) => node === number)!, contacts }
 }
 
-function founded({ node, random }: StartDependencies): RosterState {
+function founderRoster({ node, random }: StartDependencies): RosterState {
   const id = randomHex(random, 8)
   return {
-    generation: { root: id, id, number: 1, servers: [serverOn({ number: founder, name: node.name })], takeovers: [] },
-    own: { ...locally(node.listen), node: founder, version: 1 },
+    generation: {
+      root: id,
+      id,
+      number: 1,
+      servers: [serverOn({ number: founderNumber, name: node.name })],
+      takeovers: [],
+    },
+    own: { ...locally(node.listen), node: founderNumber, version: 1 },
     contacts: [],
   }
 }
 
-/** Null if this node may found a hive, and no member responds. */
+/** Tries the seeds until the checks for a join pass. Null if this node may found a hive, and no member responds. */
 async function untilAdmitted(
   deps: StartDependencies,
   mayFound: boolean,
@@ -97,7 +106,7 @@ async function untilAdmitted(
       try {
         const member = await findMember(client, seed)
         hasFoundMember = true
-        return await admitted(member, deps, interrupted)
+        return await joinerRoster(member, deps, interrupted)
       } catch (thrown) {
         if (!(thrown instanceof PromhiveError) || thrown.code === 'CONFIG_INVALID' || clock.monotonicMs() > endMs)
           throw thrown
@@ -111,7 +120,7 @@ async function untilAdmitted(
   }
 }
 
-async function admitted(
+async function joinerRoster(
   member: Address,
   deps: StartDependencies,
   interrupted: RosterState | null,

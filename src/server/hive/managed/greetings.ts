@@ -1,5 +1,6 @@
-// Exchanges greetings with the other nodes. They spread the newest generation and changed addresses without NATS, and
-// show which nodes could run a server.
+// Exchanges greetings with the other nodes: direct requests in which both sides describe themselves. They spread
+// changed addresses and the newest generation (the set of nodes that run NATS) without using NATS, and show which nodes
+// could run a NATS server.
 import type { Contact, Greeting } from '../../../../protocols/bus/member-messages.ts'
 import { relationOf } from '../../../../protocols/bus/nats-generation.ts'
 import type { Logger } from '../../../base/logger.ts'
@@ -19,8 +20,8 @@ export type GreetingDependencies = Readonly<{
   logger: Logger
 }>
 
-const quickMs = 2_000
-const patientMs = 10_000
+const exchangeTimeoutMs = 2_000
+const surveyTimeoutMs = 10_000
 const conflictKeptMs = 60_000
 
 const conflictTexts = {
@@ -40,7 +41,7 @@ export class Greetings {
   constructor(deps: GreetingDependencies) {
     this.#deps = deps
     deps.port.handle('greet', ({ greeting, dialed }, from) => {
-      this.#hear(greeting, from, dialed)
+      this.#receive(greeting, from, dialed)
       return { greeting: deps.own(), seenAs: from }
     })
   }
@@ -50,7 +51,7 @@ export class Greetings {
     return node === this.#deps.roster.own.node ? this.#deps.own() : this.#latest.get(node)
   }
 
-  /** Whether the node runs, but has refused the last greeting for this reason. */
+  /** Whether the node runs, but the last greeting has failed because the node has another secret. */
   hasOtherSecret(node: NodeId): boolean {
     const contact = this.#deps.roster.others.find((other) => other.node === node)
     return contact !== undefined && this.#addressesWithOtherSecret.has(printAddress(contact))
@@ -67,9 +68,9 @@ export class Greetings {
   async exchange(contacts: readonly Contact[], seeds: readonly Address[] = []): Promise<void> {
     const greetContact = async (contact: Contact): Promise<void> => {
       // Another node may have taken over the address
-      if ((await this.#greet(contact, quickMs))?.node !== contact.node) this.#latest.delete(contact.node)
+      if ((await this.#greet(contact, exchangeTimeoutMs))?.node !== contact.node) this.#latest.delete(contact.node)
     }
-    await Promise.all([...contacts.map(greetContact), ...seeds.map((seed) => this.#greet(seed, quickMs))])
+    await Promise.all([...contacts.map(greetContact), ...seeds.map((seed) => this.#greet(seed, exchangeTimeoutMs))])
   }
 
   /**
@@ -78,7 +79,7 @@ export class Greetings {
    */
   async survey(): Promise<ReadonlyMap<NodeId, Greeting>> {
     const { roster, own } = this.#deps
-    const responses = await Promise.all(roster.others.map((contact) => this.#greet(contact, patientMs)))
+    const responses = await Promise.all(roster.others.map((contact) => this.#greet(contact, surveyTimeoutMs)))
     return new Map(
       [...responses, own()].filter((greeting) => greeting !== null).map((greeting) => [greeting.node, greeting]),
     )
@@ -97,11 +98,16 @@ export class Greetings {
 
     if (isRefused) this.#addressesWithOtherSecret.add(printAddress(address))
     else this.#addressesWithOtherSecret.delete(printAddress(address))
-    return response !== null && this.#hear(response.greeting, address.host, response.seenAs) ? response.greeting : null
+    return response !== null && this.#receive(response.greeting, address.host, response.seenAs)
+      ? response.greeting
+      : null
   }
 
-  /** Returns whether the sender belongs to this hive. */
-  #hear(greeting: Greeting, host: string, ownHost: string): boolean {
+  /**
+   * Updates the roster from a greeting. Returns whether the sender belongs to this hive.
+   * @param ownHost the host under which the sender knows this node.
+   */
+  #receive(greeting: Greeting, host: string, ownHost: string): boolean {
     const { roster, clock, logger } = this.#deps
     const relation = relationOf(greeting.generation, roster.generation)
     if (relation === 'foreign' || relation === 'diverged') {

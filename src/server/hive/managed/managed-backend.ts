@@ -1,4 +1,5 @@
-// What the API and the metrics of a hive have in addition if the hive manages NATS.
+// Extends the API and the metrics of a hive that runs its own NATS servers. The generation is the set of nodes that run
+// one. `greetings.of(node)` is what a node last reported about itself, and undefined if it does not respond.
 import type { Greeting } from '../../../../protocols/bus/member-messages.ts'
 import { runsNats } from '../../../../protocols/bus/nats-generation.ts'
 import type { NodeMembership } from '../../../../actors/membership/node-membership.ts'

@@ -1,5 +1,13 @@
 // The parts that a node has if its hive manages NATS: the peer port, the roster, and possibly a NATS server. They start
 // before the node becomes a member, and end after it. Only loaded with --cluster.secret-file.
+//
+//   peer port    the listener for direct requests of other nodes, which work without NATS
+//   generation   the set of nodes that run a NATS server
+//   roster       the current generation and the addresses of all nodes
+//   greeting     the message by which nodes exchange their rosters
+//   takeover     a generation that `drain --dead` has forced without a quorum
+//
+// See docs/internals/managed-nats.md.
 import type { NodeMembership } from '../../../../actors/membership/node-membership.ts'
 import { clientTls, natsCredentials } from '../../../../cluster/nats/managed/certificates.ts'
 import { clientAddress, closedPorts, parsePeerAddress } from '../../../../cluster/nats/managed/node-ports.ts'
@@ -56,8 +64,9 @@ const settledMsMin = 60_000
 
 export class ManagedNode {
   readonly name: string
+  /** Whether this node may found a new hive. */
   readonly mayFound: boolean
-  /** With these, a small hive has all series on every node, which costs least. */
+  /** For a new hive. With the defaults, a small hive has all series on every node, which costs least. */
   readonly layout: Readonly<{ shards: number; copies: number }>
   readonly servers: ManagedServers
   /** For requests to other nodes. */
@@ -69,14 +78,16 @@ export class ManagedNode {
   readonly #supervisor: NatsSupervisor
   readonly #sharing: ConfigSharing
   readonly #chores: Chores
+  /** Null until `attach`. */
   #member: Member | null = null
   #backend: ClusterBackend | null = null
+  /** Caches the TLS credentials for the current generation. */
   #endpoint: ReturnType<ManagedServers['current']> | null = null
   #onServersChanged = (): void => {}
   #stopPolling = (): void => {}
   #greetedMs = -Infinity
   #sharedMs = -Infinity
-  #unsettledMs: number
+  #cleanupWaitStartMs: number
 
   private constructor({ role, state }: Start, deps: Dependencies) {
     const { settings, node, client, directory, clock, logger } = deps
@@ -89,7 +100,7 @@ export class ManagedNode {
       copies: given.has('cluster.replicas') ? flags['cluster.replicas'] : 3,
     }
 
-    this.#unsettledMs = clock.monotonicMs()
+    this.#cleanupWaitStartMs = clock.monotonicMs()
     this.#chores = new Chores(logger)
     this.#roster = new Roster(state, node.listen.port, node.advertised)
     this.#port = new PeerPort(node.listen, client.credentials)
@@ -111,7 +122,7 @@ export class ManagedNode {
     }
   }
 
-  /** A member starts whatever the state of its ports and of NATS is. For a new node, this throws what is in the way. */
+  /** An existing member starts even if its ports or NATS are unusable. For a new node, such a problem is thrown. */
   static async open(
     settings: Settings,
     ports: Pick<Dependencies, 'clock' | 'random' | 'disk' | 'logger'>,
@@ -166,6 +177,7 @@ export class ManagedNode {
 
     const { serve } = storage.endpoint('/')
     this.#port.servePeer = (request, response) => {
+      // The lineage names the last takeover. Two sides of a split hive differ in it, and must not mix their tables
       if (request.headers[lineageHeader] === lineageOf(roster.generation)) serve(request, response)
       else response.writeHead(409).end()
     }
@@ -179,12 +191,12 @@ export class ManagedNode {
 
   /** Adds the state of NATS and `drain --dead` to the API of the hive. */
   extend(backend: ClusterBackend): ClusterBackend {
-    this.#backend = managedBackend(backend, this.#parts)
+    this.#backend = managedBackend(backend, this.#statusDependencies)
     return this.#backend
   }
 
   metrics(): MetricFamily[] {
-    return managedMetrics(this.#parts)
+    return managedMetrics(this.#statusDependencies)
   }
 
   /** To be called with each loaded configuration. Returns it as it applies to this machine. */
@@ -200,7 +212,7 @@ export class ManagedNode {
     this.#port.handle('endpoints', async () => scrapedEndpoints(await targets()))
   }
 
-  get #parts(): StatusDependencies {
+  get #statusDependencies(): StatusDependencies {
     return { ...this.#member!, roster: this.#roster, greetings: this.#greetings, chores: this.#chores }
   }
 
@@ -269,6 +281,7 @@ export class ManagedNode {
     return this.#chores.run('greet the other nodes', () => this.#greetings.exchange(others.filter(isWanted), seeds))
   }
 
+  /** Saves the roster, and makes the NATS client and this node's server match it. */
   #followRoster(): Promise<void> {
     void this.#saveRoster()
     this.#onServersChanged()
@@ -280,6 +293,7 @@ export class ManagedNode {
     return others.filter(({ node }) => runsNats(generation, node)).map(({ host, port }) => ({ host, port }))
   }
 
+  /** How to run this node's NATS server; null if it should run none. */
   #serverPlan(): ServerPlan | null {
     const { generation, own } = this.#roster
     const server = generation.servers.find(({ node }) => node === own.node)
@@ -321,6 +335,10 @@ export class ManagedNode {
     }
   }
 
+  /**
+   * Describes the hive to a node that wants to join or take over.
+   * @param seenAs the IP address from which that node's request came.
+   */
   async #introduction(membership: NodeMembership, seenAs: string): Promise<Introduction> {
     const [read] = await Promise.allSettled([membership.refresh()])
     const { table, number } = membership
@@ -341,10 +359,10 @@ export class ManagedNode {
 
   #removeOldStorage(isQuiet: boolean): void {
     const nowMs = this.#deps.clock.monotonicMs()
-    if (!isQuiet) this.#unsettledMs = nowMs
-    if (nowMs - this.#unsettledMs < settledMsMin) return
+    if (!isQuiet) this.#cleanupWaitStartMs = nowMs
+    if (nowMs - this.#cleanupWaitStartMs < settledMsMin) return
 
-    this.#unsettledMs = nowMs
+    this.#cleanupWaitStartMs = nowMs
     if (this.#backend?.status().settled === true) this.#supervisor.removeOthers(this.#roster.generation.id)
   }
 }

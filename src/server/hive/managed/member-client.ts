@@ -1,4 +1,5 @@
-// Sends requests to the peer ports of nodes, with the certificate that the secret gives.
+// Sends requests to the peer ports of other nodes. Both sides authenticate with certificates that are derived from the
+// hive's shared secret.
 import { once } from 'node:events'
 import { connect } from 'node:tls'
 import {
@@ -21,7 +22,10 @@ const identifyMs = 5_000
 
 export const peerUrl = (address: Address): string => `https://${printAddress(address)}`
 
-/** Whether `send` has failed for this reason. The authorities of all secrets have one name, but different keys. */
+/**
+ * Whether `send` has failed because the other node has another secret. The certificate authorities of all secrets have
+ * the same name but different keys, so the signature is what fails.
+ */
 export const hasOtherSecret = (thrown: unknown): boolean =>
   thrown instanceof Error && (thrown.cause as NodeJS.ErrnoException | undefined)?.code === 'CERT_SIGNATURE_FAILURE'
 
@@ -81,7 +85,10 @@ export class MemberClient {
     }
   }
 
-  /** The port through which `Peers` sends its requests. */
+  /**
+   * The HTTP adapter through which `Peers` sends the requests of replication.
+   * @param lineage identifies this node's side if the hive has split. Nodes of the other side refuse the requests.
+   */
   forPeers(lineage: () => string): Http {
     const client: HttpClient = {
       request: (request) =>

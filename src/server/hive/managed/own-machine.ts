@@ -1,6 +1,7 @@
-// Lets each node monitor itself and its machine under its own name, although all have the same files.
-// `promhive init --service` writes these targets with a loopback address and the name of the first machine.
-// cluster/placement/work-owner.ts then leaves them to each node.
+// Lets each node monitor itself and its machine under its own name, although all nodes have the same configuration.
+// `promhive init --service` writes these targets with a loopback address and the name of the first machine. This file
+// replaces that name: on the node `b`, instance="a:9100" becomes instance="b:9100". Each node scrapes its own loopback
+// targets (cluster/placement/work-owner.ts).
 import type { Loaded } from '../../../config/loaded.ts'
 import type { ScrapeJob } from '../../../config/scrape-config.ts'
 import { labelValue, withLabel } from '../../../model/labels.ts'
@@ -19,17 +20,18 @@ function machineOf({ targets, labels }: TargetGroup): string | undefined {
 export function withOwnMachine(loaded: Loaded, nodeName: string): Loaded {
   const { scrapeJobs } = loaded.config
   const sections = scrapeJobs.find(({ options }) => options.jobName === 'promhive')?.discovery ?? []
-  const [first, ...others] = sections.flatMap((one) =>
+  const [firstMachine, ...others] = sections.flatMap((one) =>
     one.kind === 'static' ? one.groups.flatMap((group) => machineOf(group) ?? []) : [],
   )
   // With several machines in the file, the operator has named each one
-  if (first === undefined || first === nodeName || others.length > 0) return loaded
+  if (firstMachine === undefined || firstMachine === nodeName || others.length > 0) return loaded
 
   const renamed = (group: TargetGroup): TargetGroup => {
-    if (machineOf(group) !== first) return group
-    const instance = nodeName + labelValue(group.labels, 'instance').slice(first.length)
+    if (machineOf(group) !== firstMachine) return group
+    const instance = nodeName + labelValue(group.labels, 'instance').slice(firstMachine.length)
     return { ...group, labels: withLabel(group.labels, 'instance', instance) }
   }
+
   const adapted = (job: ScrapeJob): ScrapeJob => {
     if (!jobsOfEveryNode.includes(job.options.jobName)) return job
     return {
@@ -39,5 +41,6 @@ export function withOwnMachine(loaded: Loaded, nodeName: string): Loaded {
       ),
     }
   }
+
   return { ...loaded, config: { ...loaded.config, scrapeJobs: scrapeJobs.map(adapted) } }
 }

@@ -1,5 +1,8 @@
-// What a node must know to find its hive without NATS: the current generation, and the addresses of the nodes. It is
-// stored outside ‹data›/promhive, which is emptied when a node brings samples into a hive.
+// The roster is what a node must know to find its hive without NATS: the generation (the set of nodes that run NATS),
+// and a contact for each node. A contact is an address with a version, which its node increases when the address
+// changes.
+//
+// The file is outside ‹data›/promhive, which is emptied when a node brings samples into a hive.
 //
 //   ‹data›/cluster/roster.json   {generation, own, contacts, check}
 import { networkInterfaces } from 'node:os'
@@ -42,6 +45,7 @@ export class Roster {
   onChange: () => void = () => {}
   #state: RosterState
   #saved: RosterState | null = null
+  /** Whether flags set this node's address. Otherwise the node learns it from other nodes. */
   readonly #isAddressGiven: boolean
 
   constructor(state: RosterState, listenPort: number, advertised: Address | null) {
@@ -77,7 +81,7 @@ export class Roster {
   /** Keeps the newest address of each node. */
   merge(contacts: readonly Contact[]): void {
     const { own } = this
-    // A restored data directory has an older version than the others remember
+    // After a restore of the data directory, others may remember another address with a higher version. Supersede it
     const remembered = contacts.find(({ node }) => node === own.node)
     if (remembered !== undefined && remembered.version >= own.version && !isSame(remembered, own))
       this.#change({ own: { ...own, version: remembered.version + 1 } })

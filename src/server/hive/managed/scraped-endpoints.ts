@@ -1,4 +1,5 @@
-// Selects the addresses that a new machine should test before it joins.
+// Selects the addresses of healthy targets that a new machine should test before it joins a hive, because it will have
+// to scrape them too.
 import type { Endpoint } from '../../../../protocols/bus/member-messages.ts'
 import type { ActiveTarget } from '../../../../protocols/bus/status.ts'
 import { parseAddress } from '../../../model/net/address.ts'
@@ -8,7 +9,7 @@ export type ScrapedTarget = Pick<ActiveTarget, 'scrapePool' | 'scrapeUrl' | 'hea
 
 const endpointsMax = 256
 
-/** Null for a target that only its own machine scrapes. */
+/** Every machine needs its own prober and node exporter. Null for other loopback targets, which it does not need. */
 function kindOf({ scrapePool, scrapeUrl }: ScrapedTarget): Endpoint['kind'] | null {
   if (!isLoopbackUrl(scrapeUrl)) return 'remote'
   if (isProbeUrl(scrapeUrl)) return 'prober'
@@ -24,6 +25,7 @@ export function scrapedEndpoints(targets: readonly ScrapedTarget[]): Endpoint[] 
     if (target.health === 'up' && kind !== null && address !== null) found.set(url!.origin, { ...address, kind })
   }
 
+  // Keeps all local endpoints, and an evenly spaced sample of the remote ones
   const step = Math.ceil(found.size / endpointsMax)
   return [...found.values()].filter(({ kind }, i) => kind !== 'remote' || i % step === 0)
 }

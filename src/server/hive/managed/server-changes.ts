@@ -1,4 +1,6 @@
-// Begins new generations of NATS servers.
+// Moves NATS to another set of nodes. Each such set is a generation, and a node adopts one by putting it in its roster.
+// Nodes see each other's progress in greetings, which work without NATS. A takeover is a change without a quorum, which
+// `drain --dead` forces.
 //
 //   after a join or a drain:   the planner writes it to the table ─▶ all stop appending ─▶ all save their records ─▶ they adopt it
 //   by `drain --dead`:         one node writes it to its own copy of the table, and adopts it ─▶ greetings spread it
@@ -36,6 +38,7 @@ export type ChangeDependencies = Readonly<{
   random: Random
 }>
 
+/** This node's progress in saving the records of the old logs to disk, before it adopts the generation `id`. */
 type Preparation = { readonly id: string; readonly sinceMs: number; state: 'due' | 'saving' | 'saved' }
 
 /** How long a change waits for nodes to save their records. The old servers may have failed meanwhile. */
@@ -71,9 +74,9 @@ export class ServerChanges {
     if (nats?.id !== roster.generation.id || membership.here !== undefined || this.#movingMs !== null)
       return `NATS is starting on ${(this.#next ?? roster.generation).servers.map(({ name }) => name).join(', ')}`
     if (!needsNewServers(nodes, nats)) return null
-    if (chooseServers(nodes, nats, this.#isAble) !== null) return 'NATS will move when the copies are complete'
+    if (chooseServers(nodes, nats, this.#canRunNats) !== null) return 'NATS will move when the copies are complete'
 
-    const unable = nodes.filter(({ number, state }) => state === 'member' && !this.#isAble(number))
+    const unable = nodes.filter(({ number, state }) => state === 'member' && !this.#canRunNats(number))
     return `NATS waits for ${unable.map(({ name }) => name).join(', ')} before it moves`
   }
 
@@ -106,17 +109,20 @@ export class ServerChanges {
     const responding = dead.filter((node) => alive.has(node))
     if (responding.length > 0) throw refusal(`${namesOf(responding)} still responds. Drain a live node without --dead`)
 
+    // While most servers are alive, an ordinary drain through the table should work
     const { generation } = roster
     const missing = generation.servers.map(({ node }) => node).filter((node) => !alive.has(node))
     const hasMajority = 2 * missing.length < generation.servers.length
     if (!dead.some((node) => runsNats(generation, node)) && hasMajority) return membership.drain(dead)
     if (hasMajority && (await this.#drainsByTable(dead))) return
 
+    // A takeover could split the hive, so first rule out that the old servers still work for any node
     const unnamed = missing.filter((node) => !dead.includes(node))
     if (unnamed.length > 0)
       throw refusal(
         `NATS also runs on ${namesOf(unnamed)}, which does not respond. Bring it back, or name it too if it is gone for good`,
       )
+
     const connected = await this.#learnFrom(roster.others.filter(({ node }) => alive.has(node)))
     if (connected.length > 0)
       throw refusal(`NATS still works for ${namesOf(connected)}. Check the network, or run this command there`)
@@ -130,7 +136,7 @@ export class ServerChanges {
   }
 
   readonly #responds = (node: NodeId): boolean => this.#deps.greetings.of(node) !== undefined
-  readonly #isAble = (node: NodeId): boolean => this.#deps.greetings.of(node)?.problem === ''
+  readonly #canRunNats = (node: NodeId): boolean => this.#deps.greetings.of(node)?.problem === ''
 
   /** The generation that the table announces, until this node has adopted it. */
   get #next(): Generation | null {
@@ -146,16 +152,18 @@ export class ServerChanges {
     if (table.nats === undefined || relationOf(table.nats, generation) === 'older') return { nats: generation }
     if (table.nats.id !== generation.id || !needsNewServers(table.nodes, generation)) return null
 
-    // The old servers may have the only copy of such a shard's newest records
+    // If no in-sync replica of a shard responds, the old servers may have the only copy of its newest records
     if (table.rows.some(({ ready }) => !ready.some(this.#responds))) return null
-    // A new log would make copies begin again, and drop a draining node's replicas before the remaining ones are
-    // verified. But with a server missing, the next failure would end the quorum
+
+    // Waits for replicas that are being built: a new log would make them begin again, and drop a draining node's
+    // replicas before the remaining ones are verified. With a server missing it cannot wait, because the next failure
+    // would end the quorum
     const isCopying =
       plannedRows(membership, table) !== table.rows ||
       table.rows.some(({ learning, verified }) => verified !== undefined || learning.some(this.#responds))
     if (isCopying && generation.servers.every(({ node }) => this.#responds(node))) return null
 
-    const servers = chooseServers(table.nodes, generation, this.#isAble)
+    const servers = chooseServers(table.nodes, generation, this.#canRunNats)
     return servers === null ? null : { nats: this.#successor(servers) }
   }
 
@@ -164,6 +172,9 @@ export class ServerChanges {
     return { ...generation, id: randomHex(this.#deps.random, 8), number: generation.number + 1, servers }
   }
 
+  /**
+   * Advances the change at each poll: saves the records once all nodes have stopped appending, and then adopts `next`.
+   */
   #prepare(next: Generation): void {
     const { membership, storage, roster, greetings, clock } = this.#deps
     if (this.#preparation?.id !== next.id)
@@ -186,7 +197,8 @@ export class ServerChanges {
   }
 
   /**
-   * False if NATS does not work although most servers are there, as when one has died before the streams were created.
+   * Tries an ordinary drain. Returns false if NATS does not work although most servers are alive, as when one has died
+   * before the streams were created.
    */
   async #drainsByTable(dead: readonly NodeId[]): Promise<boolean> {
     try {

@@ -12,10 +12,11 @@ const readableByAll = 0o004
 /** Running nodes exchange their targets themselves (shared-targets.ts). */
 const notCopied = [basename(serviceSecretFile), localDirectory, ...Object.values(targetDirectories)]
 
-/** Also false for hidden files, and so for every path that leads out of the directory. */
+/** Whether a relative path is copied. Hidden names are not, which also excludes `..` and absolute paths. */
 export const isCopied = (path: string): boolean =>
   path.split('/').every((name) => /^[^.]/.test(name)) && !notCopied.some((other) => `${path}/`.startsWith(`${other}/`))
 
+/** Whether a file is outside the service's directory. Such files are not copied, only compared by their digests. */
 export const isElsewhere = (path: string): boolean => path !== '' && !resolve(path).startsWith(`${serviceDirectory}/`)
 
 /** '' unless the path leads to a readable file. */
@@ -25,6 +26,7 @@ export const digestOf = (path: string): string =>
 export const filesElsewhere = (paths: readonly string[]): FileElsewhere[] =>
   paths.filter(isElsewhere).map((path) => ({ path: resolve(path), digest: digestOf(path) }))
 
+/** Unreadable paths are listed as skipped. A file is secret unless all users may read it and its parent folders. */
 export function readServiceFiles(root: string): ServiceFiles {
   const files: ServiceFile[] = []
   const skipped: string[] = []

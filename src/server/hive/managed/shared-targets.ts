@@ -1,6 +1,7 @@
 // Keeps the files of `promhive add` equal on all nodes. Of each file, the version with the latest modification time
 // wins. A removal is recorded by renaming the file, and never inferred from its absence: a node with an empty directory
 // must not end all monitoring.
+// In a TargetFile, a `base64` of null stands for a removed file.
 import { hash } from 'node:crypto'
 import { lstatSync, readdirSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
@@ -13,6 +14,7 @@ const fileBytesMax = 1 << 20
 
 const isTargetName = (name: string): boolean => /^[^.].*\.yml$/.test(name)
 
+/** With equal times, the contents decide, so that all nodes choose the same version. */
 function isNewer(file: TargetFile, other: TargetFile | undefined): boolean {
   if (other === undefined) return true
   return file.modifiedMs === other.modifiedMs
@@ -21,7 +23,7 @@ function isNewer(file: TargetFile, other: TargetFile | undefined): boolean {
 }
 
 export class SharedTargets {
-  /** Of the contents at the last `scan`; '' if the configuration has no such directories. */
+  /** The hash of the contents at the last `scan`; '' if the configuration has no directories of targets. */
   digest = ''
   readonly #root: string
   #files = new Map<string, TargetFile>()
@@ -90,7 +92,7 @@ export class SharedTargets {
   }
 }
 
-/** Discovery never sees a part of the file. */
+/** Writes atomically, so that discovery never sees a part of the file. */
 function replace(path: string, bytes: Uint8Array, modifiedMs = Date.now()): void {
   const draft = join(dirname(path), `.draft-${process.pid}`)
   try {
