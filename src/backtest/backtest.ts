@@ -2,6 +2,9 @@
 //
 //   range queries ─▶ alerting rules (rule-replay.ts) ─▶ alerts as sent ─┬▶ Alertmanager in virtual time (notification-replay.ts)
 //   stored ALERTS of other rules (other-alerts.ts) ─────────────────────┘
+//
+// A posting is an alert as a rule would have sent it to the Alertmanager at one time. The `Allowance` limits the time
+// and memory of a backtest, and its `pace` lets other work run.
 import type { Backtest, NotificationBacktest, RuleBacktest } from '../../protocols/http/backtest.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { printDuration } from '../model/duration.ts'
@@ -41,7 +44,10 @@ export type BacktestOptions = Readonly<{
   groups: readonly RuleGroup[]
   startMs: number
   endMs: number
-  /** The Alertmanager, with only its own relabelling; or a text that says why it is unknown. */
+  /**
+   * How the Alertmanager routes alerts, or a text that says why that is unknown. `relabel` is the relabelling for this
+   * one Alertmanager, without the global `alert_relabel_configs`.
+   */
   routing: (Omit<Routing, 'relabel'> & Readonly<{ relabel?: Relabel | null }>) | string
   /** Only alerts within it are routed, because routes for other labels may be those of other tenants. */
   scope?: Scope | undefined
@@ -91,10 +97,10 @@ export async function backtest(
   if (typeof routing === 'string')
     return { ...replayed, notifications: null, warnings: [...warnings, `Notifications are unknown: ${routing}`] }
 
-  const whole = { ...routing, relabel: relabelling(server.config, routing.relabel ?? null) }
+  const fullRouting = { ...routing, relabel: relabelling(server.config, routing.relabel ?? null) }
   return {
     ...replayed,
-    notifications: await notificationsOf(replays, whole, options, server, allowance, warnings),
+    notifications: await notificationsOf(replays, fullRouting, options, server, allowance, warnings),
     warnings,
   }
 }
@@ -108,6 +114,7 @@ export function schedule(
   const { global } = server.config
   const stepMs = group.intervalMs ?? global.evaluationIntervalMs
 
+  // A running group is evaluated at a fixed offset within its interval, its phase. The backtest uses the same one.
   const namesakes = server.groups.filter(({ name }) => name === group.name)
   const running = namesakes.find(({ file }) => sharedFile(file) === sharedFile(group.file)) ?? namesakes[0]
   const phaseMs =
@@ -115,6 +122,7 @@ export function schedule(
       ? 0
       : groupPhaseMs(server.isHive ? sharedFile(running.file) : running.file, group.name, stepMs)
 
+  // From the first evaluation at or after the start of the range
   const slots = { startMs: slotBefore(range.startMs - 1, stepMs, phaseMs) + stepMs, endMs: range.endMs, stepMs }
   const queryOffsetMs = group.queryOffsetMs ?? global.ruleQueryOffsetMs
   return group.rules.flatMap((options) =>
@@ -144,6 +152,7 @@ async function notificationsOf(
   allowance: Allowance,
   warnings: string[],
 ): Promise<NotificationBacktest> {
+  // The labels of each alert after relabelling; null if it is dropped
   const sentAs = new Map<Labels, Labels | null>()
   const postings: Posting[] = []
   for (const posting of replays.flatMap((replay) => replay.postings)) {
@@ -177,6 +186,7 @@ async function notificationsOf(
     resendDelayMs,
   }
 
+  // Instead of postings, this gives the message of a failed query, or null if there are too many alerts
   const others = await otherAlerts(query, source, allowance).catch(evaluationFailure)
   const isKnown = Array.isArray(others)
   if (!isKnown)

@@ -25,7 +25,9 @@ export class Coverage {
   readonly #subject: Subject
   readonly #server: Server
   readonly #allowance: Allowance
+  /** The times (steps) at which selectors are checked for samples. */
   readonly #grid: Grid
+  /** The cache of `#firstResultMs`, by query. */
   readonly #firstResults = new Map<string, number>()
   readonly #beginnings: Beginning[] = []
 
@@ -61,6 +63,8 @@ export class Coverage {
       }
     }
     if (mayBeEmpty || warnings.length > 0) return warnings
+
+    // The rule may still be unable to fire: its operands never match (`join`), or a range has too few samples (`range`)
     const diagnosis = await this.#diagnose(printExpr(expr))
     if (diagnosis?.cause !== 'join' && diagnosis?.cause !== 'range') return []
     // New series also have too few samples, but only for a moment
@@ -68,7 +72,7 @@ export class Coverage {
     return earlier?.cause === diagnosis.cause ? [`${rule}: ${diagnosis.message}`] : []
   }
 
-  /** The backtest is valid without a diagnosis. */
+  /** Asks the server why an expression is empty. Errors give null, because a backtest is valid without the answer. */
   async #diagnose(expr: string, timeMs = this.#subject.endMs): Promise<QueryDiagnosis | null> {
     const found = await this.#server.diagnose?.(expr, timeMs).catch(() => null)
     // Like the other warnings, it has no final full stop
@@ -86,8 +90,10 @@ export class Coverage {
       `only in the last ${printDuration(endMs - firstMs + stepMs)} of ${printDuration(endMs - startMs)}`
     const describe = ({ rule, selector, firstMs }: Beginning): string =>
       `${rule}: ${selector} has samples ${covered(firstMs)}`
+
     const late = this.#beginnings.filter(({ firstMs }) => firstMs > this.#grid.startMs)
     if (late.length < 2 || late.length < this.#beginnings.length) return late.map(describe)
+
     const earliestMs = late.reduce((least, { firstMs }) => Math.min(least, firstMs), Infinity)
     // The first scrapes of different targets may fall into neighbouring steps
     const later = late.filter(({ firstMs }) => firstMs > earliestMs + stepMs)
@@ -98,18 +104,18 @@ export class Coverage {
   }
 
   /**
-   * Whether a recording rule of this name has no stored samples, although it or an unrecorded input of it has results.
+   * Whether the metric `name` is missing only because its recording rule has not run. That is so if the rule has stored
+   * nothing, and either its expression has results, or one of its inputs is missing for the same reason.
+   * @param visited the names that were checked already, to end cycles
    */
   async #wouldBeRecorded(name: string, visited: Set<string>): Promise<boolean> {
     if (visited.has(name)) return false
     visited.add(name)
     for (const rule of this.#subject.groups.flatMap(({ rules }) => rules)) {
       if (rule.kind !== 'record' || rule.name !== name) continue
-      if (
-        (await this.#firstResultMs(printLabels(labelsFrom([...labelPairs(rule.labels), [metricNameLabel, name]])))) !==
-        Infinity
-      )
-        continue
+      const outputSelector = printLabels(labelsFrom([...labelPairs(rule.labels), [metricNameLabel, name]]))
+      if ((await this.#firstResultMs(outputSelector)) !== Infinity) continue
+
       const { expr } = readExpression(rule.expr, this.#server.features)
       if ((await this.#firstResultMs(printExpr(expr))) !== Infinity) return true
       for (const [selector, input] of plainSelectors(expr))
@@ -123,11 +129,12 @@ export class Coverage {
   async #firstResultMs(query: string): Promise<number> {
     const known = this.#firstResults.get(query)
     if (known !== undefined) return known
+
     await this.#allowance.pace()
     const firstIn = (grid: Grid): Promise<number | undefined> =>
       this.#server.source(`group(${query})`, grid, 1).then(
         ([series]) => series?.timesMs[0],
-        // This fails for a scalar, and for too many series. Neither is empty
+        // `group` fails for a scalar, and for too many series. In both cases, the query has a result.
         () => grid.startMs,
       )
     // Most selectors have samples from the start, which spares the query over the whole range

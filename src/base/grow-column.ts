@@ -17,9 +17,8 @@ export function growTo<T extends Column>(column: T, length: number): T {
 }
 
 /**
- * As growTo, for a column that nothing but its owner refers to. Frees its memory at once: V8 counts the memory of typed
- * arrays that it has yet to collect, and collects the whole heap when they are many megabytes. The given array is empty
- * afterwards.
+ * Like `growTo`, but frees the old array at once, which is empty afterwards. So nobody else may refer to it. Many
+ * megabytes of dead typed arrays would otherwise make V8 collect the whole heap.
  */
 export function lengthen<T extends Column>(column: T, length: number): T {
   const grown = (column.buffer as ArrayBuffer).transfer(length * column.BYTES_PER_ELEMENT)
@@ -27,8 +26,8 @@ export function lengthen<T extends Column>(column: T, length: number): T {
 }
 
 /**
- * Joins columns bit by bit, because staleness markers would not survive in a plain array. A single column is not
- * copied.
+ * Concatenates columns and preserves their bits: staleness markers are special NaNs, which a plain array would not
+ * keep. A single column is not copied.
  */
 export function joinedColumns(columns: readonly Float64Array[]): Float64Array {
   if (columns.length === 1) return columns[0]!

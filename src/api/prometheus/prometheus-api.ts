@@ -43,7 +43,10 @@ import { savedDocumentRoutes } from './rules/saved-document-routes.ts'
 /** The dependencies of the API, besides its options and backend. */
 export type ApiTools = EdgeTools & Readonly<{ metrics: MetricsRegistry; notifications: Notifications }>
 
-/** `releaseIdle` makes remote write release the series that were not sent for this time. */
+/**
+ * The running API, with two functions of its remote-write receiver. `releaseIdle` releases the series that were not
+ * sent for `idleMs`. `resumePairs` passes the receiver its log for HA pairs of senders.
+ */
 export type PrometheusApi = Api & Readonly<{ releaseIdle(idleMs: number): void; resumePairs: WriteReceiver['resume'] }>
 
 const apiPrefix = '/api/v1/'
@@ -76,16 +79,18 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
         headBytes: options.headBytes ?? Infinity,
       })
     : null
+
   try {
     const api = await startEdge(
       options,
       (closing) => prometheusSurface({ options, backend, receiver, closing, ...tools }),
       tools,
     )
-    let sweeps: ReturnType<typeof clock.after> | null = null
+
+    let sweepTimer: ReturnType<typeof clock.after> | null = null
     const sweep = (): void => {
       receiver!.sweep()
-      sweeps = clock.after(refusedRetryMs, sweep)
+      sweepTimer = clock.after(refusedRetryMs, sweep)
     }
     if (receiver !== null) sweep()
     return {
@@ -94,7 +99,7 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
       resumePairs: (log) => receiver?.resume(log) ?? log.close(),
       close: async (graceMs) => {
         await api.close(graceMs)
-        sweeps?.cancel()
+        sweepTimer?.cancel()
         await receiver?.close()
       },
     }
@@ -127,6 +132,7 @@ function prometheusSurface(edge: Edge): Surface {
       backend.life.state() === 'ready' && !backend.cluster?.whyNotReady() ? 1 : 0,
     ),
   ])
+
   const routes = prometheusRoutes(edge)
   routes.push(openApiRoute(edge, routes))
   const errorResponse = (thrown: unknown, isApi: boolean): ApiResponse => {
@@ -150,8 +156,10 @@ function prometheusSurface(edge: Edge): Surface {
       if (route.needsReady !== false && state !== 'ready') {
         return plain(503, 'Service Unavailable', { 'X-Prometheus-Stopping': String(state === 'stopping') })
       }
+
       const why = route.needsReady === false ? null : backend.cluster?.whyNotReady()
       if (why) return route.api === true ? failure(503, 'unavailable', why) : plainError(503, why)
+
       if (route.serverOnly !== true || !options.agent) return null
       return errorResponse(
         new PromhiveError('PROMQL_EXECUTION', 'unavailable with Prometheus Agent'),
@@ -164,8 +172,8 @@ function prometheusSurface(edge: Edge): Surface {
         : failure(404, 'not_found', `path ${JSON.stringify(path)} not found`),
     observer(label) {
       const ok = requests.labels(label, '200')
-      // Histograms of all routes would be most of a small server's series. Queries have theirs in advance, so that
-      // rates include the first.
+      // Histograms of all routes would be most of a small server's series, so they are created on first use. Those of
+      // queries start at zero, so that `rate` counts the first query too.
       if (/^\/api\/v1\/query(_range)?$/.test(label)) for (const histogram of [durations, sizes]) histogram.labels(label)
       return (status, seconds, bytes) => {
         if (status === 200) ok.inc()
@@ -195,6 +203,7 @@ function mimirReadRoutes(routes: readonly ApiRoute[]): ApiRoute[] {
 }
 
 export function prometheusRoutes(edge: Edge): ApiRoute[] {
+  // Builds routes for each scope, such as a tenant's, with a backend that shows only the data of that scope
   const scoped = (build: (edge: Edge) => ApiRoute | readonly ApiRoute[]): ApiRoute[] =>
     scopedRoutes((scope) =>
       [build(scope === null ? edge : { ...edge, backend: scopedBackend(edge.backend, scope) })].flat(),
@@ -212,13 +221,13 @@ export function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...scoped(statusRoutes),
     ...scoped(cardinalityRoutes),
     ...adminRoutes(edge),
-    ...scoped((own) => readRoute(own, gate)),
+    ...scoped((scopedEdge) => readRoute(scopedEdge, gate)),
     ...writeRoutes(edge),
     ...notificationRoutes(edge),
     featureRoute(edge),
     ...(edge.backend.cluster === null ? [] : clusterRoutes(edge, edge.backend.cluster)),
     ...scoped(applicationRoutes),
-    ...scoped((own) => [queryPlanRoute(own)]),
+    ...scoped((scopedEdge) => [queryPlanRoute(scopedEdge)]),
     ...scoped(backtestRoutes),
     diagnosisRoute(edge),
     ...incidentRoutes(edge.backend, 'server'),
@@ -228,7 +237,7 @@ export function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...savedDocumentRoutes(edge),
     ...scoped(dashboardRoutes),
     ...dashboardEditRoutes(edge),
-    ...scoped((own) => federateRoute(own, counters)),
+    ...scoped((scopedEdge) => federateRoute(scopedEdge, counters)),
     ...manageRoutes(edge),
     ...(edge.backend.trialRoutes ?? []),
     {

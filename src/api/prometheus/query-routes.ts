@@ -1,4 +1,5 @@
-// /api/v1: queries, and related requests.
+// The routes that take a PromQL expression: instant and range queries, cost estimates, exemplars, formatting, parsing
+// and query plans. The file first declares what they need from the backend. Errors have Prometheus' messages.
 import type { QueryPlan } from '../../../protocols/http/query-plan.ts'
 import type { QueryParts } from '../../../protocols/http/query-parts.ts'
 import type { Cancellation } from '../../base/cancel.ts'
@@ -101,11 +102,9 @@ export type RangeQuery = QueryOptions & Readonly<{ startMs: number; endMs: numbe
  */
 export type QueryResponse = Readonly<{
   data: readonly Uint8Array[]
-  /**
-   * Only with `isStreamed`: the bytes that follow `data`; then the memory of a large response, which the caller must
-   * release.
-   */
+  /** Only with `isStreamed`: the bytes that follow `data`. */
   rest?: AsyncIterable<Uint8Array>
+  /** Only with `isStreamed`: the memory that is reserved for a large response. The caller must release it. */
   hold?: ResponseHold
   truncated: boolean
   warnings: readonly string[]
@@ -204,17 +203,17 @@ const rangeParameters: readonly Parameter[] = [
   ...optionParameters,
 ]
 
-const estimating = 'Nothing is evaluated. Needs --enable-feature=query-cost.'
+const estimateDescription = 'Nothing is evaluated. Needs --enable-feature=query-cost.'
 export const truncated = 'results truncated due to limit'
 
 type Edge = EdgeOf<Readonly<{ language: QueryLanguage; queries: QueryBackend }>>
 
 export function queryRoutes(edge: Edge): ApiRoute[] {
   const { backend, clock } = edge
-  const both = ['GET', 'POST']
+  const getAndPost = ['GET', 'POST']
   return [
     {
-      methods: both,
+      methods: getAndPost,
       readsOnly: true,
       path: '/api/v1/query',
       right: 'read',
@@ -232,12 +231,14 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
         const limit = limitOf(form)
         const timeMs = timeOr(form, 'time', clock.nowMs())
         const options = await queryOptions(edge, request, limit)
-        const result = await named('query', () => backend.queries.query({ ...options, timeMs }, cancellation))
+        const result = await withParameterName('query', () =>
+          backend.queries.query({ ...options, timeMs }, cancellation),
+        )
         return queryResponse(result, form.first('stats'))
       },
     },
     {
-      methods: both,
+      methods: getAndPost,
       readsOnly: true,
       path: '/api/v1/query_range',
       right: 'read',
@@ -256,7 +257,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
         const limit = limitOf(form)
         const { startMs, endMs, stepMs } = rangeOf(form)
         const options = await queryOptions(edge, request, limit)
-        const result = await named('query', () =>
+        const result = await withParameterName('query', () =>
           backend.queries.queryRange(
             { ...options, startMs, endMs, stepMs, asColumns: form.first('columns') === '1' },
             cancellation,
@@ -267,7 +268,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
     },
     ...costRoutes(edge),
     {
-      methods: both,
+      methods: getAndPost,
       readsOnly: true,
       path: '/api/v1/query_exemplars',
       right: 'read',
@@ -311,10 +312,10 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
 
 /** Routes that only parse a query. */
 function languageRoutes({ backend }: Edge): ApiRoute[] {
-  const both = ['GET', 'POST']
+  const getAndPost = ['GET', 'POST']
   return [
     {
-      methods: both,
+      methods: getAndPost,
       readsOnly: true,
       path: '/api/v1/format_query',
       right: 'read',
@@ -327,10 +328,10 @@ function languageRoutes({ backend }: Edge): ApiRoute[] {
         response: json('FormatQueryOutputBody', text),
       },
       serverOnly: true,
-      handler: ({ form }) => named('query', () => success(backend.language.format(form.first('query')))),
+      handler: ({ form }) => withParameterName('query', () => success(backend.language.format(form.first('query')))),
     },
     {
-      methods: both,
+      methods: getAndPost,
       readsOnly: true,
       path: '/api/v1/parse_query',
       right: 'read',
@@ -346,13 +347,13 @@ function languageRoutes({ backend }: Edge): ApiRoute[] {
         ),
       },
       serverOnly: true,
-      handler: ({ form }) => named('query', () => success(backend.language.tree(form.first('query')))),
+      handler: ({ form }) => withParameterName('query', () => success(backend.language.tree(form.first('query')))),
     },
   ]
 }
 
 /** Adds `invalid parameter "query":` to messages of the parser. */
-async function named<T>(parameter: string, run: () => T | Promise<T>): Promise<T> {
+async function withParameterName<T>(parameter: string, run: () => T | Promise<T>): Promise<T> {
   try {
     return await run()
   } catch (thrown) {
@@ -384,7 +385,9 @@ function costRoutes(edge: Edge): ApiRoute[] {
       const limit = limitOf(form)
       const requested = range(form)
       const options = await queryOptions(edge, request, limit)
-      const { estimate, warnings } = await named('query', () => backend.queries.cost(options, requested, cancellation))
+      const { estimate, warnings } = await withParameterName('query', () =>
+        backend.queries.cost(options, requested, cancellation),
+      )
       return success({ estimate }, [...warnings, ...statsWarnings(form.first('stats'))])
     },
   })
@@ -395,7 +398,7 @@ function costRoutes(edge: Edge): ApiRoute[] {
         tag: 'query',
         id: 'query-cost',
         summary: 'What an expression at one time would read',
-        description: estimating,
+        description: estimateDescription,
         parameters: instantParameters,
         response: json('QueryCostOutputBody', ref('QueryCostData')),
       },
@@ -410,7 +413,7 @@ function costRoutes(edge: Edge): ApiRoute[] {
         tag: 'query',
         id: 'query-range-cost',
         summary: 'What an expression over a range of time would read',
-        description: estimating,
+        description: estimateDescription,
         parameters: rangeParameters,
         response: json('QueryCostOutputBody', ref('QueryCostData')),
       },
@@ -434,7 +437,9 @@ export function queryPlanRoute(edge: Edge): Route {
       const timeMs = timeOr(form, 'time', edge.clock.nowMs())
       const range = form.first('step') === '' ? { startMs: timeMs, endMs: timeMs, stepMs: 0 } : rangeOf(form)
       const options = await queryOptions(edge, request, 0)
-      const { plan, warnings } = await named('query', () => edge.backend.queries.explain(options, range, cancellation))
+      const { plan, warnings } = await withParameterName('query', () =>
+        edge.backend.queries.explain(options, range, cancellation),
+      )
       return success(plan, warnings)
     },
   }
@@ -473,6 +478,7 @@ async function queryOptions(edge: Edge, request: ApiRequest, limit: number): Pro
   if (timeoutMs !== null && timeoutMs <= 0) {
     throw invalidParameter('timeout', `timeout must be positive, got ${printGoDuration(timeoutMs)}`)
   }
+
   const lookback = form.first('lookback_delta')
   let lookbackMs: number | null = null
   if (lookback !== '') {
@@ -484,6 +490,7 @@ async function queryOptions(edge: Edge, request: ApiRequest, limit: number): Pro
     // as in Prometheus, zero and negative values select the server's default
     if (lookbackMs <= 0) lookbackMs = null
   }
+
   await request.memory.acquire(planBytes(form.first('query')))
   const stats = form.first('stats')
   return {
@@ -523,6 +530,7 @@ function costOf(form: Form): NonNullable<QueryOptions['cost']> {
   }
   const seriesMax = count('max_series')
   const samplesReadMax = count('max_samples_read')
+
   const longest = form.first('max_query_duration')
   let durationMaxMs = 0
   if (longest !== '') {
@@ -534,6 +542,7 @@ function costOf(form: Form): NonNullable<QueryOptions['cost']> {
     if (durationMaxMs < 0)
       throw badRequest(`error parsing max_query_duration: must not be negative, got ${printGoDuration(durationMaxMs)}`)
   }
+
   const shown = form.first('cost')
   const isShown = shown === '' ? false : booleanOf(shown)
   if (isShown === null) throw invalidParameter('cost', 'must be a boolean')

@@ -1,4 +1,8 @@
 // POST /api/v1/read: remote read, which responds with samples or chunks, depending on the client's first choice.
+//
+// The server's external labels are not stored, so they are taken out of the matchers and added to the results. A
+// response is built in reserved query memory: `handOver` releases what the storage has reserved for a read, and this
+// file then reserves what the result and its encoding need.
 import { chunkedContentType, encodeFrames } from '../../../protocols/remote/read-chunks.ts'
 import {
   decodeReadRequest,
@@ -64,10 +68,11 @@ export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typ
       queries.inc()
       try {
         const startMs = clock.monotonicMs()
-        const giveBack = await places.take(signal).finally(() => waits.observe((clock.monotonicMs() - startMs) / 1000))
+        const leaveGate = await places.take(signal).finally(() => waits.observe((clock.monotonicMs() - startMs) / 1000))
         try {
           const body = await readBody({ raw, memory }, readRequestBytesMax)
           if (body === null) return plainError(413, `request body exceeds the ${readRequestBytesMax} bytes limit`)
+
           let request: ReadRequest
           try {
             await memory.acquire(snappyLength(body.bytes, readRequestBytesMax).length * memoryPerByte)
@@ -80,21 +85,25 @@ export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typ
           } finally {
             body.release()
           }
+
           const type =
-            request.accepted.length === 0 ? samples : request.accepted.find((one) => one === samples || one === chunks)
+            request.accepted.length === 0
+              ? samplesType
+              : request.accepted.find((one) => one === samplesType || one === chunksType)
           if (type === undefined) {
             return plainError(
               400,
               `server does not support any of the requested response types: ${request.accepted.join(', ')}; supported: SAMPLES, STREAMED_XOR_CHUNKS`,
             )
           }
+
           const external = backend.status.externalLabels()
           return await reservedResponse(
             backend.series,
             signal,
             'select fewer series, shorten the range',
             async (reservation) =>
-              type === chunks
+              type === chunksType
                 ? {
                     status: 200,
                     contentType: chunkedContentType,
@@ -113,7 +122,7 @@ export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typ
           }
           return plainError(thrown.code === 'BAD_REQUEST' || thrown.code === 'QUERY_LIMIT' ? 400 : 500, thrown.message)
         } finally {
-          giveBack()
+          leaveGate()
         }
       } finally {
         queries.inc(-1)
@@ -122,13 +131,12 @@ export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typ
   }
 }
 
-/** For a decompressed request that has only short matchers. */
+/** The memory for decoding each byte of a decompressed request, if that has only short matchers. */
 const memoryPerByte = 20
 
 /** Values of ReadRequest.ResponseType. */
-const samples = 0
-
-const chunks = 1
+const samplesType = 0
+const chunksType = 1
 
 async function samplesResponse(
   { backend, options }: Edge,
@@ -166,8 +174,10 @@ async function chunkFrames(
     const stored = await reservation.handOver(() => backend.series.chunks(query, reservation))
     // For the chunks and their frames
     reservation.reserve(2 * copiedBytes(stored))
+
     const found = stored.map((one) => ({ ...one, labels: withExternal(one.labels, external) }))
     found.sort((a, b) => compareLabels(a.labels, b.labels))
+
     const frames = new ByteWriter(1 << 16)
     for (const one of found) {
       encodeFrames(i, one, options.remoteReadFrameBytesMax, frames)

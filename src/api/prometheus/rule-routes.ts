@@ -1,4 +1,4 @@
-// /api/v1/rules and /api/v1/alerts.
+// /api/v1/rules, /api/v1/alerts and /api/v1/alertmanagers, with Prometheus' parameters and error messages.
 import { createHash } from 'node:crypto'
 import type { RuleGroupAddress } from '../../../protocols/bus/control.ts'
 import type { AlertStatus, EmptySelector, RuleGroupStatus, RuleStatus } from '../../../protocols/bus/status.ts'
@@ -76,32 +76,34 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
         const names = new Set(form.all('rule_name[]'))
         const groupNames = new Set(form.all('rule_group[]'))
         const files = new Set(form.all('file[]'))
-        const sets = matcherSets(language, form.all('match[]')).map(compileMatchers)
+        const selectors = matcherSets(language, form.all('match[]')).map(compileMatchers)
         const url = urlForm(query)
         const type = url.first('type').toLowerCase()
         if (type !== '' && type !== 'alert' && type !== 'record')
           throw invalidParameter('type', `not supported value ${quote(type)}`)
         const excludeAlerts = excludeAlertsOf(url)
         const { limit, token } = pageOf(url)
+
         const matches = (labels: Labels): boolean =>
-          sets.length === 0 ||
-          sets.some((set) => set.every((matcher) => matcher.matches(labelValue(labels, matcher.name))))
-        const wanted = (rule: RuleStatus): boolean =>
+          selectors.length === 0 ||
+          selectors.some((set) => set.every((matcher) => matcher.matches(labelValue(labels, matcher.name))))
+        const isSelected = (rule: RuleStatus): boolean =>
           (names.size === 0 || names.has(rule.name)) &&
           (type === '' || (type === 'alert') === (rule.kind === 'alerting')) &&
           matches(rule.labels)
+
         const groups: RulesData['groups'][number][] = []
         let nextToken = ''
-        let found = token === ''
+        let hasReachedPage = token === ''
         const warnings = new Set<string>()
         for (const group of await rules.groups(warnings)) {
-          if (!found) {
+          if (!hasReachedPage) {
             if (token !== groupToken(group.file, group.name)) continue
-            found = true
+            hasReachedPage = true
           }
           if (groupNames.size > 0 && !groupNames.has(group.name)) continue
           if (files.size > 0 && !files.has(group.file)) continue
-          const list = group.rules.filter(wanted)
+          const list = group.rules.filter(isSelected)
           if (list.length === 0) continue
           if (limit > 0 && groups.length === limit) {
             nextToken = groupToken(group.file, group.name)
@@ -109,8 +111,9 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
           }
           groups.push(groupData(group, list, excludeAlerts))
         }
-        if (!found)
+        if (!hasReachedPage)
           throw invalidParameter('group_next_token', `invalid group_next_token '${token}'. were rule groups changed?`)
+
         const data: RulesData = nextToken === '' ? { groups } : { groups, groupNextToken: nextToken }
         const alerts = groups.flatMap((group) =>
           group.rules.flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []) : [])),
@@ -202,6 +205,7 @@ function excludeAlertsOf(form: Form): boolean {
   return value
 }
 
+/** `limit` is 0 for all groups, and `token` is '' for the first page. */
 function pageOf(form: Form): { limit: number; token: string } {
   const text = form.first('group_limit')
   const token = form.first('group_next_token')
@@ -248,6 +252,7 @@ function emptySelectorData({ lastSampleMs, ...empty }: EmptySelector): EmptySele
   return { ...empty, ...(lastSampleMs !== undefined && { lastSample: timeText(lastSampleMs) }) }
 }
 
+/** Estimates the size of the alerts' JSON, which decides whether the response is streamed. */
 function bytesOf(alerts: readonly AlertData[]): number {
   const texts = alerts
     .values()

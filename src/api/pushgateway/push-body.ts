@@ -10,12 +10,13 @@ import { pushedProtobufCost, pushedTextCost } from './push-cost.ts'
 
 export type PushBody = Readonly<{
   bytesReceived: number
-  /** Throws SCRAPE where they are broken. */ families: () => PushedFamily[]
+  /** Parses the metrics. Throws PromhiveError SCRAPE if they are invalid. */
+  families: () => PushedFamily[]
 }>
 
 const bytesMax = 64 << 20
 const unpackedBytesMax = 256 << 20
-const otherCompressions = ['br', 'deflate', 'zstd']
+const unsupportedCompressions = ['br', 'deflate', 'zstd']
 
 /**
  * Throws TOO_LARGE or MemoryRefusal, and DECODE if the compressed data is invalid.
@@ -27,6 +28,7 @@ export async function readPush({ raw, memory }: BodySource, utf8Names: boolean):
   try {
     const encoding = String(raw.headers['content-encoding'] ?? '').toLowerCase()
     const bytes = await unpacked(body.bytes, encoding, memory)
+
     const type = String(raw.headers['content-type'] ?? '')
     const isProtobuf =
       /^application\/vnd\.google\.protobuf\b/.test(type) &&
@@ -39,7 +41,7 @@ export async function readPush({ raw, memory }: BodySource, utf8Names: boolean):
         try {
           return isProtobuf ? readPushedProtobuf(bytes, utf8Names) : readPushedText(bytes, utf8Names)
         } catch (thrown) {
-          if (!otherCompressions.includes(encoding)) throw thrown
+          if (!unsupportedCompressions.includes(encoding)) throw thrown
           throw new PromhiveError(
             'SCRAPE',
             `content encoding "${encoding}" is not supported: use gzip or snappy`,
@@ -62,7 +64,12 @@ async function unpacked(bytes: Uint8Array, encoding: string, memory: RequestMemo
   return Uint8Array.from(bytes)
 }
 
-/** The framing format of snappy: (kind, length in 3 bytes, CRC and data)… Source: google/snappy framing_format.txt. */
+/**
+ * Decompresses snappy's framing format. Source: google/snappy framing_format.txt.
+ *
+ * A frame is: kind <1b> | length of the rest <3b> | CRC <4b> | data.
+ * Kinds: 0 is compressed data, 1 is uncompressed data, 2 to 127 are invalid, and 128 to 255 are skipped.
+ */
 function unframed(bytes: Uint8Array, memory: RequestMemory): Uint8Array {
   const parts: Uint8Array[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
@@ -72,9 +79,10 @@ function unframed(bytes: Uint8Array, memory: RequestMemory): Uint8Array {
     const end = at + 4 + (bytes[at + 1]! | (bytes[at + 2]! << 8) | (bytes[at + 3]! << 16))
     if (!(end <= bytes.length) || (kind >= 2 && kind < 128))
       throw new PromhiveError('DECODE', 'snappy: the frame is broken')
+
     if (kind < 2) {
       const data = bytes.subarray(at + 8, end)
-      // The part is copied twice, and an empty one still is an object
+      // The part and its two copies at the end, plus 200 bytes for its object
       memory.reserve(200 + 3 * (kind === 1 ? data.length : snappyLength(data, unpackedBytesMax - total).length))
       const part = kind === 1 ? Uint8Array.from(data) : unsnappy(data, unpackedBytesMax - total)
       total += part.length

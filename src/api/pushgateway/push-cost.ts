@@ -5,14 +5,16 @@ import { weights } from '../../base/memory/text-cost.ts'
 
 const familyBytes = 600
 const seriesBytes = 400
+/** 6 bytes for each byte of the text, plus a series for each line, and a label for each `=`. */
 const linesCost = weights(6, { '\n': seriesBytes, '=': 80 })
 const lineFeed = 0x0a
 const space = 0x20
 const openBrace = 0x7b
 
-/** A line may begin a family, unless it has the name of the previous line. */
+/** Counts a new metric family for each line, unless it starts with the same `name{` as the previous line. */
 export function pushedTextCost(text: Uint8Array): number {
   let bytes = linesCost(text)
+  // `previous` and `line` are the offsets of two consecutive lines, and `i` is the common length of their names
   for (let previous = 0, line; (line = text.indexOf(lineFeed, previous) + 1) > 0; previous = line) {
     let i = 0
     while (text[line + i] === text[previous + i] && text[line + i]! > space && text[line + i] !== openBrace) i++
@@ -21,13 +23,15 @@ export function pushedTextCost(text: Uint8Array): number {
   return bytes
 }
 
+/** The protobuf tag of the field `metric` in a MetricFamily. */
 const metricTag = 0x22
-/** Metrics are decoded one at a time, and kept as labels and bytes. */
+/** Memory for each byte of protobuf. All metrics are kept, as labels and bytes, but only one is decoded at a time. */
 const perByte = { kept: 10, decoded: 50 }
 
+/** Counts the length-prefixed families and their metrics, without decoding them. */
 export function pushedProtobufCost(body: Uint8Array): number {
   let bytes = perByte.kept * body.length
-  let longest = 0
+  let longestFieldBytes = 0
   try {
     for (const reader = protobuf.Reader.create(body); reader.pos < body.length; bytes += familyBytes) {
       for (const end = reader.uint32() + reader.pos; reader.pos < end;) {
@@ -35,11 +39,11 @@ export function pushedProtobufCost(body: Uint8Array): number {
         const tag = reader.uint32()
         reader.skipType(tag & 7)
         if (tag === metricTag) bytes += seriesBytes
-        longest = Math.max(longest, reader.pos - start)
+        longestFieldBytes = Math.max(longestFieldBytes, reader.pos - start)
       }
     }
   } catch {
     // The parser stops at the same place, and says why
   }
-  return bytes + perByte.decoded * longest
+  return bytes + perByte.decoded * longestFieldBytes
 }

@@ -38,8 +38,8 @@ export type PushgatewayOptions = Readonly<{
 }>
 
 /**
- * The functions that the routes use. Parts of a path are the decoded segments after /metrics/; a scope adds its labels
- * to these.
+ * The functions that the routes use. A `path` names a group: it is the decoded segments after /metrics/, such as
+ * `['job', 'backup']`. A `scope` restricts a request to a tenant, and adds its labels to those of the path.
  */
 export interface PushgatewayBackend {
   /**
@@ -97,6 +97,7 @@ export function pushgatewaySurface(
     quantiles,
     ['method'],
   )
+
   const push = async (request: ApiRequest): Promise<ApiResponse> => {
     const startMs = monotonicMs()
     const method = request.method.toLowerCase()
@@ -110,25 +111,29 @@ export function pushgatewaySurface(
       durations.labels(method).observe((monotonicMs() - startMs) / 1000)
     }
   }
+
   const remove = async (request: ApiRequest): Promise<ApiResponse> =>
     (await backend.delete(partsOf(request), request.scope)) === null
       ? plainError(404, '404 page not found')
       : { status: 202, contentType: '', body: '' }
+
   const scrape = async ({ header, scope }: ApiRequest): Promise<ApiResponse> => {
     const { kind, contentType, escaping } = negotiate(header('accept'))
-    const own = scope !== null ? [] : await tools.gather()
+    const ownFamilies = scope !== null ? [] : await tools.gather()
     const pushed = backend.gather(scope).map((family) => escapeFamily(family, escaping))
+
     // Client libraries push process metrics that the Pushgateway has too, and strict parsers refuse a family that
     // occurs twice
     const names = new Set(pushed.map(({ name }) => name))
-    const shared = own.filter(({ name }) => names.has(name))
-    const others = own.filter(({ name }) => !names.has(name))
+    const shared = ownFamilies.filter(({ name }) => names.has(name))
+    const others = ownFamilies.filter(({ name }) => !names.has(name))
     const merged = mergeFamilies([...pushed, ...readPushedText(writeFamilies(shared, 'text'))])
     const othersText = writeFamilies(others, 'text')
     if (kind === 'text') return { status: 200, contentType, body: [writePushedText(merged), othersText] }
     return { status: 200, contentType, body: [writePushedProtobuf([...merged, ...readPushedText(othersText)])] }
   }
-  const quiet = { needsReady: false, api: false }
+
+  const routeDefaults = { needsReady: false, api: false }
   const route = (
     methods: readonly string[],
     path: string,
@@ -137,7 +142,7 @@ export function pushgatewaySurface(
     handler: Route['handler'],
     more: Partial<Route> = {},
   ): Route => ({
-    ...quiet,
+    ...routeDefaults,
     methods,
     path,
     right,
@@ -145,6 +150,7 @@ export function pushgatewaySurface(
     handler,
     ...more,
   })
+
   const externalPath = new URL(options.externalUrl).pathname.replace(/\/$/, '')
   const groups = ({ scope }: ApiRequest) =>
     backend.groups().filter(({ labels }) => scope?.includes(labelsFromObject(labels)) ?? true)
@@ -155,6 +161,7 @@ export function pushgatewaySurface(
     backend.quit()
     return plain(200, 'Requesting termination... Goodbye!')
   }
+
   // The routes of pushes match /metrics/ too, so it would not be redirected
   const scrapePaths = options.telemetryPath === '/metrics' ? ['/metrics', '/metrics/'] : [options.telemetryPath]
   const corsWrites = options.corsOrigin !== ''
@@ -175,6 +182,7 @@ export function pushgatewaySurface(
     notFound: (_path, _method, allowed) =>
       allowed.length > 0 ? plainError(405, 'Method Not Allowed') : plainError(404, '404 page not found'),
     observer: (label, method) => {
+      // Scrapes and preflight requests have no label, and are not counted
       if (label === '') return () => {}
       return (status) => requests.labels(String(status), label, method.toLowerCase()).inc()
     },
@@ -235,7 +243,8 @@ function mergeFamilies(families: readonly PushedFamily[]): PushedFamily[] {
 
 function statusOf({ code }: PromhiveError): number {
   if (code === 'FORBIDDEN') return 403
-  return code === 'BAD_REQUEST' || code === 'DECODE' ? 400 : code === 'TOO_LARGE' ? 413 : 503
+  if (code === 'BAD_REQUEST' || code === 'DECODE') return 400
+  return code === 'TOO_LARGE' ? 413 : 503
 }
 
 /**

@@ -1,15 +1,16 @@
-// How much memory clients can make the process use: for requests while they are served, and for what stays of them.
-// Most servers need little of either, so these are upper bounds, and are not set aside from the shares in
-// memory-budget.ts.
+// Limits the memory that clients can make the process use: for running requests, and for the data that requests store.
+// Most servers need little of either, so these are only upper bounds: memory-budget.ts sets nothing aside for them.
 
+/** Each limit as a fraction of the process' memory limit. */
 const parts = {
   /**
    * The bodies of all requests at one address, and what they are parsed into. Also one query or pattern while it is
    * compiled.
    */
   requests: 1 / 5,
-  /** Pushed metrics, inside `promhive serve` and in `promhive pushgateway`. */
+  /** Pushed metrics in `promhive serve`. */
   embeddedPushes: 1 / 5,
+  /** Pushed metrics in `promhive pushgateway`. */
   pushes: 1 / 3,
   silences: 1 / 8,
   /** The size of the record of incidents. About half of it is in memory. */
@@ -23,8 +24,8 @@ export const clientBytes = (limitBytes: number, part: keyof typeof parts): numbe
   Math.floor(limitBytes * parts[part])
 
 /**
- * The memory for compiling one query or pattern in this thread. Parsers are called from too many places to be given a
- * limit by each.
+ * The memory for compiling one query or pattern in this thread; `limitThreadCaches` sets it. It is global because
+ * parsers have too many callers to take it as a parameter.
  */
 export const compileLimit = { bytesMax: Infinity }
 

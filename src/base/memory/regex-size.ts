@@ -18,37 +18,43 @@ export function regexBytes(source: string): number {
 }
 
 /**
- * The part of `regexBytes` that the length of a text does not show. The text may have several patterns, and other
- * things.
+ * The memory that repetitions and Unicode classes add, which an estimate by length misses. `text` may be anything that
+ * contains patterns, such as a query or a rule file.
  */
 export const expansionBytes = (text: string): number =>
   /\{\d|\\[pP]/.test(text) ? instructionsOf(text).added * instructionBytes : 0
 
-/** `added` are those for repetitions and Unicode classes. */
+/**
+ * Estimates the `count` of compiled instructions. Of these, `added` come from repetitions and Unicode classes, and
+ * `literals` from plain characters.
+ */
 function instructionsOf(source: string): { count: number; added: number; literals: number } {
-  const piece =
+  // In this order: `\p{Greek}`, `\x{41}`, another escape, `[a class]`, `{least,most}`, or any character
+  const token =
     /\\[pP](?:\{[\w^]*\}|.)|\\x\{\w*\}|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\]){0,1000}\]|\{(\d+)(?:,(\d*))?\}|./gs
   /** The count at the start of each open group. */
   const groupStarts: number[] = []
   let count = 0
-  let pieces = 0
+  let tokens = 0
   let literals = 0
-  let lastSize = 0
-  for (const [text, least, most] of source.matchAll(piece)) {
-    pieces++
+  /** The instructions of the last character, class or group, which a following repetition would copy. */
+  let operandSize = 0
+
+  for (const [text, least, most] of source.matchAll(token)) {
+    tokens++
     if (/^(?:[\w:/-]|\\\W)$/.test(text)) literals++
     if (least !== undefined) {
       const copies = Math.min(Math.max(Number(least), Number(most ?? 0), 1), repetitionsMax)
       // An optional copy also has a branch
-      count += 1 + (copies - 1) * (most ? lastSize + 1 : lastSize)
-      lastSize = 0
+      count += 1 + (copies - 1) * (most ? operandSize + 1 : operandSize)
+      operandSize = 0
     } else if (text === '(') groupStarts.push(count++)
-    else if (text === ')') lastSize = ++count - (groupStarts.pop() ?? count)
+    else if (text === ')') operandSize = ++count - (groupStarts.pop() ?? count)
     else {
       // The copies of a class share its ranges
       count += 1 + (text.length === 1 ? 0 : (text.split(/\\[pP]/).length - 1) * unicodeClassSize)
-      lastSize = 1
+      operandSize = 1
     }
   }
-  return { count, added: count - pieces, literals }
+  return { count, added: count - tokens, literals }
 }

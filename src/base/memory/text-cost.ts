@@ -5,7 +5,7 @@
 
 /** Returns bytes of memory. */
 export type TextCost = (text: Uint8Array) => number
-/** What each of the characters in a key costs, in addition to the cost of every byte. */
+/** Marks are characters with an extra cost: `{ '[:': 150 }` adds 150 bytes for each `[` and each `:`. */
 type Marks = Readonly<Record<string, number>>
 
 const [lineFeed, quote, hash, percent, ampersand, apostrophe, backslash, backtick, bar] = Buffer.from('\n"#%&\'\\`|')
@@ -27,7 +27,7 @@ export function weights(perByte: number, marks: Marks): TextCost {
   }
 }
 
-/** The copies of a longer string wait for a full collection. */
+/** Long JSON strings cost more for each byte, because only a full garbage collection frees their copies. */
 const longString = { lengthMin: 16 << 10, perByte: 8 }
 
 /** Counts the marks outside of strings: URLs, times and queries are full of them. */
@@ -48,11 +48,12 @@ function jsonWeights(perByte: number, marks: Marks): TextCost {
 
 const queryMarks = tableOf({ '(){}[],+-*/%^<>=!@:"\'`': 400 })
 const alternativeBytes = 400
+/** The value of a hexadecimal digit, given its ASCII code. */
 const hexValue = (digit = 0): number => (digit & 15) + (digit > 0x39 ? 9 : 0)
 
 /**
- * A URL-encoded form with the syntax trees of its queries. In a string, such as a variable of Grafana, only the
- * alternatives count.
+ * The cost of a URL-encoded form, including the syntax trees of its PromQL queries. Within quotes, only `|` costs
+ * extra: Grafana expands variables to regular expressions with many alternatives.
  */
 function formCost(text: Uint8Array): number {
   let bytes = 5 * text.length
@@ -64,6 +65,7 @@ function formCost(text: Uint8Array): number {
       closing = undefined
       isEscaped = false
     }
+
     const byte = text[i] === percent ? ((hexValue(text[++i]) << 4) | hexValue(text[++i])) & 0xff : text[i]!
     if (closing === undefined) {
       bytes += queryMarks[byte]!
@@ -77,7 +79,7 @@ function formCost(text: Uint8Array): number {
   return bytes
 }
 
-/** While a text is parsed and checked. */
+/** The memory that each kind of request body takes while it is parsed and checked. */
 export const parsingCosts = {
   form: formCost,
   multipartForm: weights(5, { '%({[,': 400, '\n': 200 }),
@@ -89,7 +91,7 @@ export const parsingCosts = {
   yaml: weights(30, { '{[': 1_400, '}],:-?\n': 800, '"\'&*!': 200 }),
 } as const
 
-/** As long as a saved document is in use. */
+/** The memory that a saved document takes for as long as it is in use. */
 export const keepingCosts = {
   text: weights(2, {}),
   /** With syntax trees, templates, and the state of running rules and routes. */

@@ -1,6 +1,6 @@
-// The many small caches of a thread, which belong to modules or to compiled rules, and cannot each be given a share of
-// the memory budget. Caches of one kind share an allowance of bytes, and all are emptied when it is used up. That needs
-// no bookkeeping for a hit, and a working set that does not fit costs about what it would without a cache.
+// Limits the memory of a thread's many small caches, which belong to modules or to compiled rules. They are plain Maps.
+// Caches of one kind share an allowance of bytes, and all are emptied when it is used up. Unlike LRU, this needs no
+// bookkeeping for a hit, and a working set that does not fit costs about what it would without a cache.
 import { clientBytes, compileLimit } from './client-memory.ts'
 import { cacheBytes, type MemoryBudget } from './memory-budget.ts'
 
@@ -37,8 +37,9 @@ export class CacheAllowance {
   }
 }
 
+/** The allowances if memory is plentiful. */
 const usualBytes = { compiled: 16 << 20, results: 16 << 20, selections: 8 << 20, spare: 64 << 20 }
-/** The runtime's share of the budget includes this much, which the rules and dashboards of a small server need. */
+/** The minimum, which a small server's rules and dashboards need. The memory budget counts it for the runtime. */
 const leastBytes = { compiled: 3 << 20, results: 1 << 20, selections: 512 << 10, spare: 1 << 20 }
 
 export const threadCaches = {
@@ -54,7 +55,7 @@ export const threadCaches = {
   spareBytesMax: usualBytes.spare,
 }
 
-/** To be called by the main thread and by each storage worker. */
+/** Sets this thread's limits from the memory budget. To be called by the main thread and by each storage worker. */
 export function limitThreadCaches(budget: MemoryBudget, workers: number): void {
   const kinds = ['compiled', 'results', 'selections'] as const
   const patternBytes = cacheBytes(budget, 'patterns', Infinity) / (workers + 1) / kinds.length

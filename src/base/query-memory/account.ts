@@ -1,6 +1,8 @@
-// One thread's use of the queries' memory (pool.ts). Memory that a query has dropped stays resident until V8 collects
-// it, which V8 may put off for hundreds of megabytes. So each thread also counts this garbage, and has it collected
-// when there is too much.
+// Accounts for the memory of queries in one thread. All threads share a pool (pool.ts), in which each query has a
+// numbered slot. A query reserves memory in its `MemoryAccount`, which charges that slot. Slot 0 means no limit.
+//
+// Memory that a query has dropped stays resident until V8 collects it, which V8 may put off for hundreds of megabytes.
+// So `ThreadMemory` counts this garbage, and forces a collection when there is too much.
 import { PromhiveError } from '../errors.ts'
 import { threadCaches } from '../memory/thread-caches.ts'
 import { QueryBursts } from './bursts.ts'
@@ -18,7 +20,7 @@ const garbageBytesMin = 8 << 20
  * discards the compiled code of the query engine, so the many small queries of rules must not add up to one.
  */
 export const youngGarbageBytes = 2 << 20
-/** About the garbage that even the smallest query leaves, and that no account has. */
+/** The approximate garbage that even the smallest query leaves, without reserving it. */
 const requestBytes = 64 << 10
 
 /** Runs a full garbage collection in this thread. `shrink` also returns the heap's free pages to the system. */
@@ -97,7 +99,9 @@ export class ThreadMemory {
 export class MemoryAccount {
   readonly #thread: ThreadMemory
   readonly #slot: number
+  /** The bytes that the query has reserved. */
   #used = 0
+  /** The bytes taken from the pool. Reservations up to this size need no further charge. */
   #charged = 0
   #garbageBytes = 0
 
@@ -125,17 +129,17 @@ export class MemoryAccount {
   }
 
   tryReserve(bytes: number): boolean {
-    if (!this.#cover(bytes)) return false
+    if (!this.#ensureCharged(bytes)) return false
     this.#used += bytes
     return true
   }
 
   /** Makes sure that reservations of this size in all will succeed. Throws like `reserve`. */
   expect(bytes: number): void {
-    if (!this.#cover(bytes)) throw memoryShortage()
+    if (!this.#ensureCharged(bytes)) throw memoryShortage()
   }
 
-  #cover(bytes: number): boolean {
+  #ensureCharged(bytes: number): boolean {
     const missing = this.#used + bytes - this.#charged
     if (missing <= 0 || this.#slot === 0) return true
     const more = Math.ceil(missing / chargeBytes) * chargeBytes
@@ -146,6 +150,7 @@ export class MemoryAccount {
   }
 
   addGarbage(bytes: number): void {
+    // The thread counts none of this query's garbage until it exceeds `youngGarbageBytes`, and then all of it
     const counted = (): number => (this.#garbageBytes > youngGarbageBytes ? this.#garbageBytes : 0)
     const before = counted()
     this.#garbageBytes += bytes

@@ -7,13 +7,15 @@ const burstBytesMin = 4 << 20
 /** A burst is over when queries have fallen to this share, because probes and autoscalers never stop. */
 const quietShare = 1 / 10
 /**
- * Giving back memory also discards compiled code, which a dashboard that refreshes every few minutes must not pay for
- * each time.
+ * The minimum number of checks between two reported ends. Giving back memory also discards compiled code, which would
+ * slow down every refresh of a dashboard that refreshes every few minutes.
  */
 const checksBetweenMin = 10
 
 export class QueryBursts {
+  /** The memory that queries have used since the last check. */
   #bytes = 0
+  /** The highest `#bytes` since the last burst ended. */
   #peakBytes = 0
   #checksSinceEnd = Infinity
 

@@ -1,5 +1,9 @@
-// `promhive add` and `promhive remove`. A target is checked first, so that a typing error is reported now and not by an
-// alert.
+// `promhive add` and `promhive remove`, which manage scrape targets as files (target-files.ts). The argument is one of:
+// - a site: a URL that is only probed for being up;
+// - an exporter: the address of one metrics endpoint;
+// - a machine: a host on whose usual ports exporters are looked for.
+//
+// A new target is contacted first, so that a typing error is reported now and not by an alert.
 import { PromhiveError } from '../../base/errors.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
 import { isLoopbackUrl } from '../../model/net/url.ts'
@@ -18,6 +22,7 @@ export type AddFlags = Readonly<{
   force?: true
 }>
 
+/** `detail` is the result of the check, which is printed for the user. */
 type CheckedTarget = NewTarget & Readonly<{ detail: string; disks?: readonly string[] | null }>
 
 export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<void> {
@@ -33,17 +38,18 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
     )
 
   const job = files.jobOf(kind)
-  // In a hive, the name says which node scrapes a loopback address
+  // Each node of a hive has its own loopback address, so such a target is named after the node that scrapes it
   const nodeName = kind === 'machines' && isLoopbackUrl(argument.url.href) ? files.nodeName : null
-  const named = nodeName === null ? flags : { name: nodeName, ...flags }
+  const flagsWithName = nodeName === null ? flags : { name: nodeName, ...flags }
   const targets =
     kind === 'sites'
       ? [await checkedSite(addressOf(argument), job, flags)]
-      : await checkedExporters(argument, named, io)
+      : await checkedExporters(argument, flagsWithName, io)
 
   const listed = files.list()
   for (const target of targets) {
     const { instance, __metrics_path__: path = '' } = target.labels
+    // An added target with the same loopback address but another name is not a duplicate
     const isOfOtherNode = (other: ListedTarget): boolean =>
       nodeName !== null && files.isAdded(other) && ![instance, other.address].includes(other.instance)
     const existing = listed
@@ -164,21 +170,21 @@ export function remove(text: string, directory: string | undefined, io: ToolIo):
   // In a hive, several nodes may have a target at this loopback address
   const nodeName =
     argument !== null && argument.kind !== 'site' && isLoopbackUrl(argument.url.href) ? files.nodeName : null
-  const isOwn = ({ address, instance }: ListedTarget): boolean =>
+  const isOfThisNode = ({ address, instance }: ListedTarget): boolean =>
     nodeName === null || instance === address || instance.startsWith(`${nodeName}:`)
 
-  const matching = listed.filter(isMatching).filter(isOwn)
+  const matching = listed.filter(isMatching).filter(isOfThisNode)
   if (matching.length === 0)
     throw new PromhiveError('NOT_FOUND', `cannot remove ${text}: ${files.configFile} and its files have no such target`)
 
   // Whole files are removed, so each must come from `promhive add` and have no other targets
-  const shared = matching.find(
+  const unremovable = matching.find(
     (target) => !files.isAdded(target) || listed.some((other) => other.file === target.file && !isMatching(other)),
   )
-  if (shared !== undefined)
+  if (unremovable !== undefined)
     throw new PromhiveError(
       'BAD_REQUEST',
-      `cannot remove ${shared.instance}: \`promhive add\` has not written it. Edit ${shared.file}`,
+      `cannot remove ${unremovable.instance}: \`promhive add\` has not written it. Edit ${unremovable.file}`,
     )
 
   for (const { instance, file } of matching) {

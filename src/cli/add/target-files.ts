@@ -52,8 +52,8 @@ export class TargetFiles {
   readonly configFile: string
 
   constructor(directory: string | undefined, io: ToolIo) {
-    const isHere = existsSync(targetDirectories.machines) || !existsSync(serviceDirectory)
-    this.#directory = resolve(directory ?? (isHere ? '.' : serviceDirectory))
+    const usesWorkingDirectory = existsSync(targetDirectories.machines) || !existsSync(serviceDirectory)
+    this.#directory = resolve(directory ?? (usesWorkingDirectory ? '.' : serviceDirectory))
     this.#io = io
     this.configFile = join(this.#directory, 'prometheus.yml')
     if (!existsSync(this.configFile))
@@ -66,6 +66,7 @@ export class TargetFiles {
     } catch {
       throw new PromhiveError('BAD_REQUEST', `cannot write to ${this.#directory}: run this command with sudo`)
     }
+
     const { config, problems } = loadServerConfig(this.configFile, io)
     if (config === null)
       throw new PromhiveError('CONFIG_INVALID', problems.map((problem) => printProblem(problem)).join('\n'))
@@ -105,26 +106,30 @@ export class TargetFiles {
     }
   }
 
+  /** Whether the target's file is in one of the directories to which `promhive add` writes. */
   isAdded({ file }: ListedTarget): boolean {
     return Object.values(targetDirectories).some((path) => file.startsWith(join(this.#directory, path, '/')))
   }
 
-  /** Returns the path of the new file. The server never sees a part of it. */
+  /** Creates the target's file atomically, so that the server never reads half of it. Returns its path. */
   write(kind: Kind, { address, labels }: NewTarget): string {
     const directory = join(this.#directory, targetDirectories[kind])
-    const readable = labels.instance.replace(/^https?:\/\//, '').match(/[a-z\d]+/gi) ?? ['target']
+    const nameParts = labels.instance.replace(/^https?:\/\//, '').match(/[a-z\d]+/gi) ?? ['target']
     const path = join(
       directory,
-      `${readable.join('-').slice(0, 80)}-${hash('sha256', labels.instance).slice(0, 6)}.yml`,
+      `${nameParts.join('-').slice(0, 80)}-${hash('sha256', labels.instance).slice(0, 6)}.yml`,
     )
     if (existsSync(path))
       throw new PromhiveError(
         'BAD_REQUEST',
         `cannot add ${labels.instance}: its file exists, but has been edited. Edit or delete ${path}`,
       )
-    // An address that somebody appends to the file would share an explicit `instance`, and their samples would be mixed
-    const needed = Object.entries(labels).filter(([name, value]) => name !== 'instance' || value !== address)
-    const pairs = needed.map(([name, value]) => `    ${name}: ${JSON.stringify(value)}\n`)
+
+    // `instance` is left out if it equals the address. Otherwise an address that somebody adds to the file would get
+    // the same `instance`, and the samples of both would be mixed.
+    const writtenLabels = Object.entries(labels).filter(([name, value]) => name !== 'instance' || value !== address)
+    const pairs = writtenLabels.map(([name, value]) => `    ${name}: ${JSON.stringify(value)}\n`)
+
     const draft = `${path}.${process.pid}`
     mkdirSync(directory, { recursive: true })
     // In a hive, the service may write to this directory, so root must follow no link in it
@@ -147,7 +152,8 @@ export class TargetFiles {
   remove(path: string): void {
     if (this.nodeName === null) return rmSync(path, { force: true })
 
-    // The other nodes would bring back a file that is merely missing. They compare the times
+    // In a hive, the other nodes would bring back a missing file. So it is renamed to a tombstone, whose modification
+    // time tells them that the removal is newer than their copy.
     unlessAbsent(() => {
       renameSync(path, path + removedSuffix)
       lutimesSync(path + removedSuffix, new Date(), new Date())

@@ -1,5 +1,5 @@
-// `acknowledge`: acknowledges the firing alerts that match, or withdraws that. Only Promhive's Alertmanager has
-// acknowledgements.
+// `promhive amtool acknowledge`: stops the repeated notifications of the firing alerts that match, until they resolve.
+// `--withdraw` undoes this. Only Promhive's Alertmanager has acknowledgements.
 import {
   acknowledgementPath,
   type AcknowledgementRequest,
@@ -14,7 +14,10 @@ import type { Session } from './session.ts'
 
 export type AcknowledgeFlags = Readonly<{ author: string; comment: string; duration: string; withdraw: boolean }>
 
-/** Returns false if that has failed for an alert, which does not affect the others. */
+/**
+ * Returns false if the server has responded with 404 for an alert. The other alerts are still handled.
+ * @param words the matchers on the command line
+ */
 export async function acknowledge(
   words: readonly string[],
   flags: AcknowledgeFlags,
@@ -23,10 +26,12 @@ export async function acknowledge(
 ): Promise<boolean> {
   const filters = filtersOf(words, session.mode).map((filter) => ['filter', filter] as const)
   if (filters.length === 0) throw new PromhiveError('BAD_REQUEST', 'no matchers specified')
+
   const { io } = session
   const client = session.client()
   const alerts = await client.get<ListedAlert[]>('/api/v2/alerts', filters)
   if (alerts.length === 0) throw new PromhiveError('NOT_FOUND', 'no firing alert matches')
+
   const results: object[] = []
   for (const { fingerprint, labels, startsAt } of alerts) {
     const path = `/${acknowledgementPath(encodeURIComponent(fingerprint))}`
@@ -37,6 +42,7 @@ export async function acknowledge(
       duration: flags.duration,
       alertStartsAt: startsAt,
     }
+
     try {
       const result = flags.withdraw
         ? await client.delete(path)
@@ -53,6 +59,7 @@ export async function acknowledge(
       )
     }
   }
+
   if (json) io.print(oneLine(JSON.stringify(results)))
   return results.length === alerts.length
 }

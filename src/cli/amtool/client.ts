@@ -45,7 +45,7 @@ export interface Client {
   delete(path: string): Promise<void>
 }
 
-const pairs = (value: unknown, path: string): unknown =>
+const anyObject = (value: unknown, path: string): unknown =>
   typeof value === 'object' && value !== null && !Array.isArray(value) ? value : fail(path, 'not an object')
 const state = object({ state: text })
 const silence = object({
@@ -56,16 +56,18 @@ const silence = object({
   status: state,
 })
 /** The parts of responses that the commands need. Servers of other kinds or versions may respond differently. */
-const responses: Readonly<Record<string, Shape<unknown>>> = {
-  '/api/v2/alerts': list(object({ labels: pairs, annotations: pairs, startsAt: text, endsAt: text, status: state })),
+const responseShapes: Readonly<Record<string, Shape<unknown>>> = {
+  '/api/v2/alerts': list(
+    object({ labels: anyObject, annotations: anyObject, startsAt: text, endsAt: text, status: state }),
+  ),
   '/api/v2/silences': list(silence),
   '/api/v2/silence': silence,
   '/api/v2/status': object({
     cluster: object({ status: text }),
     config: object({ original: text }),
-    versionInfo: pairs,
+    versionInfo: anyObject,
   }),
-  '/api/promhive/decisions': object({ groups: list(object({ decisions: list(pairs) })) }),
+  '/api/promhive/decisions': object({ groups: list(object({ decisions: list(anyObject) })) }),
 }
 
 /** An error response of the server, with its status. */
@@ -91,6 +93,7 @@ export type Server = Readonly<{
 export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile' | 'printError'>): Client {
   const { base, options } = serverOf(server, io)
   const client = http.client(options)
+
   const send = async (
     method: 'GET' | 'POST' | 'DELETE',
     path: string,
@@ -112,6 +115,7 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
       const took = `${Math.round(performance.now() - startedMs)} ms`
       io.printError(`${method} ${withoutCredentials(url)}: ${response.status}, ${response.body.length} bytes, ${took}`)
     }
+
     const content = decodeJsonText(response.body)
     if (response.status >= 300)
       throw new Refusal(
@@ -124,11 +128,16 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
       throw new PromhiveError('UNAVAILABLE', `[${method} ${path}] the answer is not JSON: is this an Alertmanager?`)
     }
   }
+
   const serverFlags = onFirstUse(async () => {
     const response = await send('GET', '/api/v1/status/flags', []).catch(() => null)
     return (response as Readonly<{ data?: Readonly<Record<string, string>> }> | null)?.data ?? {}
   })
-  /** The URL may be that of `promhive serve`, which offers its embedded Alertmanager below /alertmanager. */
+
+  /**
+   * Like `send`, but the URL may also be that of `promhive serve`. If the path is unknown, and the server's flags show
+   * an embedded Alertmanager, the request is repeated below /alertmanager.
+   */
   const request: typeof send = async (method, path, ...rest) => {
     try {
       return await send(method, path, ...rest)
@@ -144,6 +153,7 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
       return send(method, `/alertmanager${path}`, ...rest)
     }
   }
+
   /** Compares the versions. A server that does not report its version is used without a warning. */
   const compareVersions = onFirstUse(async () => {
     const status = await request('GET', '/api/v2/status', []).catch(() => null)
@@ -154,15 +164,17 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
       )
     }
   })
-  const checkedRequest: typeof request = async (...of) => {
+
+  const checkedRequest: typeof request = async (...args) => {
     if (server.checksVersion) await compareVersions()
-    return request(...of)
+    return request(...args)
   }
   return {
     async get<T>(path: string, parameters: Parameters = []) {
       const response = await checkedRequest('GET', path, parameters)
       try {
-        responses[path.replace(/(?<=\/silence)\/.*/, '')]?.(response, '')
+        // Validates the response. The table has /api/v2/silence/<id> without the id.
+        responseShapes[path.replace(/(?<=\/silence)\/.*/, '')]?.(response, '')
       } catch (thrown) {
         throw new PromhiveError(
           'UNAVAILABLE',

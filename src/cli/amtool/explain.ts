@@ -12,6 +12,7 @@ export async function explain(words: readonly string[], group: string, json: boo
   const filters = filtersOf(words, session.mode).map((filter) => ['filter', filter] as const)
   if (filters.length === 0 && group === '')
     throw new PromhiveError('BAD_REQUEST', 'which alert? Give matchers, or --group with its key')
+
   let found: DecisionsResponse
   try {
     found = await session
@@ -24,6 +25,7 @@ export async function explain(words: readonly string[], group: string, json: boo
     if (!(thrown instanceof Refusal) || thrown.status !== 404) throw thrown
     throw new PromhiveError('NOT_FOUND', 'this Alertmanager does not keep its decisions: explain needs one of Promhive')
   }
+
   if (json) return session.io.print(JSON.stringify(found))
   if (found.groups.length === 0)
     return session.io.print('There are no decisions about such an alert: it never arrived, or they have been deleted.')
@@ -32,15 +34,16 @@ export async function explain(words: readonly string[], group: string, json: boo
 }
 
 function groupText({ group, receiver, nextLookAt, decisions }: DecisionsResponse['groups'][number]): string {
-  const now =
+  const state =
     nextLookAt === null
       ? 'deleted: all its alerts were resolved'
       : `receiver ${receiver ?? '?'}, looked at next ${nextLookAt}`
-  return [`Group ${oneLine(group)}`, `  ${oneLine(now)}`, ...decisions.map(decisionText)].join('\n')
+  return [`Group ${oneLine(group)}`, `  ${oneLine(state)}`, ...decisions.map(decisionText)].join('\n')
 }
 
 const namesMax = 3
 
+/** One line for the decision, followed by a line for each of its first alerts. */
 function decisionText({
   decision,
   at,
@@ -51,7 +54,7 @@ function decisionText({
   alerts,
   alertsLeftOut = 0,
 }: DecisionResponse): string {
-  const often = times === undefined ? '' : ` (${times} times, last ${lastAt ?? ''})`
+  const repetitions = times === undefined ? '' : ` (${times} times, last ${lastAt ?? ''})`
   const names = alerts
     .slice(0, namesMax)
     .map(
@@ -59,8 +62,8 @@ function decisionText({
         `{${Array.from(labelPairs(labelsFromObject(labels)), ([name, value]) => `${name}=${JSON.stringify(value)}`).join(', ')}}`,
     )
   const more = alerts.length - names.length + alertsLeftOut
-  const about = [...names, ...(more > 0 ? [`… and ${more} more`] : [])]
+  const alertLines = [...names, ...(more > 0 ? [`… and ${more} more`] : [])]
     .map((line) => `\n      ${oneLine(line)}`)
     .join('')
-  return `  ${at}  ${decision}${receiver === undefined ? '' : ` ${receiver}`}${why === undefined ? '' : `: ${oneLine(why)}`}${often}${about}`
+  return `  ${at}  ${decision}${receiver === undefined ? '' : ` ${receiver}`}${why === undefined ? '' : `: ${oneLine(why)}`}${repetitions}${alertLines}`
 }

@@ -37,8 +37,9 @@ const http = nodeHttp({ environment: process.env, userAgent })
 /** Runs a command line, which does not include `amtool`. @returns the exit code: 0 success, 1 failure. */
 export async function amtool(argv: readonly string[]): Promise<number> {
   const io = toolIo()
-  let isGood = true
-  const program = commands(io, (good) => (isGood = good))
+  let hasSucceeded = true
+  const program = commands(io, (isSuccess) => (hasSucceeded = isSuccess))
+  // Some flags only print a completion script or the man page
   const text = generated(program, argv)
   if (text !== null) {
     io.write(text)
@@ -48,7 +49,7 @@ export async function amtool(argv: readonly string[]): Promise<number> {
   try {
     applySettings(program, readSettings(settingsFiles(homedir(), process.env), io))
     await program.parseAsync(argv, { from: 'user' })
-    return isGood ? 0 : 1
+    return hasSucceeded ? 0 : 1
   } catch (thrown) {
     if (thrown instanceof CommanderError) return thrown.exitCode
     // Errors of files are not bugs
@@ -74,6 +75,7 @@ type GlobalFlags = Readonly<{
   enableFeature: string
 }>
 
+/** Without a URL, a command uses this machine's service, unless it reads a configuration file instead. */
 function sessionOf(flags: GlobalFlags & ExpandEnvFlag, readsFile: boolean, io: ToolIo): Session {
   const service = readsFile ? null : serviceListener('alertmanager.', io)
   const url = flags['alertmanager.url'] || (service?.url ?? '')
@@ -98,9 +100,13 @@ function modeOf(features: string): MatcherMode {
   return named.includes('classic-mode') ? 'classic' : named.includes('utf8-strict-mode') ? 'utf8-strict' : 'fallback'
 }
 
+/**
+ * Runs a command, and returns false if it has failed. `words` are its positional arguments. `flags` has the type
+ * `never`, so that each command can declare its own.
+ */
 type Run = (session: Session, words: readonly string[], flags: never) => Promise<boolean | void> | boolean | void
 
-function commands(io: ToolIo, ended: (good: boolean) => void): Command {
+function commands(io: ToolIo, onResult: (isSuccess: boolean) => void): Command {
   const program = new Command('promhive amtool')
     .description(
       `The commands of amtool: view and change the state of an Alertmanager.\n\nDefaults for all flags can be set in ~/.config/amtool/config.yml or /etc/amtool/config.yml, such as \`alertmanager.url: http://localhost:9093\`.`,
@@ -130,10 +136,11 @@ function commands(io: ToolIo, ended: (good: boolean) => void): Command {
       .command(usage, { isDefault })
       .description(about)
       .action(async (...given: unknown[]) => {
+        // Commander passes the positional arguments if the command declares any, then the flags, then the command
         const [words, flags] = given.length > 2 ? [given[0], given.at(-2)] : [[], given[0]]
         const readsFile = Boolean((given.at(-1) as Command).optsWithGlobals()['config.file'])
         const session = sessionOf(program.opts<GlobalFlags & ExpandEnvFlag>(), readsFile, io)
-        ended((await run(session, words as string[], flags as never)) !== false)
+        onResult((await run(session, words as string[], flags as never)) !== false)
       })
   const group = (parent: Command, name: string, about: string): Command =>
     parent.command(name).description(about).helpCommand(false)
@@ -159,17 +166,19 @@ function commands(io: ToolIo, ended: (good: boolean) => void): Command {
   return program
 }
 
+/** Adds a command that runs something. The default one runs if its parent is given no subcommand. */
 type Verb = (parent: Command, usage: string, about: string, run: Run, isDefault?: boolean) => Command
+/** Adds a command that only has subcommands. */
 type Group = (parent: Command, name: string, about: string) => Command
 
 const statusOf = (session: Session): Promise<Status> => session.client().get<Status>('/api/v2/status')
-const gather = (value: string, before: unknown): string[] => [
+const appendValue = (value: string, before: unknown): string[] => [
   ...(Array.isArray(before) ? (before as string[]) : []),
   value,
 ]
 const annotation = (): Option =>
   new Option('--annotation <name=value>', 'annotation of the alert or silence; may be repeated')
-    .argParser(gather)
+    .argParser(appendValue)
     .default([], 'none')
 const timeHelp = 'RFC 3339: 2006-01-02T15:04:05-07:00'
 const wordsHelp =
@@ -310,7 +319,7 @@ function templateCommands(template: Command, verb: Verb): void {
   })
     .addOption(
       new Option('--template.glob <glob>', 'files with definitions; may be repeated')
-        .argParser(gather)
+        .argParser(appendValue)
         .makeOptionMandatory(),
     )
     .requiredOption('--template.text <text>', 'the template to execute: \'{{ template "slack.default.text" . }}\'')
@@ -318,6 +327,7 @@ function templateCommands(template: Command, verb: Verb): void {
     .option('--template.data <file>', 'JSON file with alerts, in the format of webhooks; default: example alerts', '')
 }
 
+/** Commands that Alertmanager's amtool does not have. */
 function ownCommands(program: Command, verb: Verb, group: Group): void {
   verb(
     program,
@@ -377,7 +387,7 @@ function incidentCommands(incident: Command, verb: Verb): void {
       .option('-r, --receiver <name>', 'only incidents of which this receiver was notified', '')
       .addOption(
         new Option('--state <state>', 'pending, firing, resolved or cleared; may be repeated')
-          .argParser(gather)
+          .argParser(appendValue)
           .default([], 'all but cleared'),
       )
   const zone = (): Option =>

@@ -1,3 +1,4 @@
+// The context that all commands of `promhive amtool` share. main.ts builds it from the global flags.
 import type { MatcherMode } from '../../alerting/matching/matchers.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { Client } from './client.ts'
@@ -6,11 +7,12 @@ import type { Environment } from '../../yaml/environment.ts'
 
 /** What a command works with. Commands throw PromhiveError, whose message is shown to the user. */
 export type Session = Readonly<{
-  /** Connects to the server at the first call. Throws if no server was given. */
+  /** Returns a client for the server. Throws if no server was given. */
   client: () => Client
   /** Whether a server was given. */
   hasServer: boolean
   printer: ReturnType<typeof printerOf>
+  /** The syntax of matchers, which --enable-feature selects. */
   mode: MatcherMode
   /** Only with --config.expand-env. */
   env?: Environment | undefined

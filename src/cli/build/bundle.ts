@@ -1,7 +1,7 @@
-// Builds dist/ (see inputs.js). The code that a thread needs at its start is in one file instead of hundreds.
-// Tables of source places keep names and positions readable.
-// Code that is not needed at the start (such as the inspector) has files of its own, which are loaded when they are
-// needed.
+// Builds dist/ (see inputs.js). The code that a thread needs at its start is bundled into one file instead of hundreds.
+// Other code, such as the inspector, has separate files that are loaded on demand.
+//
+// Each bundle gets a `.places` file: a compact source map, which gives the source file and line for a position.
 import { decode } from '@jridgewell/sourcemap-codec'
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
@@ -49,10 +49,11 @@ type ModuleInfo = Pick<PluginContext, 'getModuleInfo'>
 export async function build(target = join(root, 'dist')): Promise<void> {
   const draft = `${target}-${process.pid}`
   rmSync(draft, { recursive: true, force: true })
+
   const modules = new Set<string>()
   await bundle(modules, entries.serve, { dir: join(draft, 'cli/serve'), codeSplitting: { groups: serverGroups() } })
-  // These programs start storage workers, so each needs these files. Modules that a thread loads later have other names
-  // there
+  // These programs start storage workers, so each needs the entry point of threads. The prefix keeps the thread's
+  // chunks apart from the program's in the same directory.
   for (const program of ['serve', 'tool', 'try']) {
     await bundle(modules, entries.thread, { dir: join(draft, 'cli', program), chunkFileNames: 'thread-[name].cjs' })
   }
@@ -65,22 +66,26 @@ export async function build(target = join(root, 'dist')): Promise<void> {
   // These programs should use little memory, so code that they may never need has files of its own
   for (const program of ['alertmanager', 'pushgateway', 'try'] as const)
     await bundle(modules, entries[program], { dir: join(draft, 'cli', program) })
+
   await buildLibraries(root, join(draft, 'lib'))
   // Sources of the web application are not compared at a start, because programs that run from the sources serve
   // dist/ui/ as well
   await buildUi(sources, join(draft, 'ui'))
   writeFileSync(join(draft, licencesFile), bundledLicences(root))
+
   // Names that begin with a zero byte belong to the bundler, and are not files
-  const own = Array.from(modules)
+  const ownSources = Array.from(modules)
     .filter((id) => !id.startsWith('\0'))
     .map((id) => relative(root, id))
     .filter((path) => !path.startsWith('..') && !path.startsWith('node_modules'))
-  writeFileSync(join(draft, 'inputs.json'), JSON.stringify(inputsOf(root, ['package-lock.json', ...own.sort()])))
+  writeFileSync(join(draft, 'inputs.json'), JSON.stringify(inputsOf(root, ['package-lock.json', ...ownSources.sort()])))
+
   rmSync(target, { recursive: true, force: true })
   renameSync(draft, target)
   await compile(target)
 }
 
+/** Bundles one entry point, and adds the paths of its source files to `modules`. */
 async function bundle(modules: Set<string>, entry: string, options: OutputOptions): Promise<void> {
   const input: InputOptions = {
     cwd: root,
@@ -100,6 +105,7 @@ async function bundle(modules: Set<string>, entry: string, options: OutputOption
     // In a bundle, no module is the main module
     transform: { define: { 'import.meta.main': 'false' } },
   }
+
   const built = await rolldown({ ...input, logLevel: 'warn', checks: { eval: false } })
   const { output } = await built.write({
     format: 'cjs',
@@ -127,7 +133,7 @@ function serverGroups(): {
   name: (id: string, context: ModuleInfo) => string | null
   priority: number
 }[] {
-  const closureOf = (paths: readonly string[], context: ModuleInfo): Set<string> => {
+  const transitiveImports = (paths: readonly string[], context: ModuleInfo): Set<string> => {
     const found = new Set<string>()
     const waiting = paths.map((path) => join(sources, path))
     for (let id = waiting.pop(); id !== undefined; id = waiting.pop()) {
@@ -137,12 +143,14 @@ function serverGroups(): {
     }
     return found
   }
+
   const group = (name: string, priority: number, paths: readonly string[]) => {
     let members: Set<string> | null = null
     return {
       debugName: name,
       priority,
-      name: (id: string, context: ModuleInfo) => ((members ??= closureOf(paths, context)).has(id) ? name : null),
+      name: (id: string, context: ModuleInfo) =>
+        (members ??= transitiveImports(paths, context)).has(id) ? name : null,
     }
   }
   return Object.entries(stages).map(([name, paths], i, all) => group(name, all.length - i, paths))
@@ -158,21 +166,31 @@ function finish(path: string, map: OutputChunk['map']): void {
     writeFileSync(`${path}.places`, encodePlaces([relative(root, fileURLToPath(import.meta.url))], [[1, 1, 0, 1]]))
     return
   }
+
   const lines = readFileSync(path, 'utf8').split('\n')
+  /** Each entry: line and column in the bundle, index in `paths`, line in the source. */
   const places: [number, number, number, number][] = []
   const paths = map.sources.map((source) => relative(root, join(dirname(path), source)))
   decode(map.mappings).forEach((segments, line) => {
-    const wide = Array.from(lines[line]!.matchAll(notAscii), ({ index }) => index)
-    let before = 0
-    let last = -1
+    // Each escape is longer than the character that it replaces, and shifts the later columns of its line
+    const escapedColumns = Array.from(lines[line]!.matchAll(notAscii), ({ index }) => index)
+    let escapesBefore = 0
+    let lastPlace = -1
     for (const [column, source, sourceLine] of segments) {
-      while (before < wide.length && wide[before]! < column) before++
+      while (escapesBefore < escapedColumns.length && escapedColumns[escapesBefore]! < column) escapesBefore++
+      // Consecutive segments of the same source line need only one entry
       const place = source === undefined ? -1 : source * 0x10000 + sourceLine!
-      if (place === last || source === undefined) continue
-      last = place
-      places.push([line + 1, column + 1 + before * (unicodeEscape('\u00e9').length - 1), source, sourceLine! + 1])
+      if (place === lastPlace || source === undefined) continue
+      lastPlace = place
+      places.push([
+        line + 1,
+        column + 1 + escapesBefore * (unicodeEscape('\u00e9').length - 1),
+        source,
+        sourceLine! + 1,
+      ])
     }
   })
+
   writeFileSync(path, lines.map((text) => text.replace(notAscii, unicodeEscape)).join('\n'))
   writeFileSync(`${path}.places`, encodePlaces(paths, places))
   rmSync(`${path}.map`)

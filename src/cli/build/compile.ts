@@ -14,46 +14,49 @@ import { freePort } from '../free-port.ts'
 /** @param target the directory dist/ next to src/. */
 export async function compile(target: string): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'promhive-build-'))
-  const keepNow = join(directory, 'keep')
-  const run = (argv: readonly string[], keeps: boolean): ChildProcess => {
-    rmSync(keepNow, { force: true })
+  // Worker threads store their compiled code once this file exists
+  const storeCodeTrigger = join(directory, 'keep')
+  const run = (argv: readonly string[], storesCode: boolean): ChildProcess => {
+    rmSync(storeCodeTrigger, { force: true })
     return spawn(process.execPath, [join(dirname(target), 'src/cli/promhive.js'), ...argv], {
       stdio: 'ignore',
-      env: { ...process.env, PROMHIVE_KEEP_CODE_WHEN: keeps ? keepNow : 'never' },
+      env: { ...process.env, PROMHIVE_KEEP_CODE_WHEN: storesCode ? storeCodeTrigger : 'never' },
     })
   }
+
   /**
    * Lets the storage worker store its compiled code, because the worker is ended from outside. The main thread does
    * this at its end.
    */
-  const keepWorker = async (child: ChildProcess): Promise<void> => {
-    writeFileSync(keepNow, '')
+  const storeWorkerCode = async (child: ChildProcess): Promise<void> => {
+    writeFileSync(storeCodeTrigger, '')
     await until(child, async () => existsSync(join(target, 'cli/worker.cjs.code')))
   }
+
   try {
     const configuration = join(directory, 'prometheus.yml')
     const address = `127.0.0.1:${await freePort()}`
     writeFileSync(configuration, configurationOf(address))
 
-    const serve = async (end: NodeJS.Signals, keeps: boolean): Promise<void> => {
+    const serve = async (end: NodeJS.Signals, storesCode: boolean): Promise<void> => {
       const flags = [
         `--config.file=${configuration}`,
         `--storage.tsdb.path=${directory}/data`,
         `--web.listen-address=${address}`,
       ]
-      const server = run(['serve', ...flags], keeps)
+      const server = run(['serve', ...flags], storesCode)
       const ended = exitOf(server)
       const scrapes = `http://${address}/api/v1/query?query=${encodeURIComponent('count_over_time(up[1m]) > 2')}`
       await until(server, async () => (await (await fetch(scrapes)).text()).includes('"value"'))
       await fetch(`http://${address}/api/v1/label/job/values`).catch(() => null)
-      if (keeps) await openDashboard(address)
-      if (keeps) await keepWorker(server)
+      if (storesCode) await openDashboard(address)
+      if (storesCode) await storeWorkerCode(server)
       server.kill(end)
       await ended
     }
 
     /** Sends an alert, which notifies only this process. */
-    const page = async (): Promise<void> => {
+    const runAlertmanager = async (): Promise<void> => {
       let isNotified = false
       const receiver = createServer((_, response) => {
         isNotified = true
@@ -87,7 +90,7 @@ export async function compile(target: string): Promise<void> {
     }
 
     await exitOf(run(['tool', 'check', 'config', configuration], true))
-    await page()
+    await runAlertmanager()
     await serve('SIGTERM', false)
     await serve('SIGKILL', false)
     await serve('SIGTERM', true)
@@ -123,7 +126,7 @@ const exitOf = (child: ChildProcess): Promise<void> => new Promise((resolve) => 
  * Repeats a check until it succeeds or the program ends. After a minute, the build continues without it; starts are
  * then slower, but work.
  */
-async function until(child: ChildProcess, isSo: () => Promise<boolean>): Promise<void> {
-  for (let tries = 0; tries < 1_200 && child.exitCode === null && !(await isSo().catch(() => false)); tries++)
+async function until(child: ChildProcess, isDone: () => Promise<boolean>): Promise<void> {
+  for (let tries = 0; tries < 1_200 && child.exitCode === null && !(await isDone().catch(() => false)); tries++)
     await sleep(50)
 }

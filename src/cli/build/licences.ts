@@ -25,6 +25,7 @@ export const bundledLicences = (root: string): string => bundledPackages(root).m
 /** The directories of the inlined dependencies, and of all that these depend on. */
 function bundledPackages(root: string): string[] {
   const found = new Set([root])
+  // The loop also visits the packages that it adds
   for (const directory of found) {
     const { dependencies, inlinedDependencies, peerDependencies = {}, peerDependenciesMeta } = manifestOf(directory)
     const peers = Object.keys(peerDependencies).filter((name) => peerDependenciesMeta?.[name]?.optional !== true)

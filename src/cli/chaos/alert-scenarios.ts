@@ -1,4 +1,8 @@
-// Scenarios with faults between an alert and the people who are notified.
+// Scenarios of `promhive chaos` with faults between an alert and the people who are notified. The pager is a test
+// webhook that records notifications. In every scenario, the host h1 fails during the fault and must cause a page.
+//
+// `whole` is an installation with three nodes, three NATS servers, and the Alertmanagers a1 and a2. `wait` lasts for
+// the scenario's `seconds`. `timeline.begin` records the start of an event, and returns the function that ends it.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { onPath } from '../hive/on-path.ts'
 import { hasSilence, silenceHost } from './alertmanager-api.ts'
@@ -6,7 +10,7 @@ import { whole } from './node-scenarios.ts'
 import { until } from './catch-up.ts'
 import type { Scenario } from './scenario.ts'
 
-const heardMsMax = 30_000
+const deliveryMsMax = 30_000
 /** Debian's package has another name. */
 const stockAlertmanager = onPath('alertmanager') ?? onPath('prometheus-alertmanager')
 
@@ -19,17 +23,18 @@ export const alertScenarios: readonly Scenario[] = [
     // Each Alertmanager notifies of the failed host
     limits: { doublePages: 1 },
     async run({ installation: { network, alertmanagers }, timeline, wait }) {
-      const over = timeline.begin('network', 'a1 and a2 are apart')
-      const mend = network.split(['a1'], ['a2'])
+      const endFault = timeline.begin('network', 'a1 and a2 are apart')
+      const healNetwork = network.split(['a1'], ['a2'])
       const silence = await silenceHost(alertmanagers[0]!.url, 'h7')
       await wait()
-      mend()
-      over()
-      const heard = timeline.begin('a2', 'hears of the silence')
-      await until('the other Alertmanager has the silence', heardMsMax, () =>
+      healNetwork()
+      endFault()
+
+      const endCatchUp = timeline.begin('a2', 'hears of the silence')
+      await until('the other Alertmanager has the silence', deliveryMsMax, () =>
         hasSilence(alertmanagers[1]!.url, silence),
       )
-      heard()
+      endCatchUp()
     },
   },
   {
@@ -38,13 +43,14 @@ export const alertScenarios: readonly Scenario[] = [
     needs: whole,
     seconds: 30,
     async run({ installation: { pager }, timeline, report, wait }) {
-      const over = timeline.begin('pager', 'refuses calls')
+      const endFault = timeline.begin('pager', 'refuses calls')
       pager.isFailing = true
       await wait()
       pager.isFailing = false
-      over()
+      endFault()
+
       if (pager.refused === 0) report('nobody called the pager')
-      await until('the pager has heard', heardMsMax, async () => pager.last('h1') === 'firing')
+      await until('the pager has heard', deliveryMsMax, async () => pager.last('h1') === 'firing')
       await sleep(5_000)
     },
   },

@@ -1,5 +1,8 @@
-// Configurations for the programs of an installation.
-// All intervals are short, so that a minute is enough to see what normally takes an hour.
+// Configuration files for the programs that `promhive chaos` runs. All intervals are short, so that a minute is enough
+// to see what normally takes an hour.
+//
+// Hosts are the simulated scrape targets, and the pager is the webhook that receives notifications. A door is the port
+// of a proxy in front of a server, where network faults are injected (network.ts).
 import { appendAll } from '../../base/append-all.ts'
 import { discoveryPath, hostNames } from './hosts.ts'
 
@@ -34,7 +37,7 @@ export function prometheusConfiguration(
   alertmanagers: readonly number[],
   discovery: number | null,
 ): string {
-  const found =
+  const discoverySection =
     discovery === null
       ? `static_configs: [{targets: [${hostNames.join()}]}]`
       : `http_sd_configs: [{url: 'http://127.0.0.1:${discovery}${discoveryPath}', refresh_interval: 5s}]`
@@ -43,7 +46,7 @@ rule_files: [rules.yml]
 alerting: {alertmanagers: [{timeout: 2s, static_configs: [{targets: [${alertmanagers.map((door) => `'127.0.0.1:${door}'`).join()}]}]}]}
 scrape_configs:
 - job_name: hosts
-  ${found}
+  ${discoverySection}
   relabel_configs:
   - {source_labels: [__address__], target_label: __param_host}
   - {source_labels: [__address__], target_label: instance}

@@ -11,6 +11,7 @@ const repeated = ['node-killed', 'node-paused', 'join-and-drain', 'nats-minority
 const silencedHost = 'h3'
 const silenceMsMax = 30_000
 
+/** Also checks that a silenced host causes no page during the faults, and that no host is resolved while down. */
 function embedded(scenario: Scenario): Scenario {
   return {
     ...scenario,
@@ -23,9 +24,11 @@ function embedded(scenario: Scenario): Scenario {
       const silence = await silenceHost(urls.at(-1)!, silencedHost)
       for (const url of urls) await until('every node has the silence', silenceMsMax, () => hasSilence(url, silence))
       hosts.down.add(silencedHost)
-      const earlier = pager.pages.length
+
+      const pagesBefore = pager.pages.length
       await scenario.run(stage)
-      const pages = pager.pages.slice(earlier)
+
+      const pages = pager.pages.slice(pagesBefore)
       if (pages.some(({ host }) => host === silencedHost))
         stage.report(`${silencedHost} was paged although it is silenced`)
       for (const { host, status } of pages)

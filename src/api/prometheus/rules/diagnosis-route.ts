@@ -1,4 +1,4 @@
-// Says why an expression has no result.
+// The API route that explains why a PromQL expression has no result. Its data is null if there is a result.
 import { diagnosisPath, type QueryDiagnosis } from '../../../../protocols/http/diagnosis.ts'
 import type { Cancellation } from '../../../base/cancel.ts'
 import { expansionBytes } from '../../../base/memory/regex-size.ts'
@@ -8,11 +8,11 @@ import type { Route } from '../../edge/routes.ts'
 import { invalidParameter, timeOr } from '../parameters.ts'
 import { originOf, type EdgeOf, type RequestOrigin } from '../prometheus-edge.ts'
 
-/** The backend applies the scope. */
+/** The backend must read only the series within `scope`, such as those of a tenant; null allows all. */
 export type DiagnosisRequest = Readonly<{ query: string; timeMs: number; scope: Scope | null; origin: RequestOrigin }>
 export type DiagnosisBackend = (request: DiagnosisRequest, signal: Cancellation) => Promise<QueryDiagnosis | null>
 
-/** The main thread parses the expression, and prints it once for each part. */
+/** A longer query would block the main thread, which parses it and prints each of its subexpressions. */
 const queryLengthMax = 16_384
 
 export function diagnosisRoute(edge: EdgeOf<Readonly<{ diagnose: DiagnosisBackend }>>): Route {

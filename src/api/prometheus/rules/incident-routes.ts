@@ -1,5 +1,5 @@
-// The record of incidents. protocols/http/incidents.ts describes the routes. The embedded Alertmanager has them too,
-// for amtool.
+// The routes that list and show recorded incidents. An incident is one alert, from pending to resolved.
+// protocols/http/incidents.ts describes the responses. The embedded Alertmanager has these routes too, for amtool.
 import {
   incidentsPath,
   incidentStates,
@@ -20,9 +20,13 @@ import type { ApiRequest, Route } from '../../edge/routes.ts'
 import { invalidParameter, limitOf, maxTimeMs, minTimeMs, timeOr } from '../parameters.ts'
 import type { QueryLanguage } from '../query-routes.ts'
 
+/** At whose address a request has arrived. */
 type Port = 'server' | 'alertmanager'
 
-/** The backend applies the scope, and withholds what the other port protects. */
+/**
+ * The backend restricts the result to `scope`. The two ports may have different users, so it also withholds the data of
+ * the other port, unless that port would accept the `authorization` header.
+ */
 export type IncidentRequest = Pick<ApiRequest, 'scope' | 'cancellation'> &
   Readonly<{ port: Port; authorization?: string }>
 export type WithWarnings<T> = Readonly<{ data: T; warnings: readonly string[] }>

@@ -1,4 +1,4 @@
-// /api/v1/write, /read, /otlp/v1/metrics: requests with protobuf bodies.
+// The routes that receive samples: remote write (/api/v1/write) and OTLP (/api/v1/otlp/v1/metrics).
 import { otlpResponse, otlpTypes, type OtlpOutcome } from '../../../../protocols/otlp/response.ts'
 import { snappyLength } from '../../../../protocols/remote/snappy.ts'
 import { PromhiveError } from '../../../base/errors.ts'
@@ -22,10 +22,10 @@ export interface OtlpBackend {
 type Edge = EdgeOf<Readonly<{ otlp: OtlpBackend | null }>>
 
 /**
- * By Prometheus' path, those of Mimir, Thanos Receive and VictoriaMetrics, so that their senders need only another
- * host.
+ * For each path of Prometheus, the equivalent paths of Mimir, Thanos Receive and VictoriaMetrics. Their senders then
+ * need to change only the host.
  */
-const otherPaths: Readonly<Record<string, readonly string[]>> = {
+const pathAliases: Readonly<Record<string, readonly string[]>> = {
   '/api/v1/write': [
     '/api/v1/push',
     '/api/v1/receive',
@@ -44,13 +44,16 @@ const otherPaths: Readonly<Record<string, readonly string[]>> = {
   ],
 }
 
-/** For a decompressed message and its samples in columns. New series count for the limit of the head. */
+/**
+ * The memory to reserve for each byte of a decompressed message, including its decoded samples. New series are not
+ * included: they count against the head's limit.
+ */
 const memoryPerByte = 5
 
 export function writeRoutes(edge: Edge): ApiRoute[] {
   const receiving = receivingRoutes(edge)
   const others = receiving.flatMap(({ openapi: _, ...route }) =>
-    otherPaths[route.path]!.map((path) => ({ ...route, path })),
+    pathAliases[route.path]!.map((path) => ({ ...route, path })),
   )
   return [...receiving, ...others].map((route) => ({ ...route, alsoAtRoot: true }))
 }
@@ -82,17 +85,21 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
           return plainError(404, 'remote write receiver needs to be enabled with --web.enable-remote-write-receiver')
         const message = receiver.accept(header('content-type'), header('content-encoding'))
         if (typeof message !== 'string') return plainError(message.status, message.message)
+
         const body = await readBody(request, limits.remoteWriteCompressedBytesMax)
         if (body === null)
           return plainError(413, `request body exceeds the ${limits.remoteWriteCompressedBytesMax} bytes limit`)
         const length = decompressedLength(body.bytes)
         await memory.acquire(length * memoryPerByte)
+
         const outcome = receiver.receive(message, body.bytes, scope)
         body.release() // all data has been copied into columns
-        // The samples wait for the log under a limit of their own, but a longer message is kept until they are stored
+        // A short message is decoded by now, and its samples wait for the log under a separate limit. A longer one
+        // may stay in memory until its samples are stored.
         if (length <= wholeBytesMax) memory.release()
         const { status, message: text, lateRefusal, written, retryAfterSeconds } = await outcome
         lateSenders.note(request, lateRefusal)
+
         const headers: Record<string, string> = {}
         if (written !== null) {
           headers['X-Prometheus-Remote-Write-Samples-Written'] = String(written.samples)
@@ -142,6 +149,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
   ]
 }
 
+/** Reports a lack of memory as plain text instead of the API's JSON, like the other errors of remote write. */
 function withPlainRefusals(handler: (request: ApiRequest) => Promise<ApiResponse>): Handler {
   return (request) =>
     handler(request).catch((thrown: unknown) => {
@@ -176,6 +184,7 @@ async function receiveOtlp(
   }
   if (encoding !== '' && encoding !== 'gzip' && encoding !== 'zstd')
     return refused(415, `unsupported compression: ${encoding}. Only "gzip", "zstd" or no compression supported`)
+
   let bytes: Uint8Array
   try {
     const body = await readBody({ raw, memory }, limits.remoteWriteCompressedBytesMax)
