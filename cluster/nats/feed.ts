@@ -48,7 +48,7 @@ export const idleMs = 20_000
  * attempt.
  */
 const missingMsMin = 1500
-const missingMsMost = 20_000
+const missingMsMax = 20_000
 const pollEveryMs = 1000
 /** A pull request expires after this time, and a new one is sent. */
 const portionMs = 30_000
@@ -59,13 +59,14 @@ const portionSpareBytes = 64 << 10
 const retryMs = [50, 100, 200, 400, 800, 1600] as const
 
 /** The state of one JetStream consumer. */
-type Round = {
+type Consumer = {
   subscription: Subscription
-  consumer: string
+  name: string
   /** The number of records that the open pull request may still deliver. */
   left: number
   /** Records that the stream has beyond those delivered. */
   behind: number
+  /** When the last message of any kind arrived, or the last pull request was sent. */
   heardMs: number
   /** When the last record came. */
   activeMs: number
@@ -82,22 +83,23 @@ type Round = {
 
 export class Feed {
   readonly #options: FeedOptions
+  /** The offset of the next record to deliver. */
   #next: number
   /** The last record delivered. Its storage time distinguishes it from another record with the same offset. */
-  #before: { offset: number; storedAt: string } | null = null
-  #round: Round | null = null
-  /** Grows with every `#begin`, so that steps of an earlier one notice that they are outdated. */
-  #beginnings = 0
+  #lastDelivered: { offset: number; storedAt: string } | null = null
+  #consumer: Consumer | null = null
+  /** Grows with every stop or restart, so that asynchronous steps from before it notice that they are outdated. */
+  #generation = 0
   #ended = false
-  #missingMsMax = missingMsMin
+  #missingMsAllowed = missingMsMin
   readonly #unsubscribe: () => void
 
   constructor(options: FeedOptions) {
     this.#options = options
     this.#next = options.from
-    this.#unsubscribe = options.link.onConnectionChange(() => this.#begin())
+    this.#unsubscribe = options.link.onConnectionChange(() => this.#restart())
     // The callbacks must not run before the constructor has returned.
-    queueMicrotask(() => this.#begin())
+    queueMicrotask(() => this.#restart())
   }
 
   cancel(): void {
@@ -109,8 +111,8 @@ export class Feed {
 
   /** Notes that a writer has appended a record to a stream, which may be another one. */
   noteAppend(stream: string, offset: number): void {
-    if (this.#round !== null && stream === this.#options.stream)
-      this.#round.announced = Math.max(this.#round.announced, offset)
+    if (this.#consumer !== null && stream === this.#options.stream)
+      this.#consumer.announced = Math.max(this.#consumer.announced, offset)
   }
 
   #fail(why: LogReadFailure): void {
@@ -119,28 +121,30 @@ export class Feed {
   }
 
   #stop(): void {
-    this.#beginnings++
-    const round = this.#round
-    this.#round = null
-    round?.timer?.cancel()
-    round?.subscription.unsubscribe()
-    round?.release()
+    this.#generation++
+    const consumer = this.#consumer
+    this.#consumer = null
+    consumer?.timer?.cancel()
+    consumer?.subscription.unsubscribe()
+    consumer?.release()
   }
 
-  #begin(): void {
+  #restart(): void {
     this.#stop()
-    if (!this.#ended && this.#options.link.connected) void this.#run(this.#beginnings)
+    if (!this.#ended && this.#options.link.connected) void this.#createConsumer(this.#generation)
   }
 
-  async #run(beginning: number): Promise<void> {
+  async #createConsumer(generation: number): Promise<void> {
     const { link, fetchEnds, stream } = this.#options
-    for (let tries = 0; beginning === this.#beginnings; tries++) {
+    for (let tries = 0; generation === this.#generation; tries++) {
       try {
         const { first, end } = await fetchEnds()
-        if (beginning !== this.#beginnings) return
+        if (generation !== this.#generation) return
         if (this.#next > end + 1) return this.#fail({ kind: 'regressed', last: Math.max(0, end) })
         if (this.#next < first) return this.#fail({ kind: 'truncated', first })
-        const from = this.#before !== null && this.#before.offset >= first ? this.#before.offset : this.#next
+
+        const from =
+          this.#lastDelivered !== null && this.#lastDelivered.offset >= first ? this.#lastDelivered.offset : this.#next
         const { name, num_pending } = await link.request((manager) =>
           manager.consumers.add(stream, {
             deliver_policy: DeliverPolicy.StartSequence,
@@ -152,10 +156,10 @@ export class Feed {
           }),
         )
         link.unread.delete(stream)
-        if (beginning === this.#beginnings) this.#consume(name, num_pending)
+        if (generation === this.#generation) this.#consume(name, num_pending)
         return
       } catch (thrown) {
-        if (beginning !== this.#beginnings) return
+        if (generation !== this.#generation) return
         this.#logFailure(thrown)
         await link.options.clock.sleep(retryMs[Math.min(tries, retryMs.length - 1)]!)
       }
@@ -178,22 +182,22 @@ export class Feed {
     else link.options.logger.debug({ stream, why }, 'Cannot read a stream yet')
   }
 
-  #consume(consumer: string, behind: number): void {
+  #consume(name: string, behind: number): void {
     const { link, inbox, stream } = this.#options
     const { clock, logger } = link.options
     const subscription = link.connection!.subscribe(createInbox(inbox), {
       callback: (error, message) => {
-        if (this.#round !== round) return
-        round.heardMs = clock.monotonicMs()
+        if (this.#consumer !== consumer) return
+        consumer.heardMs = clock.monotonicMs()
         if (error !== null) logger.error({ stream, why: error.message }, 'Cannot read a stream')
         else if (message.headers !== undefined && message.headers.code > 0)
-          this.#onStatus(round, message.headers.code, message.headers.description)
-        else this.#take(round, message)
+          this.#onStatus(consumer, message.headers.code, message.headers.description)
+        else this.#onRecord(consumer, message)
       },
     })
-    const round: Round = {
+    const consumer: Consumer = {
       subscription,
-      consumer,
+      name,
       left: 0,
       behind,
       heardMs: clock.monotonicMs(),
@@ -204,101 +208,114 @@ export class Feed {
       release: () => {},
       timer: null,
     }
-    this.#round = round
-    this.#listen(round)
-    void this.#request(round)
+    this.#consumer = consumer
+    this.#watchForStall(consumer)
+    void this.#request(consumer)
   }
 
-  #listen(round: Round): void {
+  /** Checks every second whether the consumer is unresponsive or withholds a stored record, and then replaces it. */
+  #watchForStall(consumer: Consumer): void {
     const { clock } = this.#options.link.options
     // The timers of all feeds are aligned, so that they wake the process only once.
     const inMs = untilMark(clock, pollEveryMs)
     const dueMs = clock.monotonicMs() + inMs
     const next = this.#next
-    round.timer = clock.after(inMs, () => {
+    consumer.timer = clock.after(inMs, () => {
       const nowMs = clock.monotonicMs()
       // If the timer is late, the thread was busy and messages may be waiting unread, so the delay is not the server's
       // fault.
       const isLate = nowMs - dueMs > pollEveryMs
-      if (isLate) round.heardMs = nowMs
+      if (isLate) consumer.heardMs = nowMs
+
       // A NATS server that lags behind its peers sends heartbeats but no records. A new consumer may be placed on
       // another server.
-      const isMissing = round.left > 0 && this.#next === next && Math.max(this.#options.end(), round.announced) >= next
-      round.missingMs = isMissing ? round.missingMs + (isLate ? 0 : pollEveryMs) : 0
-      const isUnresponsive = nowMs - round.heardMs >= (round.isIdle ? idleUnresponsiveMsMax : unresponsiveMsMax)
-      if (round.left === 0 || (!isUnresponsive && round.missingMs < this.#missingMsMax)) return this.#listen(round)
-      this.#missingMsMax = nextWaitMs(this.#missingMsMax, missingMsMost)
-      this.#begin()
+      const isMissing =
+        consumer.left > 0 && this.#next === next && Math.max(this.#options.end(), consumer.announced) >= next
+      consumer.missingMs = isMissing ? consumer.missingMs + (isLate ? 0 : pollEveryMs) : 0
+      const isUnresponsive = nowMs - consumer.heardMs >= (consumer.isIdle ? idleUnresponsiveMsMax : unresponsiveMsMax)
+      if (consumer.left === 0 || (!isUnresponsive && consumer.missingMs < this.#missingMsAllowed))
+        return this.#watchForStall(consumer)
+      this.#missingMsAllowed = nextWaitMs(this.#missingMsAllowed, missingMsMax)
+      this.#restart()
     })
   }
 
   /** Sends the next pull request, once the reader has room. */
-  async #request(round: Round): Promise<void> {
+  async #request(consumer: Consumer): Promise<void> {
     const { link, room, stream } = this.#options
-    round.release()
-    round.left = 0
+    consumer.release()
+    consumer.left = 0
     if (room !== undefined) await room()
-    round.isIdle = round.behind === 0 && link.options.clock.monotonicMs() - round.activeMs > idleMs
+
+    consumer.isIdle = consumer.behind === 0 && link.options.clock.monotonicMs() - consumer.activeMs > idleMs
     // The first record ends an idle request, so that the next one has heartbeats again.
-    const batch = round.isIdle ? 1 : Math.min(portionRecords, link.portionRecordsMax)
-    if (round.behind > batch / 4) {
+    const batch = consumer.isIdle ? 1 : Math.min(portionRecords, link.portionRecordsMax)
+    // Only a few feeds may fetch a backlog at once, because NATS disconnects a client with too many unread messages
+    if (consumer.behind > batch / 4) {
       const release = await link.catchingUp.take()
-      if (this.#round !== round) return release()
-      round.release = release
+      if (this.#consumer !== consumer) return release()
+      consumer.release = release
     }
-    if (this.#round !== round || !link.connected) return
-    round.left = batch
-    round.heardMs = link.options.clock.monotonicMs()
+    if (this.#consumer !== consumer || !link.connected) return
+
+    consumer.left = batch
+    consumer.heardMs = link.options.clock.monotonicMs()
     const portion = {
       batch,
       max_bytes: Math.min(recordMessageBytesMax, link.payloadBytesMax) + portionSpareBytes,
       expires: portionMs * 1e6,
-      ...(!round.isIdle && { idle_heartbeat: heartbeatMs * 1e6 }),
+      ...(!consumer.isIdle && { idle_heartbeat: heartbeatMs * 1e6 }),
     }
-    link.connection!.publish(`$JS.API.CONSUMER.MSG.NEXT.${stream}.${round.consumer}`, JSON.stringify(portion), {
-      reply: round.subscription.getSubject(),
+    link.connection!.publish(`$JS.API.CONSUMER.MSG.NEXT.${stream}.${consumer.name}`, JSON.stringify(portion), {
+      reply: consumer.subscription.getSubject(),
     })
   }
 
   /** Handles a JetStream status message about the open pull request. */
-  #onStatus(round: Round, code: number, description: string): void {
+  #onStatus(consumer: Consumer, code: number, description: string): void {
     if (code === 100) return // a heartbeat
     // The last record of the batch has already caused the next request. A second one would take another permit and leak
     // the first.
     if (code === 409 && /batch completed/i.test(description)) return
+
     const { link } = this.#options
+    // The server names its limit for a batch when a request exceeds it
     const allowed = Number(/MaxRequestBatch of (\d+)/.exec(description)?.[1] ?? Infinity)
     if (allowed < link.portionRecordsMax) {
       link.portionRecordsMax = Math.max(1, allowed)
-      return void this.#request(round)
+      return void this.#request(consumer)
     }
-    if (code === 408 || (code === 409 && /max ?bytes/i.test(description))) return void this.#request(round)
+
+    // The request has expired, or has reached its byte limit
+    if (code === 408 || (code === 409 && /max ?bytes/i.test(description))) return void this.#request(consumer)
+
     // Any other status means that the consumer was deleted or is moving to another server.
     const { clock } = link.options
-    round.left = 0
-    round.timer?.cancel()
-    round.timer = clock.after(retryMs[2], () => this.#begin())
+    consumer.left = 0
+    consumer.timer?.cancel()
+    consumer.timer = clock.after(retryMs[2], () => this.#restart())
   }
 
-  #take(round: Round, message: Msg): void {
+  #onRecord(consumer: Consumer, message: Msg): void {
     const { offset, storedAt, pending } = deliveryOf(message.reply ?? '')
-    round.left--
-    round.activeMs = round.heardMs
-    round.behind = pending
+    consumer.left--
+    consumer.activeMs = consumer.heardMs
+    consumer.behind = pending
     // This feed has caught up. The rest of its batch may take long, and must not block other feeds that are behind.
-    if (pending === 0) round.release()
-    const before = this.#before
+    if (pending === 0) consumer.release()
+
+    const before = this.#lastDelivered
     if (before !== null && offset === before.offset) {
       if (storedAt !== before.storedAt) return this.#fail({ kind: 'regressed', last: offset - 1 })
     } else if (offset !== this.#next)
       // A record was skipped. Starting over finds out whether the stream still has it.
-      return this.#begin()
+      return this.#restart()
     else {
       const record = decodeRecord(offset, message.data)
       if (typeof record === 'string') return this.#fail({ kind: 'corrupt', offset, why: record })
       this.#next++
-      this.#missingMsMax = missingMsMin
-      this.#before = { offset, storedAt }
+      this.#missingMsAllowed = missingMsMin
+      this.#lastDelivered = { offset, storedAt }
       try {
         this.#options.handler(record)
       } catch (thrown) {
@@ -310,7 +327,7 @@ export class Feed {
         })
       }
     }
-    if (round.left === 0 && this.#round === round) void this.#request(round)
+    if (consumer.left === 0 && this.#consumer === consumer) void this.#request(consumer)
   }
 }
 

@@ -18,6 +18,7 @@ import { natsTable } from './table.ts'
 /** The streams that belong to one hive. */
 export interface HiveStreams {
   readonly log: SharedLog
+  /** How far remote write has sent a shard's log. */
   sent(shard: number): VersionedValue
   /** Begins to poll the servers of the table and of the logs. */
   watchServers(shards: () => number): ServerHealth
@@ -28,7 +29,10 @@ export interface HiveStreams {
 export interface NatsHive {
   readonly bus: Bus
   readonly table: Table
-  /** Opens the streams of the hive that the table names. @param scope see `scopeOf`. */
+  /**
+   * Opens the streams of the hive that the table names.
+   * @param scope keeps them apart from those of other hives of the same name (`scopeOf` in cluster-table.ts).
+   */
   streamsOf(scope: string): Promise<HiveStreams>
   /** Responds to the requests of other programs. Returns the function that ends this. */
   readonly serve: (handler: ServiceHandler) => () => void

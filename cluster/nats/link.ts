@@ -33,11 +33,12 @@ const versionMin = [2, 9] as const
 const responseMs = 2000
 /** The timeout of one JetStream API request, and for how long such a request is retried. */
 const requestMs = 700
-const silenceMsMax = 4000
+const requestRetryMsMax = 4000
 /** Replaces `requestMs` if the round trip to the server alone takes over half of that. */
 const distantRequestMs = 3000
 const firstTryMs = 5000
 const retryMs = 1000
+/** The most reasons for failed reconnections that are logged during one outage. */
 const reconnectFailuresMax = 20
 const resubscribeMs = 3000
 /** How long a repeated refusal is left out of the log. */
@@ -51,6 +52,7 @@ export class NatsLink {
   /** Null until the first connection succeeds. The same object is then kept across reconnections. */
   connection: NatsConnection | null = null
   #manager: JetStreamManager | null = null
+  /** Like `#manager`, with the timeout `distantRequestMs`. It is used while `#isDistant`. */
   #distantManager: JetStreamManager | null = null
   #isDistant = false
   connected = false
@@ -89,9 +91,9 @@ export class NatsLink {
       await link.#connect()
     } catch (thrown) {
       // A managed server lacks JetStream only while its disk is full
-      const mayPass =
+      const mayBeTemporary =
         thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || options.managed !== undefined)
-      if (!options.patient || !mayPass) throw thrown
+      if (!options.patient || !mayBeTemporary) throw thrown
       options.logger.warn({ why: thrown.message }, 'NATS cannot be reached yet')
       void link.#connectLater()
     }
@@ -116,7 +118,7 @@ export class NatsLink {
       try {
         return await request(this.manager)
       } catch (thrown) {
-        if (!isNoResponse(thrown) || clock.monotonicMs() + waitMs - startMs > silenceMsMax) throw thrown
+        if (!isNoResponse(thrown) || clock.monotonicMs() + waitMs - startMs > requestRetryMsMax) throw thrown
         void this.#measureDistance()
         await clock.sleep(waitMs)
       }
@@ -236,21 +238,24 @@ export class NatsLink {
       tlsSettings: () => tls.current().options,
       ...(managed !== undefined && managedConnection(managed)),
     }
+
     let connection: NatsConnection
     try {
       connection = await connectToNats(given, (error) => this.#logReconnectFailure(error))
     } catch (thrown) {
       throw connectionProblem(thrown, options)
     }
+
     void this.#watchRefusals(connection)
     try {
-      this.#manager = await checked(connection, options)
+      this.#manager = await checkedManager(connection, options)
       this.#distantManager = await jetstreamManager(connection, { timeout: distantRequestMs, checkAPI: false })
     } catch (thrown) {
       await connection.close()
       throw thrown
     }
     if (this.#closed) return connection.close()
+
     this.connection = connection
     this.fullStorage.attach(connection, this.subscribe.bind(this))
     this.#responses = new StoreResponses(
@@ -329,6 +334,7 @@ export class NatsLink {
           for (const { subject, renew } of this.#subscriptions) if (subject === error.subject) renew()
         })
       }
+
       if (logged.has(error.message)) continue
       logged.add(error.message)
       clock.after(refusalQuietMs, () => logged.delete(error.message))
@@ -377,13 +383,14 @@ export function isNoResponse(thrown: unknown): boolean {
 }
 
 /** Throws if the server is too old, or does not offer JetStream to this account. */
-async function checked(connection: NatsConnection, { servers }: NatsOptions): Promise<JetStreamManager> {
+async function checkedManager(connection: NatsConnection, { servers }: NatsOptions): Promise<JetStreamManager> {
   const { version, jetstream } = connection.info!
   const refuse = (why: string): PromhiveError =>
     new PromhiveError('CONFIG_INVALID', `cannot use NATS at ${servers.join(', ')}: ${why}`)
   const [major = 0, minor = 0] = version.split('.').map(Number)
   if (major < versionMin[0] || (major === versionMin[0] && minor < versionMin[1]))
     throw refuse(`it is version ${version}, and ${versionMin.join('.')} is the oldest that works`)
+
   const manager = await jetstreamManager(connection, { timeout: requestMs, checkAPI: false })
   try {
     await manager.getAccountInfo()

@@ -38,7 +38,7 @@ class NatsLog implements SharedLog {
    * Shards whose log is known to have existed (`expect`). If such a stream is missing, only `restart` creates it again.
    */
   readonly #expected = new Set<number>()
-  readonly #underWay = new Set<Promise<unknown>>()
+  readonly #appendsInFlight = new Set<Promise<unknown>>()
   readonly #feeds = new Set<Feed>()
   readonly #resumed: ResumedLogs
   #closed = false
@@ -53,6 +53,7 @@ class NatsLog implements SharedLog {
     })
   }
 
+  /** Reads the first and last offset of all existing streams. */
   async learn(): Promise<void> {
     try {
       for await (const { config, state } of this.#link.manager.streams.list(this.#names.logSubject('*'))) {
@@ -81,11 +82,12 @@ class NatsLog implements SharedLog {
     if (!this.#link.connected) return refuse({ kind: 'unavailable', why: 'there is no connection to NATS' })
     if (this.#link.options.managed?.isRetiring() === true)
       return refuse({ kind: 'unavailable', why: 'NATS is moving to other nodes' })
+
     const work = this.#append(shard, encodeRecord(record, id.publisher, id.sequence)).then((outcome) =>
       this.#counts.count(outcome),
     )
-    this.#underWay.add(work)
-    return work.finally(() => this.#underWay.delete(work))
+    this.#appendsInFlight.add(work)
+    return work.finally(() => this.#appendsInFlight.delete(work))
   }
 
   async #append(shard: ShardId, message: Uint8Array): Promise<AppendOutcome> {
@@ -99,7 +101,9 @@ class NatsLog implements SharedLog {
       await this.refresh(shard).catch(() => {})
       if (this.#ends.isLost(shard)) return { kind: 'ambiguous', why: 'the log has lost its end' }
     }
-    const heard = this.#ends.heard(shard)
+
+    // If the record gets no higher offset than this, NATS has lost records and reuses their offsets
+    const highestKnown = this.#ends.heard(shard)
     let response: StoreResponse | null
     try {
       response = await this.#link.store(this.#names.logSubject(shard), message)
@@ -111,10 +115,11 @@ class NatsLog implements SharedLog {
       this.#streams.forget(this.#names.logStream(shard))
       return { kind: 'unavailable', why: 'no NATS server leads the stream at the moment' }
     }
+
     const { seq, error } = response
     if (seq !== undefined && error === undefined) {
       this.#resumed.noteAppend(shard, seq)
-      return this.#ends.acknowledged(shard, seq, heard)
+      return this.#ends.acknowledged(shard, seq, highestKnown)
     }
     const why = error?.description ?? 'the response of NATS cannot be read'
     return { kind: isFull(why) ? 'full' : 'unavailable', why: refusal(why) }
@@ -205,6 +210,7 @@ class NatsLog implements SharedLog {
           await this.#ensure(shard)
         } catch (thrown) {
           if (!this.#expected.has(shard) || (await this.isThere(shard))) throw thrown
+          // An end of -1 tells the feed that the stream is lost
           return { first: 1, end: -1 }
         }
         return this.refresh(shard)
@@ -231,6 +237,7 @@ class NatsLog implements SharedLog {
     return this.#read(shard, from, this.end(shard))
   }
 
+  /** Turns the callbacks of `follow` into an iterator that ends at offset `end`, through a bounded queue. */
   async *#read(shard: ShardId, from: Offset, end: Offset): AsyncGenerator<LogRecord, void, undefined> {
     if (from > end || from < this.first(shard)) {
       const { first, end: last } = await this.refresh(shard)
@@ -238,6 +245,7 @@ class NatsLog implements SharedLog {
       if (from < first) throw readFailed(shard, from, { kind: 'truncated', first })
       if (from > end) return
     }
+
     const { clock } = this.#link.options
     const records: LogRecord[] = []
     let failure: LogReadFailure | null = null
@@ -292,7 +300,7 @@ class NatsLog implements SharedLog {
 
   async close(): Promise<void> {
     this.#closed = true
-    await Promise.all(this.#underWay)
+    await Promise.all(this.#appendsInFlight)
     for (const feed of this.#feeds) feed.cancel()
     this.#feeds.clear()
     this.#resumed.stop()

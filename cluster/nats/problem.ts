@@ -13,9 +13,11 @@ export function connectionProblem(thrown: unknown, { servers, credentials, tls, 
   const cause = (thrown instanceof Error ? thrown.cause : undefined) ?? thrown
   const code = String((cause as { code?: unknown } | undefined)?.code ?? '')
   const message = messageOf(thrown)
+
   // The advice below does not apply to the hive's own servers, which refuse a node only while they are of another
   // generation
   if (managed !== undefined) return problem('UNAVAILABLE', message.trim())
+
   // Not CONFIG_INVALID, so that a member whose certificate has expired still starts, and connects when the file is
   // renewed.
   if (thrown instanceof ClientCertificateError)
@@ -34,18 +36,13 @@ export function connectionProblem(thrown: unknown, { servers, credentials, tls, 
         ? 'the server wants credentials, and none are given'
         : `the server refuses ${describe(credentials)}`,
     )
+
   if (code === 'ECONNREFUSED' || message === 'connection refused')
     return problem('UNAVAILABLE', 'nothing listens there; start one with `nats-server -js`, or correct the address')
   if ((thrown as NodeJS.ErrnoException | undefined)?.syscall === 'getaddrinfo')
     return problem('UNAVAILABLE', 'the name cannot be resolved')
   if (thrown instanceof TimeoutError || code === 'ETIMEDOUT') {
-    // The alert of a server that wants a client certificate can be lost when it resets the connection.
-    const hint =
-      tls === null
-        ? 'the server may have handshake_first, which needs a tls:// address, or '
-        : tls.cert === undefined
-          ? 'the server may want a client certificate, or '
-          : ''
+    const hint = timeoutHint(tls)
     return problem(
       'UNAVAILABLE',
       `no response in time; ${hint}a firewall may block the connection, or another program uses this port`,
@@ -56,6 +53,7 @@ export function connectionProblem(thrown: unknown, { servers, credentials, tls, 
       'UNAVAILABLE',
       `the server closed the connection without a greeting${tls === null ? '; if it has handshake_first, use a tls:// address' : ''}`,
     )
+
   if (/does not support 'tls'/.test(message))
     return problem('CONFIG_INVALID', 'the server has no TLS, but TLS is asked for')
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
@@ -70,11 +68,18 @@ export function connectionProblem(thrown: unknown, { servers, credentials, tls, 
     )
   if (/certificate required|bad certificate|ERR_SSL|EPROTO/i.test(`${message} ${code}`))
     return problem('CONFIG_INVALID', `TLS fails (${message}); the server may want a client certificate`)
+
   if (/unexpected response|JSON/.test(message)) return problem('CONFIG_INVALID', 'what listens there is no NATS server')
   return problem(
     'UNAVAILABLE',
     message === '' || message === 'undefined' ? 'the server closed the connection' : message,
   )
+}
+
+function timeoutHint(tls: NatsOptions['tls']): string {
+  if (tls === null) return 'the server may have handshake_first, which needs a tls:// address, or '
+  // The TLS alert of a server that wants a client certificate can be lost when it resets the connection.
+  return tls.cert === undefined ? 'the server may want a client certificate, or ' : ''
 }
 
 /**

@@ -1,10 +1,13 @@
-// Announces this node's appends to logs that may have been idle, because their readers get no heartbeats from NATS
-// (feed.ts). It keeps doing so until those readers would notice a dead consumer by themselves.
+// Tells all nodes when this node appends to a shard's log after a pause. The readers of an idle log get no heartbeats
+// from NATS (feed.ts), so they would not notice for long that their JetStream consumer has died. An announcement shows
+// them that they lack a record. Appends are announced until the readers would notice a dead consumer by themselves.
+//
+// A message lists pairs of shard and offset, such as "0,17 3,250".
 import type { Offset, ShardId } from '../../src/model/ids.ts'
 import { idleMs, idleUnresponsiveMsMax } from './feed.ts'
 import type { NatsLink } from './link.ts'
 
-/** Appends of this time share a message. */
+/** Appends are collected for this long, and then announced in one message. */
 const collectMs = 500
 
 export class ResumedLogs {
@@ -33,6 +36,7 @@ export class ResumedLogs {
     if (nowMs - times.lastMs > 0.8 * idleMs) times.resumedMs = nowMs
     times.lastMs = nowMs
     if (nowMs - times.resumedMs > idleUnresponsiveMsMax) return
+
     if (this.#unsent.size === 0) clock.after(collectMs, () => this.#send())
     this.#unsent.set(shard, offset)
   }

@@ -24,7 +24,7 @@ export type ServerHealthDependencies = Readonly<{
 export type NatsRedundancy = 'redundant' | 'unknown' | 'too-few-replicas' | 'server-lost' | 'shared-machine'
 export type NatsHealth = Readonly<{ servers: readonly NatsServerStatus[]; redundancy: NatsRedundancy }>
 
-/** The last response of a stream's leader. */
+/** The last response of a stream's leader. `isOutdated`: no leader has responded to the latest poll. */
 type StreamView = Readonly<{ info: StreamInfo; servers: readonly NatsServerStatus[]; isOutdated: boolean }>
 
 const pollEveryMs = 10_000
@@ -127,6 +127,10 @@ function spareServers({ info, servers }: StreamView): number {
   return servers.filter(isCurrent).length - (Math.floor(info.config.num_replicas / 2) + 1)
 }
 
+/**
+ * Judges a follower, whose `active` is the time since the leader last heard from it. A follower that is not `current`
+ * is reported only if it was not at the previous poll (`before`) either.
+ */
 function stateOf(peer: PeerInfo, info: StreamInfo, before: StreamInfo | undefined): NatsServerStatus['state'] {
   if (peer.offline || peer.active > missingAfterNs) return 'missing'
   if (

@@ -31,7 +31,8 @@ const slowServerMs = 10_000
  * shards use half.
  */
 const logShare = 1 / 32
-const logBytes = 1 << 30
+/** Applies instead of the share if the account's storage is unlimited. */
+const logBytesDefault = 1 << 30
 
 export type StreamWanted = Partial<StreamConfig> & Readonly<{ subjects: string[] }>
 
@@ -129,20 +130,22 @@ export class Streams {
     const { clock, logger } = options
     const replicas = options.replicas ?? (clustered ? 3 : 1)
     const startMs = clock.monotonicMs()
-    let why: unknown = new Error('it has no leader yet')
+    let lastFailure: unknown = new Error('it has no leader yet')
     let config = wanted
     try {
       for (let waitMs = 10; ; waitMs = nextWaitMs(waitMs, 250)) {
         const { streams } = this.#link.manager
         const found = await orNull(streams.info(name))
-        if (found !== null && (found.cluster === undefined || (found.cluster.leader ?? '') !== '')) {
+        if (found !== null && hasLeader(found)) {
           await this.#resize(found, wanted.max_bytes)
           await this.#addReplicas(found, replicas)
           this.#compared.add(name)
           return
         }
-        if (clock.monotonicMs() - startMs > makeMsMax) throw why
+
+        if (clock.monotonicMs() - startMs > makeMsMax) throw lastFailure
         if (found === null && !mayBeMade) {
+          // `found` is also null without a response, so make sure that the stream is missing
           if ((await this.state(name)) === null) throw new Error('NATS has lost it')
         } else if (found === null) {
           const made = await orNull(
@@ -155,11 +158,12 @@ export class Streams {
               ...config,
             }),
           ).catch(async (thrown: unknown) => {
+            // Two failures are retried: a missing size limit, and a race with another node
             const code = errorCodeOf(thrown)
             if (code === bytesRequired && config.max_bytes === undefined)
               config = { ...wanted, max_bytes: bytesWhereRequired ?? (await this.#logBytes(replicas)) }
             else if (code !== subjectsOverlap) throw thrown
-            why = thrown
+            lastFailure = thrown
             return null
           })
           if (made !== null) logger.debug({ stream: name, replicas }, 'Made a stream')
@@ -226,9 +230,14 @@ export class Streams {
   async #logBytes(replicas: number): Promise<number> {
     const { limits, tiers } = await this.#link.manager.getAccountInfo()
     const { max_storage: room, storage_max_stream_bytes: streamMax } = tiers?.[`R${replicas}`]?.limits ?? limits
-    const share = room > 0 ? Math.floor((room * logShare) / replicas) : logBytes
+    const share = room > 0 ? Math.floor((room * logShare) / replicas) : logBytesDefault
     return streamMax > 0 ? Math.min(share, streamMax) : share
   }
+}
+
+/** A stream outside of a cluster needs no election. */
+function hasLeader({ cluster }: StreamInfo): boolean {
+  return cluster === undefined || (cluster.leader ?? '') !== ''
 }
 
 /** Returns null if no server responded, or the stream does not exist. */

@@ -25,8 +25,8 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
   const changeSubject = `${names.root}.news.table`
   const watchers = new Set<{ delivered: TableValue | null; handler: (value: TableValue) => void }>()
   let timer: Timer | null = null
-  let polling = false
-  let again = false
+  let isPolling = false
+  let mustPollAgain = false
   let unsubscribe: (() => void) | null = null
 
   const notify = (value: TableValue): void => {
@@ -44,17 +44,17 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
   const poll = (): void => {
     timer?.cancel()
     timer = null
-    again = polling
-    if (polling || watchers.size === 0 || !link.connected) return
-    polling = true
+    mustPollAgain = isPolling
+    if (isPolling || watchers.size === 0 || !link.connected) return
+    isPolling = true
     void read()
       .then(
         (value) => value !== null && notify(value),
         () => {}, // the next attempt may succeed
       )
       .finally(() => {
-        polling = false
-        if (again) poll()
+        isPolling = false
+        if (mustPollAgain) poll()
         else timer = link.options.clock.after(untilSecond(link.options.clock, pollMs), poll)
       })
   }

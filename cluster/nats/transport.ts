@@ -61,6 +61,7 @@ export async function connectToNats(
     reconnectToServer,
     onAttemptFailed: (error) => (isEstablished ? onReconnectFailed(error) : void failures.push(error)),
   }
+
   // The client cannot parse addresses with a zone
   const dnsResolveFn = async (host: string): Promise<string[]> =>
     (await addressesOf(host)).filter((address) => !address.includes('%'))
@@ -107,6 +108,7 @@ class Transport extends NodeTransport {
     const plain = await open()
     if (!this.options.tls) return plain
     if (this.options.isTlsFirst === true) return this.#secure(plain)
+
     const greeted = new Promise<boolean>((resolve) => {
       plain.once('readable', () => resolve(plain.readableLength > 0)).once('close', () => resolve(false))
     })
@@ -116,7 +118,8 @@ class Transport extends NodeTransport {
       plain.destroy()
       return secured
     } catch (thrown) {
-      // A server that was only slow has sent its greeting instead of a handshake.
+      // A server that was only slow has sent its greeting instead of a handshake, which causes a protocol or socket
+      // error. Any other error, such as an invalid certificate, shows that the server does begin with TLS.
       const isTlsFirst = !/^(ERR_SSL_|E[A-Z]+$)/.test((thrown as NodeJS.ErrnoException).code ?? 'EOF')
       if (!isTlsFirst && (await greeted)) return plain
       throw thrown

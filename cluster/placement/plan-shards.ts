@@ -3,6 +3,9 @@
 // never loses its last in-sync replica, and concurrent planners do no harm. Missing replicas come first, then spreading
 // over zones, then relieving nodes that are near their retention limit, then balancing replicas and leaders. No node
 // gets a replica that does not fit on it.
+//
+// The table has a row for each shard: `ready` lists its in-sync replicas, the leader first, and `learning` its
+// learners. Hosts are the members that may hold replicas, because they are neither draining nor lost (hosts.ts).
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 import { DiskSpace } from './disk-space.ts'
@@ -44,6 +47,7 @@ export function planShards(
       if (node !== undefined) row = hosts.learn(shard, row, node)
       else if (row.ready.some(isThere)) settled = false
     } else if (inSync.length >= replicas && row.ready.length > replicas) {
+      // Replicas on draining or lost nodes are removed first
       spare =
         row.ready.length > inSync.length ? row.ready.filter((node) => !isHost(node)) : [hosts.mostDispensable(inSync)]
       for (const node of spare) hosts.remove(shard, node)
@@ -86,7 +90,10 @@ export function shardsWithoutRoom(
   })
 }
 
-/** Removes surplus replicas once the remaining ones are verified, and until then asks for that. */
+/**
+ * Removes surplus replicas, but only after the remaining nodes have checked that theirs are intact. An empty `verified`
+ * in the row requests that check, and each node then adds itself to the list.
+ */
 function withoutSpare(table: ClusterTable, row: TableRow, spare: readonly NodeId[]): TableRow {
   const { verified, ...plain } = row
   if (spare.length === 0) return verified === undefined ? row : plain
@@ -100,14 +107,14 @@ function withoutSpare(table: ClusterTable, row: TableRow, spare: readonly NodeId
  * two.
  */
 function spreadOverZones(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[] {
-  const parted = rows.map((row, shard) => {
+  const spread = rows.map((row, shard) => {
     const taken = new Set(row.ready.map(hosts.zoneOf))
     if (taken.size === row.ready.length) return row
     const elsewhere = hosts.all.filter((host) => !taken.has(hosts.zoneOf(host)))
     const node = hosts.placeFor(shard, row, elsewhere)
     return node === undefined ? row : hosts.learn(shard, row, node)
   })
-  return parted.some((row, shard) => row !== rows[shard]) ? parted : rows
+  return spread.some((row, shard) => row !== rows[shard]) ? spread : rows
 }
 
 /**

@@ -56,6 +56,7 @@ export function workShares({ work }: ClusterTable, weights: readonly number[]): 
  * slots, which decides where new work lands. Each step leaves the slots of the earlier ones alone, so targets that come
  * and go never move a rule group.
  * @param isAlive false for nodes that have been unresponsive or slow for some seconds.
+ * @param uneven the fraction by which a node's load may differ from the average.
  * @param pinned slots that do not move for the sake of balance.
  * @returns the owner of each slot; the same array if there is nothing to do.
  */
@@ -69,8 +70,10 @@ export function planWork(
     .filter(({ number, state }) => state === 'member' && isAlive(number))
     .map(({ number }) => number)
   if (nodes.length === 0) return table.work
+
   // The node that already stands in for an absent owner gets the slot, so that the work does not move twice.
   const work = table.work.map((node, slot) => (nodes.includes(node) ? node : standIn(slot, nodes)))
+
   let free = [...work.keys()].filter((slot) => !pinned.has(slot))
   for (const weights of [groups, targets, work.map(() => 1)]) {
     const movable = free.filter((slot) => weights[slot]! > 0)
@@ -95,20 +98,22 @@ function balance(
   }))
   const mean = loads.reduce((sum, { load }) => sum + load, 0) / nodes.length
   if (loads.every(({ load }) => Math.abs(load - mean) <= mean * uneven)) return
+
   for (;;) {
     loads.sort((a, b) => a.load - b.load || a.node - b.node)
     const least = loads[0]!
-    // Preferring heavy slots would leave the nodes with very different numbers of slots, and so of the other kind of
-    // work.
-    const slotOf = ({ node, load }: typeof least) =>
+    // Takes the first slot that is lighter than the gap between the two nodes. Preferring heavy slots would leave the
+    // nodes with very different numbers of slots, and so with very different amounts of the other kind of work.
+    const slotToMoveFrom = ({ node, load }: typeof least) =>
       movable.find((slot) => work[slot] === node && weights[slot]! < load - least.load)
-    const most = loads.findLast(
-      (one) => one.load > mean && one.load - least.load > mean * 0.01 && slotOf(one) !== undefined,
+    const donor = loads.findLast(
+      (one) => one.load > mean && one.load - least.load > mean * 0.01 && slotToMoveFrom(one) !== undefined,
     )
-    if (most === undefined) return
-    const slot = slotOf(most)!
+    if (donor === undefined) return
+
+    const slot = slotToMoveFrom(donor)!
     work[slot] = least.node
-    most.load -= weights[slot]!
+    donor.load -= weights[slot]!
     least.load += weights[slot]!
   }
 }

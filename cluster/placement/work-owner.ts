@@ -1,6 +1,10 @@
 // Decides which node scrapes a target or evaluates a rule group. The table assigns each slot to a node. If that node
 // cannot do an item, because it is down, lacks the item in its configuration or fails to discover its job, another node
 // stands in.
+//
+// Each item has a key, whose hash selects its slot, and a name. A target's key is its URL and labels, and its name is
+// its job and URL. While a change of labels is rolled out, nodes know one target under different keys (its versions).
+// They then match the versions by name in each other's inventories, so that all choose the same owner.
 import type { NodeId } from '../../src/model/ids.ts'
 import { labelValue, type Labels } from '../../src/model/labels.ts'
 import { isLoopbackUrl, isProbeUrl } from '../../src/model/net/url.ts'
@@ -66,6 +70,7 @@ export type Inventory = Readonly<{
   /** All key hashes. */
   keys: ReadonlySet<number>
 }>
+
 /** A node that takes work. */
 export type Candidate = Readonly<{
   number: NodeId
@@ -74,6 +79,7 @@ export type Candidate = Readonly<{
   /** Jobs of which it may not know or reach all targets, or that it leaves to others because of its backlog. */
   failingJobs: readonly string[]
 }>
+
 /** All that ownership depends on: the table's node for each slot, and the candidates in the order of their numbers. */
 export type Assignment = Readonly<{
   slots: readonly NodeId[]
@@ -98,15 +104,17 @@ export function ownerOf({ slots, candidates, usesFullKeys, machines }: Assignmen
     const assigned = slots[keyHash % slots.length]!
     if (candidates.some(({ number }) => number === assigned)) return assigned
   }
+
   const named = candidates.filter(
     ({ inventory }) => nameHash === null || inventory === null || inventory.names.has(nameHash),
   )
-  // If each node used its own key, two nodes could leave a changed target to each other. Releases up to 0.3 know only
-  // the last of a name
+  // All nodes must use the same version's key, or two could leave a changed target to each other. Releases up to 0.3
+  // know only the last key of each name.
   const { having, key } =
     usesFullKeys === true
       ? { having: named, key: named.map((one) => keysOf(one, nameHash).at(-1)).find((last) => last !== undefined) }
       : placementOf(named, item)
+
   const discovering = having.filter(({ failingJobs }) => !failingJobs.includes(job))
   // If discovery fails everywhere, each node continues with the targets that it knows
   const able = (discovering.length > 0 ? discovering : having).map(({ number }) => number)
@@ -134,8 +142,10 @@ function localOwner(
 }
 
 /**
- * Of the candidates that have the item's name, those that have a version of the item, and the key that selects its
- * slot. A key that all have is an unchanged target. The other keys of the name are taken for versions of one target.
+ * Chooses the key that selects an item's slot, and returns it with the candidates that have a version of the item. A
+ * key that no candidate lacks belongs to an unchanged target. The other keys of the name are taken for versions of one
+ * target, and the version of the first candidate wins.
+ * @param named the candidates that have the item's name.
  */
 function placementOf(
   named: readonly Candidate[],
@@ -143,6 +153,7 @@ function placementOf(
 ): { having: readonly Candidate[]; key: number } {
   const isChanged = (key: number): boolean => named.some((one) => lacksKey(one, nameHash, key))
   if (!isChanged(keyHash)) return { having: named, key: keyHash }
+
   const versions = named.map((one) => keysOf(one, nameHash).find(isChanged))
   const key = versions.find((version) => version !== undefined)
   // The item is newer than all inventories

@@ -5,8 +5,8 @@
 //
 //   a state changes ─▶ pushed to every node          all states ◀── exchanged after a failure, and with one node every minute ──▶
 //
-// State is accepted only from members. The others do not remember deletions for a node that has left, so it would bring
-// entries back.
+// State is accepted only from members. The others do not remember deletions for a node that has left, so its state
+// would bring deleted entries back.
 import { hasLeft, otherNodes } from '../../protocols/http/node-states.ts'
 import type { StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { nodeOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
@@ -50,9 +50,10 @@ export class HivePeer {
   readonly #clock: Clock
   readonly #states: readonly SharedState[]
   readonly #links = new Map<NodeId, HiveLink>()
+  /** Selects the partner of the next periodic exchange. It starts at the node's number, to spread the choices. */
   #pushPulls: number
   #pushPulledMs: number
-  /** Whether the states are those of a node that has left. */
+  /** The value of `#hasLeft` that the states reflect. When the two differ, the states must be discarded. */
   #hadLeft: boolean
   /**
    * The newest revision of another node's table that lists this one as left. Without NATS, its own table may be much
@@ -69,6 +70,7 @@ export class HivePeer {
     this.#hadLeft = hive.membership.wasDrained
     this.#pushPulls = hive.membership.number
     this.#pushPulledMs = clock.monotonicMs()
+
     for (const state of states) {
       const { key, broadcast: toOtherPeers } = state
       state.broadcast = (data) => {
@@ -148,6 +150,7 @@ export class HivePeer {
       const isSuspect = link.state === 'down' || membership.sinceHeartbeatMs(node) > lateHeartbeatMs
       if (isSuspect || nowMs - link.triedMs >= idleMs) void link.flush()
     }
+
     if (nowMs - this.#pushPulledMs < pushPullEveryMs) return
     this.#pushPulledMs = nowMs
     const up = this.#linksThatAre('up')
@@ -189,10 +192,12 @@ export class HivePeer {
     if (this.#isClosed) throw new PromhiveError('UNAVAILABLE', 'this node has stopped sharing its state')
     if (!this.#links.has(from) || this.#hasLeft !== this.#hadLeft) this.#followTable()
     this.#merge(from, parts)
+
     const link = this.#links.get(from)
     // The sender is new or back, and needs the changes of this node from now on
     if (link?.state === 'up') link.name = name
     else void link?.flush()
+
     const { table } = this.#hive.membership
     return {
       name: this.name,

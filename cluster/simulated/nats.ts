@@ -62,11 +62,11 @@ export interface SimulatedConnection {
   readonly bus: Bus
   readonly log: SharedLog
   readonly table: Table
-  /** The stored progress of remote write in a shard, or the firing alerts. */
+  /** The stored progress of remote write in a shard. */
   sent(shard: number): VersionedValue
   /**
-   * The streams of one hive. `log` and `sent` are those of the first hive that asks; faults of single streams concern
-   * only these.
+   * The streams of the hive with this scope (its id). The first scope that is requested gets the same streams as `log`
+   * and `sent` above. Faults of single streams affect only that first hive.
    */
   streamsOf(scope: string): Pick<SimulatedConnection, 'log' | 'sent'>
   /** Ends the connection like a crash: messages in transit are lost. */
@@ -81,8 +81,8 @@ class Store {
   /** The streams of further hives of the same name. */
   readonly others = new Map<string, Store>()
 
-  readonly stream = (shard: number): Stream => made(this.streams, shard)
-  readonly sentOf = (shard: number): Stream => made(this.sent, shard)
+  readonly stream = (shard: number): Stream => getOrCreate(this.streams, shard)
+  readonly sentOf = (shard: number): Stream => getOrCreate(this.sent, shard)
   get all(): Stream[] {
     return [
       ...this.streams.values(),
@@ -93,7 +93,7 @@ class Store {
   }
 }
 
-function made<Name>(streams: Map<Name, Stream>, name: Name): Stream {
+function getOrCreate<Name>(streams: Map<Name, Stream>, name: Name): Stream {
   let known = streams.get(name)
   if (known === undefined) streams.set(name, (known = new Stream()))
   return known
@@ -107,14 +107,14 @@ const responseWaitMs = 2000
  */
 type Reach = Readonly<Record<'open' | 'hasServer' | 'isConnected', () => boolean>>
 
-function wire(clock: Clock, luck: Rng, faults: NatsFaults, { open, hasServer, isConnected }: Reach): Wire {
+function wire(clock: Clock, rng: Rng, faults: NatsFaults, { open, hasServer, isConnected }: Reach): Wire {
   const responds = (one: Stream): boolean => clock.monotonicMs() >= one.leaderlessUntilMs
-  const delayMs = (): number => faults.delayMs[0] + luck.next() * (faults.delayMs[1] - faults.delayMs[0])
+  const delayMs = (): number => faults.delayMs[0] + rng.next() * (faults.delayMs[1] - faults.delayMs[0])
   let arrivalMs = 0
   return {
     clock,
     delayMs,
-    refuses: () => !open() || (!hasServer() && luck.chance(0.5)),
+    refuses: () => !open() || (!hasServer() && rng.chance(0.5)),
     hears: (one) => isConnected() && responds(one),
     async request(one, serve, syncMs = 0) {
       const startMs = clock.monotonicMs()
@@ -125,10 +125,10 @@ function wire(clock: Clock, luck: Rng, faults: NatsFaults, { open, hasServer, is
       // All messages share one connection, so they arrive in the order in which they were sent.
       arrivalMs = Math.max(arrivalMs, startMs + delayMs())
       await clock.sleep(arrivalMs - startMs)
-      if (!isConnected() || luck.chance(faults.lostRequest)) return noResponse()
+      if (!isConnected() || rng.chance(faults.lostRequest)) return noResponse()
       if (!responds(one)) {
         // The old leader may have replicated the request before it died, so it can take effect without a response.
-        if (luck.chance(0.2)) serve()
+        if (rng.chance(0.2)) serve()
         return noResponse()
       }
       if (syncMs >= responseWaitMs) {
@@ -138,7 +138,7 @@ function wire(clock: Clock, luck: Rng, faults: NatsFaults, { open, hasServer, is
       if (syncMs > 0) await clock.sleep(syncMs)
       const response = serve()
       await clock.sleep(delayMs())
-      return !isConnected() || luck.chance(faults.lostReply) ? noResponse() : response
+      return !isConnected() || rng.chance(faults.lostReply) ? noResponse() : response
     },
   }
 }
@@ -152,11 +152,11 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   const moved = new Set<string>()
   let firstScope: string | undefined
   const connections = new Map<string, SimulatedConnection & { store: Store; setConnected(connected: boolean): void }>()
-  const cuts = new Set<string>()
+  const disconnectedNodes = new Set<string>()
   let allDown = false
-  const cutServers = new Set<string>()
-  const hasServer = (node: string): boolean => !allDown && !cuts.has(node)
-  const connected = (node: string): boolean => hasServer(node) && !cutServers.has(node)
+  const nodesWithCutServer = new Set<string>()
+  const hasServer = (node: string): boolean => !allDown && !disconnectedNodes.has(node)
+  const connected = (node: string): boolean => hasServer(node) && !nodesWithCutServer.has(node)
   const wake = (): void => {
     for (const { all } of stores) for (const one of all) one.changed()
   }
@@ -215,13 +215,13 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
     busFaults: network.faults,
     connect,
     cut(node, cut) {
-      if (cut) cuts.add(node)
-      else cuts.delete(node)
+      if (cut) disconnectedNodes.add(node)
+      else disconnectedNodes.delete(node)
       updateConnections()
     },
     cutServer(node, cut) {
-      if (cut) cutServers.add(node)
-      else cutServers.delete(node)
+      if (cut) nodesWithCutServer.add(node)
+      else nodesWithCutServer.delete(node)
       updateConnections()
     },
     setDown(isDown) {

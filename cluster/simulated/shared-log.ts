@@ -31,9 +31,10 @@ export function simulatedSharedLog(
    * Shards whose log is known to have existed (`expect`). If such a stream is missing, only `restart` creates it again.
    */
   const expected = new Set<number>()
-  const isLost = (shard: number): boolean => expected.has(shard) && stream(shard).isMissing
+  const isStreamMissing = (shard: number): boolean => expected.has(shard) && stream(shard).isMissing
+  /** The index of the server that leads a shard's stream. */
   const serverOf = (shard: number): number => (shard + stream(shard).stepDowns) % servers.syncMs.length
-  const underWay = new Set<Promise<unknown>>()
+  const appendsInFlight = new Set<Promise<unknown>>()
   const cancels = new Set<() => void>()
   let closed = false
 
@@ -43,32 +44,35 @@ export function simulatedSharedLog(
     publisher: number,
     sequence: number,
   ): Promise<AppendOutcome> => {
-    if (
-      ends.isLost(shard) &&
-      (await refresh(shard).then(
+    if (ends.isLost(shard)) {
+      // A log that has lost its newest records takes no appends, until it has passed its previous end again.
+      const isStillLost = await refresh(shard).then(
         () => ends.isLost(shard),
         () => true,
-      ))
-    )
-      return { kind: 'ambiguous', why: 'the log has lost its end' }
-    const heard = ends.heard(shard)
+      )
+      if (isStillLost) return { kind: 'ambiguous', why: 'the log has lost its end' }
+    }
+
+    const highestKnown = ends.heard(shard)
     const outcome = await wire.request(
       stream(shard),
-      () => (isLost(shard) ? 'lost' : (stream(shard).append(publisher, sequence, bytes) ?? 'full')),
+      () => (isStreamMissing(shard) ? 'lost' : (stream(shard).append(publisher, sequence, bytes) ?? 'full')),
       servers.syncMs[serverOf(shard)],
     )
     if (outcome === 'lost') return { kind: 'unavailable', why: 'simulated: there is no such stream' }
     if (outcome === null) return { kind: 'ambiguous', why: 'simulated: no response' }
     if (outcome === 'full') return { kind: 'full', why: 'simulated: maximum bytes exceeded' }
-    return ends.acknowledged(shard, outcome, heard)
+    return ends.acknowledged(shard, outcome, highestKnown)
   }
-  const request = async <T>(shard: number, what: string, serve: (one: Stream) => T): Promise<T> => {
-    const one = stream(shard)
-    const response = await wire.request(one, () => ({ value: serve(one) }))
+
+  const request = async <T>(shard: number, what: string, serve: (shardStream: Stream) => T): Promise<T> => {
+    const shardStream = stream(shard)
+    const response = await wire.request(shardStream, () => ({ value: serve(shardStream) }))
     if (response === null)
       throw new PromhiveError('UNAVAILABLE', `cannot ${what} of shard ${shard}: simulated: no response`, { shard })
     return response.value
   }
+
   const refresh = async (shard: number): Promise<{ first: number; end: number }> =>
     ends.refreshed(shard, await request(shard, 'ask for the log', ({ first, last }) => ({ first, end: last })))
 
@@ -77,10 +81,14 @@ export function simulatedSharedLog(
     if (from > last + 1 || end > last) throw readFailed(shard, from, { kind: 'regressed', last })
     if (from < first) throw readFailed(shard, from, { kind: 'truncated', first })
     for (let next = from; next <= end;) {
-      const records = await request(shard, 'read the log', (one) =>
-        next < one.first
-          ? one.first
-          : one.records.slice(next - one.first, Math.min(end + 1, next + readRecordsMax) - one.first),
+      // If the wanted records were trimmed, the response is the stream's first offset instead
+      const records = await request(shard, 'read the log', (shardStream) =>
+        next < shardStream.first
+          ? shardStream.first
+          : shardStream.records.slice(
+              next - shardStream.first,
+              Math.min(end + 1, next + readRecordsMax) - shardStream.first,
+            ),
       )
       if (typeof records === 'number') throw readFailed(shard, from, { kind: 'truncated', first: records })
       if (records.length === 0) throw readFailed(shard, from, { kind: 'regressed', last: next - 1 })
@@ -96,11 +104,11 @@ export function simulatedSharedLog(
       if (closed) return Promise.resolve({ kind: 'unavailable', why: 'the log is closed' })
       if (wire.refuses()) return Promise.resolve({ kind: 'unavailable', why: 'simulated: no connection' })
       const work = append(shard, record.slice(), publisher, sequence)
-      underWay.add(work)
-      return work.finally(() => underWay.delete(work))
+      appendsInFlight.add(work)
+      return work.finally(() => appendsInFlight.delete(work))
     },
     read: (shard, from) => read(shard, from, ends.end(shard)),
-    follow: follower({ wire, stream, ends, isLost, cancels }),
+    follow: follower({ wire, stream, ends, isStreamMissing, cancels }),
     end: (shard) => ends.end(shard),
     first: (shard) => ends.first(shard),
     refresh,
@@ -112,28 +120,32 @@ export function simulatedSharedLog(
     },
     async stepDown(shard) {
       if (!servers.allowsStepDown) throw new PromhiveError('UNAVAILABLE', 'simulated: permissions violation', { shard })
-      await request(shard, 'change the leader', (one) => one.stepDowns++)
+      await request(shard, 'change the leader', (shardStream) => shardStream.stepDowns++)
     },
     expect(shard, first) {
       expected.add(shard)
       ends.begins(shard, first)
     },
     async restart(shard, first) {
-      await request(shard, 'restart the log', (one) => (one.isMissing || one.last + 1 < first) && one.begin(first))
+      await request(
+        shard,
+        'restart the log',
+        (shardStream) => (shardStream.isMissing || shardStream.last + 1 < first) && shardStream.begin(first),
+      )
       await refresh(shard)
     },
     async trim(shard, before) {
       const first = await wire.request(stream(shard), () => {
-        const one = stream(shard)
-        if (!one.isMissing) one.begin(Math.min(before, one.last + 1))
-        return one.first
+        const shardStream = stream(shard)
+        if (!shardStream.isMissing) shardStream.begin(Math.min(before, shardStream.last + 1))
+        return shardStream.first
       })
       // If there was no response, the next trim replaces this one.
       if (first !== null) ends.trimmed(shard, first)
     },
     async close() {
       closed = true
-      await Promise.all(underWay)
+      await Promise.all(appendsInFlight)
       for (const cancel of cancels) cancel()
     },
   }
@@ -143,49 +155,60 @@ type FollowerDependencies = Readonly<{
   wire: Wire
   stream: (shard: number) => Stream
   ends: SharedEnds
-  isLost: (shard: number) => boolean
+  isStreamMissing: (shard: number) => boolean
   /** Holds a function that cancels each running subscription. */
   cancels: Set<() => void>
 }>
 
-function follower({ wire, stream, ends, isLost, cancels }: FollowerDependencies): SharedLog['follow'] {
+function follower({ wire, stream, ends, isStreamMissing, cancels }: FollowerDependencies): SharedLog['follow'] {
   return (shard, from, handler, failed, room) => {
-    const one = stream(shard)
+    const shardStream = stream(shard)
     let next = from
     /** The last record delivered. If its offset now holds another record, NATS has lost data. */
     let before: LogRecord | null = null
-    let coming = false
+    let isDeliveryScheduled = false
+
     const cancel = (): void => {
-      one.watchers.delete(wake)
+      shardStream.watchers.delete(wake)
       cancels.delete(cancel)
     }
     const wake = (): void => {
-      if (coming) return
-      coming = true
+      if (isDeliveryScheduled) return
+      isDeliveryScheduled = true
       wire.clock.after(wire.delayMs(), () => (room === undefined ? deliver() : void room().then(deliver)))
     }
+
     const deliver = (): void => {
-      coming = false
-      if (!one.watchers.has(wake) || !wire.hears(one)) return
-      const { first, last } = one
-      const replaced = before !== null && next > first && one.at(next - 1) !== before
-      if (next > last + 1 || replaced || next < first || isLost(shard)) {
+      isDeliveryScheduled = false
+      if (!shardStream.watchers.has(wake) || !wire.hears(shardStream)) return
+
+      const { first, last } = shardStream
+      const wasReplaced = before !== null && next > first && shardStream.at(next - 1) !== before
+      if (next > last + 1 || wasReplaced || next < first || isStreamMissing(shard)) {
         cancel()
+        // The last delivered record is at `next - 1`. If it was replaced, the log is intact at most up to the one
+        // before.
         return failed(
-          next < first && !isLost(shard)
+          next < first && !isStreamMissing(shard)
             ? { kind: 'truncated', first }
-            : { kind: 'regressed', last: Math.min(last, next - (replaced ? 2 : 1)) },
+            : { kind: 'regressed', last: Math.min(last, next - (wasReplaced ? 2 : 1)) },
         )
       }
-      for (let record = one.at(next); record !== undefined && one.watchers.has(wake); record = one.at(next)) {
+
+      for (
+        let record = shardStream.at(next);
+        record !== undefined && shardStream.watchers.has(wake);
+        record = shardStream.at(next)
+      ) {
         before = record
         next++
         ends.delivered(shard, record.offset)
         handler(copyOf(record))
       }
     }
+
     ends.expected(shard, from - 1)
-    one.watchers.add(wake)
+    shardStream.watchers.add(wake)
     cancels.add(cancel)
     wake()
     return cancel

@@ -7,7 +7,11 @@ import type { Stream } from './stream.ts'
 
 export interface Wire {
   readonly clock: Clock
-  /** Null if no response arrived in time. `serve` may have run nevertheless. */
+  /**
+   * Simulates one request about a stream. Null if no response arrived in time; `serve` may have run nevertheless.
+   * @param serve does the server's part, and returns the response.
+   * @param syncMs the time that the server needs for its disk.
+   */
   request<T>(stream: Stream, serve: () => T, syncMs?: number): Promise<T | null>
   /** Whether the client knows that it is disconnected, so that it does not even try. */
   refuses(): boolean

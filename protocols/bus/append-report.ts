@@ -1,13 +1,18 @@
 // What each node reports to a query that begins, so that the query sees no part of an append
 // (src/storage/shared/isolation.ts).
+//
+// An append, such as one scrape, is divided into a record for each shard, and is unfinished until all shards have
+// applied their parts. A publisher is one run of a writing node, and a sequence is its number for a record.
 
 /** The entries [from, to) of a record. Its histograms are numbered after its floats. */
 export type EntryRange = [shard: number, sequence: number, from: number, to: number]
 
-/** What a query does not see of one publisher: `unfinished`, and by shard all records after `sequences`. */
+/** The samples of one publisher that a query must not see. */
 export type HiddenAppends = Readonly<{
   publisher: number
+  /** By shard: all records after this sequence are hidden. */
   sequences: readonly number[]
+  /** The entries of unfinished appends, which are hidden too. */
   unfinished: readonly EntryRange[]
   /** The newest record of each shard whose appends have stopped waiting for its ack. Releases up to 0.5 omit it. */
   unacked?: readonly (readonly [shard: number, sequence: number])[]
@@ -17,7 +22,12 @@ export type HiddenAppends = Readonly<{
   hasBacklog?: boolean
 }>
 
-/** One node's part of a read index. `led`: the shards for which it has all acknowledged records. */
+/**
+ * One node's part of a read index: the offsets that replicas must have applied before they answer the query.
+ * `offsets`: by shard, the newest record that the node has written or, as the leader, knows of.
+ * `led`: the shards for which the node has all acknowledged records.
+ * `revision`: the revision of the hive's table for which both hold.
+ */
 export type ShardProgress = Readonly<{ revision: number; offsets: readonly number[]; led: readonly number[] }>
 
 /** Release 0.3 sends no `progress`. */

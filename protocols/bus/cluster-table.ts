@@ -42,25 +42,30 @@ export type ClusterNode = Readonly<{
    */
   incarnation?: Incarnation | undefined
 }>
+
 /**
  * One run of a node's process. `epoch` grows with each start; `id` is random, and tells apart two processes that chose
  * the same epoch.
  */
 export type Incarnation = Readonly<{ epoch: number; id: string }>
+
 /**
  * Permanently lost records: at least `records` of them, 0 if the number is unknown. Their samples are from `fromMs` (0:
  * from the beginning) to `toMs`.
  */
 export type GoneRecords = Readonly<{ records: number; fromMs: number; toMs: number }>
+
 /**
  * Nodes that may hold samples from before `toMs` that a new log lacks. A node is listed until it has appended them to
  * that log.
  */
 export type OwedSamples = Readonly<{ nodes: readonly NodeId[]; toMs: number }>
+
 /**
  * Nodes that started a new log after offset `base`, but were down when that log was continued from a shorter replica.
  */
 export type DivergedReplicas = Readonly<{ nodes: readonly NodeId[]; base: Offset }>
+
 /**
  * A log that replaces a lost one. It starts at offset `first`, and continues from offset `base` of the previous log.
  */
@@ -77,17 +82,22 @@ export type LaterLog = Readonly<{
    */
   splitMs?: number | undefined
 }>
+
 export type TableRow = Readonly<{
   /** Nodes with an in-sync replica. The first living one is the shard leader. */
   ready: readonly NodeId[]
   /** Nodes that are building a replica (learners). */
   learning: readonly NodeId[]
   partial?: readonly NodeId[] | undefined
-  /** Set while the planner wants to remove a replica: the nodes that have found their own intact and complete since. */
+  /**
+   * Set while the planner wants to remove a replica: the nodes that have since checked their own replica, and found it
+   * intact and complete.
+   */
   verified?: readonly NodeId[] | undefined
   /** Logs after the first one, in order; missing if there are none. */
   logs?: readonly LaterLog[] | undefined
 }>
+
 export type ClusterTable = Readonly<{
   /** Raised only when all nodes can read the new one. */
   format: number
@@ -220,7 +230,10 @@ export function nextLog(offset: Offset, chance: number): Offset {
   return (Math.round(offset / offsetsPerLog) + 1) * offsetsPerLog + Math.floor(chance * (offsetsPerLog / 2))
 }
 
-/** Whether two offsets are too far apart for one log, in which no replica falls behind by a quarter of a range. */
+/**
+ * Whether `offset` belongs to a later log than `before`. Being in a later range is not enough, because a log may
+ * outgrow its range. But within one log, no replica falls behind by a quarter of a range.
+ */
 export function isLaterLog(offset: Offset, before: Offset): boolean {
   return Math.floor(offset / offsetsPerLog) > Math.floor(before / offsetsPerLog) && offset - before >= offsetsPerLog / 4
 }
@@ -231,8 +244,8 @@ export function logOf({ logs }: TableRow): Offset {
 }
 
 /**
- * The memory for the series of one shard, on the node that has the least for each of its replicas; null if a member has
- * no limits yet.
+ * The memory for the series of one shard. Each node's memory is divided among its replicas, and the smallest share
+ * counts. Infinity if no node has a limit; null if a member runs a release without limits.
  */
 export function shardHeadBytes({ nodes, rows }: ClusterTable, shard: ShardId = 0): number | null {
   // While shards split, some have twice the series of others.

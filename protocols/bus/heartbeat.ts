@@ -25,7 +25,10 @@ export type DiskReport = Readonly<{
   pending?: readonly PendingSize[]
 }>
 
-/** The hash of an item's key, or its slot, and its cost. Costs of targets and of groups have different units. */
+/**
+ * The cost of a target or rule group, with the hash of its key. Heartbeats have the number of a work slot in place of
+ * the hash. Costs of targets and of groups have different units.
+ */
 export type ItemCost = readonly [keyHash: number, cost: number]
 export type WorkCosts = Readonly<Record<'groups' | 'targets', readonly ItemCost[]>>
 
@@ -36,14 +39,17 @@ export type SlowPart = 'network' | 'disk'
 export type LatencyReport = Readonly<{
   /** By the sender's monotonic clock. */
   sentMs: number
-  /** The `sentMs` of that node's last heartbeat, plus the time since it arrived here. */
+  /** Lets `node` measure its round trip: the `sentMs` of its last heartbeat, plus the time since that arrived. */
   echo?: Readonly<{ node: NodeId; sentMs: number }>
   roundTripMs?: number | undefined
   syncMs?: number | undefined
   slow?: SlowPart | undefined
 }>
 
-/** See actors/scrape-pool/reach-check.ts. */
+/**
+ * `failing`: all of the sender's scrapes outside of the hive fail, unlike those of a peer. `handed-over`: it has left
+ * jobs to nodes that reach their targets. See actors/scrape-pool/reach-check.ts.
+ */
 export type ScrapeTrouble = 'failing' | 'handed-over'
 
 /** A heartbeat as this release uses it. */
@@ -71,9 +77,9 @@ export type Heartbeat = ClockReading &
     idleMs?: number
     /** Missing while the process is starting. */
     disk?: DiskReport
-    /** See actors/membership/full-nodes.ts. */
+    /** Neither NATS nor the sender's disk has room for its samples (actors/membership/full-nodes.ts). */
     isFull?: true
-    /** See actors/membership/backlogged-nodes.ts. */
+    /** The sender's new samples wait behind older ones on its disk (actors/membership/backlogged-nodes.ts). */
     isBacklogged?: true
     /** Releases up to 0.5 omit it. */
     latency?: LatencyReport

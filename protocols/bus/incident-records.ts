@@ -1,4 +1,6 @@
-// Incidents in the file `incidents/records` and between nodes. Both are sequences of frames:
+// Encodes incidents, for the file `incidents/records` and for messages between nodes. An incident is the history of one
+// alert from its start to its end. In JSON it is an array (a row) without field names. The file and the messages are
+// sequences of frames:
 //
 //   length of the rest <varint, padded to 4b> │ magic FF 'P' 'I' '1' <4b> │ CRC-32C of the body <4b, LE> │ body: JSON
 //
@@ -77,14 +79,16 @@ export type IncidentRecord = Readonly<{
   labels: Labels
   startMs: number
   source: 'rule' | 'posted'
-  /** Only divides the space; the scope of a request is applied to the labels. */
+  /** Only decides whose share of the storage the incident uses. Who may see it depends on its labels. */
   tenant: string
   firedMs: number | null
   status: IncidentStatus
   details: IncidentDetails
+  /** What external labels and alert relabelling have added or changed. */
   addedLabels: Labels
   /** Sorted and unique. */
   events: readonly RecordedEvent[]
+  /** Whether events were dropped to limit the record's size. */
   isShortened: boolean
   /**
    * Missing if there are none. They are no events, because release 0.5 fails on an unknown event, but ignores a further
@@ -94,13 +98,14 @@ export type IncidentRecord = Readonly<{
 }>
 
 /**
- * When the record began, and for each group of incidents the latest end that was evicted (src/incidents/eviction.ts).
+ * `beganMs`: when the recording of incidents began. `floors`: for each group of incidents, those that ended up to this
+ * time were evicted (src/incidents/eviction.ts).
  */
 export type IncidentBounds = Readonly<{ beganMs: number; floors: readonly (readonly [group: string, endMs: number])[] }>
 
 /**
- * The sums of a node's checksums, by the first byte of the hash of the labels, without the incidents that ended before
- * `sinceMs`.
+ * Lets nodes find out where their incidents differ. Incidents fall into buckets by the first byte of the hash of their
+ * labels, and `sums` has the sum of the checksums in each bucket. Incidents that ended before `sinceMs` are left out.
  */
 export type IncidentDigest = Readonly<{ node: number; sinceMs: number; sums: readonly number[] }>
 /**
@@ -129,17 +134,17 @@ type DetailsRow = readonly [rank: number, annotations: Labels, generatorUrl: str
 type StatusRow = readonly [version: number, ruleKey: string, reason: IncidentEnd['reason'] | null, endMs: number]
 type DeploymentRow = readonly [atMs: number, text: string, labels: Labels]
 type IncidentRow = readonly [
-  Labels,
-  number,
-  IncidentRecord['source'],
-  string,
-  number | null,
-  StatusRow,
-  DetailsRow,
-  Labels,
-  readonly EventRow[],
-  boolean,
-  ...DeploymentRow[],
+  labels: Labels,
+  startMs: number,
+  source: IncidentRecord['source'],
+  tenant: string,
+  firedMs: number | null,
+  status: StatusRow,
+  details: DetailsRow,
+  addedLabels: Labels,
+  events: readonly EventRow[],
+  isShortened: boolean,
+  ...deployments: DeploymentRow[],
 ]
 
 export function eventRow(event: RecordedEvent): EventRow {
@@ -237,6 +242,7 @@ const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.
 export function encodeFrame(message: IncidentMessage): Uint8Array {
   const body = utf8Bytes(JSON.stringify(message.kind === 'incident' ? rowOf(message.record) : message))
   const frame = Buffer.alloc(headerBytes + body.length)
+  // The padded varint: seven bits in each byte, and the continuation bit in all but the last
   for (let i = 0; i < 4; i++) frame[i] = (((frame.length - 4) >> (7 * i)) & 0x7f) | (i < 3 ? 0x80 : 0)
   frame.set(magic, 4)
   frame.writeUInt32LE(crc32c(body), 8)
@@ -244,7 +250,7 @@ export function encodeFrame(message: IncidentMessage): Uint8Array {
   return frame
 }
 
-/** As a signed number, which needs no memory of its own. */
+/** The checksum in a frame's header, as a signed 32-bit integer, which V8 stores without an allocation. */
 export const checksumOf = (frame: Uint8Array): number =>
   frame[8]! | (frame[9]! << 8) | (frame[10]! << 16) | (frame[11]! << 24)
 

@@ -1,5 +1,8 @@
-// Requests on the peer port of a hive that manages NATS, as JSON. They do not need NATS, and mutual TLS is their only
-// authentication. Nodes repeat their greetings every few seconds, so a lost one only delays them.
+// The JSON requests that nodes send to each other's peer port, in a hive that runs NATS itself. They work without NATS,
+// and mutual TLS is their only authentication.
+//
+// Nodes exchange greetings every few seconds, to learn each other's addresses and the current generation: the set of
+// nodes that run NATS. A joining node requests an introduction and the configuration files from a member.
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Address } from '../../src/model/net/address.ts'
 import type { ClusterStatus } from '../http/cluster-responses.ts'
@@ -19,14 +22,15 @@ export type Greeting = Readonly<{
   generation: Generation
   contacts: readonly Contact[]
   /**
-   * Set once the sender has stopped appending, because this generation is next. `isSaved`: it has all records on its
-   * disk.
+   * Set once the sender has stopped appending, because the generation `id` is about to replace the current one.
+   * `isSaved`: the sender has all records on its own disk.
    */
   preparation: Readonly<{ id: string; isSaved: boolean }> | null
   /** Why the sender cannot run a NATS server; '' if it can. */
   problem: string
-  /** Of the files of `promhive add`, and of the Alertmanager's configuration; '' if the sender has none. */
+  /** A digest of the files of `promhive add`; '' if the sender has none. */
   targetsDigest: string
+  /** A digest of the Alertmanager's configuration; '' if the sender has none. */
   routesDigest: string
 }>
 

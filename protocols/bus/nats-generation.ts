@@ -34,7 +34,10 @@ export const generationShape: Shape<Generation> = object({
  */
 export type Relation = 'same' | 'newer' | 'older' | 'diverged' | 'foreign'
 
-/** What `other` is to `own`. A takeover outranks whatever the nodes that it gave up have decided among themselves. */
+/**
+ * Compares `other` with `own`. The generation with more takeovers is newer whatever its number, because the nodes that
+ * were declared dead may have made further generations among themselves.
+ */
 export function relationOf(other: Generation, own: Generation): Relation {
   if (other.root !== own.root) return 'foreign'
   if (other.id === own.id) return 'same'

@@ -5,7 +5,10 @@ import type { NodeId } from '../../src/model/ids.ts'
 import type { Accounting } from '../../src/model/series-limits.ts'
 import { nodeOf, type ClusterNode, type ClusterTable } from './cluster-table.ts'
 
-/** Formats of the log's records, and of requests, that some releases cannot apply. */
+/**
+ * For each feature of records and requests, the first format that has it. A node supports a feature if `reads` in its
+ * entry of the table is at least this number. This release reads `newest`.
+ */
 export const recordFormats = {
   replicaTags: 2,
   splits: 2,

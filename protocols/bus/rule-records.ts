@@ -3,6 +3,9 @@
 //   length as a varint │ CRC-32C, little-endian │ MessagePack of a StateEntry
 //
 // Entries may come in any order and more than once, so the files of several nodes can be concatenated.
+//
+// A rule's record holds its alerts and series, so that the rule can continue after a restart or on another node. A slot
+// is a scheduled evaluation time.
 import { crc32c } from '../../src/base/crc32c.ts'
 import type { Labels } from '../../src/model/labels.ts'
 import { encodeDelimited } from '../alertmanager/delimited.ts'
@@ -28,8 +31,8 @@ export type Alert = {
   validUntilMs: number | null
   keepFiringSinceMs: number | null
   /**
-   * Of a pending alert: the resolved one that it replaced.
-   * If this one never fires, the end of that one is sent again, as an Alertmanager may have missed it.
+   * Of a pending alert: the resolved alert that it replaced. If the pending alert never fires, the earlier resolution
+   * is sent again, because an Alertmanager may have missed it.
    */
   replaced?: Alert | undefined
 }
@@ -76,6 +79,7 @@ export type RecordEntry = RuleAddress &
   }>
 
 export type Period = readonly [startMs: number, endMs: number]
+/** Records when samples were being collected, so that rules can recognize a downtime. */
 export type UptimeEntry = Readonly<{
   kind: 'uptime'
   /** When some server was scraping, in order. */

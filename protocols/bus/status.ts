@@ -43,7 +43,10 @@ export type TargetSelection = TargetFilter &
     /** Only these pools, each with at most this number of targets. */
     limits?: readonly (readonly [pool: string, limit: number])[]
   }>
-/** `movingHashes`: hashes of the targets that some node knows to be moving. */
+/**
+ * A request for counts of targets. A target that is moving between nodes may be scraped by both, so it is reported
+ * singly and then counted once. `movingHashes`: hashes of the targets that some node knows to be moving.
+ */
 export type TargetCounting = TargetFilter & Readonly<{ movingHashes?: readonly number[] }>
 /**
  * `reason`: the error without addresses; '' unless the targets are down. `moving` identifies a single target that is
@@ -65,7 +68,8 @@ export type TargetMetadata = Readonly<{
 }>
 
 /**
- * Why a section of a scrape job, or of an entry of `alerting.alertmanagers`, finds nothing new: its last targets stay.
+ * Why service discovery fails for a scrape job or an entry of `alerting.alertmanagers`, which `set` names. The targets
+ * that it found last stay in use.
  */
 export type DiscoveryTrouble = Readonly<{
   of: 'scrape' | 'notify'

@@ -51,13 +51,13 @@ export type SetupSummary = Readonly<{ node: NodeId; flags: NamedChecksums; jobs:
  */
 export type ProbeResult = Readonly<{ reached: readonly number[]; isScraping: boolean }>
 
-/** A `node` is always the receiver. A comment ends with what happens if the message is lost. */
+/** The parameter `node` is always the receiver. Any message may be lost. */
 export const subjects = {
   /** The next heartbeat replaces a lost one. */
   heartbeat: topic<SentHeartbeat>('hive.beat'),
   /** From shard leaders to a writer. Acks are cumulative, so the next one covers a lost one. */
   acks: (node: NodeId) => topic<AckBatch>(`hive.applied.${node}`),
-  /** Logs are trimmed later. */
+  /** Lets logs be trimmed. A lost message only delays that. */
   neededOffsets: topic<NeededOffsets>('hive.needs'),
   /** Repeated whenever the sender applies retention. */
   retentionCutoff: topic<RetentionCutoff>('hive.room'),
@@ -66,8 +66,8 @@ export const subjects = {
   /** Repeated every few seconds. */
   setup: topic<SetupSummary>('hive.setup'),
   /**
-   * Makes receivers of remote write release their idle series. Otherwise the deleted series count for the limits for
-   * longer.
+   * Makes receivers of remote write release their idle series. If it is lost, the deleted series count towards the
+   * limits for longer.
    */
   seriesDeleted: topic<null>('series.deleted'),
 
@@ -76,31 +76,39 @@ export const subjects = {
   /** Returns the address of the process that already runs as this node. Without a response, the requester starts. */
   process: (hive: string, node: NodeId) => requestSubject<null, string>(`hive.process.${hive}.${node}`),
   /**
-   * Takes the checksum that the requester knows, and returns null if that is current. The last inventory stays in use.
+   * Takes the checksum that the requester knows, and returns null if that is current. Without a
+   * response, the last inventory stays in use.
    */
   inventory: (node: NodeId) => requestSubject<number | null, InventoryListing | null>(`hive.inventory.${node}`),
-  /** Sent by each query. After 0.5 s a rule asks by HTTP. Other queries continue, and may see a part of an append. */
+  /**
+   * Each query requests the node's unfinished appends, in order to hide them. After 0.5 s without a response, a rule's
+   * query asks by HTTP. Other queries continue, and may see a part of an append.
+   */
   appends: (node: NodeId) => requestSubject<null, AppendReport>(`hive.appends.${node}`),
   /**
-   * Names a NATS server whose streams the sender moves. A node that misses it may move them again, and lacks the
-   * warning.
+   * Names a slow NATS server from which the sender moves the leadership of streams. A node that misses the message may
+   * move them again, and lacks the warning.
    */
   slowServer: topic<string>('hive.slow-server'),
   /**
-   * Names the leader of all logs, which the sender moves to find out whether it is slow. A node that misses it may move
-   * them again.
+   * Names a NATS server that leads all logs. The sender moves leadership away to find out whether that server is slow.
+   * A node that misses the message may do so again.
    */
   suspectedServer: topic<string>('hive.suspected-server'),
   /**
-   * Takes the key hashes of targets, which the receiver then requests. The requester keeps its targets, and asks again.
+   * Takes the key hashes of targets, which the receiver tries to reach. Without a response, the requester keeps its
+   * targets, and asks again.
    */
   probeTargets: (node: NodeId) => requestSubject<readonly number[], ProbeResult>(`hive.probe.${node}`),
-  /** Returns a timeline for each claim. The requester tries the next node, and finally runs the election itself. */
+  /**
+   * Elects between the servers of HA pairs, and returns a timeline for each claim. Without a response, the requester
+   * tries the next node, and finally runs the election itself.
+   */
   pairElections: (node: NodeId) => requestSubject<readonly Claim[], Timeline[]>(`pairs.${node}`),
 
   /**
    * Takes a checksum of the requester's deletions, and returns no deletions if the responder's are equal. The next poll
-   * repeats it.
+   * repeats a lost request.
    */
   historySummary: (node: NodeId) => requestSubject<number, JsonText<HistorySummary>>(`history.${node}.summary`),
   historyCoverage: (node: NodeId) => requestSubject<null, JsonText<TargetCoverage>>(`history.${node}.coverage`),

@@ -1,26 +1,21 @@
-// A write batch is a record that one publisher appends to one shard's log. Only such records change a shard.
-// Little-endian.
+// Encodes and decodes write batches. A write batch is a record that one publisher (one run of a node) appends to one
+// shard's log. Only such records change a shard. A publisher sends the labels of a series once, in an announcement
+// before its first sample, and afterwards only a number, the ref. Each publisher begins without refs.
 //
-//   ┌ header 64 B ┬ values ┬ times ┬ refs ┬ released u32[] ┬ announcements ┬ histograms ┬ exemplars ┬ deletions ┬ start times ┐
+// The parts of a record, in order and little-endian:
 //
-//   header   0 u32 magic "PWB2"   4 u32 flags (1: times are plain f64[n], 2: refs are plain u32[n], 4: stale series are
-//                                 to be cut,
-//                  8: announcements are dated, 16: the record has waited on its writer's disk, 32: clock check;
-//                  bits 8–11: log2 of the modulus of the shard, if that has split)   8 u32 samples n
-//           12 u32 value bytes   16 f64 appendedMs   24 u32 announcement bytes   28 u32 histogram bytes   32 u32 exemplar bytes   36 u32 start time bytes
-//           40 u32 deletion bytes   44 u32 released refs   48 u32 time bytes   52 u32 ref bytes   56 f64 out-of-order window
-//   values, times, refs   packed, see batch-columns.ts
-//   released refs the publisher will not use again until it announces them again
-//   announcements  of series: varint ref − (previous ref + 1), varint creation − previous creation (µs), uvarint a,
-//                  uvarint b, uvarint length, bytes: canonical label bytes of which the first a and the last b are
-//                  those of the previous announcement. A publisher is one start of a node: each start begins without
-//                  refs, and announces every series before its first sample In record format 2, a replica tag may
-//                  precede the label bytes (src/model/senders/replica-tag.ts)
-//   histograms    a msgpack array, see batch-histograms.ts
-//   exemplars, deletions: msgpack arrays, because they are rare. Limits and origins follow the exemplars
-//   (batch-parts.ts)
-//   start times   of the samples, see batch-starts.ts; none if no sample has one. Release 0.1.0 cannot read records
-//                 that have them
+//   header                64 bytes: the magic "PWB2", and the fields of `fieldAt`
+//   values, times, refs   one column each, packed; see batch-columns.ts
+//   released              u32[]: refs that the publisher will not use until it announces them again
+//   announcements         each: varint ref − (previous ref + 1), varint creation − previous creation (µs), uvarint a,
+//                         uvarint b, uvarint length, bytes. These are the canonical label bytes without the first a and
+//                         the last b, which are those of the previous announcement. In record format 2, a replica tag
+//                         may precede the label bytes (src/model/senders/replica-tag.ts)
+//   histograms            a msgpack array; see batch-histograms.ts
+//   exemplars, deletions  msgpack arrays, because they are rare. Limits and origins follow the exemplars
+//                         (batch-parts.ts)
+//   start times           of the samples; see batch-starts.ts. Empty if no sample has one. Release 0.1.0 cannot read
+//                         records that have them
 //
 // older-batches.ts reads the forms that are no longer written: "PWB1", and announcements without flag 8.
 import { commonPrefix, commonSuffix, viewOf } from '../../src/base/byte-ranges.ts'
@@ -40,26 +35,47 @@ import { decodePlainBatch, fromUndatedAnnouncements, isPlainBatch } from './olde
 
 const magic = 0x32425750
 const headerBytes = 64
+/** The byte offsets of the fields that follow the magic. The two in milliseconds are f64, and all others u32. */
+const fieldAt = {
+  flags: 4,
+  samples: 8,
+  valueBytes: 12,
+  appendedMs: 16,
+  announcementBytes: 24,
+  histogramBytes: 28,
+  exemplarBytes: 32,
+  startTimeBytes: 36,
+  deletionBytes: 40,
+  releasedRefs: 44,
+  timeBytes: 48,
+  refBytes: 52,
+  outOfOrderWindowMs: 56,
+} as const
+
+// The bits of `flags`. A plain column is not packed: it has an f64 for each time, or a u32 for each ref.
 const timesArePlain = 1
 const refsArePlain = 2
 const cutsStaleSeries = 4
 const announcementsAreDated = 8
 const isSpooled = 16
 const checksClock = 32
+/** Bits 8–11 of `flags` hold log2 of the shard's modulus, if the shard has split. */
 const modulusShift = 8
+
 /** The size of an item without its texts in msgpack, which repeats the names of all fields. */
 const itemBytes = 70
 /** Most parts of most records are empty. */
 const noBytes = new Uint8Array(0)
 const noRefs = new Uint32Array(0)
 
-/** Memory for the columns of one batch after the other. */
+/** Memory for decoded columns, which is reused from one batch to the next. `bits` is a view of `values`. */
 export class BatchColumns {
   refs = new Uint32Array(0)
   values = new Float64Array(0)
   bits = new Uint32Array(0)
   times = new Float64Array(0)
   readonly buckets = new ReusedBuckets()
+
   reserve(samples: number): void {
     if (samples <= this.refs.length) return
     const capacity = Math.max(samples, this.refs.length * 2)
@@ -89,8 +105,12 @@ function headerField(record: Uint8Array, at: number): number {
 export function markSpooled(record: Uint8Array, windowMs: number): void {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
   if (record.length < headerBytes || view.getUint32(0, true) !== magic) return
-  view.setUint32(4, view.getUint32(4, true) | isSpooled, true)
-  view.setFloat64(56, Math.max(windowMs, view.getFloat64(56, true)), true)
+  view.setUint32(fieldAt.flags, view.getUint32(fieldAt.flags, true) | isSpooled, true)
+  view.setFloat64(
+    fieldAt.outOfOrderWindowMs,
+    Math.max(windowMs, view.getFloat64(fieldAt.outOfOrderWindowMs, true)),
+    true,
+  )
 }
 
 /**
@@ -99,13 +119,13 @@ export function markSpooled(record: Uint8Array, windowMs: number): void {
  */
 export function extendLateWindow(record: Uint8Array, untilMs: number): void {
   if (!wasSpooled(record)) return
-  const appendedMs = viewOf(record).getFloat64(16, true)
+  const appendedMs = viewOf(record).getFloat64(fieldAt.appendedMs, true)
   markSpooled(record, untilMs - appendedMs)
 }
 
 /** Whether a record has waited on its writer's disk: then records before it in the log may have newer samples. */
 export function wasSpooled(record: Uint8Array): boolean {
-  return (headerField(record, 4) & isSpooled) !== 0
+  return (headerField(record, fieldAt.flags) & isSpooled) !== 0
 }
 
 /**
@@ -114,25 +134,25 @@ export function wasSpooled(record: Uint8Array): boolean {
  */
 export function markClockCheck(record: Uint8Array): void {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
-  view.setUint32(4, view.getUint32(4, true) | checksClock, true)
+  view.setUint32(fieldAt.flags, view.getUint32(fieldAt.flags, true) | checksClock, true)
 }
 
 /** Whether a record asks for a clock check. A spooled record does not: its time says nothing about the present. */
 export function isClockCheck(record: Uint8Array): boolean {
-  return (headerField(record, 4) & (checksClock | isSpooled)) === checksClock
+  return (headerField(record, fieldAt.flags) & (checksClock | isSpooled)) === checksClock
 }
 
 export function hasDeletions(record: Uint8Array): boolean {
-  return headerField(record, 40) > 0
+  return headerField(record, fieldAt.deletionBytes) > 0
 }
 
 /**
- * Marks a record as made for a shard with this modulus (protocols/bus/shard-numbers.ts). A replica with a smaller one
- * splits before it.
+ * Marks a record as made for a shard with this modulus (protocols/bus/shard-numbers.ts). A replica whose modulus is
+ * smaller splits before it applies the record.
  */
 export function markModulus(record: Uint8Array, modulus: number): Uint8Array {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
-  view.setUint32(4, view.getUint32(4, true) | (Math.log2(modulus) << modulusShift), true)
+  view.setUint32(fieldAt.flags, view.getUint32(fieldAt.flags, true) | (Math.log2(modulus) << modulusShift), true)
   return record
 }
 
@@ -141,7 +161,7 @@ export function markModulus(record: Uint8Array, modulus: number): Uint8Array {
  * shards.
  */
 export function modulusOfRecord(record: Uint8Array): number {
-  return 1 << ((headerField(record, 4) >> modulusShift) & 15)
+  return 1 << ((headerField(record, fieldAt.flags) >> modulusShift) & 15)
 }
 
 /**
@@ -149,17 +169,17 @@ export function modulusOfRecord(record: Uint8Array): number {
  */
 export function isRepeatable(record: Uint8Array): boolean {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
-  return record.length >= headerBytes && view.getUint32(40, true) === 0
+  return record.length >= headerBytes && view.getUint32(fieldAt.deletionBytes, true) === 0
 }
 
 /** Number of bytes that a record has of labels of new series. */
 export function announcementBytesOf(record: Uint8Array): number {
-  return headerField(record, 24)
+  return headerField(record, fieldAt.announcementBytes)
 }
 
 /** When a record was written, in every version. */
 export function appendedMsOf(record: Uint8Array): number {
-  return record.length < 24 ? 0 : new DataView(record.buffer, record.byteOffset).getFloat64(16, true)
+  return record.length < 24 ? 0 : new DataView(record.buffer, record.byteOffset).getFloat64(fieldAt.appendedMs, true)
 }
 
 export type LimitsOf = (announcements: Uint8Array) => BatchLimits | null
@@ -198,6 +218,7 @@ export class WriteBatchBuilder {
       this.length === 0 && this.#announcements.length === 0 && this.#released.length === 0 && this.#otherBytes === 0
     )
   }
+
   /** About the size of the record. */
   get byteLength(): number {
     return (
@@ -208,10 +229,12 @@ export class WriteBatchBuilder {
       this.#otherBytes
     )
   }
+
   /** @param createdUs when the series was created, if it is new: orders series over all shards and nodes. */
   announce(ref: number, labelBytes: Uint8Array, createdUs = 0): void {
     this.announceRange(ref, viewOf(labelBytes), 0, labelBytes.length, createdUs)
   }
+
   /** Like `announce`, for the label bytes [from, to) of a view. */
   announceRange(ref: number, labels: DataView, from: number, to: number, createdUs: number): void {
     const last = this.#lastLabels
@@ -231,15 +254,18 @@ export class WriteBatchBuilder {
     last.length = prefix
     last.range(labels, from + prefix, to)
   }
+
   #clearAnnouncements(): void {
     this.#announcements.length = 0
     this.#lastRef = -1
     this.#lastCreated = 0
     this.#lastLabels.length = 0
   }
+
   release(ref: number): void {
     this.#released.push(ref)
   }
+
   /**
    * Whether the next record releases refs. A record with samples leaves this to the one after it, because it may be
    * applied twice, and its samples then need their refs again.
@@ -247,16 +273,19 @@ export class WriteBatchBuilder {
   get releasesNow(): boolean {
     return this.length === 0 && this.#histograms.byteLength === 0
   }
+
   /** Number of refs that the next record releases: the first of those that wait. */
   get releaseCount(): number {
     return this.releasesNow ? Math.min(this.#released.length, this.#releasesMax) : 0
   }
+
   /** Sets the origin of the samples that are added from now on, until the record is encoded. */
   setOrigin(next: Origin): void {
     if (next === (this.#origins.at(-1)?.[2] ?? origin.plain)) return
     this.#origins.push([this.length, this.#histograms.count, next])
     this.#otherBytes += itemBytes
   }
+
   add(ref: number, timeMs: number, value: number): void {
     const i = this.length
     if (i === this.#refs.length) this.#grow()
@@ -265,6 +294,7 @@ export class WriteBatchBuilder {
     this.#times[i] = timeMs
     this.length = i + 1
   }
+
   /** Adds samples [from, to) of an append, which all belong to one series. */
   addRun(
     ref: number,
@@ -284,45 +314,54 @@ export class WriteBatchBuilder {
       intoTimes[at] = times === null ? timeMs : times[i]!
     }
   }
+
   /** Gives the sample that was added last a start time. */
   startedAt(startTimeMs: number): void {
     if (startTimeMs === 0) return
     this.#starts ??= new Float64Array(this.#times.length)
     this.#starts[this.length - 1] = startTimeMs
   }
+
   addHistogram(sample: BatchHistogram): void {
     const before = this.#histograms.byteLength
     this.#histograms.add(sample)
     this.#otherBytes += this.#histograms.byteLength - before
   }
+
   addExemplar(exemplar: BatchExemplar): void {
     this.#exemplars.push(exemplar)
     this.#otherBytes += itemBytes
     // UTF-8 has at most three bytes for each UTF-16 code unit
     for (const text of exemplar.labels) this.#otherBytes += 3 + text.length * 3
   }
+
   addDeletion(deletion: BatchDeletion): void {
     this.#deletions.push(deletion)
     this.#otherBytes += itemBytes
   }
+
   /** Asks that series that have ended before this record be cut into blocks. */
   cutStaleSeries(): void {
     this.#cutStaleSeries = true
     this.#otherBytes += itemBytes
   }
+
   /** The announcements made so far, in the form of a record's. */
   announced(): Uint8Array {
     return this.#announcements.written().slice()
   }
+
   get announcementBytes(): number {
     return this.#announcements.length
   }
+
   /** Removes the announcements made so far, and returns them. */
   takeAnnouncements(): Uint8Array {
     const bytes = this.announced()
     this.#clearAnnouncements()
     return bytes
   }
+
   /**
    * Takes over the announcements and releases of a batch that was not stored: later samples need them.
    * They go before those in this builder.
@@ -335,6 +374,7 @@ export class WriteBatchBuilder {
     readAnnouncements(later, again)
     this.#released = Array.from(failed.released).concat(this.#released)
   }
+
   #grow(): void {
     const size = this.#refs.length * 2
     const refs = new Uint32Array(size)
@@ -369,11 +409,13 @@ export class WriteBatchBuilder {
     const startsFrom = packing.length
     if (this.#starts !== null) packStarts(this.#starts, n, packing)
     const startBytes = packing.length - startsFrom
+
     const announcements = this.#announcements.length
     const released = this.releaseCount
     const histograms = this.#histograms.byteLength === 0 ? noBytes : this.#histograms.take()
     const exemplars = packedExemplars(this.#exemplars, limitsOf?.(this.#announcements.written()) ?? null, this.#origins)
     const deletions = packed(this.#deletions)
+
     const timesAt = headerBytes + valueBytes
     const refsAt = timesAt + timeBytes
     const releasedAt = refsAt + refBytes
@@ -381,6 +423,7 @@ export class WriteBatchBuilder {
     const record = new Uint8Array(
       tailAt + announcements + histograms.length + exemplars.length + deletions.length + startBytes,
     )
+
     const view = new DataView(record.buffer)
     view.setUint32(0, magic, true)
     const flags =
@@ -388,19 +431,20 @@ export class WriteBatchBuilder {
       (plainRefs ? refsArePlain : 0) |
       (this.#cutStaleSeries ? cutsStaleSeries : 0) |
       announcementsAreDated
-    view.setUint32(4, flags, true)
-    view.setUint32(8, n, true)
-    view.setUint32(12, valueBytes, true)
-    view.setFloat64(16, appendedMs, true)
-    view.setUint32(24, announcements, true)
-    view.setUint32(28, histograms.length, true)
-    view.setUint32(32, exemplars.length, true)
-    view.setUint32(36, startBytes, true)
-    view.setUint32(40, deletions.length, true)
-    view.setUint32(44, released, true)
-    view.setUint32(48, timeBytes, true)
-    view.setUint32(52, refBytes, true)
-    view.setFloat64(56, outOfOrderWindowMs, true)
+    view.setUint32(fieldAt.flags, flags, true)
+    view.setUint32(fieldAt.samples, n, true)
+    view.setUint32(fieldAt.valueBytes, valueBytes, true)
+    view.setFloat64(fieldAt.appendedMs, appendedMs, true)
+    view.setUint32(fieldAt.announcementBytes, announcements, true)
+    view.setUint32(fieldAt.histogramBytes, histograms.length, true)
+    view.setUint32(fieldAt.exemplarBytes, exemplars.length, true)
+    view.setUint32(fieldAt.startTimeBytes, startBytes, true)
+    view.setUint32(fieldAt.deletionBytes, deletions.length, true)
+    view.setUint32(fieldAt.releasedRefs, released, true)
+    view.setUint32(fieldAt.timeBytes, timeBytes, true)
+    view.setUint32(fieldAt.refBytes, refBytes, true)
+    view.setFloat64(fieldAt.outOfOrderWindowMs, outOfOrderWindowMs, true)
+
     const { bytes } = packing
     // For a small record, each view costs more than copying its bytes. Packed columns follow each other as in the
     // record
@@ -423,6 +467,7 @@ export class WriteBatchBuilder {
       }
     }
     assert(at === record.length, 'write batch parts do not add up')
+
     this.length = 0
     this.#starts = null
     this.#clearAnnouncements()
@@ -439,6 +484,7 @@ export class WriteBatchBuilder {
 function bytesOf(column: Float64Array | Uint32Array, n: number): Uint8Array {
   return new Uint8Array(column.buffer, 0, n * column.BYTES_PER_ELEMENT)
 }
+
 /**
  * Reads a record.
  * @param reused receives the samples and the buckets of histograms; without it, the batch has its own memory.
@@ -450,16 +496,24 @@ export function decodeWriteBatch(record: Uint8Array, reused?: BatchColumns): Wri
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
   if (record.length < headerBytes || view.getUint32(0, true) !== magic)
     throw corrupt(`${record.length} bytes without its header`)
-  const flags = view.getUint32(4, true)
-  const n = view.getUint32(8, true)
-  const size = (at: number): number => view.getUint32(at, true)
-  const released = size(44)
-  const timesAt = headerBytes + size(12)
-  const refsAt = timesAt + size(48)
-  const releasedAt = refsAt + size(52)
+
+  const flags = view.getUint32(fieldAt.flags, true)
+  const n = view.getUint32(fieldAt.samples, true)
+  const u32 = (at: number): number => view.getUint32(at, true)
+  const released = u32(fieldAt.releasedRefs)
+  const timesAt = headerBytes + u32(fieldAt.valueBytes)
+  const refsAt = timesAt + u32(fieldAt.timeBytes)
+  const releasedAt = refsAt + u32(fieldAt.refBytes)
   let at = releasedAt + released * 4
-  if (at + size(24) + size(28) + size(32) + size(40) + size(36) !== record.length || n > size(12) * 2)
+  const tailBytes =
+    u32(fieldAt.announcementBytes) +
+    u32(fieldAt.histogramBytes) +
+    u32(fieldAt.exemplarBytes) +
+    u32(fieldAt.deletionBytes) +
+    u32(fieldAt.startTimeBytes)
+  if (at + tailBytes !== record.length || n > u32(fieldAt.valueBytes) * 2)
     throw corrupt(`parts do not add up to ${record.length} bytes`)
+
   const columns = reused ?? new BatchColumns()
   columns.reserve(n)
   const { values, bits, times, refs } = columns
@@ -468,26 +522,30 @@ export function decodeWriteBatch(record: Uint8Array, reused?: BatchColumns): Wri
   else plainColumn(record, timesAt, refsAt, times, n)
   if ((flags & refsArePlain) === 0) unpackRuns(record, refsAt, releasedAt, refs, n)
   else plainColumn(record, refsAt, releasedAt, refs, n)
+
   const part = (length: number): Uint8Array => (length === 0 ? noBytes : record.subarray(at, (at += length)))
-  const announcements = flags & announcementsAreDated ? part(size(24)) : fromUndatedAnnouncements(part(size(24)))
-  const histograms = unpackedHistograms(part(size(28)), reused?.buckets)
-  const { exemplars, limits, origins } = unpackedExemplars(part(size(32)), n, histograms.length)
+  const announcements =
+    flags & announcementsAreDated
+      ? part(u32(fieldAt.announcementBytes))
+      : fromUndatedAnnouncements(part(u32(fieldAt.announcementBytes)))
+  const histograms = unpackedHistograms(part(u32(fieldAt.histogramBytes)), reused?.buckets)
+  const { exemplars, limits, origins } = unpackedExemplars(part(u32(fieldAt.exemplarBytes)), n, histograms.length)
   return {
-    appendedMs: view.getFloat64(16, true),
+    appendedMs: view.getFloat64(fieldAt.appendedMs, true),
     length: n,
-    outOfOrderWindowMs: view.getFloat64(56, true),
+    outOfOrderWindowMs: view.getFloat64(fieldAt.outOfOrderWindowMs, true),
     values: values.subarray(0, n),
     bits: bits.subarray(0, n * 2),
     times: times.subarray(0, n),
     refs: refs.subarray(0, n),
-    released: released === 0 ? noRefs : Uint32Array.from({ length: released }, (_, i) => size(releasedAt + i * 4)),
+    released: released === 0 ? noRefs : Uint32Array.from({ length: released }, (_, i) => u32(releasedAt + i * 4)),
     announcements,
     histograms,
     exemplars,
     limits,
     origins,
-    deletions: unpacked<BatchDeletion>(part(size(40))),
-    startTimes: size(36) === 0 ? null : unpackStarts(part(size(36)), n),
+    deletions: unpacked<BatchDeletion>(part(u32(fieldAt.deletionBytes))),
+    startTimes: u32(fieldAt.startTimeBytes) === 0 ? null : unpackStarts(part(u32(fieldAt.startTimeBytes)), n),
     cutStaleSeries: (flags & cutsStaleSeries) !== 0,
   }
 }

@@ -38,6 +38,20 @@ export type PushedFamily = Readonly<{
   metrics: readonly PushedMetric[]
 }>
 
+// The protobuf tags of Prometheus' metrics.proto, by message. A tag is the field's number times 8, plus its wire type.
+const familyTag = { name: 10, help: 18, type: 24, metric: 34, unit: 42 } as const
+const metricTag = { label: 10, gauge: 18, counter: 26, summary: 34, untyped: 42, timeMs: 48, histogram: 58 } as const
+const labelTag = { name: 10, value: 18 } as const
+/** The value of a counter, gauge or untyped metric. */
+const valueTag = 9
+/** Of a summary or histogram, whose parts are quantiles or buckets. A bucket has the same two tags for its count. */
+const compoundTag = { count: 8, sum: 17, part: 26, floatCount: 33 } as const
+const quantileTag = { quantile: 9, value: 17 } as const
+const upperBoundTag = 17
+
+const lastFamilyField = 5
+const lineFeed = 10
+
 const bytesOf = (rest: string): Uint8Array => Buffer.from(rest, 'latin1')
 
 /** The metric's message without labels, decoded. */
@@ -75,11 +89,11 @@ export function readPushedProtobuf(body: Uint8Array, utf8Names = true): PushedFa
       throw broken(thrown, at, reader.pos)
     }
   }
-  if (!utf8Names) families.forEach(refuseOtherNames)
+  if (!utf8Names) families.forEach(requireLegacyNames)
   return families
 }
 
-function refuseOtherNames({ name, metrics }: PushedFamily): void {
+function requireLegacyNames({ name, metrics }: PushedFamily): void {
   if (!isLegacyMetricName(name)) throw new PromhiveError('SCRAPE', `invalid metric name ${quote(name)}`, {})
   for (const { labels } of metrics) {
     const bad = labels.find((label, i) => i % 2 === 0 && !isLegacyLabelName(label))
@@ -95,15 +109,15 @@ export function readPushedFamily(bytes: Uint8Array): PushedFamily {
   const family = { name: '', help: '', unit: '', type: 'COUNTER' as FamilyType, metrics: [] as PushedMetric[] }
   while (reader.pos < end) {
     const tag = reader.uint32()
-    if (tag === 10) family.name = text(reader, end)
-    else if (tag === 18) family.help = text(reader, end)
-    else if (tag === 24) family.type = familyTypes[reader.uint32()] ?? 'UNTYPED'
-    else if (tag === 34) {
+    if (tag === familyTag.name) family.name = text(reader, end)
+    else if (tag === familyTag.help) family.help = text(reader, end)
+    else if (tag === familyTag.type) family.type = familyTypes[reader.uint32()] ?? 'UNTYPED'
+    else if (tag === familyTag.metric) {
       const metricEnd = messageEnd(reader, end)
       family.metrics.push(splitMetric(bytes.subarray(reader.pos, metricEnd), family.metrics.at(-1)?.labels ?? []))
       reader.pos = metricEnd
-    } else if (tag === 42) family.unit = text(reader, end)
-    else skip(reader, tag, end, 5)
+    } else if (tag === familyTag.unit) family.unit = text(reader, end)
+    else skip(reader, tag, end, lastFamilyField)
   }
   return family
 }
@@ -114,13 +128,14 @@ export function readPushedFamily(bytes: Uint8Array): PushedFamily {
 const sharingTexts = (labels: Labels, previous: Labels): Labels =>
   labels.map((own, i) => (own === previous[i] ? previous[i] : own))
 
+/** Divides a Metric message into its labels and the bytes of all other fields. */
 function splitMetric(bytes: Uint8Array, previous: Labels): PushedMetric {
   const reader = protobuf.Reader.create(bytes)
   const parts: Uint8Array[] = []
   while (reader.pos < bytes.length) {
     const at = reader.pos
     const tag = reader.uint32()
-    if (tag === 10) reader.pos = messageEnd(reader, bytes.length)
+    if (tag === metricTag.label) reader.pos = messageEnd(reader, bytes.length)
     else {
       reader.skipType(tag & 7)
       parts.push(bytes.subarray(at, reader.pos))
@@ -139,15 +154,16 @@ export function readPushedText(body: Uint8Array, utf8Names = true): PushedFamily
   const refuse = (line: number, message: string): never => {
     throw new PromhiveError('SCRAPE', `text format parsing error in line ${line}: ${message}`, { line })
   }
-  if (body.length > 0 && body.at(-1) !== 10) {
-    const line = body.filter((byte) => byte === 10).length + 1
+  if (body.length > 0 && body.at(-1) !== lineFeed) {
+    const line = body.filter((byte) => byte === lineFeed).length + 1
     refuse(
       line,
       'unexpected end of input stream: the last line must end in a line feed (curl --data-binary keeps it, curl --data does not)',
     )
   }
-  const gathered = new Map<string, Gathered>()
-  const familyOf = (name: string): Gathered => {
+
+  const gathered = new Map<string, GatheredFamily>()
+  const familyOf = (name: string): GatheredFamily => {
     let family = gathered.get(name)
     if (family === undefined)
       gathered.set(name, (family = { name, help: '', type: 'UNTYPED', metrics: new Map(), lastLabels: [] }))
@@ -157,13 +173,14 @@ export function readPushedText(body: Uint8Array, utf8Names = true): PushedFamily
     for (const entry of readTextEntries(normalizeMetadata(body), 'text', plainReading)) {
       if (entry.kind === 'type') familyOf(entry.family).type = textTypes[entry.type] ?? 'UNTYPED'
       else if (entry.kind === 'help') familyOf(entry.family).help = entry.help
-      else if (entry.kind === 'sample') take(gathered, familyOf, entry.labels, entry.value, entry.timeMs)
+      else if (entry.kind === 'sample') gatherSample(gathered, familyOf, entry.labels, entry.value, entry.timeMs)
     }
   } catch (thrown) {
     if (!(thrown instanceof PromhiveError)) throw thrown
     const line = Number(thrown.detail['line'] ?? 1)
     refuse(line, thrown.message)
   }
+
   const problem = checkText(body, utf8Names)
   if (problem !== null) refuse(problem.line, problem.message)
   return Array.from(gathered.values(), finished).filter(({ metrics }) => metrics.length > 0)
@@ -189,10 +206,11 @@ type GatheredMetric = {
   value: number
   count: number
   sum: number
+  /** Pairs of a quantile and its value, or of a bucket's upper bound and its count. */
   parts: [number, number][]
   timeMs: number | null
 }
-type Gathered = {
+type GatheredFamily = {
   name: string
   help: string
   type: FamilyType
@@ -213,9 +231,10 @@ const partLabel: Readonly<Partial<Record<FamilyType, string>>> = {
   GAUGE_HISTOGRAM: 'le',
 }
 
-function take(
-  gathered: ReadonlyMap<string, Gathered>,
-  familyOf: (name: string) => Gathered,
+/** Adds one line of the text format to its family. The lines of a summary or histogram combine into one metric. */
+function gatherSample(
+  gathered: ReadonlyMap<string, GatheredFamily>,
+  familyOf: (name: string) => GatheredFamily,
   labels: Labels,
   value: number,
   timeMs: number | null,
@@ -228,28 +247,31 @@ function take(
     compound?.type === 'GAUGE_HISTOGRAM' ||
     (compound?.type === 'SUMMARY' && suffix !== 'bucket')
   const family = isPart ? compound! : familyOf(name)
-  const by = partLabel[family.type]
+
+  const boundLabel = partLabel[family.type]
   const own = sharingTexts(
-    withoutLabels(labels, new Set(by === undefined ? ['__name__'] : ['__name__', by])),
+    withoutLabels(labels, new Set(boundLabel === undefined ? ['__name__'] : ['__name__', boundLabel])),
     family.lastLabels,
   )
   family.lastLabels = own
+
   // each line of a counter, gauge or untyped family is a metric of its own, so that duplicates are found
-  const key = by === undefined ? family.metrics.size : labelsKey(own)
+  const key = boundLabel === undefined ? family.metrics.size : labelsKey(own)
   let metric = family.metrics.get(key)
   if (metric === undefined)
     family.metrics.set(key, (metric = { labels: own, value: 0, count: 0, sum: 0, parts: [], timeMs: null }))
+
   metric.timeMs ??= timeMs
   if (isPart && suffix === 'count') metric.count = value
   else if (isPart && suffix === 'sum') metric.sum = value
-  else if (by === undefined) metric.value = value
+  else if (boundLabel === undefined) metric.value = value
   else {
-    const bound = parseGoFloat(labelValue(labels, by)) ?? NaN
+    const bound = parseGoFloat(labelValue(labels, boundLabel)) ?? NaN
     if (!Number.isNaN(bound)) metric.parts.push([bound, value])
   }
 }
 
-function finished({ name, help, type, metrics }: Gathered): PushedFamily {
+function finished({ name, help, type, metrics }: GatheredFamily): PushedFamily {
   return {
     name,
     help,
@@ -259,23 +281,24 @@ function finished({ name, help, type, metrics }: Gathered): PushedFamily {
   }
 }
 
+/** Encodes `PushedMetric.rest`. */
 function restOf(type: FamilyType, { value, count, sum, parts, timeMs }: GatheredMetric): string {
   const out = protobuf.Writer.create()
-  if (type === 'COUNTER') out.uint32(26).fork().uint32(9).double(value).ldelim()
-  else if (type === 'GAUGE') out.uint32(18).fork().uint32(9).double(value).ldelim()
-  else if (type === 'UNTYPED') out.uint32(42).fork().uint32(9).double(value).ldelim()
+  if (type === 'COUNTER') out.uint32(metricTag.counter).fork().uint32(valueTag).double(value).ldelim()
+  else if (type === 'GAUGE') out.uint32(metricTag.gauge).fork().uint32(valueTag).double(value).ldelim()
+  else if (type === 'UNTYPED') out.uint32(metricTag.untyped).fork().uint32(valueTag).double(value).ldelim()
   else {
-    out.uint32(type === 'SUMMARY' ? 34 : 58).fork()
-    putCount(out, count, type).uint32(17).double(sum)
+    out.uint32(type === 'SUMMARY' ? metricTag.summary : metricTag.histogram).fork()
+    putCount(out, count, type).uint32(compoundTag.sum).double(sum)
     for (const [bound, part] of parts) {
-      out.uint32(26).fork()
-      if (type === 'SUMMARY') out.uint32(9).double(bound).uint32(17).double(part)
-      else putCount(out, part, type).uint32(17).double(bound)
+      out.uint32(compoundTag.part).fork()
+      if (type === 'SUMMARY') out.uint32(quantileTag.quantile).double(bound).uint32(quantileTag.value).double(part)
+      else putCount(out, part, type).uint32(upperBoundTag).double(bound)
       out.ldelim()
     }
     out.ldelim()
   }
-  if (timeMs !== null) out.uint32(48).int64(timeMs)
+  if (timeMs !== null) out.uint32(metricTag.timeMs).int64(timeMs)
   return Buffer.from(out.finish()).toString('latin1')
 }
 
@@ -284,8 +307,8 @@ function restOf(type: FamilyType, { value, count, sum, parts, timeMs }: Gathered
  * none.
  */
 function putCount(out: Writer, count: number, type: FamilyType): Writer {
-  out.uint32(8).uint64(Math.max(0, Math.trunc(count)) || 0)
-  return type !== 'SUMMARY' && count % 1 > 0 ? out.uint32(33).double(count) : out
+  out.uint32(compoundTag.count).uint64(Math.max(0, Math.trunc(count)) || 0)
+  return type !== 'SUMMARY' && count % 1 > 0 ? out.uint32(compoundTag.floatCount).double(count) : out
 }
 
 /** Writes one MetricFamily message. */
@@ -307,28 +330,29 @@ export function writePushedProtobuf(families: readonly PushedFamily[]): Uint8Arr
 }
 
 /**
- * Not with protobufjs, whose writer keeps an object for each field until the end. For a scrape, that is more than the
- * metrics take.
+ * Does not use protobufjs, whose writer keeps an object for each field until the end. For a whole scrape, those objects
+ * would take more memory than the metrics themselves.
  */
 function putFamily(out: ByteWriter, { name, help, unit, type, metrics }: PushedFamily): void {
-  putString(out, 10, name)
-  if (help !== '') putString(out, 18, help)
-  out.u8(24)
+  putString(out, familyTag.name, name)
+  if (help !== '') putString(out, familyTag.help, help)
+  out.u8(familyTag.type)
   out.uvarint(familyTypes.indexOf(type))
+
   const metric = new ByteWriter()
   const pair = new ByteWriter()
   for (const { labels, rest } of metrics) {
     for (let i = 0; i < labels.length; i += 2) {
-      putString(pair, 10, labels[i]!)
-      putString(pair, 18, labels[i + 1]!)
-      metric.u8(10)
+      putString(pair, labelTag.name, labels[i]!)
+      putString(pair, labelTag.value, labels[i + 1]!)
+      metric.u8(metricTag.label)
       moveDelimited(metric, pair)
     }
     metric.raw(bytesOf(rest))
-    out.u8(34)
+    out.u8(familyTag.metric)
     moveDelimited(out, metric)
   }
-  if (unit !== '') putString(out, 42, unit)
+  if (unit !== '') putString(out, familyTag.unit, unit)
 }
 
 function putString(out: ByteWriter, tag: number, value: string): void {

@@ -1,5 +1,6 @@
-// The three consecutive ports of a node: for requests of other nodes (the peer port), for clients of NATS, and for its
-// routes.
+// In a hive that runs NATS itself, each node uses three consecutive ports: for requests of other nodes (the peer port),
+// for clients of its NATS server, and for the connections between NATS servers (routes). This file derives, checks and
+// reserves them.
 import { createServer, type Server } from 'node:net'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import { errnoOf } from '../../../src/base/file-errors.ts'

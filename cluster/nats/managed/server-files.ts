@@ -1,4 +1,5 @@
-// The files of this node's NATS server. All but the storage are written again at each of its starts.
+// Writes the configuration and certificates of this node's NATS server, before each start of that server. A generation
+// is one set of nodes that run NATS for the hive, and has its own directory and storage:
 //
 //   ‹data›/cluster/nats/‹generation›/   nats.conf, ca.pem, cert.pem, key.pem, jetstream/
 import { resolve } from 'node:path'
@@ -21,7 +22,8 @@ export type ServerHost = Readonly<{ directory: string; listen: Address; secret: 
 export const configFile = 'nats.conf'
 
 /**
- * NATS' own default depends on the free space at its start, and so would stay tiny after a start on a nearly full disk.
+ * The share of the disk that JetStream may use. NATS' own default depends on the free space at its start, and so would
+ * stay tiny after a start on a nearly full disk.
  */
 const diskShare = 0.5
 const handshakeSeconds = 5

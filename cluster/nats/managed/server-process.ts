@@ -86,6 +86,7 @@ export class ServerProcess {
       this.#ready.resolve()
     }
 
+    // Lines that differ only in numbers cause one warning per `repeatAfterMs`
     const pattern = text.replace(/\d+/g, '')
     if (level === 'INF' || connectionFailure.test(text) || this.#logged.has(pattern))
       return this.#logger.debug({}, text)

@@ -1,6 +1,8 @@
 // Keeps this node's NATS server as the current generation wants it: running, or absent with its ports reserved. The
 // server is restarted if it ends or hangs, and after a failure of its storage once the disk has room. No failure here
 // stops the node: it only sets `problem`.
+//
+// A generation is one set of nodes that run NATS for the hive. This node has a plan only if it is in that set.
 import { once } from 'node:events'
 import { connect } from 'node:tls'
 import { isDeepStrictEqual } from 'node:util'
@@ -147,7 +149,7 @@ export class NatsSupervisor {
   async #watch(run: Run): Promise<void> {
     const { listen, disk, directory, clock } = this.#deps
     const { server, plan } = run
-    // Without JetStream, the server still relays heartbeats
+    // While the disk is full, the server is left running: without JetStream, it still relays heartbeats
     if (server.hasStorageFailed && disk.space(directory).freeBytes < freeBytesMin) throw new Error('the disk is full')
 
     const failure = await this.#failureOf(run)
@@ -157,6 +159,7 @@ export class NatsSupervisor {
     }
 
     if (server.state !== 'ready') return
+    // A single server does not listen for routes, so that port is reserved for a later generation
     if (plan.cluster === null) await this.#ports.holdOnly([routeAddress(listen)])
     if (clock.monotonicMs() - run.startMs > restarts.quietMs) this.#failures = 0
     this.problem = ''
