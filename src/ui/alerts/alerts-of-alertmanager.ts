@@ -1,9 +1,12 @@
-// Alerts in an Alertmanager, and its decisions about them.
+// Interprets two responses of an Alertmanager for the pages that show alerts: its groups of alerts, and its history.
+// The history lists decisions, the newest first. Each says what happened to a group's notification, such as `sent` or
+// `failed`.
 import type { DecisionResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import type { Parameters } from '../server/api.ts'
 import { equalMatchers, selectorText } from './matchers.ts'
 import type { LabelSet } from '../text.ts'
 
+/** An alert that was sent to the Alertmanager, as its API returns it. */
 export type SentAlert = Readonly<{
   labels: LabelSet
   annotations: LabelSet
@@ -22,6 +25,7 @@ export type SentAlert = Readonly<{
 export const summaryTextOf = (annotations: LabelSet): string =>
   annotations['summary'] ?? annotations['description'] ?? ''
 
+/** The fate of an alert is the reason why its notifications are suppressed, or `active` if they are not. */
 export const fates = ['active', 'silenced', 'inhibited', 'muted'] as const
 export type Fate = (typeof fates)[number]
 
@@ -47,12 +51,12 @@ export function alertsOf(groups: readonly SentGroup[]): readonly SentAlert[] {
 
 /** Groups the same alerts by the values of these labels. */
 export function regrouped(groups: readonly SentGroup[], names: readonly string[]): readonly SentGroup[] {
-  const sharing = Map.groupBy(alertsOf(groups), ({ labels }) =>
+  const byLabels = Map.groupBy(alertsOf(groups), ({ labels }) =>
     JSON.stringify(
       Object.fromEntries(names.flatMap((name) => (labels[name] === undefined ? [] : [[name, labels[name]]]))),
     ),
   )
-  return Array.from(sharing, ([labels, alerts]) => ({
+  return Array.from(byLabels, ([labels, alerts]) => ({
     alerts,
     labels: JSON.parse(labels) as LabelSet,
     receiver: { name: [...new Set(alerts.flatMap(({ receivers }) => receivers.map(({ name }) => name)))].join(', ') },
@@ -69,8 +73,10 @@ export type DeadReceiver = Readonly<{
   receiver: string
   why: string
   since: string
+  /** The number of alerts in the failed notifications. */
   alerts: number
-  /** There are more than these. */ isMore: boolean
+  /** The history was truncated, so more alerts may be affected. */
+  isMore: boolean
 }>
 
 /** Receivers whose newest notifications failed for several groups, or repeatedly for one group. */
@@ -78,10 +84,11 @@ export function deadReceivers(history: HistoryResponse | undefined): readonly De
   const byReceiver = Map.groupBy(history?.decisions ?? [], ({ receiver }) => receiver ?? '')
   return Array.from(byReceiver, ([receiver, all]) => {
     // The newest decisions come first
-    const sentAt = all.findIndex(({ decision }) => decision === 'sent')
-    const failed = sentAt < 0 ? all : all.slice(0, sentAt)
+    const lastSuccessIndex = all.findIndex(({ decision }) => decision === 'sent')
+    const failed = lastSuccessIndex < 0 ? all : all.slice(0, lastSuccessIndex)
     const tries = failed.reduce((sum, { times = 1 }) => sum + times, 0)
     if (tries < 2) return null
+
     const since = failed.reduce((first, { at }) => (Date.parse(at) < Date.parse(first) ? at : first), failed[0]!.at)
     const alerts = new Set(failed.flatMap((one) => one.alerts.map(({ fingerprint }) => fingerprint))).size
     return { receiver, why: failed[0]!.why ?? '', since, alerts, isMore: (history?.decisionsLeftOut ?? 0) > 0 }
@@ -97,10 +104,10 @@ export function lostMessages(history: HistoryResponse | undefined): ReadonlyMap<
   const seen = new Set<string>()
   const lost = new Map<string, DecisionResponse>()
   for (const one of history?.decisions ?? []) {
-    const place = `${one.group} ${one.receiver}`
-    if (one.decision === 'failed' && !seen.has(place) && !dead.has(one.receiver ?? ''))
+    const groupAndReceiver = `${one.group} ${one.receiver}`
+    if (one.decision === 'failed' && !seen.has(groupAndReceiver) && !dead.has(one.receiver ?? ''))
       for (const { fingerprint } of one.alerts) lost.set(fingerprint, one)
-    seen.add(place)
+    seen.add(groupAndReceiver)
   }
   return lost
 }
@@ -123,17 +130,20 @@ export function notificationTimes(history: HistoryResponse | undefined): Readonl
 export function finderOf<T extends Readonly<{ labels: LabelSet }>>(
   sent: readonly T[],
 ): (labels: LabelSet) => T | undefined {
-  /** Alerts by their label names, then by their values. Alerts of the same rule usually have the same names. */
-  const known = new Map<string, Map<string, T>>()
+  /** An index for each set of requested label names, built at first use. Alerts of one rule usually share an index. */
+  const indexes = new Map<string, Map<string, T>>()
   // Of several alerts that have the wanted labels, the one with the fewest others is added last, and wins
   const sorted = sent.toSorted((a, b) => Object.keys(b.labels).length - Object.keys(a.labels).length)
+
   return (labels) => {
     const names = Object.keys(labels).sort()
     const keyOf = (all: LabelSet): string => JSON.stringify(names.map((name) => all[name] ?? null))
-    const named = names.join('\0')
-    let own = known.get(named)
-    if (own === undefined) known.set(named, (own = new Map(sorted.map((alert) => [keyOf(alert.labels), alert]))))
-    return own.get(keyOf(labels))
+
+    const namesKey = names.join('\0')
+    let index = indexes.get(namesKey)
+    if (index === undefined)
+      indexes.set(namesKey, (index = new Map(sorted.map((alert) => [keyOf(alert.labels), alert]))))
+    return index.get(keyOf(labels))
   }
 }
 

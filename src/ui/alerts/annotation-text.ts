@@ -6,7 +6,9 @@
  * Other numbers may be versions, timestamps or identifiers, and stay as they are.
  */
 export const shortened = (text: string): string =>
-  text.replace(/(?<![\w./-])-?(\d+)\.\d{10,}(?![\w.]|-\d)/g, (number, whole: string) => {
+  // Finds numbers with ten or more decimals that are not part of a word, path or version
+  text.replace(/(?<![\w./-])-?(\d+)\.\d{10,}(?![\w.]|-\d)/g, (number, integerPart: string) => {
+    // At least 16 significant digits, spelled exactly as a float is printed
     const isFloat = number.replace(/^[-0.]+|\./g, '').length >= 16 && String(Number(number)) === number
-    return isFloat ? String(Number(Number(number).toPrecision(Math.max(4, whole.length)))) : number
+    return isFloat ? String(Number(Number(number).toPrecision(Math.max(4, integerPart.length)))) : number
   })

@@ -9,21 +9,31 @@ export function readMatchers(text: string): readonly Matcher[] | null {
     .trim()
     .replace(/^\{(.*)\}$/s, '$1')
     .trim()
+
   const matchers: Matcher[] = []
   while (rest !== '') {
+    // Name, operator and value, then a separator or the end. Name and value may be quoted
     const found =
       /^("(?:[^"\\]|\\.)*"|[^\s=!~,"{}]+)\s*(=~|!~|!=|=)\s*("(?:[^"\\]|\\.)*"|[^\s,"{}]*)\s*(?:[,\n]\s*|$)/s.exec(rest)
     if (found === null) return null
-    const [whole, name, kind, value] = found as unknown as readonly [string, string, string, string]
+
+    const [whole, name, operator, value] = found as unknown as readonly [string, string, string, string]
     const plainName = unquoted(name)
     const plainValue = unquoted(value)
     if (plainName === null || plainValue === null) return null
-    matchers.push({ name: plainName, value: plainValue, isRegex: kind.endsWith('~'), isEqual: kind.startsWith('=') })
+
+    matchers.push({
+      name: plainName,
+      value: plainValue,
+      isRegex: operator.endsWith('~'),
+      isEqual: operator.startsWith('='),
+    })
     rest = rest.slice(whole.length)
   }
   return matchers
 }
 
+/** Null if the text is quoted, but not a valid string. */
 function unquoted(text: string): string | null {
   if (!text.startsWith('"')) return text
   // As in Alertmanager, a backslash that begins no escape sequence stands for itself: `"10\.0\..*"`
@@ -37,9 +47,11 @@ function unquoted(text: string): string | null {
   }
 }
 
+/** `=`, `!=`, `=~` or `!~`. */
 export const operatorOf = ({ isRegex, isEqual }: Matcher): string =>
   `${isEqual ? '=' : '!'}${isRegex ? '~' : isEqual ? '' : '='}`
 
+/** @param plainName matches the label names that need no quotes. */
 function printed(matcher: Matcher, plainName: RegExp): string {
   const { name, value } = matcher
   const shown = plainName.test(name) ? name : JSON.stringify(name)

@@ -1,5 +1,8 @@
 // Arranges the panels of a dashboard. Repeated panels are copied for each value of their variable, and overlapping
 // panels are moved.
+//
+// The input is a flat list, in which a row is a panel of kind `row` that is followed by its content. The output has a
+// section for each copy of each row. A scope holds the values of variables by name.
 import { compacted, gridColumns, type Place } from '../../../protocols/http/dashboard-grid.ts'
 import type { PanelData } from '../../../protocols/http/dashboards.ts'
 import { largest } from '../graphs/extremes.ts'
@@ -14,7 +17,7 @@ export type Placed = Readonly<{
   scope: Scope
   place: Place
 }>
-/** The panels below the title of a row, or before the first row. Lines are counted from the top of the section. */
+/** The panels below the title of a row, or before the first row. Their positions are relative to the section. */
 export type Section = Readonly<{
   key: string
   /** Rows count from 1. */
@@ -28,25 +31,31 @@ export type Section = Readonly<{
 /** Limit of panels, because a file could request millions. */
 const panelsMax = 500
 
-/** A row with its panels, and with the rows and tabs inside it. */
+/**
+ * A row with its panels, and with the rows and tabs inside it. `at` numbers all rows, and `index` only those that the
+ * editor counts.
+ */
 type Group = Readonly<{ at: number; index: number; row: PanelData | null; panels: PanelData[]; inner: Group[] }>
 
-function groupOf(panels: readonly PanelData[]): Group {
-  const open: Group[] = [{ at: 0, index: 0, row: null, panels: [], inner: [] }]
+/** Builds the tree of rows. Its root has the panels before the first row. */
+function rowTreeOf(panels: readonly PanelData[]): Group {
+  /** The path from the root to the row that was read last. */
+  const path: Group[] = [{ at: 0, index: 0, row: null, panels: [], inner: [] }]
   for (const panel of panels) {
-    const last = open.at(-1)!
+    const last = path.at(-1)!
     if (panel.kind !== 'row') {
       last.panels.push(panel)
       continue
     }
+
     // The editor does not count rows of the new format that have no header
     const isCounted = panel.depth === undefined || !panel.isTransparent
     const group = { at: last.at + 1, index: last.index + Number(isCounted), row: panel, panels: [], inner: [] }
-    open.splice(1 + (panel.depth ?? 0))
-    open.at(-1)!.inner.push(group)
-    open.push(group)
+    path.splice(1 + (panel.depth ?? 0))
+    path.at(-1)!.inner.push(group)
+    path.push(group)
   }
-  return open[0]!
+  return path[0]!
 }
 
 /**
@@ -59,20 +68,25 @@ export function arranged(
   isEdited = false,
 ): Readonly<{ sections: readonly Section[]; isCut: boolean }> {
   const sections: Section[] = []
-  let count = 0
+  let panelCount = 0
   let isCut = false
+
+  /** The visible copies of a panel or row, within one copy of the row around it. */
   const copiesWithin = (outer: Copy, panel: PanelData | null): readonly Copy[] =>
     copiesFor(panel?.repeat ?? '', { ...scope, ...outer.scope })
       .map((copy) => ({ key: outer.key + copy.key, scope: { ...outer.scope, ...copy.scope } }))
       .filter((copy, i) => (isEdited ? i === 0 : isShown(panel?.condition, { ...scope, ...copy.scope })))
-  const add = (group: Group, outer: Copy): void => {
+
+  const addSections = (group: Group, outer: Copy): void => {
     for (const copy of copiesWithin(outer, group.row)) {
       isCut ||= sections.length > panelsMax
       if (isCut) return
+
       const all = group.panels.flatMap((panel) => placesOf(panel, copiesWithin(copy, panel)))
-      const placed = compacted(all.slice(0, panelsMax - count))
+      const placed = compacted(all.slice(0, panelsMax - panelCount))
       isCut = placed.length < all.length
-      count += placed.length
+      panelCount += placed.length
+
       const height = Math.max(0, largest(placed.map(({ place: [, y, , h] }) => y + h)))
       if (placed.length > 0 || (group.row !== null && !isCut))
         sections.push({
@@ -83,13 +97,16 @@ export function arranged(
           panels: placed,
           height,
         })
-      for (const inner of group.inner) add(inner, copy)
+
+      for (const inner of group.inner) addSections(inner, copy)
     }
   }
-  add(groupOf(panels), { key: '', scope: {} })
+
+  addSections(rowTreeOf(panels), { key: '', scope: {} })
   return { sections, isCut }
 }
 
+/** One repetition of a panel or row: the suffix of its key, and the values for which it is repeated. */
 type Copy = Readonly<{ key: string; scope: Scope }>
 
 /** A copy for each value of the variable; a single one if nothing is repeated. */
@@ -101,10 +118,11 @@ function copiesFor(name: string, scope: Scope): readonly Copy[] {
   return values.map((value) => ({ key: `-${value}`, scope: { [name]: { ...held, chosen: [value] } satisfies Held } }))
 }
 
+/** Puts the copies of a panel below each other, or side by side over the whole width of the grid. */
 function placesOf(panel: PanelData, copies: readonly Copy[]): readonly Placed[] {
   const [x, y, width, height] = panel.place
   const perRow = Math.min(copies.length, Math.max(1, panel.maxPerRow))
-  const each = Math.floor(gridColumns / perRow)
+  const copyWidth = Math.floor(gridColumns / perRow)
   return copies.map((copy, i) => ({
     key: `${panel.id || panel.path}${copy.key}`,
     panel,
@@ -114,6 +132,6 @@ function placesOf(panel: PanelData, copies: readonly Copy[]): readonly Placed[] 
         ? panel.place
         : panel.isRepeatedDown
           ? [x, y + i * height, width, height]
-          : [(i % perRow) * each, y + Math.floor(i / perRow) * height, each, height],
+          : [(i % perRow) * copyWidth, y + Math.floor(i / perRow) * height, copyWidth, height],
   }))
 }

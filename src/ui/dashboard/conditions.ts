@@ -5,20 +5,30 @@ import { durationMs } from '../time/times.ts'
 import { compile, isQuick } from './patterns/patterns.ts'
 import { allValue, valuesOf, type Scope } from './variables/variables.ts'
 
-/** Null if that cannot be decided, or not without blocking the page. */
+/**
+ * Evaluates one rule. Null if its variable is unknown, or if its regular expression is invalid or could block the page.
+ */
 function isMet({ kind, variable, value, isNegated }: ConditionData['rules'][number], scope: Scope): boolean | null {
   if (kind === 'rangeAtMost') return Number(scope['__range_ms']) <= (durationMs(value) ?? Infinity)
-  const held = scope[variable]
-  if (typeof held !== 'object') return null
-  const values = held.chosen.length === 0 ? [''] : valuesOf(held)
+
+  // Built-in variables are plain strings. Rules apply only to those of the dashboard
+  const selection = scope[variable]
+  if (typeof selection !== 'object') return null
+  const values = selection.chosen.length === 0 ? [''] : valuesOf(selection)
+
+  // A rule may also name the choice "All", as `All` or `$__all`
   if (kind === 'equals')
-    return (values.includes(value) || (held.chosen[0] === allValue && /^(\$__)?all$/i.test(value))) !== isNegated
+    return (values.includes(value) || (selection.chosen[0] === allValue && /^(\$__)?all$/i.test(value))) !== isNegated
+
   const pattern = compile(`/${value}/`)
   if (pattern === null || !values.every(({ length }) => isQuick(pattern.source, length))) return null
   return values.some((one) => pattern.test(one)) !== isNegated
 }
 
-/** In doubt, it is shown. */
+/**
+ * A condition is met if all its rules are (`needsAll`), or else if any is. It then shows the element, or with `hides`
+ * hides it. If a rule cannot be evaluated, the element is shown.
+ */
 export function isShown(condition: ConditionData | undefined, scope: Scope): boolean {
   if (condition === undefined) return true
   const results = condition.rules.map((rule) => isMet(rule, scope))

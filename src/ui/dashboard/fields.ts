@@ -1,5 +1,9 @@
 // How a field is shown: combines the settings of the panel with overrides for the field, and formats values with unit,
 // colour and mappings.
+//
+// A frame is a table of results, and a field is one of its columns. `display` is the combined settings of a field. A
+// mapping replaces certain values by a text or a colour. A reducer, such as `mean`, makes one value from a column. "The
+// file" is the dashboard's JSON.
 import type { FieldData, MappingData, OverrideData, PanelData } from '../../../protocols/http/dashboards.ts'
 import { continuous, palettes, visible, type Theme } from './colors.ts'
 import { isNamed, nameOf, withoutPadding, type Field, type Frame } from './frames.ts'
@@ -9,7 +13,7 @@ import { reduced, type Cell } from './reduce.ts'
 import { shortNamesOf } from './short-names.ts'
 import { withUnit } from './units.ts'
 
-function isMeant({ matcher, match, value }: OverrideData, field: Field, frame: Frame): boolean {
+function overrideApplies({ matcher, match, value }: OverrideData, field: Field, frame: Frame): boolean {
   const [first = ''] = match
   switch (matcher) {
     case 'byName':
@@ -32,6 +36,8 @@ function compares(value: Cell, op: string, other: number): boolean {
   // The reducers `allIsZero` and `allIsNull` need no comparison
   if (value === 'true' || value === 'false') return value === 'true'
   if (typeof value !== 'number') return op === 'neq'
+
+  // The operator is a word or a symbol
   const found = {
     gt: value > other,
     gte: value >= other,
@@ -55,17 +61,19 @@ function compares(value: Cell, op: string, other: number): boolean {
   )
 }
 
+/** The settings of a field: those of the panel, then those from transformations, then each matching override. */
 export function displayOf(
-  { kind, field: all, overrides }: Pick<PanelData, 'kind' | 'field' | 'overrides'>,
+  { kind, field: ofPanel, overrides }: Pick<PanelData, 'kind' | 'field' | 'overrides'>,
   field: Field,
   frame: Frame,
 ): FieldData {
-  const display = { ...all, ...field.display }
+  const display = { ...ofPanel, ...field.display }
   // Otherwise a status code beside a rate would read "200 req/s"
   if (kind === 'table' && field.kind === 'string') delete display.unit
   if (field.title) delete display.displayName
+
   for (const override of overrides) {
-    if (!isMeant(override, field, frame)) continue
+    if (!overrideApplies(override, field, frame)) continue
     for (const name of override.cleared ?? []) delete display[name]
     Object.assign(display, override.field)
   }
@@ -76,7 +84,7 @@ export type Range = Readonly<{ min: number; max: number }>
 /** A value as it is shown. `color` is '' if it has no special colour. */
 export type ShownValue = Readonly<{ text: string; color: string }>
 
-const usualSteps: NonNullable<FieldData['thresholds']> = {
+const defaultThresholds: NonNullable<FieldData['thresholds']> = {
   isPercentage: false,
   steps: [
     { color: 'green', value: null },
@@ -87,7 +95,7 @@ const usualSteps: NonNullable<FieldData['thresholds']> = {
 /** The colour of the last threshold that is not above the value; that of the first one if all are. */
 export function thresholdColor(
   value: number,
-  thresholds: FieldData['thresholds'] = usualSteps,
+  thresholds: FieldData['thresholds'] = defaultThresholds,
   { min, max }: Range,
 ): string {
   const compared = thresholds.isPercentage ? (100 * (value - min)) / (max - min || 1) : value
@@ -96,6 +104,7 @@ export function thresholdColor(
   return found
 }
 
+/** The first mapping that applies to the value. */
 function mappingFor(value: Cell, mappings: readonly MappingData[]): MappingData | undefined {
   return mappings.find(({ kind, match, from, to }) => {
     if (kind === 'value')
@@ -106,6 +115,8 @@ function mappingFor(value: Cell, mappings: readonly MappingData[]): MappingData 
     if (kind === 'regex') return typeof value === 'string' && tests(match, value)
     const amount = Number.parseFloat(String(value))
     if (kind === 'range') return amount >= (from ?? -Infinity) && amount <= (to ?? Infinity)
+
+    // The remaining kind is `special`
     const isNull = value === null
     const isNaN = typeof value === 'number' && Number.isNaN(value)
     return (
@@ -138,7 +149,10 @@ export function valueText(value: Cell, display: FieldData, kind: Field['kind'] =
   return withUnit(amount, isPlainTime ? 'dateTimeAsIso' : display.unit, display.decimals)
 }
 
-/** Runs the patterns that drawing will need, so that `settlePatterns` waits for the slow ones. */
+/**
+ * Starts the regular expressions that drawing will need, and discards the results. Slow ones run in a worker, for which
+ * the caller then waits with `settlePatterns`.
+ */
 export function requestPatterns({ options }: PanelData, items: readonly Item[]): void {
   for (const item of items) {
     isSelected(options.fields, item)
@@ -179,6 +193,7 @@ export function isTransparent(value: Cell, display: FieldData, range: Range): bo
   return /^(transparent|#[\da-f]{6}00|rgba\(.*,\s*0\))$/i.test(color)
 }
 
+/** The colour by the field's colour mode, without mappings. '' if the mode needs a number and the value is none. */
 export function colorFor(value: Cell, display: FieldData, range: Range, index: number, theme: Theme): string {
   const { colorMode = 'thresholds', color = '' } = display
   if (colorMode === 'fixed' || colorMode === 'shades') return color || 'green'
@@ -252,7 +267,7 @@ export function hasOwnName({ frame, display }: Item, { queries }: PanelData): bo
   )
 }
 
-/** A figure in a legend. */
+/** A statistic in a legend, such as the mean of a series. */
 export const figureOf = ({ field: { values }, display }: Item, reducer: string): Cell =>
   reduced(
     display.isNullZero === true && !/^(first|last)/.test(reducer) ? values.map((value) => value ?? 0) : values,
@@ -264,9 +279,11 @@ export type Single = Readonly<{ name: string; shortName: string; value: Cell; it
 
 /** Grafana's default limit for a panel that shows each row. */
 const rowsMax = 25
+
 /** As many as a query returns series. */
 const singlesMax = 1_000
 
+/** @param fields the panel's choice of fields: a name or a pattern. Without it, all numbers are shown. */
 const isSelected = (fields: string | undefined, { field, frame, name }: Item): boolean =>
   fields === undefined
     ? field.kind === 'number'
@@ -287,6 +304,7 @@ function rowName(item: Item, columns: readonly Item[], row: number, ownName: str
       String,
     )
   }
+
   const others = columns.filter((one) => one !== item)
   const texts = others.flatMap((one) => (one.field.kind === 'string' && cellOf(one)) || [])
   return (texts.length === 0 || others.some(({ field }) => field.kind === 'number') ? [...texts, ownName] : texts).join(
@@ -316,6 +334,7 @@ export function singlesOf(
     }
   }
   if (count > 0) return { singles, count, total }
+
   // Without any value, the panel's mapping of null applies
   const field: Field = { name: '', kind: 'number', values: [], labels: {}, legend: '' }
   const item = { field, frame: { ref: '', fields: [field] }, display: panel.field, name: '', shortName: '', index: 0 }

@@ -1,5 +1,8 @@
 // Finds the marks of a time range: restarts, new versions and firing alerts. Each step of the queries covers all
 // samples since the previous one, so that a long range misses no short event.
+//
+// A mark is an event that graphs draw over their lines. "The record" is the server's list of incidents, each of which
+// is one occurrence of an alert.
 import type { IncidentList, ListedIncident } from '../../../protocols/http/incidents.ts'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import { levelOf, rankOf } from '../alerts/severity.ts'
@@ -32,24 +35,27 @@ export async function findMarks(
     ...inSeconds({ startMs: endMs - Math.ceil((endMs - startMs) / stepMs) * stepMs, endMs }),
     step: String(stepMs / 1000),
   }
-  const over = (query: string) => callApi<SeriesData>('api/v1/query_range', { query, ...steps, limit: '500' }, signal)
+  const queryRange = (query: string) =>
+    callApi<SeriesData>('api/v1/query_range', { query, ...steps, limit: '500' }, signal)
   const byVersion = `group by (${targetLabels.join()}, version)`
+
   // The first steps also find alerts that ended shortly before the range
-  const fired = {
+  const incidentFilter = {
     ...inSeconds({ startMs: startMs - Math.max(stepMs, lookbackMs), endMs }),
     state: ['firing', 'resolved'],
     limit: '1000',
   }
   const [starts, running, alerts, record] = await Promise.all([
-    over(`max by (${targetLabels.join()}) (${startTimes} or max_over_time(${startTimes}[${steps.step}s]))`),
-    over(`${byVersion} (${versions}) or 0 * ${byVersion} (last_over_time(${versions}[${steps.step}s]))`),
-    over(`${firingAlerts} or last_over_time(${firingAlerts}[${steps.step}s])`),
+    queryRange(`max by (${targetLabels.join()}) (${startTimes} or max_over_time(${startTimes}[${steps.step}s]))`),
+    queryRange(`${byVersion} (${versions}) or 0 * ${byVersion} (last_over_time(${versions}[${steps.step}s]))`),
+    queryRange(`${firingAlerts} or last_over_time(${firingAlerts}[${steps.step}s])`),
     // The samples fill the gaps of the record, so its warnings are left out
-    callApi<IncidentList>(incidentsApi, fired, signal).then(
+    callApi<IncidentList>(incidentsApi, incidentFilter, signal).then(
       ({ data }) => ({ incidents: data.incidents, warnings: [] }),
       (thrown: unknown) => ({ incidents: [], warnings: [messageOf(thrown)] }),
     ),
   ])
+
   const marks = [
     ...targetMarks(starts.data.result, running.data.result),
     ...alertMarks(record.incidents, alerts.data.result, stepMs),
@@ -60,7 +66,8 @@ export async function findMarks(
   }
 }
 
-const where = ({ job = '', instance = '' }: LabelSet): string => [job, instance].filter((part) => part !== '').join(' ')
+const targetText = ({ job = '', instance = '' }: LabelSet): string =>
+  [job, instance].filter((part) => part !== '').join(' ')
 
 /**
  * @param running has 1 at the steps at which a version ran, and 0 if it ran only between that step and the previous
@@ -76,18 +83,24 @@ export function targetMarks(starts: Series, running: Series): PageMarks {
       kind,
       fromMs: ms,
       toMs: ms,
-      text: where(labels) + text,
+      text: targetText(labels) + text,
       labels,
     })
+
+    // The process's start time in ms, by step. If the target has such a series, it precedes those of its versions
     const startAt = new Map(
       'version' in labels ? [] : series[0]!.values?.map(([step, text]) => [step, Number(text) * 1000]),
     )
+
+    // A restart in the same step gives the exact time of a new version
     const deployments = versionChanges(series.filter(({ metric }) => 'version' in metric)).map(
       ({ previous, step, version }) => {
         const hasRestarted = startAt.has(step) && startAt.get(step) !== startAt.get(previous)
         return mark('version', hasRestarted ? startAt.get(step)! : step * 1000, `: version ${version}`)
       },
     )
+
+    // A restart with a new version gets only the version's mark
     const restarts = new Set(startAt.values()).difference(new Set(deployments.map(({ fromMs }) => fromMs)))
     return [...Array.from(restarts, (ms) => mark('restart', ms, ' started')), ...deployments]
   })
@@ -96,22 +109,28 @@ export function targetMarks(starts: Series, running: Series): PageMarks {
 /** A version that a target began to run between two steps, whose times are in seconds. */
 type VersionChange = Readonly<{ previous: number; step: number; version: string }>
 
+/** @param series one for each version of a target. `isLast` marks a version that still ran at the end of a step. */
 function versionChanges(series: Series): VersionChange[] {
   const samples = series.flatMap(({ metric, values = [] }) =>
     values.map(([step, text]) => ({ step, version: metric['version']!, isLast: text === '1' })),
   )
+
   const changes: VersionChange[] = []
+  /** The versions that the target ran before the current step. */
   let known = new Set<string>()
   let previous = 0
   for (const [step, all] of [...Map.groupBy(samples, (one) => one.step)].sort(([a], [b]) => a - b)) {
-    const passing = all.filter(({ version, isLast }) => !isLast && !known.has(version))
-    // After another version, a known one is a rollback
-    const begun = all.filter(({ version, isLast }) => isLast && (passing.length > 0 || !known.has(version)))
-    // The first version of a target replaces none
-    for (const { version } of known.size > 0 ? [...passing, ...begun] : passing.length > 0 ? begun : [])
+    // New versions that came and went within this step
+    const shortLived = all.filter(({ version, isLast }) => !isLast && !known.has(version))
+    // Versions that run now and are new. After a short-lived version, a known one counts too: it is a rollback
+    const begun = all.filter(({ version, isLast }) => isLast && (shortLived.length > 0 || !known.has(version)))
+
+    // The first version seen of a target is no change
+    for (const { version } of known.size > 0 ? [...shortLived, ...begun] : shortLived.length > 0 ? begun : [])
       changes.push({ previous, step, version })
+
     // A target that is down keeps its last version
-    const last = [all.filter(({ isLast }) => isLast), passing].find(({ length }) => length > 0)
+    const last = [all.filter(({ isLast }) => isLast), shortLived].find(({ length }) => length > 0)
     if (last !== undefined) known = new Set(last.map(({ version }) => version))
     previous = step
   }
@@ -135,12 +154,15 @@ export function alertMarks(incidents: readonly ListedIncident[], samples: Series
     fromMs: firedMs!,
     toMs: endMs ?? Infinity,
   }))
+  // A series of ALERTS may have the added labels or not, so incidents are indexed both ways
   const indexes = [
     Map.groupBy(recorded, ({ ofRule }) => alertKey(ofRule)),
     Map.groupBy(recorded, ({ labels }) => alertKey(labels)),
   ]
+
   const sampled = samples.flatMap(({ metric: labels, values = [] }) => {
     const known = indexes.flatMap((index) => index.get(alertKey(labels)) ?? [])
+    // Joins consecutive samples that no incident covers
     const spans: Firing[] = []
     for (const [seconds] of values) {
       const ms = Math.round(seconds * 1000)
@@ -151,6 +173,7 @@ export function alertMarks(incidents: readonly ListedIncident[], samples: Series
     }
     return spans
   })
+
   return [...recorded, ...sampled]
     .sort((a, b) => rankOf(b.labels) - rankOf(a.labels))
     .map(({ labels, fromMs, toMs }) => ({

@@ -1,5 +1,8 @@
 // Converts query results to tables (frames): one for each series, or one for each query. Panels and transformations
 // work only with frames.
+//
+// A field is one column of a frame. The frame of a series has two: times and values. A series from a range query is
+// padded: it has a row for each step of the query, with null where it has no sample.
 import type { FieldData } from '../../../protocols/http/dashboards.ts'
 import type { QueryData, WireSample, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import { timesOf } from '../graphs/columns.ts'
@@ -35,10 +38,11 @@ const numberOf = (text: number | string | null): number | null =>
   text === null ? null : typeof text === 'number' ? text : Number(text.replace('Inf', 'Infinity'))
 
 /**
- * @param hasSeveral true if several queries of the panel are shown as tables, so that their value columns need
+ * @param hasSeveralTables true if several queries of the panel are shown as tables, so that their value columns need
  * different names.
  */
-export function framesOf(request: PanelRequest, answer: QueryData, hasSeveral: boolean): readonly Frame[] {
+export function framesOf(request: PanelRequest, answer: QueryData, hasSeveralTables: boolean): readonly Frame[] {
+  // A scalar result is a bare `[time, value]`, and becomes one series without labels
   const series =
     Array.isArray(answer.result[0]) || typeof answer.result[0] !== 'number'
       ? (answer.result as readonly WireSeries[])
@@ -48,16 +52,19 @@ export function framesOf(request: PanelRequest, answer: QueryData, hasSeveral: b
     request.kind === 'range'
       ? timesOf(request.startMs, request.endMs, request.stepMs).map((time) => Math.round(time * 1000))
       : []
-  if (query.format === 'table') return [tableOf(request, series, times, hasSeveral ? `Value #${query.ref}` : 'Value')]
+
+  if (query.format === 'table')
+    return [tableOf(request, series, times, hasSeveralTables ? `Value #${query.ref}` : 'Value')]
   const onlyLabel = singleLabel(series)
   if (series.some(({ histograms }) => histograms !== undefined)) return bucketsOf(series, request, times)
+
   return series.map((one) => {
     const legend = legendOf(request, one.metric, onlyLabel)
-    const [when, values] = pointsOf(one, times)
+    const [sampleTimes, values] = pointsOf(one, times)
     return {
       ref: query.ref,
       fields: [
-        { name: 'Time', kind: 'time', values: when, labels: {}, legend: '', steps: times },
+        { name: 'Time', kind: 'time', values: sampleTimes, labels: {}, legend: '', steps: times },
         { name: one.metric['__name__'] ?? 'Value', kind: 'number', values, labels: one.metric, legend },
       ],
     }
@@ -67,6 +74,7 @@ export function framesOf(request: PanelRequest, answer: QueryData, hasSeveral: b
 /** Removes the steps at which a series has no sample. Grafana's transformations and single values never see them. */
 export function withoutPadding(frame: Frame): Frame {
   const [time, series] = frame.fields
+  // In a padded frame, the times are the same array as the steps
   if (time?.steps !== time?.values || frame.fields.length !== 2 || !series!.values.includes(null)) return frame
   return {
     ...frame,
@@ -81,10 +89,12 @@ export function withoutPadding(frame: Frame): Frame {
 export function withPadding(frame: Frame): Frame {
   const time = frame.fields.find(({ kind }) => kind === 'time')
   if (time?.steps === undefined || time.steps === time.values) return frame
+
   const { steps } = time
   const rowOf = new Map(time.values.map((ms, i) => [ms, i]))
   const rows = steps.map((ms) => rowOf.get(ms) ?? -1)
   if (rows.filter((row) => row >= 0).length < time.values.length) return frame
+
   const padded = (field: Field): Field => ({
     ...field,
     values: field === time ? steps : rows.map((row) => field.values[row] ?? null),
@@ -96,27 +106,28 @@ export function withPadding(frame: Frame): Frame {
 export function nonCumulative(frames: readonly Frame[]): readonly Frame[] {
   const labelsOf = ({ fields }: Frame): LabelSet => fields[1]!.labels
   if (!frames.every((frame) => 'le' in labelsOf(frame))) return frames
+
   const boundOf = (frame: Frame): number => numberOf(labelsOf(frame)['le']!)!
   return [...Map.groupBy(frames, (frame) => seriesText(labelsOf(frame), new Set(['le']))).values()].flatMap((buckets) =>
     buckets
       .sort((a, b) => boundOf(a) - boundOf(b))
-      .map(({ ref, fields: [time, own] }, at) => {
+      .map(({ ref, fields: [time, bucket] }, at) => {
         const below = buckets[at - 1]?.fields[1]!.values ?? []
-        const values = own!.values.map((count, i) =>
+        const values = bucket!.values.map((count, i) =>
           count === null ? null : Math.max(0, Number(count) - Number(below[i] ?? 0)),
         )
-        return { ref, fields: [time!, { ...own!, values, legend: own!.labels['le']! }] }
+        return { ref, fields: [time!, { ...bucket!, values, legend: bucket!.labels['le']! }] }
       }),
   )
 }
 
 /** Converts native histograms of all series to a frame for each bucket, with the upper bound as its name. */
 function bucketsOf(series: readonly WireSeries[], { query }: PanelRequest, times: readonly number[]): readonly Frame[] {
-  const places = new Map(times.map((time, i) => [time, i]))
+  const rowByTime = new Map(times.map((time, i) => [time, i]))
   const columns = new Map<string, number[]>()
   for (const { histograms = [] } of series) {
     for (const [seconds, { buckets = [] }] of histograms) {
-      const at = places.get(Math.round(seconds * 1000))
+      const at = rowByTime.get(Math.round(seconds * 1000))
       for (const [, , upper, count] of at === undefined ? [] : buckets) {
         const column = columns.get(upper) ?? new Array<number>(times.length).fill(0)
         columns.set(upper, column)
@@ -124,6 +135,7 @@ function bucketsOf(series: readonly WireSeries[], { query }: PanelRequest, times
       }
     }
   }
+
   const time: Field = { name: 'Time', kind: 'time', values: times, labels: {}, legend: '' }
   return [...columns]
     .sort(([a], [b]) => Number(a.replace('Inf', 'Infinity')) - Number(b.replace('Inf', 'Infinity')))
@@ -133,6 +145,7 @@ function bucketsOf(series: readonly WireSeries[], { query }: PanelRequest, times
     }))
 }
 
+/** A series has a `column` with one entry for each of `times`, or else Prometheus' pairs of time and value. */
 function pointsOf(
   { value, values, column }: WireSeries,
   times: readonly number[],
@@ -151,19 +164,20 @@ function tableOf(
   valueName: string,
 ): Frame {
   const labels = [...new Set(series.flatMap(({ metric }) => Object.keys(metric).sort()))]
-  const when: Cell[] = []
+  const sampleTimes: Cell[] = []
   const values: Cell[] = []
   const columns = labels.map((): Cell[] => [])
   for (const one of series) {
     const [ownTimes, ownValues] = pointsOf(one, times)
     for (const [i, value] of ownValues.entries()) {
       if (value === null) continue
-      when.push(ownTimes[i]!)
+      sampleTimes.push(ownTimes[i]!)
       values.push(value)
       for (const [at, label] of labels.entries()) columns[at]!.push(one.metric[label] ?? '')
     }
   }
-  const order = when.map((_, i) => i).sort((a, b) => Number(when[a]) - Number(when[b]))
+
+  const order = sampleTimes.map((_, i) => i).sort((a, b) => Number(sampleTimes[a]) - Number(sampleTimes[b]))
   const field = (name: string, kind: Field['kind'], found: readonly Cell[]): Field => ({
     name,
     kind,
@@ -174,19 +188,20 @@ function tableOf(
   return {
     ref: query.ref,
     fields: [
-      field('Time', 'time', when),
+      field('Time', 'time', sampleTimes),
       ...labels.map((label, at) => field(label, 'string', columns[at]!)),
       field(valueName, 'number', values),
     ],
   }
 }
 
-/** The only label whose values differ between the series, if all have the same metric name. */
+/** The name of the only label that the series have besides `__name__`; '' if they have none or several. */
 function singleLabel(series: readonly WireSeries[]): string {
   const names = new Set(series.flatMap(({ metric }) => Object.keys(metric).filter((name) => name !== '__name__')))
   return names.size === 1 ? [...names][0]! : ''
 }
 
+/** The name of a series, by a template such as `{{job}}`. The legend `__auto` uses the value of `onlyLabel`, if any. */
 export function legendOf(
   { expr, legend }: Pick<PanelRequest, 'expr' | 'legend'>,
   metric: LabelSet,
@@ -202,12 +217,14 @@ export function legendOf(
 /** The name of a column or line. If a frame has equal names, they are numbered, as overrides expect. */
 export function nameOf(field: Field, frame: Frame): string {
   if (field.title || field.legend) return field.title || field.legend
+
   const labels = Object.entries(field.labels).sort(([a], [b]) => (a < b ? -1 : 1))
   if (labels.length > 0) {
     const hasOneLabel = frame.fields.every((one) => Object.keys(one.labels).every((name) => name === labels[0]![0]))
     const text = hasOneLabel ? labels[0]![1] : `{${labels.map(([name, value]) => `${name}="${value}"`).join(', ')}}`
     if (text !== '') return field.name === 'Value' ? text : `${field.name} ${text}`
   }
+
   const same = frame.fields.filter(({ name }) => name === field.name)
   return same.length > 1 ? `${field.name} ${same.indexOf(field) + 1}` : field.name
 }
@@ -237,17 +254,19 @@ export function joined(frames: readonly Frame[]): Readonly<{
           .filter(({ kind }) => kind === 'number')
           .map((field) => ({ field, frame, times: time.values as readonly number[] }))
   })
+
   const first = parts[0]?.times ?? []
   const fields = parts.map(({ field, frame }) => ({ field, frame }))
   const isSame = (times: readonly number[]): boolean =>
     times === first || (times.length === first.length && times.every((time, i) => time === first[i]))
   if (parts.every(({ times }) => isSame(times)))
     return { times: first, columns: parts.map(({ field }) => field.values), fields }
+
   const times = [...new Set(parts.flatMap((part) => part.times))].sort((a, b) => a - b)
-  const places = new Map(times.map((time, i) => [time, i]))
+  const rowByTime = new Map(times.map((time, i) => [time, i]))
   const columns = parts.map(({ field, times: own }) => {
     const column = new Array<Cell | undefined>(times.length).fill(undefined)
-    for (const [i, value] of field.values.entries()) column[places.get(own[i]!)!] = value
+    for (const [i, value] of field.values.entries()) column[rowByTime.get(own[i]!)!] = value
     return column
   })
   return { times, columns, fields }

@@ -22,11 +22,15 @@ export type ToolsOf = (placed: Placed, section: Section) => ComponentChildren
 
 type PanelsProps = Readonly<{
   dashboard: DashboardData
+  /** The values of the variables. */
   scope: Scope
+  /** Whether the annotation is switched on. */
   isMarked: (annotation: AnnotationData) => boolean
   /** Whether graphs show alerts, restarts and new versions. */
   hasMarks: boolean
+  /** The time range in ms. */
   shown: Shown
+  /** The time range as the user chose it, for links: `from=…&to=…`. */
   time: string
   /** The maximized panel, in Grafana's format; '' for none. */
   viewed: string
@@ -35,6 +39,7 @@ type PanelsProps = Readonly<{
   isOffline: boolean
   /** Null unless the dashboard is being edited. */
   toolsOf: ToolsOf | null
+  /** Returns a URL that shows a panel alone. */
   link: (panel: string) => string
   setRange: (range: TimeRange) => void
   /** Maximizes a panel; with '' shows all panels again. */
@@ -57,11 +62,13 @@ export function Panels(props: PanelsProps) {
     setRange,
     view,
   } = props
-  const place = useRef<HTMLDivElement>(null)
+
+  const container = useRef<HTMLDivElement>(null)
   const [widthPx, setWidth] = useState(0)
   useEffect(() => {
-    const box = place.current
+    const box = container.current
     if (box === null) return
+    // Small changes are ignored, because the width determines the steps of the panels' queries
     const watch = new ResizeObserver(() =>
       setWidth((before) => (Math.abs(before - box.clientWidth) > 40 || before === 0 ? box.clientWidth : before)),
     )
@@ -69,18 +76,21 @@ export function Panels(props: PanelsProps) {
     watch.observe(box)
     return () => watch.disconnect()
   }, [])
+
   // The editor shows repeated panels once, because only the first has a place in the file
   const isEdited = toolsOf !== null
   const { sections, isCut } = useMemo(() => arranged(dashboard.panels, scope, isEdited), [dashboard, scope, isEdited])
   const { marks, gaps } = usePageMarks(shown, hasMarks)
   const scrapeMs = durationMs(dashboard.scrapeInterval) ?? 15_000
   const annotations = useAnnotations(dashboard.annotations, isMarked, shown, scope, scrapeMs)
-  const number = viewed.replace(/^panel-/, '')
+
+  const viewedId = viewed.replace(/^panel-/, '')
   const all = sections.flatMap((section) => section.panels)
-  const alone =
+  const maximized =
     viewed === ''
       ? undefined
-      : (all.find(({ key }) => key === viewed) ?? all.find(({ panel }) => String(panel.id) === number))
+      : (all.find(({ key }) => key === viewed) ?? all.find(({ panel }) => String(panel.id) === viewedId))
+
   const shared = {
     shown,
     scope,
@@ -95,15 +105,15 @@ export function Panels(props: PanelsProps) {
     view: isSolo || toolsOf !== null ? null : view,
   }
   return (
-    <div ref={place} data-rows>
+    <div ref={container} data-rows>
       {gaps.length > 0 && <Notice>Warning: graphs may lack alerts and restarts: {gaps[0]}</Notice>}
       {annotations.map(
         ({ annotation: { name }, problem }) =>
           problem !== '' && <Problem key={name} text={`Annotation ${name}: ${problem}`} />,
       )}
       {widthPx > 0 &&
-        (alone !== undefined ? (
-          <Panel key={`alone ${alone.key}`} placed={alone} {...shared} isAlone />
+        (maximized !== undefined ? (
+          <Panel key={`alone ${maximized.key}`} placed={maximized} {...shared} isAlone />
         ) : isSolo ? (
           <Problem text={`This dashboard has no panel "${viewed}". The parameter panelId chooses one.`} />
         ) : (
@@ -145,11 +155,12 @@ function Row({
   const [isOpen, setOpen] = useState(row?.isCollapsed !== true)
   const hasTitle = row !== null && !row.isTransparent
   const title = hasTitle ? readable(row.title, { ...scope, ...own }) || 'Row' : ''
+
   // A panel that the editor puts into a collapsed row must stay visible
-  const count = useRef(panels.length)
+  const previousCount = useRef(panels.length)
   useEffect(() => {
-    if (isEdited && panels.length > count.current) setOpen(true)
-    count.current = panels.length
+    if (isEdited && panels.length > previousCount.current) setOpen(true)
+    previousCount.current = panels.length
   }, [panels.length])
   return (
     <div class={styles.row} data-row={index} data-title={title}>

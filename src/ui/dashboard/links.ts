@@ -4,6 +4,7 @@ import type { LinkData } from '../../../protocols/http/dashboards.ts'
 import { webLink } from '../text.ts'
 import { inAddress, type Held, type Scope } from './variables/variables.ts'
 
+/** A link with its variables replaced. `isElsewhere`: it leads out of this application. */
 export type Followed = Readonly<{ title: string; href: string; isElsewhere: boolean }>
 
 /** The value that a data link refers to, with its series, and with its row if it is in a table. */
@@ -44,6 +45,7 @@ export function ofRow(
     .replace(references.value, () => text(value))
 }
 
+/** The chosen values as URL parameters: `var-job=a&var-job=b`. */
 const variablesOf = (scope: Scope): string =>
   Object.values(scope)
     .filter((held): held is Held => typeof held !== 'string')
@@ -66,6 +68,7 @@ export function followed(link: LinkData, scope: Scope, time: string, row?: Row):
   if (added !== '') url += `${url.includes('?') ? '&' : '?'}${added}`
 
   const title = (row === undefined ? link.title : ofRow(link.title, row, String)) || 'Open'
+  // Grafana's address of a dashboard is `d/<uid>/<slug>?<query>`
   const dashboard = /^(?:\.?\/)?(?:grafana\/)?d\/([^/?#]+)[^?]*(?:\?(.*))?$/.exec(url)
   if (dashboard !== null) {
     const [, uid, query] = dashboard

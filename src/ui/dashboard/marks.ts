@@ -1,5 +1,5 @@
 // Draws events in graphs: restarts and new versions as dashed lines with icons, firing alerts as a strip at the top,
-// and annotations of the file.
+// and the annotations that the dashboard's file defines (kind `file`) as lines or shaded ranges.
 import { ArrowUp, RotateCw, type IconNode } from 'lucide'
 import type uPlot from 'uplot'
 import { visible } from './colors.ts'
@@ -25,6 +25,8 @@ export function drawMarks(plot: uPlot, marks: readonly Mark[], colors: PageColor
     const left = Math.max(bbox.left, plot.valToPos(fromMs / 1000, 'x', true))
     const right = Math.min(bbox.left + bbox.width, plot.valToPos(toMs / 1000, 'x', true))
     if (right < left) continue
+
+    // A range is faint, because it lies behind the graph's lines
     ctx.globalAlpha = kind === 'firing' ? 1 : toMs > fromMs ? 0.12 : 0.8
     ctx.fillStyle = {
       restart: colors.quiet,
@@ -34,6 +36,7 @@ export function drawMarks(plot: uPlot, marks: readonly Mark[], colors: PageColor
       ],
       file: visible(color, colors.theme, 3) || colors.main,
     }[kind]
+
     const width = Math.max((kind === 'firing' ? stripPx : 1) * devicePixelRatio, right - left)
     // The strip lies in the padding above the graph, where it covers no line
     if (kind === 'firing')
@@ -44,12 +47,13 @@ export function drawMarks(plot: uPlot, marks: readonly Mark[], colors: PageColor
   ctx.restore()
 }
 
-/** @param icon consists of paths only. */
+/** Draws a dashed vertical line below an icon. @param icon consists of paths only, on a grid of 24 by 24. */
 function drawEvent({ ctx, bbox }: uPlot, x: number, icon: IconNode): void {
   const size = iconPx * devicePixelRatio
   const dash = 3 * devicePixelRatio
   for (let y = size; y < bbox.height - dash; y += 2 * dash)
     ctx.fillRect(Math.round(x), bbox.top + y, devicePixelRatio, dash)
+
   ctx.save()
   ctx.translate(x - size / 2, bbox.top - size / 6)
   ctx.scale(size / 24, size / 24)

@@ -1,5 +1,5 @@
-// Loads the restarts, new versions and firing alerts once for all panels of a page. Each panel shows those that concern
-// it.
+// Loads marks once for all panels of a page. Marks are the events that graphs draw: restarts, new versions and firing
+// alerts. Each panel shows the marks of the targets that its queries select.
 import { useEffect, useState } from 'preact/hooks'
 import type { PanelKind } from '../../../protocols/http/dashboards.ts'
 import { useLoad } from '../server/load.ts'
@@ -9,21 +9,22 @@ import type { PanelRequest, Shown } from './queries.ts'
 
 const marksMax = 20
 
-/** Begins after the panels have loaded. */
+/** Waits a second, so that the queries of the panels go first. */
 export function usePageMarks(shown: Shown, isOn: boolean): FoundMarks {
   const [isDue, setDue] = useState(false)
   useEffect(() => void setTimeout(() => setDue(true), 1_000), [])
 
+  // About 250 steps, in whole seconds
   const stepMs = Math.max(15_000, Math.ceil((shown.endMs - shown.startMs) / 250 / 1000) * 1000)
   const { startMs, endMs } = shown
-  // The marks of a long range are not loaded with every refresh
+  // Marks are loaded again when this text changes, which for a long range is not at every refresh
   const tick = `${stepMs} ${Math.floor(startMs / stepMs)} ${Math.floor(endMs / Math.max(15_000, stepMs / 20))}`
   const load = async (signal: AbortSignal) =>
     (await import('./find-marks.ts')).findMarks(startMs, endMs, stepMs, signal)
   return useLoad(isOn && isDue ? 'marks' : null, load, { tick }).answer ?? { marks: [], gaps: [] }
 }
 
-const placeLabels = ['job', 'instance', 'namespace', 'cluster'] as const
+const targetLabels = ['job', 'instance', 'namespace', 'cluster'] as const
 
 export type PanelMarks = Readonly<{
   marks: readonly Mark[]
@@ -36,17 +37,17 @@ export function marksFor(marks: PageMarks, requests: readonly PanelRequest[], ki
   if (kind !== 'graph' || marks.length === 0) return none
 
   const key = requests.map(({ expr }) => expr).join('\0')
-  const before = known.get(key)
+  const before = cache.get(key)
   if (before?.of === marks) return before.own
 
   const own = matchingMarks(marks, key)
-  if (known.size > 1000) known.clear()
-  known.set(key, { of: marks, own })
+  if (cache.size > 1000) cache.clear()
+  cache.set(key, { of: marks, own })
   return own
 }
 
 function matchingMarks(marks: PageMarks, expressions: string): PanelMarks {
-  const wanted = placeLabels
+  const wanted = targetLabels
     .map((label) => ({ label, values: selectedValues(label, expressions) }))
     .filter(({ values }) => values.size > 0)
   if (wanted.length === 0) return none
@@ -68,4 +69,4 @@ function selectedValues(label: string, expressions: string): ReadonlySet<string>
 
 const none: PanelMarks = { marks: [], count: 0 }
 /** Returns the same list for the same marks, because a graph is redrawn when it gets another list. */
-const known = new Map<string, Readonly<{ of: PageMarks; own: PanelMarks }>>()
+const cache = new Map<string, Readonly<{ of: PageMarks; own: PanelMarks }>>()

@@ -5,7 +5,10 @@ import { stepsOf, stepVariables } from './steps.ts'
 import { durationMs, timeOf, zoneOffsetMs } from '../time/times.ts'
 import { inExpression, inSettings, readable, type Scope } from './variables/variables.ts'
 
-/** `isRelative`: the range moves with the time. `nowMs`: when it was resolved, if that is not its end. */
+/**
+ * The time range that is shown. `isRelative`: the range moves with the time. `nowMs`: when it was resolved, if that is
+ * not its end.
+ */
 export type Shown = Readonly<{ startMs: number; endMs: number; isRelative: boolean; nowMs?: number }>
 export type PanelRequest = Readonly<{
   query: QueryData
@@ -30,18 +33,26 @@ export function timeOfPanel(
   const own = inSettings(timeFrom, scope).trim()
   const shift = inSettings(timeShift, scope).trim()
   const { nowMs = page.endMs, isRelative } = page
+
   const ownStartMs = own === '' || !isRelative ? nowMs : before(nowMs, own, false)
   const [startMs, endMs] = ownStartMs < nowMs ? [ownStartMs, nowMs] : [page.startMs, page.endMs]
   return { startMs: before(startMs, shift, false), endMs: before(endMs, shift, true), isRelative }
 }
 
-/** @param distance such as `1d/d`, `1h30m` or `now/w`. */
+/**
+ * The time that lies `distance` before `ms`, such as `1d/d`, `1h30m` or `now/w`. With `isEnd`, `/d` rounds to the end
+ * of the day.
+ */
 function before(ms: number, distance: string, isEnd: boolean): number {
   return (
     timeOf(distance.startsWith('now') ? distance : `now-${distance}`, ms, isEnd) ?? ms - (durationMs(distance) ?? 0)
   )
 }
 
+/**
+ * A request for each visible query, or two if it is both a range and an instant query. The step follows from the
+ * panel's width and the scrape interval.
+ */
 export function requestsOf(
   panel: PanelData,
   page: Shown,
@@ -63,12 +74,14 @@ export function requestsOf(
         scrapeMs,
       })
       const { stepMs } = steps
-      const all = { ...scope, __from: String(startMs), __to: String(endMs), ...stepVariables(steps, rangeMs) }
+
+      const variables = { ...scope, __from: String(startMs), __to: String(endMs), ...stepVariables(steps, rangeMs) }
       const request = {
         query,
-        expr: filtered(inExpression(query.expr, all), scope, panel.sectionVariables),
-        legend: readable(query.legend, all),
+        expr: filtered(inExpression(query.expr, variables), scope, panel.sectionVariables),
+        legend: readable(query.legend, variables),
       }
+
       // Steps of a day begin at midnight in the page's time zone
       const offsetMs = zoneOffsetMs(endMs)
       const aligned = (ms: number): number => Math.floor((ms + offsetMs) / stepMs) * stepMs - offsetMs
@@ -83,7 +96,9 @@ export function requestsOf(
 
 /** The title, in which the interval of the panel may be used. */
 export function titleOf(panel: PanelData, page: Shown, widthPx: number, scrapeMs: number, scope: Scope): string {
+  // Only built-in variables such as `$__interval` need the steps
   if (!panel.title.includes('__')) return readable(panel.title, scope)
+
   const rangeMs = page.endMs - page.startMs
   const panelInterval = inExpression(panel.interval, scope)
   const steps = stepsOf({

@@ -80,9 +80,11 @@ const reducers: Readonly<Record<ReducerId, Reduce>> = {
 }
 
 /**
- * An unknown reducer gives no value, and its panel names it. A percentile is the nearest value, without interpolation.
+ * An unknown reducer gives no value, and the panel reports it as unsupported. A percentile is the nearest value,
+ * without interpolation.
  */
 export function reduced(values: readonly Cell[], reducer: string): Cell {
+  // A number stands for that percentile
   const id = reducerNamed(reducer)
   if (typeof id !== 'number') return id === null ? null : reducers[id](values)
   const sorted = ascending(numbersOf(values))

@@ -10,13 +10,15 @@ type Request = {
   key: string
   path: string
   parameters: Parameters
+  /** The number of callers that share the request and have not cancelled. */
   users: number
   own: AbortController
   answer: Promise<QueryResponse<unknown>>
+  /** Sends the request. Called when it is its turn. */
   start: () => void
 }
 
-const atOnce = 6
+const runningMax = 6
 /**
  * Answers are kept this long, for panels that send the same query a little later, for example when their row is opened.
  */
@@ -35,7 +37,7 @@ const seconds = (ms: number): string => String(ms / 1000)
 export function responseOf(request: PanelRequest, signal: AbortSignal): Promise<QueryResponse> {
   const { kind, expr, startMs, endMs, stepMs } = request
   return kind === 'range'
-    ? shared(
+    ? sharedRequest(
         'api/v1/query_range',
         {
           query: expr,
@@ -47,28 +49,30 @@ export function responseOf(request: PanelRequest, signal: AbortSignal): Promise<
         },
         signal,
       )
-    : shared('api/v1/query', { query: expr, time: seconds(endMs), limit: rowsMax }, signal)
+    : sharedRequest('api/v1/query', { query: expr, time: seconds(endMs), limit: rowsMax }, signal)
 }
 
 /**
- * The range of a request ends at a whole step, before the newest exemplars. There is no data if the expression selects
- * no series.
+ * Reads one step further, because a request's range is rounded down to a step and would miss the newest exemplars.
+ * `data` is undefined if the expression selects no series.
  */
 export const exemplarsOf = ({ expr, startMs, endMs, stepMs }: PanelRequest, signal: AbortSignal) =>
-  shared<ExemplarsData | undefined>(
+  sharedRequest<ExemplarsData | undefined>(
     'api/v1/query_exemplars',
     { query: expr, start: seconds(startMs), end: seconds(endMs + stepMs) },
     signal,
   )
 
-function shared<T>(path: string, parameters: Parameters, signal: AbortSignal): Promise<QueryResponse<T>> {
+/** Joins an equal request, or creates one. `signal` cancels the request only if no other caller needs it. */
+function sharedRequest<T>(path: string, parameters: Parameters, signal: AbortSignal): Promise<QueryResponse<T>> {
   const key = `${path} ${JSON.stringify(parameters)}`
-  const request = requests.get(key) ?? begin(key, path, parameters)
+  const request = requests.get(key) ?? enqueue(key, path, parameters)
   request.users++
+
   return new Promise((resolve, reject) => {
     const leave = (): void => {
       request.users--
-      if (request.users === 0) end(request)
+      if (request.users === 0) cancel(request)
       reject(new DOMException('aborted', 'AbortError'))
     }
     if (signal.aborted) return leave()
@@ -78,18 +82,19 @@ function shared<T>(path: string, parameters: Parameters, signal: AbortSignal): P
   })
 }
 
-function end(request: Request): void {
+function cancel(request: Request): void {
   request.own.abort()
   requests.delete(request.key)
   const at = waiting.indexOf(request)
   if (at >= 0) waiting.splice(at, 1)
 }
 
-function begin(key: string, path: string, parameters: Parameters): Request {
+function enqueue(key: string, path: string, parameters: Parameters): Request {
   const own = new AbortController()
   const { promise, resolve, reject } = Promise.withResolvers<QueryResponse<unknown>>()
-  // Each waiting panel gets the error
+  // Prevents an unhandled rejection. Each waiting panel still gets the error
   promise.catch(() => {})
+
   const start = (): void => {
     running++
     callApi<unknown>(path, parameters, own.signal)
@@ -100,9 +105,10 @@ function begin(key: string, path: string, parameters: Parameters): Request {
         window.setTimeout(() => requests.get(key)?.answer === promise && requests.delete(key), keptMs)
       })
   }
+
   const request: Request = { key, path, parameters, users: 0, own, answer: promise, start }
   requests.set(key, request)
-  if (running < atOnce) start()
+  if (running < runningMax) start()
   else waiting.push(request)
   return request
 }

@@ -1,4 +1,6 @@
 // The settings of a whole dashboard: title, tags, folder, time range, variables, and its earlier versions.
+//
+// `draft` is the unsaved dashboard: `apply` sends an edit to the server at once, and `type` when the user pauses.
 import { Download, Trash2 } from 'lucide'
 import { useState } from 'preact/hooks'
 import type { VersionData } from '../../../../protocols/http/dashboard-edits.ts'
@@ -29,11 +31,12 @@ export function DashboardSheet({
 }: SheetProps & Readonly<{ uid: string }>) {
   const [isDeleting, setDeleting] = useState(false)
   const [problem, setProblem] = useState('')
-  const act = (): void =>
+  const deleteDashboard = (): void =>
     void remove(uid, draft.base).then(
       () => (draft.discard(), goTo('dashboards')),
       (thrown: unknown) => setProblem(messageOf(thrown)),
     )
+
   const tabs = {
     Dashboard: (
       <>
@@ -48,7 +51,7 @@ export function DashboardSheet({
           </Button>
         </Actions>
         {isDeleting && (
-          <Sure action="Delete" act={act} close={() => setDeleting(false)}>
+          <Sure action="Delete" act={deleteDashboard} close={() => setDeleting(false)}>
             Delete the dashboard {dashboard.title} for everybody?
           </Sure>
         )}
@@ -109,6 +112,7 @@ function DashboardSettings({
 function Folder({ draft, folder, uid }: Readonly<{ draft: Draft; folder: string; uid: string }>) {
   const all = useApi<DashboardList>('api/promhive/dashboards').answer?.data.dashboards ?? []
   const tenant = all.find((one) => one.uid === uid)?.tenant
+  // In the list, a tenant's folders begin with the tenant's name
   const folders = all
     .filter((one) => one.tenant === tenant)
     .map((one) => one.folder.slice(tenant === undefined ? 0 : tenant.length + 1))
@@ -140,13 +144,14 @@ const usualRanges = ['5m', '15m', '1h', '3h', '6h', '12h', '24h', '7d', '30d', '
 function DefaultRange({ draft, dashboard: { from, to } }: Readonly<{ draft: Draft; dashboard: DashboardData }>) {
   const { parameters } = useAddress()
   // Addresses have absolute times in ms, and files as dates
-  const shown = (name: string): string | undefined =>
+  const timeInAddress = (name: string): string | undefined =>
     parameters.get(name)?.replace(/^\d{10,14}$/, (ms) => new Date(Number(ms)).toISOString())
+
   const offered = [
     ...usualRanges,
     ...Object.values(calendarRanges),
     { from, to },
-    { from: shown('from') ?? from, to: shown('to') ?? to },
+    { from: timeInAddress('from') ?? from, to: timeInAddress('to') ?? to },
   ]
   const ranges = new Map(offered.map((range) => [`${range.from} ${range.to}`, range]))
   return (

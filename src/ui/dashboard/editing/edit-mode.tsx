@@ -1,4 +1,7 @@
 // Shows the draft of a dashboard, with buttons on its panels, a sheet for settings beside it, and a bar for saving.
+//
+// The draft is the unsaved dashboard. The server applies its edits, and `draft.settled()` waits for the pending ones. A
+// sheet is a side pane. `useLater` loads its code when it is needed, and returns null until then.
 import { Plus, Rows3, Settings, Undo2 } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useState } from 'preact/hooks'
@@ -26,14 +29,15 @@ type Subject = 'panel' | 'dashboard' | number | null
 
 type Props = Readonly<{ uid: string; parameters: URLSearchParams; close: () => void }>
 
+/** Loads the draft, renders again when it changes, and warns before the tab is closed with unsaved edits. */
 function useDraft(uid: string): Draft {
   const [, setChanges] = useState(0)
   const draft = useMemo(() => new Draft(uid, () => setChanges((count) => count + 1)), [uid])
   useEffect(() => {
     draft.load()
-    const own = new AbortController()
-    addEventListener('beforeunload', (event) => draft.isChanged && event.preventDefault(), own)
-    return () => own.abort()
+    const listening = new AbortController()
+    addEventListener('beforeunload', (event) => draft.isChanged && event.preventDefault(), listening)
+    return () => listening.abort()
   }, [draft])
   return draft
 }
@@ -41,11 +45,13 @@ function useDraft(uid: string): Draft {
 export function Editor({ uid, parameters, close }: Props) {
   const draft = useDraft(uid)
   const [sheet, setSheet] = useState<Subject>(null)
+  /** The data of the selected panel, from which its sheet lists series and columns. */
   const [result, report] = useState<PanelResult | null>(null)
   const { data } = draft
   // Selecting a panel must not draw the dashboard again
   const dashboard = useMemo(() => data?.dashboard, [data?.version])
   const sections = useMemo(() => arranged(dashboard?.panels ?? [], {}, true).sections, [dashboard])
+
   const PanelSheet = useLater(data !== null, async () => (await import('./panel-sheet.tsx')).PanelSheet)
   const DashboardSheet = useLater(
     sheet === 'dashboard',
@@ -53,18 +59,21 @@ export function Editor({ uid, parameters, close }: Props) {
   )
   const RowSheet = useLater(typeof sheet === 'number', async () => (await import('./row-sheet.tsx')).RowSheet)
   if (data === null || dashboard === undefined) return <Problem text={draft.problem} waits />
+
   const rows = titledRows(sections)
   const addPanel = (section?: Section): void => {
     const into = section && { row: section.index, place: freePlace(section.panels.map(({ place }) => place)) }
     draft.apply({ kind: 'add', title: newPanelTitle, type: 'timeseries', unit: '', exprs: [''], into })
     void draft.settled().then((isAdded) => isAdded && setSheet('panel'))
   }
+
   const addRow = (): void => {
     draft.apply({ kind: 'addRow', title: `Row ${rows.length + 1}` })
     void draft
       .settled()
       .then((isAdded) => isAdded && setSheet(draft.data!.dashboard.panels.filter(({ kind }) => kind === 'row').length))
   }
+
   const rowToolsOf = (row: number): ComponentChildren => {
     const section = rows.find(({ index }) => index === row)
     return (
@@ -78,6 +87,7 @@ export function Editor({ uid, parameters, close }: Props) {
       )
     )
   }
+
   const toolsOf: ToolsOf = (placed, section) => {
     const { path } = placed.panel
     const edit = (): void => {
@@ -97,6 +107,7 @@ export function Editor({ uid, parameters, close }: Props) {
       />
     )
   }
+
   const bar = (
     <SaveBar uid={uid} draft={draft} close={close}>
       <Button icon={Plus} label="Add a panel" onClick={() => addPanel()}>
@@ -116,6 +127,7 @@ export function Editor({ uid, parameters, close }: Props) {
       <Button kind="plain" icon={Undo2} label="Undo" disabled={!draft.canUndo} onClick={() => draft.undo()} />
     </SaveBar>
   )
+
   const selectedPath = sheet === 'panel' ? (data.panel?.path ?? '') : ''
   const common = { draft, data, close: () => setSheet(null) }
   return (
@@ -143,7 +155,8 @@ function SaveBar({
   const [failure, setFailure] = useState<unknown>(null)
   const [isSaving, setSaving] = useState(false)
   const [isCancelling, setCancelling] = useState(false)
-  /** Ends the draft if `store` succeeds. */
+
+  /** Saves with `store`. On success, ends the draft and calls the function that `store` has returned. */
   const finish = async (store: (data: DraftData) => Promise<() => void>): Promise<void> => {
     setSaving(true)
     try {
@@ -152,21 +165,24 @@ function SaveBar({
       invalid?.focus()
       if (invalid !== null)
         throw new Error('cannot save the dashboard: correct the JSON, or close the settings to discard it')
+
       if (!(await draft.settled())) return
-      const next = await store(draft.data!)
+      const leaveEditor = await store(draft.data!)
       draft.discard()
-      next()
+      leaveEditor()
     } catch (thrown) {
       setFailure(thrown)
     } finally {
       setSaving(false)
     }
   }
+
   const saveMine = (): void => void finish(async ({ text }) => (await save(uid, text, draft.base), close))
+  /** Resolves a conflict by overwriting what somebody else has saved meanwhile. */
   const replaceTheirs = (): void =>
-    void finish(async ({ text }) => (await save(uid, text, await newest(), true), close))
-  /** Null if the dashboard was deleted. */
-  const newest = (): Promise<string | null> =>
+    void finish(async ({ text }) => (await save(uid, text, await savedVersion(), true), close))
+  /** The version that is now on the server. Null if the dashboard was deleted. */
+  const savedVersion = (): Promise<string | null> =>
     sourceOf(uid).then(
       async (text) => (await drafted(text)).version,
       (thrown: unknown) => (failureKind(thrown) === 'not_found' ? null : Promise.reject(thrown as Error)),
@@ -176,6 +192,7 @@ function SaveBar({
       const copy = await saveAsNew(splitTenantUid(uid).tenant, text, `${dashboard.title} (copy)`)
       return () => goTo(dashboardLink(copy))
     })
+
   const cancel = (): void => (draft.discard(), close())
   return (
     <>

@@ -1,4 +1,5 @@
-// The inputs of the editor's sheets.
+// The inputs for settings in the dashboard editor. The server applies each edit to the draft (the unsaved dashboard),
+// so `value` lags behind the user's input. Meanwhile, the inputs show what the user has entered.
 import type { IconNode } from 'lucide'
 import type { ComponentChildren, ComponentProps } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
@@ -82,15 +83,18 @@ type NumberProps = FieldProps<number | null> &
 
 /** Passes on only valid numbers, and says why it has not. */
 export function NumberInput({ value, set, countMax, ...others }: NumberProps) {
+  /** The text that was not a valid number; '' if there is none. */
   const [refused, setRefused] = useState('')
   const read = (text: string): void => {
     const number = text.trim() === '' ? null : numberOf(text)
     const isValid =
       number === null ||
       (countMax === undefined ? Number.isFinite(number) : /^\s*\d+\s*$/.test(text) && number <= countMax)
+    // A lone minus sign is the beginning of a number, and no mistake yet
     setRefused(isValid || text.trim() === '-' ? '' : text)
     if (isValid && (number !== null || others.placeholder !== undefined)) set(number)
   }
+
   const wanted = countMax === undefined ? 'a plain number, such as 1000 or 0.5' : `a whole number up to ${countMax}`
   return (
     <>

@@ -1,4 +1,7 @@
 // The settings of one panel. The dashboard beside them shows each change.
+//
+// `draft` is the unsaved dashboard: `apply` sends an edit to the server at once, and `type` when the user pauses.
+// `source` describes the selected panel as the dashboard's file has it, and `panel` as it is drawn.
 import { Copy, Trash2 } from 'lucide'
 import { useEffect } from 'preact/hooks'
 import { Button } from '../../design/button.tsx'
@@ -48,6 +51,7 @@ export function PanelSheet({ draft, data: { panel: source }, sections, result, c
   const isGone = source === null || placed === undefined
   useEffect(() => void (isGone && close()), [isGone])
   if (isGone) return null
+
   const { path, json } = source
   const { isBusy } = draft
   const props: SettingsProps = {
@@ -59,6 +63,7 @@ export function PanelSheet({ draft, data: { panel: source }, sections, result, c
     apply: (change) => draft.apply({ kind: 'panel', path, ...change }),
     type: (change) => draft.type({ kind: 'panel', path, ...change }),
   }
+
   const tabs = {
     Panel: (
       <>

@@ -1,4 +1,6 @@
-// The settings of a row.
+// The dashboard editor's side pane with the settings of a row.
+//
+// `draft` is the unsaved dashboard: `apply` sends an edit to the server at once, and `type` when the user pauses.
 import { ArrowDown, ArrowUp, Trash2 } from 'lucide'
 import { useEffect } from 'preact/hooks'
 import { Button } from '../../design/button.tsx'
@@ -9,31 +11,41 @@ import { titledRows } from './titles.ts'
 import { Actions, Sheet, type SheetProps } from './sheet.tsx'
 
 type Props = SheetProps &
-  Readonly<{ row: number; /** Those with a title. */ rows: readonly Section[]; select: (row: number) => void }>
+  Readonly<{
+    /** The `index` of the edited row's section. */
+    row: number
+    /** The sections that have a title. */
+    rows: readonly Section[]
+    select: (row: number) => void
+  }>
 
 export function RowSheet({ draft, row, rows, select, close }: Props) {
-  const at = rows.findIndex(({ index }) => index === row)
-  useEffect(() => void (at < 0 && close()), [at])
-  if (at < 0) return null
+  const position = rows.findIndex(({ index }) => index === row)
+  useEffect(() => void (position < 0 && close()), [position])
+  if (position < 0) return null
+
   const { isBusy } = draft
-  const { row: data, panels } = rows[at]!
+  const { row: data, panels } = rows[position]!
+
   const move = (step: number): void => {
-    const to = rows[at + step]?.index
+    const to = rows[position + step]?.index
     if (to === undefined) return
     draft.apply({ kind: 'moveRow', row, to })
-    // Sections without a title may have come or gone
+    // Keeps the moved row selected. Its index is looked up again, because a move may add or remove untitled sections
     void draft
       .settled()
       .then(
         (isMoved) =>
           isMoved &&
-          select(titledRows(arranged(draft.data!.dashboard.panels, {}, true).sections)[at + step]?.index ?? to),
+          select(titledRows(arranged(draft.data!.dashboard.panels, {}, true).sections)[position + step]?.index ?? to),
       )
   }
+
   const remove = (keepsPanels: boolean): void => {
     draft.apply({ kind: 'removeRow', row, keepsPanels })
     void draft.settled().then((isRemoved) => isRemoved && close())
   }
+
   const settings = (
     <>
       <TextField
@@ -44,10 +56,10 @@ export function RowSheet({ draft, row, rows, select, close }: Props) {
       />
       <Setting label="Position" isGroup>
         {/* A disabled button would lose the focus */}
-        <Button icon={ArrowUp} aria-disabled={at === 0} onClick={() => move(-1)}>
+        <Button icon={ArrowUp} aria-disabled={position === 0} onClick={() => move(-1)}>
           Move up
         </Button>
-        <Button icon={ArrowDown} aria-disabled={at === rows.length - 1} onClick={() => move(1)}>
+        <Button icon={ArrowDown} aria-disabled={position === rows.length - 1} onClick={() => move(1)}>
           Move down
         </Button>
       </Setting>

@@ -24,6 +24,7 @@ export const valueAxis = (colors: PageColors): uPlot.Axis => ({
   grid: { stroke: colors.rule, width: 1 },
   // A low graph needs two numbers to have a scale
   space: (_self, _axis, _min, _max, heightPx) => Math.max(12, Math.min(30, heightPx / 3)),
+  // Wide enough for the longest label, at about 6.4 px for a character
   size: (_self, texts) => 10 + 6.4 * Math.max(3, largest((texts ?? []).map((text) => text.length))),
 })
 
@@ -59,6 +60,7 @@ export function pointerOf({ over, cursor: { left = 0, top = 0 } }: uPlot): Point
   return { x: x + left, y: y + top }
 }
 
+/** An axis for each scale. Unless its side is configured, the first is on the left and the others are on the right. */
 export function axesOfLines({ scales }: Lines, colors: PageColors): uPlot.Axis[] {
   const firstLeft = [...scales.values()].findIndex(({ axis }) => axis !== 'right' && axis !== 'hidden')
   return [...scales].map(([name, display], i): uPlot.Axis => {
@@ -66,6 +68,7 @@ export function axesOfLines({ scales }: Lines, colors: PageColors): uPlot.Axis[]
     return {
       ...valueAxis(colors),
       scale: name,
+      // uPlot numbers the sides clockwise from the top
       side: isRight ? 1 : 3,
       show: display.axis !== 'hidden',
       ...(i > 0 && { grid: { show: false } }),

@@ -1,4 +1,7 @@
 // A bar chart. Its bars are vertical, unless the file wants them horizontal or their names would not fit below them.
+//
+// Each name on the axis has a group of bars, one for each series. Scales, stacking and legend are shared with graphs,
+// so a series is called a line here. uPlot draws only the axes, and `drawBars` the bars.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot, { type AlignedData } from 'uplot'
 import { fitted } from '../../graphs/canvas.ts'
@@ -33,11 +36,13 @@ export default function BarChartPanel(props: PanelProps) {
   const { panel, answer, linking, widthPx } = props
   const groups = useMemo(() => barGroupsOf(panel, answer.items), [answer])
   const { names, items, kind } = groups
+
   const { orientation } = panel.options
   const neededPx = names.length * Math.min(namePxOf(names), orientation === 'vertical' ? namePxMin : Infinity)
   // An axis of times needs only some of its labels
   if (orientation !== 'horizontal' && names.length > 0 && items.length > 0 && (kind === 'times' || neededPx <= widthPx))
     return <VerticalBars {...props} groups={groups} />
+
   const bars = names.flatMap((name, i) =>
     (kind === 'series' ? [items[i]!] : items).map((item, _, { length }) => ({
       name: length > 1 ? `${name} ${item.shortName}` : name,
@@ -50,17 +55,20 @@ export default function BarChartPanel(props: PanelProps) {
 
 function VerticalBars({ panel, linking, widthPx, groups }: PanelProps & Readonly<{ groups: BarGroups }>) {
   const colors = usePageColors()
-  const place = useRef<HTMLDivElement>(null)
-  const latest = useRef(linking)
-  latest.current = linking
+  const container = useRef<HTMLDivElement>(null)
+  /** Gives the click handler the current links, without a new plot at each rendering. */
+  const latestLinking = useRef(linking)
+  latestLinking.current = linking
+
   const all = useMemo(() => linesOf(groups.items, colors.theme), [groups, colors.theme])
   const { only, choose } = useOnlyLine(all.lines)
   const drawn = useMemo(() => (only === null ? all : linesOf([all.lines[only]!.item], colors.theme)), [all, only])
   const { names } = groups
   const { lines } = drawn
   const [pointed, setPointed] = useState<Readonly<{ group: number; pointer: Pointer }> | null>(null)
+
   useEffect(() => {
-    const box = place.current!
+    const box = container.current!
     const heightPx = (): number => plotHeightPx(box)
     let bars: readonly DrawnBar[] = []
     const draw = (self: uPlot): void => {
@@ -70,6 +78,7 @@ function VerticalBars({ panel, linking, widthPx, groups }: PanelProps & Readonly
     }
     const point = (self: uPlot): void =>
       setPointed(typeof self.cursor.idx === 'number' ? { group: self.cursor.idx, pointer: pointerOf(self) } : null)
+
     const options: uPlot.Options = {
       width: box.clientWidth,
       height: heightPx(),
@@ -82,14 +91,17 @@ function VerticalBars({ panel, linking, widthPx, groups }: PanelProps & Readonly
       hooks: { draw: [draw], setCursor: [point] },
     }
     const plot = new uPlot(options, [drawn.times, ...lines.map(({ column }) => column)] as unknown as AlignedData, box)
+
+    // A click on a bar offers its data links
     plot.over.addEventListener('click', ({ offsetX, offsetY }) => {
       const x = plot.bbox.left + offsetX * devicePixelRatio
       const y = plot.bbox.top + offsetY * devicePixelRatio
+      // The product is not positive if y lies between both ends, whichever of them is higher
       const bar = bars.find(
         ({ left, width, base, end }) => x >= left && x <= left + width && (y - base) * (y - end) <= 0,
       )
       if (bar?.line.item.display.links !== undefined)
-        latest.current.choose(
+        latestLinking.current.choose(
           choiceOf(
             bar.line.item,
             bar.line.values[bar.group],
@@ -99,6 +111,7 @@ function VerticalBars({ panel, linking, widthPx, groups }: PanelProps & Readonly
     })
     return fitted(plot, box, heightPx)
   }, [drawn, colors])
+
   const described = names.slice(0, listedMax).map(
     (name, i) =>
       `${name}: ${valuesIn(lines, i)
@@ -109,7 +122,7 @@ function VerticalBars({ panel, linking, widthPx, groups }: PanelProps & Readonly
   return (
     <div class={styles.frame} data-beside={isBeside(panel.options.legend, widthPx) || undefined}>
       <div
-        ref={place}
+        ref={container}
         class={styles.plot}
         role="img"
         aria-label={`Bar chart of ${names.length} groups. ${described.join('; ')}`}

@@ -1,4 +1,7 @@
 // Draws the bars of a bar chart, side by side or stacked, with their values.
+//
+// A line is a series, as in graphs. A group is the bars above one name of the axis, and has a slot for each stack and
+// for each series that is not stacked.
 import type uPlot from 'uplot'
 import { axisFont } from '../../graphs/canvas.ts'
 import { ratios, visible } from '../colors.ts'

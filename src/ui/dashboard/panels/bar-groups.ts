@@ -1,4 +1,7 @@
 // The data of a bar chart: a group of bars for each row of a table, or for each time of the series.
+//
+// A frame is a table of results, and a field is one of its columns. An item is a series or column together with its
+// display settings.
 import type { PanelData } from '../../../../protocols/http/dashboards.ts'
 import { timeText } from '../../text.ts'
 import { type Item, valueText } from '../fields.ts'
@@ -6,8 +9,8 @@ import type { Field, Frame } from '../frames.ts'
 import { reduced, type Cell } from '../reduce.ts'
 
 /**
- * The items have a value for each name. Their frames have the numbers of the groups as seconds, so that `linesOf` can
- * stack them.
+ * `names` label the groups, and `kind` says what a group stands for. Each item has one value for each group. Group
+ * number n gets the artificial time of n seconds, so that `linesOf` can stack bars like the lines of a graph.
  */
 export type BarGroups = Readonly<{
   names: readonly string[]

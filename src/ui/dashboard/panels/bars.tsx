@@ -14,6 +14,7 @@ type Bar = Readonly<{ name: string; shortName?: string; value: Cell; item: Item 
 /** The width that an upright bar needs for its name and value. */
 const uprightPxMin = 56
 
+/** `count` includes the bars that were left out. `linking` opens the data links of a value. */
 type BarsProps = Readonly<{ bars: readonly Bar[]; count: number; linking: Linking; isUpright?: boolean }>
 
 export function Bars({ bars, count, linking, isUpright = false }: BarsProps) {
@@ -67,8 +68,9 @@ export default function BarsPanel({ panel, answer, linking, widthPx }: PanelProp
   return <Bars linking={linking} bars={bars} count={count} isUpright={isUpright} />
 }
 
-const spans = 20
+const bucketCount = 20
 
+/** Counts the values of all series in buckets of equal width. */
 export function HistogramPanel({ panel, answer }: PanelProps) {
   const colors = usePageColors()
   const items = answer.items.filter(({ field }) => field.kind === 'number')
@@ -81,17 +83,19 @@ export function HistogramPanel({ panel, answer }: PanelProps) {
     {},
     items.map(({ field }) => field),
   )
-  const width = (max - min) / spans || 1
-  const counts = new Array<number>(max === min ? 1 : spans).fill(0)
-  for (const value of values) counts[Math.min(counts.length - 1, Math.floor((value - min) / width))]!++
+
+  const bucketWidth = (max - min) / bucketCount || 1
+  const counts = new Array<number>(max === min ? 1 : bucketCount).fill(0)
+  for (const value of values) counts[Math.min(counts.length - 1, Math.floor((value - min) / bucketWidth))]!++
+
   const { unit, decimals } = first.display
-  const edge = (i: number): string => withUnit(Math.min(max, min + i * width), unit, decimals)
+  const boundText = (i: number): string => withUnit(Math.min(max, min + i * bucketWidth), unit, decimals)
   const most = largest(counts)
   return (
     <div class={styles.histogram}>
       <div>
         {counts.map((count, i) => {
-          const label = `${edge(i)} – ${edge(i + 1)}: ${count} values`
+          const label = `${boundText(i)} – ${boundText(i + 1)}: ${count} values`
           return (
             <span key={i} role="img" aria-label={label} title={label} data-value>
               <i style={{ height: `${(count / most) * 100}%`, background: palettes[colors.theme][0] }} />
@@ -100,7 +104,7 @@ export function HistogramPanel({ panel, answer }: PanelProps) {
         })}
       </div>
       <p>
-        {[...new Set([0, 0.5, 1].map((share) => edge(share * counts.length)))].map((text) => (
+        {[...new Set([0, 0.5, 1].map((share) => boundText(share * counts.length)))].map((text) => (
           <span key={text}>{text}</span>
         ))}
       </p>

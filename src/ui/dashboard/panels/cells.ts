@@ -30,6 +30,7 @@ export const cellGapPx = 4
  */
 export function cellsOf(area: Size, count: number, aspect: number, least: Size): Size & Readonly<{ columns: number }> {
   const share = (px: number, parts: number): number => (px - cellGapPx * (parts - 1)) / parts
+  // More columns win if the cells so far are too low, or if the content can be drawn larger
   let best = { columns: 1, width: area.width, height: share(area.height, Math.max(1, count)) }
   for (let columns = 2; columns <= count && share(area.width, columns) >= least.width; columns++) {
     const cell = { columns, width: share(area.width, columns), height: share(area.height, Math.ceil(count / columns)) }
@@ -42,6 +43,7 @@ export function cellsOf(area: Size, count: number, aspect: number, least: Size):
   return count > 1 ? { ...best, height: Math.max(least.height, best.height) } : best
 }
 
+/** The minimum size of a compact cell, relative to the usual minimum. */
 const compactShare = 0.7
 /** More values are usually those of machines, whose names need the usual width. */
 const compactCountMax = 6
@@ -80,14 +82,16 @@ export function nameWithin(name: string, widthPx: number): string {
 const fontSizesPx = [64, 44, 32, 26, 20, 16, 14, 12, 10]
 /** Shorter texts get no larger font, so that the numbers of neighbouring panels usually have the same size. */
 const lengthMin = 7
-/** Up to this size, legibility matters more than that. */
+/** Up to this size, `lengthMin` does not apply, because legibility matters more than equal sizes. */
 const smallFontPx = 20
+/** Relative to the font size. */
 const characterWidth = 0.6
 
 export const textWidthPx = (length: number, fontPx: number): number => fontPx * characterWidth * length
 
 /** The largest of a few font sizes at which a text of this length fits into a cell. */
 export function fontSizeOf({ width, height }: Size, length: number): number {
+  // Text may take about a third of the height. Up to 26 px it may take three quarters, and 12 px is never too high
   const fits = (px: number): boolean =>
     textWidthPx(px > smallFontPx ? Math.max(lengthMin, length) : length, px) <= width &&
     px <= Math.max(12, height * 0.36, Math.min(26, height * 0.75))

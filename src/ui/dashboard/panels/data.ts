@@ -13,10 +13,13 @@ import { inSettings, namesIn, type Scope } from '../variables/variables.ts'
 
 export type PanelAnswer = Readonly<{
   requests: readonly PanelRequest[]
+  /** The results as tables. */
   frames: readonly Frame[]
   /** The frames before the panel's transformations. */
   untransformed?: readonly Frame[]
+  /** The columns of the frames, each with its display settings. */
   items: readonly Item[]
+  /** The errors of the queries that failed. */
   problems: readonly string[]
   /** The server's warnings that data is missing. */
   gaps: readonly string[]
@@ -33,8 +36,8 @@ export type PanelInput = Readonly<{
   scope: Scope
 }>
 
-/** With a constant range, expressions differ only by what the user has chosen, such as the machine. */
-const anyRange: Shown = { startMs: 0, endMs: 3_600_000, isRelative: false }
+/** An arbitrary fixed range. Expressions made with it change with the user's choices, but not with the time. */
+const fixedRange: Shown = { startMs: 0, endMs: 3_600_000, isRelative: false }
 
 /** @param isInView panels that are not in view send no queries. */
 export function usePanelAnswer(
@@ -44,19 +47,22 @@ export function usePanelAnswer(
   const requestsFor = (range: Shown, width: number) =>
     requestsOf(panel, range, width, scrapeMs, { ...scope, ...timesFor(range) })
   const requests = requestsFor(shown, widthPx)
-  // An answer depends on these settings, too, and they change with the file
+  // The answer also depends on these settings, which change when the dashboard is edited
   const settings = useMemo(
     () =>
       JSON.stringify([panel.kind, panel.queries, panel.transformations, panel.field, panel.overrides, panel.options]),
     [panel],
   )
+
   const load = async (signal: AbortSignal): Promise<PanelAnswer> => {
     const responses = Promise.allSettled(requests.map((one) => responseOf(one, signal)))
     const [results, { preparedFrames }] = await Promise.all([responses, import('./prepare.ts')])
     signal.throwIfAborted()
+
     const failures = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []))
     // While the server cannot be reached, the previous data stays
     if (failures.some(isTransient)) throw failures.find(isTransient)
+
     const answers = results.flatMap((result, i) =>
       result.status === 'fulfilled' ? [{ request: requests[i]!, ...result.value }] : [],
     )
@@ -68,8 +74,11 @@ export function usePanelAnswer(
       problems: [...new Set(failures.map(messageOf))],
     }
   }
+
   const loaded = useLoadState(`${time} ${settings}`, load, {
-    subject: JSON.stringify(requestsFor(anyRange, 100).map(({ expr }) => expr)),
+    // The previous answer stays visible during a load only if the subject is the same
+    subject: JSON.stringify(requestsFor(fixedRange, 100).map(({ expr }) => expr)),
+    // A change of the tick refreshes the answer
     tick: JSON.stringify(
       requests.map(({ expr, legend, kind, startMs, endMs, stepMs }) => [expr, legend, kind, startMs, endMs, stepMs]),
     ),
@@ -85,6 +94,7 @@ export function usePanelWithValues(panel: PanelData, scope: Scope): PanelData {
     () => [...new Set(namesIn(JSON.stringify([panel.transformations, panel.field, panel.overrides])))],
     [panel],
   )
+  // Only a change of the variables that these settings use makes a new panel object
   const values = JSON.stringify(
     inSettings(
       names.map((name) => `$${name}`),

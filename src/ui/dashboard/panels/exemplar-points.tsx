@@ -19,6 +19,7 @@ import { withUnit } from '../units.ts'
 import { linkAttributes, type Linking } from './data-links.tsx'
 import styles from './panel-exemplars.module.css'
 
+/** How the exemplars of a series are drawn. `topPx` converts a value to its distance from the top of the plot. */
 type ExemplarStyle = Readonly<{ color: string; display: FieldData; topPx: (value: number) => number }>
 /**
  * A graph as it was last drawn. `locate` gets the letter of a query, and returns null if the graph does not show the
@@ -65,6 +66,7 @@ function pointsOf(found: readonly Found[], { plot, locate }: ExemplarPlace): Poi
       })
     }),
   )
+
   const kept: Point[] = []
   for (const point of all.filter(({ x, y }) => x >= 0 && x <= clientWidth && y >= 0).sort((a, b) => b.value - a.value))
     if (kept.every(({ x, y }) => Math.abs(x - point.x) >= spacingPx || Math.abs(y - point.y) >= spacingPx))
@@ -80,14 +82,17 @@ export function ExemplarPoints({ requests, place, linking }: ExemplarProps & Rea
     Promise.all(requests.map(async (one) => ({ ref: one.query.ref, ...(await exemplarsOf(one, signal)) })))
   const tick = JSON.stringify(requests.map(({ startMs, endMs }) => [startMs, endMs]))
   const { answer, problem } = useLoadState(JSON.stringify(requests.map(({ expr }) => expr)), load, { tick })
-  // A failure must not replace the graph
+
+  // A failure is reported as a warning about missing data, because an error would replace the graph
   const gaps = () =>
     problem === '' ? gapsIn(answer?.flatMap(({ warnings }) => warnings) ?? []) : [`cannot load exemplars: ${problem}`]
   useGaps(useMemo(gaps, [answer, problem]))
+
   const points = useMemo(() => pointsOf(answer ?? [], place), [answer, place])
   const [chosen, setChosen] = useState<Point | null>(null)
   // Each refresh replaces the graph and its points, but not the box around them
   const anchor = useRef(place.plot.root.parentElement)
+
   const buttons = points.map((point, i) => (
     <Button
       key={i}

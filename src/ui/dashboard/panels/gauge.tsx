@@ -1,4 +1,7 @@
 // Draws values as arcs on a scale. The rim shows the thresholds.
+//
+// A "single" is one value to show: a reduced series, or a cell of a table. A share is a position on the scale, from 0
+// to 1.
 import type { FieldData } from '../../../../protocols/http/dashboards.ts'
 import { largest } from '../../graphs/extremes.ts'
 import { ratios, visible } from '../colors.ts'
@@ -10,6 +13,7 @@ import { lengthOf, ValueText } from './value-text.tsx'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 
+/** The ends of the scale, clockwise from the top. */
 const fromDegrees = -120
 const toDegrees = 120
 
@@ -18,15 +22,19 @@ export default function GaugePanel({ panel, answer, linking }: PanelProps) {
   const { place, size } = useSize()
   const { singles, count } = singlesOf(panel, answer.frames)
   const largestByUnit = scaleEndsOf(singles)
+
+  // A gauge is 1.1 times as wide as it is high
   const cell = compactCellsOf(size, singles.length, 1.1, { width: 72, height: 72 })
   const style = {
     '--columns': String(cell.columns),
     '--cell': `${Math.floor(cell.height)}px`,
     '--stacked': stackedHeight(singles.length, 3, 88),
   }
+
   const { textMode = 'auto' } = panel.options
   const showsName = textMode === 'auto' ? singles.length > 1 || panel.title === '' : textMode.endsWith('name')
   const painted = (color: string, otherwise: string): string => visible(color, colors.theme, ratios.area) || otherwise
+
   return (
     <>
       <div ref={place} class={styles.cells} style={style} tabIndex={singles.length > 1 ? 0 : undefined}>
@@ -35,10 +43,10 @@ export default function GaugePanel({ panel, answer, linking }: PanelProps) {
             item.display.max === undefined && item.display.unit === 'percentunit'
               ? { max: 1, min: 0, ...item.display }
               : item.display
-          const all = { min: display.min ?? 0, max: display.max ?? Math.max(100, largestByUnit.get(display.unit)!) }
-          const { text, color } = shownValue(value, display, { range: all, index: item.index, theme: colors.theme })
+          const scale = { min: display.min ?? 0, max: display.max ?? Math.max(100, largestByUnit.get(display.unit)!) }
+          const { text, color } = shownValue(value, display, { range: scale, index: item.index, theme: colors.theme })
           const share =
-            typeof value === 'number' && Number.isFinite(value) ? (value - all.min) / (all.max - all.min || 1) : 0
+            typeof value === 'number' && Number.isFinite(value) ? (value - scale.min) / (scale.max - scale.min || 1) : 0
           return (
             <div key={i} class={styles.gauge} data-value>
               <div class={styles.dial} style={{ '--length': String(Math.max(5, lengthOf(text))) }}>
@@ -52,7 +60,7 @@ export default function GaugePanel({ panel, answer, linking }: PanelProps) {
                       stroke-linecap="round"
                     />
                   )}
-                  {rim(display, all).map(({ from, to, color: own }, at) => (
+                  {rim(display, scale).map(({ from, to, color: own }, at) => (
                     <path key={at} d={arc(from, to, 48)} stroke={painted(own, colors.rule)} stroke-width="1.5" />
                   ))}
                 </svg>
@@ -89,6 +97,7 @@ function scaleEndsOf(singles: readonly Single[]): ReadonlyMap<string | undefined
   return ends
 }
 
+/** The SVG path between two shares of the scale. */
 function arc(from: number, to: number, radius: number): string {
   const shares = [from, to].map((share) => Math.max(0, Math.min(1, share)))
   const [start, end] = shares.map((share) => {
@@ -98,6 +107,7 @@ function arc(from: number, to: number, radius: number): string {
   return `M ${start} A ${radius} ${radius} 0 ${(shares[1]! - shares[0]!) * (toDegrees - fromDegrees) > 180 ? 1 : 0} 1 ${end}`
 }
 
+/** The part of the scale that each threshold colours. The value null stands for the start of the scale. */
 function rim(
   { thresholds }: FieldData,
   range: Range,

@@ -1,4 +1,7 @@
 // Draws lines, areas, bars and points over time. All graphs of a page share the pointer and the zoom.
+//
+// uPlot does the drawing. Its times are in seconds, and its series 0 is the time axis, so line `i` is its series
+// `i + 1`. Marks are events such as restarts. `shown` is the time range, and `linking` opens the data links of a value.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot, { type AlignedData } from 'uplot'
 import { timeText } from '../../text.ts'
@@ -20,73 +23,87 @@ import { valueText } from '../fields.ts'
 /** `at` is the index of the time under the pointer, and `near` that of the nearest line. */
 type Pointed = Readonly<{ at: number; near: number | null; pointer: Pointer }>
 
-const spreadOf = (count: number): number => (count > 50 ? 0.6 : 0.8)
+/** The share of a step's width that a bar takes. */
+const barShareOf = (count: number): number => (count > 50 ? 0.6 : 0.8)
 
 export default function GraphPanel({ panel, answer, shown, zoom, marks, linking, widthPx }: PanelProps) {
   const colors = usePageColors()
-  const place = useRef<HTMLDivElement>(null)
+  const container = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot | null>(null)
+  /** Gives the plot's handlers the current props, without a new plot at each rendering. */
   const latest = useRef({ zoom, marks, linking })
   latest.current = { zoom, marks, linking }
-  /** Position of the pointer, because a new graph does not know it. */
+  /** The pointer's position, which is restored when a refresh replaces the plot. Null while it is outside. */
   const pointer = useRef<Readonly<{ left: number; top: number }> | null>(null)
   const [pointed, setPointed] = useState<Pointed | null>(null)
   const [exemplarPlace, setExemplarPlace] = useState<ExemplarPlace | null>(null)
+
   const drawn = useMemo(() => linesOf(answer.items, colors.theme), [answer, colors.theme])
   const { times, lines } = drawn
   const { only, choose } = useOnlyLine(lines)
+
+  // Creates a new plot whenever data, range or colours change
   useEffect(() => {
-    const box = place.current
+    const box = container.current
     if (box === null) return
+
     const size = { width: box.clientWidth, height: plotHeightPx(box) }
-    const made = new uPlot(
+    const chart = new uPlot(
       { ...size, ...optionsOf(drawn, shown, colors, () => latest.current.marks) },
       [times, ...lines.map(({ column }) => column)] as unknown as AlignedData,
       box,
     )
-    made.over.addEventListener('pointerenter', () => (pointer.current = { left: -10, top: -10 }))
-    made.over.addEventListener('pointerleave', () => ((pointer.current = null), setPointed(null)))
+
+    // Tracks the pointer for the tooltip. -10 is uPlot's position for a hidden cursor
+    chart.over.addEventListener('pointerenter', () => (pointer.current = { left: -10, top: -10 }))
+    chart.over.addEventListener('pointerleave', () => ((pointer.current = null), setPointed(null)))
     let near: number | null = null
-    made.hooks.setSeries = [(_self: uPlot, index: number | null) => (near = index === null ? null : index - 1)]
-    made.hooks.setCursor = [
+    chart.hooks.setSeries = [(_self: uPlot, index: number | null) => (near = index === null ? null : index - 1)]
+    chart.hooks.setCursor = [
       ({ cursor: { idx, left = 0, top = 0 } }: uPlot) => {
         if (pointer.current === null) return
         pointer.current = { left, top }
-        setPointed(typeof idx === 'number' ? { at: idx, near, pointer: pointerOf(made) } : null)
+        setPointed(typeof idx === 'number' ? { at: idx, near, pointer: pointerOf(chart) } : null)
       },
     ]
-    // uPlot swallows the click that ends a zoom
-    made.over.addEventListener('click', () => {
+
+    // A click offers the data links of the nearest line. uPlot swallows the click that ends a zoom
+    chart.over.addEventListener('click', () => {
       const line = lines[near ?? (lines.length === 1 ? 0 : -1)]
-      const at = made.cursor.idx
+      const at = chart.cursor.idx
       if (line?.item.display.links === undefined || typeof at !== 'number') return
       latest.current.linking.choose(choiceOf(line.item, line.values[at], { timeMs: Math.round(times[at]! * 1000) }))
     })
+
     if (answer.requests.some(({ query }) => query.showsExemplars))
-      made.hooks.draw!.push(() => setExemplarPlace(exemplarPlaceIn(made, lines)))
-    made.hooks.setSelect = zoomBy((startMs, endMs) => latest.current.zoom(startMs, endMs))
-    const end = fitted(made, box, () => plotHeightPx(box))
-    plot.current = made
-    if (pointer.current !== null) made.setCursor(pointer.current)
+      chart.hooks.draw!.push(() => setExemplarPlace(exemplarPlaceIn(chart, lines)))
+    chart.hooks.setSelect = zoomBy((startMs, endMs) => latest.current.zoom(startMs, endMs))
+
+    const dispose = fitted(chart, box, () => plotHeightPx(box))
+    plot.current = chart
+    if (pointer.current !== null) chart.setCursor(pointer.current)
     return () => {
-      end()
+      dispose()
       plot.current = null
     }
   }, [drawn, shown.startMs, shown.endMs, colors])
+
   useEffect(() => plot.current?.redraw(false), [marks])
+
+  // Shows only the line that was chosen in the legend, or all lines
   useEffect(() => {
-    const made = plot.current
-    if (made === null) return
+    const chart = plot.current
+    if (chart === null) return
     for (const i of lines.keys()) {
       const show = only === null || only === i
       // Setting even an unchanged line would redraw the graph
-      if (made.series[i + 1]!.show !== show) made.setSeries(i + 1, { show })
+      if (chart.series[i + 1]!.show !== show) chart.setSeries(i + 1, { show })
     }
   }, [only, drawn, shown.startMs, shown.endMs, colors])
   return (
     <div class={styles.frame} data-beside={isBeside(panel.options.legend, widthPx) || undefined}>
       <div
-        ref={place}
+        ref={container}
         class={styles.plot}
         role={exemplarPlace === null ? 'img' : 'group'}
         aria-label={`Graph of ${lines.length} series${panel.title === '' ? '' : `: ${panel.title}`}`}
@@ -117,10 +134,11 @@ const exemplarPlaceIn = (plot: uPlot, lines: readonly Line[]): ExemplarPlace => 
   },
 })
 
-const pointedMax = 12
+const tooltipRowsMax = 12
 
 /** Events near this time: within a hundredth of the range. */
 function eventsAt(marks: readonly Mark[], times: readonly number[], at: number): readonly string[] {
+  // Seconds times 10 are a hundredth in ms
   const aroundMs = Math.max(1, ((times.at(-1) ?? 0) - times[0]!) * 10)
   const ms = times[at]! * 1000
   return [
@@ -140,9 +158,10 @@ function Values({
     .map((line, i) => ({ line, i, value: line.values[pointed.at] }))
     .filter((row): row is { line: Line; i: number; value: number } => typeof row.value === 'number')
     .sort((a, b) => b.value - a.value)
-  const shown = rows.slice(0, pointedMax)
-  const nearest = rows.slice(pointedMax).find(({ i }) => i === pointed.near)
-  if (nearest !== undefined) shown[pointedMax - 1] = nearest
+  const shown = rows.slice(0, tooltipRowsMax)
+  // The nearest line is always listed
+  const nearest = rows.slice(tooltipRowsMax).find(({ i }) => i === pointed.near)
+  if (nearest !== undefined) shown[tooltipRowsMax - 1] = nearest
   return (
     <TooltipCard
       pointer={pointed.pointer}
@@ -154,7 +173,7 @@ function Values({
         isNearest: i === pointed.near,
       }))}
       notes={[
-        ...(rows.length > pointedMax ? [`${rows.length - pointedMax} more`] : []),
+        ...(rows.length > tooltipRowsMax ? [`${rows.length - tooltipRowsMax} more`] : []),
         ...eventsAt(marks, times, pointed.at),
       ]}
     />
@@ -168,10 +187,10 @@ function optionsOf(
   marksNow: () => readonly Mark[],
 ): Omit<uPlot.Options, 'width' | 'height'> {
   const { lines, times } = drawn
-  const sized = axesOfLines(drawn, colors)
+  const valueAxes = axesOfLines(drawn, colors)
   return {
     legend: { show: false },
-    padding: [8, sized.some(({ side }) => side === 1) ? 0 : 8, 0, 0],
+    padding: [8, valueAxes.some(({ side }) => side === 1) ? 0 : 8, 0, 0],
     cursor: { ...sharedCursor(), focus: { prox: 20, dist: distanceOf }, points: { size: 7 } },
     focus: { alpha: 0.4 },
     ...inChosenZone(),
@@ -179,7 +198,8 @@ function optionsOf(
       x: { min: shown.startMs / 1000, max: shown.endMs / 1000 },
       ...scalesOfLines(drawn),
     },
-    axes: [timeAxis(colors, shown), ...sized],
+    axes: [timeAxis(colors, shown), ...valueAxes],
+    // A stacked line is filled only down to the line below it
     bands: lines.flatMap(({ below, color, item }, i) =>
       below < 0
         ? []
@@ -197,6 +217,7 @@ function optionsOf(
 const distanceOf = (plot: uPlot, _series: number, _at: number, linePx: number, pointerPx: number): number =>
   plot.over.matches(':hover') ? linePx - pointerPx : Infinity
 
+/** Appends an opacity in percent to a `#rrggbb` colour. */
 const filled = (color: string, opacity = 0): string =>
   `${color}${Math.round(Math.max(0, Math.min(100, opacity)) * 2.55)
     .toString(16)
@@ -210,6 +231,7 @@ const faded = (color: string, opacity: number, scale: string) => (plot: uPlot) =
   const { top, height } = plot.bbox
   const zero = (plot.valToPos(0, scale, true) - top) / height
   if (!Number.isFinite(zero)) return filled(color, opacity)
+
   const gradient = plot.ctx.createLinearGradient(0, top, 0, top + height)
   if (zero > 0) gradient.addColorStop(0, filled(color, opacity * 1.8))
   gradient.addColorStop(Math.max(0, Math.min(1, zero)), filled(color, opacity * 0.2))
@@ -217,7 +239,7 @@ const faded = (color: string, opacity: number, scale: string) => (plot: uPlot) =
   return gradient
 }
 
-function seriesOf({ item: { display }, color, scale }: Line, points: number, lines: number): uPlot.Series {
+function seriesOf({ item: { display }, color, scale }: Line, pointCount: number, lineCount: number): uPlot.Series {
   const {
     drawStyle = 'line',
     lineWidth = 1,
@@ -230,23 +252,23 @@ function seriesOf({ item: { display }, color, scale }: Line, points: number, lin
   const isPoints = drawStyle === 'points'
   const isFaint = drawStyle === 'line' && (display.stacking ?? 'none') === 'none' && fillOpacity <= 25
   // Overlapping fills would add up to a grey area
-  const opacity = isFaint ? fillOpacity / Math.sqrt(lines) : fillOpacity
+  const opacity = isFaint ? fillOpacity / Math.sqrt(lineCount) : fillOpacity
   return {
     scale,
     stroke: color,
-    width: isPoints ? 0 : lineWidth * (lineWidth === 1 && lines <= 30 ? 1.5 : 1),
+    width: isPoints ? 0 : lineWidth * (lineWidth === 1 && lineCount <= 30 ? 1.5 : 1),
     spanGaps: spansGaps,
     ...(isDashed && { dash: [6, 4] }),
     ...(fillOpacity > 0 &&
-      !isPoints && { fill: isFaint && lines <= fadedMax ? faded(color, opacity, scale) : filled(color, opacity) }),
-    ...(drawStyle === 'bars' && { paths: uPlot.paths.bars!({ size: [spreadOf(points), 60] }) }),
+      !isPoints && { fill: isFaint && lineCount <= fadedMax ? faded(color, opacity, scale) : filled(color, opacity) }),
+    ...(drawStyle === 'bars' && { paths: uPlot.paths.bars!({ size: [barShareOf(pointCount), 60] }) }),
     ...(isStepped && drawStyle === 'line' && { paths: uPlot.paths.stepped!({ align: 1 }) }),
     ...(isPoints && { paths: () => null }),
     points: {
       size: isPoints ? 5 : 4,
       ...(isPoints && { stroke: color, fill: color }),
       show: (self, series) =>
-        isPoints || wanted === 'always' || (drawStyle === 'line' && lines < 100 && isSparse(self.data[series]!)),
+        isPoints || wanted === 'always' || (drawStyle === 'line' && lineCount < 100 && isSparse(self.data[series]!)),
     },
   }
 }

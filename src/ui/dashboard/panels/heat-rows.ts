@@ -12,8 +12,18 @@ type Heat = Readonly<{
   edges: readonly number[]
 }>
 
-/** `isNumeric`: the edge is a whole text, not the beginning of a name such as `2xx`. */
-type Bucket = Readonly<{ edge: number; isNumeric: boolean; name: string; histogram: string; counts: readonly number[] }>
+/** One series of the result. */
+type Bucket = Readonly<{
+  /** The upper bound, from the label `le` or the name. NaN if there is none. */
+  edge: number
+  /** False for infinity, and if the number is only the beginning of a name such as `2xx`. */
+  isNumeric: boolean
+  name: string
+  /** Equal for all buckets of one histogram. */
+  histogram: string
+  /** One for each time. */
+  counts: readonly number[]
+}>
 
 const rangeCount = 24
 
@@ -66,19 +76,19 @@ export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>):
     }
   })
 
-  const isSorted = rows.every(({ edge }) => !Number.isNaN(edge))
-  if (isSorted) rows.sort(byEdge)
+  const hasBounds = rows.every(({ edge }) => !Number.isNaN(edge))
+  if (hasBounds) rows.sort(byEdge)
   const isCumulative =
-    isSorted &&
+    hasBounds &&
     fields.every(({ field }) => 'le' in field.labels) &&
     panel.queries.some(({ format }) => format === 'heatmap')
   const buckets = isCumulative ? nonCumulative(rows) : rows
 
   const own = buckets.map(({ edge, isNumeric, name, counts }) => ({
-    name: isSorted && isNumeric ? withUnit(edge, unit) : name,
+    name: hasBounds && isNumeric ? withUnit(edge, unit) : name,
     counts,
   }))
-  return { times: seconds, rows: own, edges: isSorted ? buckets.map(({ edge }) => edge) : [] }
+  return { times: seconds, rows: own, edges: hasBounds ? buckets.map(({ edge }) => edge) : [] }
 }
 
 /** Divides the span of all values into equal ranges, and counts the values in each at each time. */

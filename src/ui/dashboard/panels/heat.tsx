@@ -1,4 +1,7 @@
 // Draws the distribution of values over time: the colour of a cell shows how many values it has.
+//
+// uPlot draws the axes and tracks the pointer, and `drawCells` paints the cells. Times are in seconds. Row `i` reaches
+// from `i` to `i + 1` on the y axis, whatever the bounds (`edges`) of its bucket are.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
 import { largest } from '../../graphs/extremes.ts'
@@ -17,21 +20,24 @@ import { withUnit } from '../units.ts'
 
 export default function HeatPanel({ panel, answer, shown, zoom, linking }: PanelProps) {
   const colors = usePageColors()
-  const place = useRef<HTMLDivElement>(null)
-  const latest = useRef(zoom)
-  latest.current = zoom
+  const container = useRef<HTMLDivElement>(null)
+  const latestZoom = useRef(zoom)
+  latestZoom.current = zoom
   const { times, rows, edges } = useMemo(() => heatOf({ panel, answer }), [answer])
   const [pointed, setPointed] = useState<Readonly<{ at: number; row: number; pointer: Pointer }> | null>(null)
   const [exemplarPlace, setExemplarPlace] = useState<ExemplarPlace | null>(null)
+
   const { heatColors = {}, legend, cellUnit = 'short', cellDecimals } = panel.options
   const cellText = (value: number): string => withUnit(value, cellUnit, cellDecimals)
-  const scale = useHeatScale(heatColors, colors)
+  const colorAt = useHeatScale(heatColors, colors)
   const least = heatColors.min ?? 0
   const most = heatColors.max ?? Math.max(least, largest(rows.map(({ counts }) => largest(counts))))
   const shareOf = (count: number): number => Math.max(0, Math.min(1, (count - least) / (most - least || 1)))
+
   useEffect(() => {
-    const box = place.current
+    const box = container.current
     if (box === null) return
+
     const halfStep = ((times[1] ?? 60) - (times[0] ?? 0)) / 2
     const cells = times.flatMap((time, i) =>
       rows.flatMap(({ counts }, low) =>
@@ -40,7 +46,9 @@ export default function HeatPanel({ panel, answer, shown, zoom, linking }: Panel
           : [],
       ),
     )
-    const every = Math.max(1, Math.ceil(rows.length / Math.max(2, box.clientHeight / 24)))
+
+    // Labels are about 24 px apart
+    const rowsPerLabel = Math.max(1, Math.ceil(rows.length / Math.max(2, box.clientHeight / 24)))
     const plot = new uPlot(
       {
         width: box.clientWidth,
@@ -58,13 +66,14 @@ export default function HeatPanel({ panel, answer, shown, zoom, linking }: Panel
           {
             ...valueAxis(colors),
             grid: { show: false },
-            splits: () => rows.flatMap((_, i) => (i % every === 0 ? [i + 1] : [])),
+            splits: () => rows.flatMap((_, i) => (i % rowsPerLabel === 0 ? [i + 1] : [])),
             values: (_self, ticks) => ticks.map((tick) => rows[tick - 1]?.name.slice(0, 24) ?? ''),
           },
         ],
+        // An invisible series, which gives the plot its y scale
         series: [{}, { paths: () => null, points: { show: false } }],
         hooks: {
-          draw: [(self) => drawCells(self, scale, cells)],
+          draw: [(self) => drawCells(self, colorAt, cells)],
           setCursor: [
             (self) => {
               const { idx, top = 0 } = self.cursor
@@ -74,27 +83,30 @@ export default function HeatPanel({ panel, answer, shown, zoom, linking }: Panel
               )
             },
           ],
-          setSelect: zoomBy((startMs, endMs) => latest.current(startMs, endMs)),
+          setSelect: zoomBy((startMs, endMs) => latestZoom.current(startMs, endMs)),
         },
       },
       [times as number[], times.map(() => 0)],
       box,
     )
+
     if (edges.length > 0 && panel.queries.some(({ showsExemplars }) => showsExemplars)) {
       const display = { ...panel.field, unit: panel.options.yUnit ?? panel.field.unit ?? '' }
+      // An exemplar is drawn in the middle of its bucket's row
       const topPx = (value: number): number => plot.valToPos(edges.filter((edge) => edge < value).length + 0.5, 'y')
       plot.hooks.draw!.push(() => setExemplarPlace({ plot, locate: () => ({ color: 'var(--ink)', display, topPx }) }))
     }
     return fitted(plot, box, () => plotHeightPx(box))
-  }, [times, rows, shown.startMs, shown.endMs, colors, scale])
+  }, [times, rows, shown.startMs, shown.endMs, colors, colorAt])
+
   if (rows.length === 0) return <Message title="No numbers" />
-  const stops = Array.from({ length: 17 }, (_, i) => scale(i / 16))
+  const legendColors = Array.from({ length: 17 }, (_, i) => colorAt(i / 16))
   const row = pointed === null ? undefined : rows[pointed.row]
   const count = pointed === null ? undefined : row?.counts[pointed.at]
   return (
     <div class={styles.frame}>
       <div
-        ref={place}
+        ref={container}
         class={styles.plot}
         role={exemplarPlace === null ? 'img' : 'group'}
         aria-label={`Heat map with ${rows.length} rows${panel.title === '' ? '' : `: ${panel.title}`}`}
@@ -103,13 +115,13 @@ export default function HeatPanel({ panel, answer, shown, zoom, linking }: Panel
         <TooltipCard
           pointer={pointed.pointer}
           title={timeText(times[pointed.at]! * 1000)}
-          rows={[{ color: scale(shareOf(count)), name: row!.name, value: cellText(count) }]}
+          rows={[{ color: colorAt(shareOf(count)), name: row!.name, value: cellText(count) }]}
         />
       )}
       <Exemplars requests={answer.requests} place={exemplarPlace} linking={linking} />
       {legend?.isShown !== false && (
         <p class={styles.scale}>
-          {cellText(least)} <i style={{ backgroundImage: `linear-gradient(to right, ${stops.join(', ')})` }} />{' '}
+          {cellText(least)} <i style={{ backgroundImage: `linear-gradient(to right, ${legendColors.join(', ')})` }} />{' '}
           {cellText(most)}
         </p>
       )}

@@ -1,5 +1,8 @@
 // The legend of a graph, with the figures that the file asks for. A click on a name shows only this line, and one on a
 // heading sorts.
+//
+// A figure is a statistic of a series. Grafana's option `calcs` lists their reducers, such as `max`. "The file" is the
+// dashboard's JSON.
 import { ArrowDown, ArrowUp, Link } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import type { PanelOptions } from '../../../../protocols/http/dashboards.ts'
@@ -19,6 +22,7 @@ const nameOf = (calc: string): string => names[calc] ?? calc.charAt(0).toUpperCa
 type LegendProps = Readonly<{
   lines: readonly Line[]
   options: PanelOptions
+  /** The index of the only line that is shown; null if all are. */
   only: number | null
   choose: (index: number) => void
   linking: Linking
@@ -57,6 +61,7 @@ function Heading({
   sort,
 }: Readonly<{ column: string; order: LegendOrder | null; sort: (order: LegendOrder) => void }>) {
   const isSorted = order?.column === column
+  // The direction after a click: reversed, or at first descending for figures and ascending for names
   const isDescending = isSorted ? !order.isDescending : column !== nameColumn
   return (
     <Button
@@ -71,8 +76,9 @@ function Heading({
 }
 
 export function Legend({ lines, options, only, choose, linking, widthPx }: LegendProps) {
-  const [entries, setEntries] = useState(entriesStep)
+  const [entryLimit, setEntryLimit] = useState(entriesStep)
   const { isShown = true, calcs = [], mode = 'list', placement = 'bottom' } = options.legend ?? {}
+
   const [chosenOrder, setOrder] = useState<LegendOrder | null>(null)
   const order = chosenOrder ?? legendOrderOf(options)
   const indexes = useMemo(
@@ -84,6 +90,7 @@ export function Legend({ lines, options, only, choose, linking, widthPx }: Legen
     [lines, chosenOrder, options],
   )
   if (!isShown) return null
+
   const all = indexes
     .map((index) => ({ line: lines[index]!, index }))
     .filter(({ line }) => line.item.display.isOutOfLegend !== true)
@@ -105,7 +112,7 @@ export function Legend({ lines, options, only, choose, linking, widthPx }: Legen
           ))}
         </p>
       )}
-      {all.slice(0, entries).map(({ line: { item, color }, index }) => (
+      {all.slice(0, entryLimit).map(({ line: { item, color }, index }) => (
         <p key={index} class={styles.entry} data-hidden={(only !== null && only !== index) || undefined}>
           <span>
             <Button
@@ -144,9 +151,9 @@ export function Legend({ lines, options, only, choose, linking, widthPx }: Legen
           })}
         </p>
       ))}
-      {all.length > entries && (
-        <Button kind="link" onClick={() => setEntries(entries + 5 * entriesStep)}>
-          {all.length - entries} more
+      {all.length > entryLimit && (
+        <Button kind="link" onClick={() => setEntryLimit(entryLimit + 5 * entriesStep)}>
+          {all.length - entryLimit} more
         </Button>
       )}
     </div>

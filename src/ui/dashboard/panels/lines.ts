@@ -1,4 +1,7 @@
 // Converts series to columns for uPlot: negated or stacked if wanted, each with the scale for its unit.
+//
+// An item is a series or column together with its display settings. "The file" is the dashboard's JSON. In a column,
+// null is a gap in the line. `undefined` is a time that only other queries have, across which the line continues.
 import type uPlot from 'uplot'
 import type { FieldData } from '../../../../protocols/http/dashboards.ts'
 import { largest, smallest } from '../../graphs/extremes.ts'
@@ -38,10 +41,10 @@ const lineContrast = 3
 const logarithmic = 3
 
 export function linesOf(items: readonly Item[], theme: Theme): Lines {
-  const numbers = new Map(items.map((item) => [item.field, item]))
+  const itemByField = new Map(items.map((item) => [item.field, item]))
   const { times, columns, fields } = joined([...new Set(items.map(({ frame }) => frame))])
   const shown = fields.flatMap(({ field }, at): Series[] => {
-    const item = numbers.get(field)
+    const item = itemByField.get(field)
     if (item === undefined || item.display.isHidden === true) return []
     if (item.display.isConstant !== true) return [{ item, values: columns[at]! }]
     return [{ item, values: new Array<Cell>(times.length).fill(reduced(field.values, 'firstNotNull')) }]
@@ -59,7 +62,7 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
       scales.set(scale, display.stacking === 'percent' ? { ...display, unit: 'percent', min: 0, max: 100 } : display)
 
     const sign = display.isNegative === true ? -1 : 1
-    const total = display.stacking === 'percent' ? totals.get(groupOf(item, values)) : undefined
+    const total = display.stacking === 'percent' ? totals.get(stackKeyOf(item, values)) : undefined
     let column = values.map((value, i) => {
       if (typeof value !== 'number' || !Number.isFinite(value)) return value === undefined ? undefined : null
       if ((display.logBase ?? 0) > 0 && value <= 0) return null
@@ -68,8 +71,8 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
 
     let below = -1
     if (display.stacking === 'normal' || display.stacking === 'percent') {
-      const stack = stacks.get(groupOf(item, values)) ?? { sums: new Float64Array(times.length), last: -1 }
-      stacks.set(groupOf(item, values), stack)
+      const stack = stacks.get(stackKeyOf(item, values)) ?? { sums: new Float64Array(times.length), last: -1 }
+      stacks.set(stackKeyOf(item, values), stack)
       below = stack.last
       stack.last = lines.length
       // At a gap in this line, the next one is stacked on the lines below
@@ -82,7 +85,7 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
 }
 
 /** The key of a line's stack. Negative values are stacked downwards, separately from positive ones. */
-function groupOf({ display }: Item, values: Line['values']): string {
+function stackKeyOf({ display }: Item, values: Line['values']): string {
   const isBelow = values.some((value) => typeof value === 'number' && value < 0) !== (display.isNegative === true)
   return [scaleOf(display), display.stackGroup ?? 'A', display.drawStyle === 'bars', isBelow].join(' ')
 }
@@ -92,8 +95,8 @@ function percentTotals(shown: readonly Series[], length: number): ReadonlyMap<st
   const totals = new Map<string, Float64Array>()
   for (const { item, values } of shown) {
     if (item.display.stacking !== 'percent') continue
-    const sums = totals.get(groupOf(item, values)) ?? new Float64Array(length)
-    totals.set(groupOf(item, values), sums)
+    const sums = totals.get(stackKeyOf(item, values)) ?? new Float64Array(length)
+    totals.set(stackKeyOf(item, values), sums)
     for (const [i, value] of values.entries())
       if (typeof value === 'number' && Number.isFinite(value)) sums[i]! += value
   }
@@ -137,13 +140,15 @@ function axisRange(
   const included = includesZero ? [...finite, 0] : finite
   let low = finite.length === 0 ? 0 : smallest(included)
   let high = finite.length === 0 ? 1 : largest(included)
+  // `axisMin` and `axisMax` only widen the range, while `min` and `max` fix its ends
   if (display.axisMin !== undefined) low = Math.min(low, display.axisMin)
   if (display.axisMax !== undefined) high = Math.max(high, display.axisMax)
   if (low === high) [low, high] = rangeOfFlatLine(low)
 
-  const room = (high - low) * 0.06
-  low = display.min ?? (low >= 0 && low - room < 0 ? 0 : low - (low === 0 ? 0 : room))
-  high = display.max ?? high + (high === 0 ? 0 : room)
+  // Adds a margin, except at an end that is zero. The lower margin never makes a positive axis negative
+  const margin = (high - low) * 0.06
+  low = display.min ?? (low >= 0 && low - margin < 0 ? 0 : low - (low === 0 ? 0 : margin))
+  high = display.max ?? high + (high === 0 ? 0 : margin)
   return low < high ? [low, high] : [low, low + 1]
 }
 

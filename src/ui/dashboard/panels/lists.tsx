@@ -27,9 +27,10 @@ export function AlertsPanel({ panel, scope }: PanelProps) {
   const alerts = selectAlerts(active, options)
 
   const [, setSettled] = useState(0)
-  // A pattern that runs in the worker has its result at the next rendering
+  // Regular expressions of the filter that may be slow run in a worker. Renders again when their results have arrived
   useLayoutEffect(() => void settlePatterns().then((hasRun) => hasRun && setSettled((count) => count + 1)))
 
+  // An outdated or incomplete response does not prove that there are no alerts
   const isKnown = isReliable(loaded) || alerts.length > 0
   return (
     <div class={styles.list} tabIndex={0} role="group" aria-label="Alerts">

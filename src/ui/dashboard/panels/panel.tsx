@@ -27,14 +27,18 @@ import { LoadBoundary } from '../../parts/load-boundary.tsx'
 
 type Props = Readonly<{
   placed: Placed
+  /** The page's time range in ms. */
   shown: Shown
+  /** The values of the page's variables. */
   scope: Scope
   scrapeMs: number
   /** Width of all 24 columns. */
   pageWidthPx: number
   zoom: PanelProps['zoom']
+  /** The restarts, new versions and alerts of the whole page. */
   marks: PageMarks
   annotations: readonly AnnotationMarks[]
+  /** The time range as the user chose it, for links: `from=…&to=…`. */
   time: string
   /** Shows only this panel, or all panels again. Null if the page has no other panels. */
   view: ((key: string) => void) | null
@@ -42,6 +46,7 @@ type Props = Readonly<{
   link: (key: string) => string
   /** Whether the server cannot be reached. */
   isOffline: boolean
+  /** Whether the panel is maximized. */
   isAlone: boolean
   /** The editor's buttons. */
   tools?: ComponentChildren
@@ -58,13 +63,13 @@ const gridColumns = 24
 const paddingPx = 24
 const widthPxMin = 100
 
-const nothing: PanelAnswer = { requests: [], frames: [], items: [], problems: [], gaps: [], isCut: false }
+const emptyAnswer: PanelAnswer = { requests: [], frames: [], items: [], problems: [], gaps: [], isCut: false }
 
 export function Panel(props: Props) {
   const {
     placed,
     shown,
-    scope: page,
+    scope: pageScope,
     scrapeMs,
     pageWidthPx,
     zoom,
@@ -77,7 +82,7 @@ export function Panel(props: Props) {
     isAlone,
   } = props
   const { place, key } = placed
-  const scope = { ...page, ...placed.scope }
+  const scope = { ...pageScope, ...placed.scope }
   const panel = usePanelWithValues(placed.panel, scope)
   const { place: element, isInView } = useInView()
   const wasSeen = useRef(false)
@@ -96,23 +101,24 @@ export function Panel(props: Props) {
   const linking: Linking = { scope, time, choose: (choice, anchor = header.current!) => setLinks({ choice, anchor }) }
 
   const Body = useBody(panel.kind, wasSeen.current)
-  const own = timeOfPanel(panel, shown, scope)
-  const hasOwnTime = (panel.timeFrom !== '' || panel.timeShift !== '') && own.startMs !== shown.startMs
+  const panelRange = timeOfPanel(panel, shown, scope)
+  const hasOwnTime = (panel.timeFrom !== '' || panel.timeShift !== '') && panelRange.startMs !== shown.startMs
   const title = titleOf(panel, shown, widthPx, scrapeMs, scope)
-  const found = hasNoQueries(panel.kind) ? nothing : loaded.answer
-  const happened = marksFor(marks, found?.requests ?? [], panel.kind)
-  const allMarks = useMarksOfPanel(annotations, panel.id, happened.marks)
-  const needsHeader = title.trim() !== '' || isAlone || Boolean(props.tools) || (found?.gaps.length ?? 0) > 0
+  const answer = hasNoQueries(panel.kind) ? emptyAnswer : loaded.answer
+  const events = marksFor(marks, answer?.requests ?? [], panel.kind)
+  const allMarks = useMarksOfPanel(annotations, panel.id, events.marks)
+  const needsHeader = title.trim() !== '' || isAlone || Boolean(props.tools) || (answer?.gaps.length ?? 0) > 0
   const style = { '--x': String(x + 1), '--y': String(y + 1), '--w': String(width), '--h': String(height) }
 
   const content = (): ComponentChildren => {
     if (panel.kind === 'none') return null
     if (loaded.state === 'failed') return <LoadBoundary of={[loaded]} />
-    if (found === null || Body === null)
+    if (answer === null || Body === null)
       return wasSeen.current && <p class={classes(styles.loading, 'late')}>Loading …</p>
 
-    if (!hasNoQueries(panel.kind) && isEmpty(found) && !mapsNoData(panel, found)) return emptyMessage(panel, found, own)
-    if (panel.kind === 'graph' && hasNoNumbers(found))
+    if (!hasNoQueries(panel.kind) && isEmpty(answer) && !mapsNoData(panel, answer))
+      return emptyMessage(panel, answer, panelRange)
+    if (panel.kind === 'graph' && hasNoNumbers(answer))
       return (
         <Message title="No numbers">
           All values are NaN, for example because there were no observations in this time.
@@ -123,8 +129,8 @@ export function Panel(props: Props) {
       <LoadBoundary>
         <Body
           panel={panel}
-          answer={found}
-          shown={own}
+          answer={answer}
+          shown={panelRange}
           scope={scope}
           zoom={zoom}
           marks={allMarks}
@@ -156,10 +162,10 @@ export function Panel(props: Props) {
         <h3 title={title}>{title}</h3>
         <Hints
           description={readable(panel.description, scope)}
-          ownTime={hasOwnTime ? own : null}
+          ownTime={hasOwnTime ? panelRange : null}
           ownTimeText={width > 3 ? readable(timeOverrideText(panel), scope) : ''}
-          unmarked={happened.count}
-          gaps={found?.gaps ?? []}
+          unmarked={events.count}
+          gaps={answer?.gaps ?? []}
         />
         {isStale && (
           <span class={classes(styles.status, 'late')} title={loaded.problem}>
@@ -179,10 +185,10 @@ export function Panel(props: Props) {
           {(close) => (
             <PanelMenu
               title={title}
-              answer={found}
+              answer={answer}
               panel={panel}
               linking={linking}
-              shown={own}
+              shown={panelRange}
               link={() => link(key)}
               maximize={view === null || isAlone ? null : () => view(key)}
               close={close}
@@ -199,10 +205,10 @@ export function Panel(props: Props) {
             {panel.missing}
           </p>
         ))}
-      {found?.problems.map((text) => (
+      {answer?.problems.map((text) => (
         <Problem key={text} text={text} />
       ))}
-      {found?.isCut === true && <p class={styles.remark}>The first 1,000 series are shown.</p>}
+      {answer?.isCut === true && <p class={styles.remark}>The first 1,000 series are shown.</p>}
       {content()}
     </section>
   )
@@ -228,6 +234,7 @@ type HintsProps = Readonly<{
   ownTimeText: string
   /** The number of events, if they are too many to mark. */
   unmarked: number
+  /** The server's warnings that data is missing. */
   gaps: readonly string[]
 }>
 

@@ -62,6 +62,7 @@ export default function PiePanel({ panel, answer, linking, widthPx }: PanelProps
   )
 }
 
+/** The SVG path between two shares of the circle, clockwise from the top. @param inner the radius of a donut's hole. */
 function slice(from: number, to: number, inner: number): string {
   const at = (share: number, radius: number): string => {
     const angle = share * 2 * Math.PI

@@ -1,4 +1,7 @@
 // Shows one large number for each series, with a small graph below it.
+//
+// A "single" is one value to show: a reduced series, or a cell of a table. Each gets a cell of a grid, and all use the
+// font size at which the longest text fits. The modes are Grafana's options of the same names.
 import { Link } from 'lucide'
 import { Icon } from '../../design/icon.tsx'
 import { largest } from '../../graphs/extremes.ts'
@@ -51,6 +54,7 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
     width: isList ? Infinity : namedCell.width,
     height: showsName && !isList ? namedCell.height : 24,
   })
+  /** The part of a cell that is left for the value. */
   const room = isList
     ? { ...cell, width: cell.width / 2 }
     : {
@@ -61,6 +65,7 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
   const isTiny = cell.width < namedCell.width
 
   const rows = Math.ceil(stats.length / cell.columns)
+  // More than half of the last row is out of view
   const isScrolled = size.height > 0 && stats.length > cell.columns && (rows - 0.5) * cell.height > size.height
   const style = {
     '--columns': String(cell.columns),
@@ -136,6 +141,7 @@ function Sparkline({ values, color }: { values: readonly Cell[]; color: string }
     high = Math.max(high, value)
   }
 
+  // Leaves a margin of 5 units below the line, and 2 above
   const y = (value: number): number =>
     high === low ? height / 2 : height - 5 - ((value - low) / (high - low)) * (height - 7)
   const x = (i: number): string => ((i / (values.length - 1)) * width).toFixed(1)

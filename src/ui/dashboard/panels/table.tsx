@@ -1,5 +1,8 @@
 // Shows a table. Series without transformations become one table, with a row for each series: its labels and its newest
 // value.
+//
+// A frame is a table of results, and a field is one of its columns. An item is a series or column together with its
+// display settings.
 import { ChevronDown, ChevronUp } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import { reducerTitle } from '../../../../protocols/http/dashboard-reducers.ts'
@@ -26,6 +29,7 @@ const rowsStep = 100
 /** Cells up to this length stay on one line. */
 const unbrokenMax = 60
 
+/** Merges the frames of series into one table. Other frames stay separate tables, among which the user chooses. */
 function asTables({ transformations }: PanelData, frames: readonly Frame[]): readonly Frame[] {
   // Grafana has a table for each series here, and shows one at a time
   if (
@@ -33,22 +37,26 @@ function asTables({ transformations }: PanelData, frames: readonly Frame[]): rea
     transformations.some(({ id, options }) => id === 'labelsToFields' && options['mode'] !== 'rows')
   )
     return merged(eachField(frames, (field, frame) => ({ ...field, legend: nameOf(field, frame) })))
+
   const isSeries = ({ fields }: Frame): boolean =>
     fields.length === 2 && fields[0]!.kind === 'time' && Object.keys(fields[1]!.labels).length > 0
   if (!frames.every(isSeries)) return frames
+
   const newest = frames.map((frame) => {
     // A series that has ended shows the time of its last sample
-    const at = frame.fields[1]!.values.findLastIndex((value) => value !== null)
+    const row = frame.fields[1]!.values.findLastIndex((value) => value !== null)
     return {
       ...frame,
       fields: frame.fields.map((field) => ({
         ...field,
         name: field.kind === 'time' ? field.name : 'Value',
-        values: [field.values.at(at) ?? null],
+        values: [field.values.at(row) ?? null],
       })),
     }
   })
-  // Columns that say nothing would push the values out of view
+
+  // Leaves more room for values: drops the metric name if all rows share it, and likewise the time unless a series has
+  // ended
   const isCurrent = frames.every(({ fields }) => fields[1]!.values.at(-1) !== null)
   const isNeeded = ({ name, kind, values }: Field): boolean =>
     (kind === 'time' ? !isCurrent : name !== '__name__') || values.some((value) => value !== values[0])
@@ -65,21 +73,27 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
   const table = tables[Math.min(chosen, tables.length - 1)]
   const columns = useMemo(() => (table === undefined ? [] : itemsOf(panel, [table])), [table])
   const items = useMemo(() => columns.filter(({ display }) => display.isHidden !== true), [columns])
+
   const { sortBy, footer, hidesHeader = false } = panel.options
   const [sort, setSort] = useState(sortBy ?? { name: '', isDescending: false })
-  const [rows, setRows] = useState(rowsStep)
+  const [rowLimit, setRowLimit] = useState(rowsStep)
   /** Texts that cells must contain, by the names of their columns. */
   const [filters, setFilters] = useState<ReadonlyMap<string, string>>(new Map())
   const colors = usePageColors()
+
   // Old table panels are sorted by a position, such as `#2`
-  const by =
+  const sortColumn =
     items.find(({ name }) => name === sort.name) ??
     items.find(({ field }, i) => field.name === sort.name || `#${i}` === sort.name)
   const count = items[0]?.field.values.length ?? 0
   const sorted = useMemo(
-    () => (by === undefined ? Array.from({ length: count }, (_, i) => i) : orderOf(by.field.values, sort.isDescending)),
-    [by, sort, count],
+    () =>
+      sortColumn === undefined
+        ? Array.from({ length: count }, (_, i) => i)
+        : orderOf(sortColumn.field.values, sort.isDescending),
+    [sortColumn, sort, count],
   )
+
   const ranges = useMemo(() => {
     const rangeOf = rangesOf(columns)
     return new Map(columns.map((item) => [item, rangeOf(item)]))
@@ -90,20 +104,24 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
       { ...item.display, noValue: item.display.noValue ?? '' },
       { range: ranges.get(item)!, index: item.index, theme: colors.theme, kind: item.field.kind },
     )
-  const order = useMemo(() => {
+
+  /** The indexes of the rows that pass the filters, in sorted order. */
+  const visibleRows = useMemo(() => {
     const filtered = items.filter(({ name }) => (filters.get(name) ?? '') !== '')
-    return sorted.filter((at) =>
-      filtered.every((item) => matches(filters.get(item.name)!, cellOf(item, item.field.values[at] ?? null).text)),
+    return sorted.filter((row) =>
+      filtered.every((item) => matches(filters.get(item.name)!, cellOf(item, item.field.values[row] ?? null).text)),
     )
   }, [sorted, filters, items])
-  const linksOf = (at: number, item: Item): LinkChoice =>
-    choiceOf(item, item.field.values[at], {
+
+  const linksOf = (row: number, item: Item): LinkChoice =>
+    choiceOf(item, item.field.values[row], {
       cells: columns.map(({ field, name }) => ({
         name,
         originalName: field.name,
-        text: String(field.values[at] ?? ''),
+        text: String(field.values[row] ?? ''),
       })),
     })
+
   const endsWithOnlyNumber =
     items.length > 1 && items.findIndex(({ field }) => field.kind === 'number') === items.length - 1
   return (
@@ -119,19 +137,19 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
                     key={i}
                     scope="col"
                     data-align={alignmentOf(item)}
-                    {...(by === item && { 'aria-sort': sort.isDescending ? 'descending' : 'ascending' })}
+                    {...(sortColumn === item && { 'aria-sort': sort.isDescending ? 'descending' : 'ascending' })}
                   >
                     <Button
                       kind="link"
                       onClick={() =>
                         setSort({
                           name: item.name,
-                          isDescending: by === item ? !sort.isDescending : item.field.kind === 'number',
+                          isDescending: sortColumn === item ? !sort.isDescending : item.field.kind === 'number',
                         })
                       }
                     >
                       {item.name.slice(0, 200)}
-                      {by === item && <Icon of={sort.isDescending ? ChevronDown : ChevronUp} />}
+                      {sortColumn === item && <Icon of={sort.isDescending ? ChevronDown : ChevronUp} />}
                     </Button>
                     {item.display.isFilterable === true && (
                       <ColumnFilter
@@ -146,11 +164,11 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
             </thead>
           )}
           <tbody>
-            {order.slice(0, rows).map((at) => (
-              <tr key={at}>
+            {visibleRows.slice(0, rowLimit).map((row) => (
+              <tr key={row}>
                 {items.map((item, i) => {
-                  const value = item.field.values[at] ?? null
-                  const links = item.display.links === undefined ? null : linksOf(at, item)
+                  const value = item.field.values[row] ?? null
+                  const links = item.display.links === undefined ? null : linksOf(row, item)
                   return (
                     <TableCell
                       key={i}
@@ -172,16 +190,16 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
               <tr>
                 {items.map((item, i) => (
                   <td key={i} data-align={alignmentOf(item)}>
-                    {footerText(item, order, footer, i === 0)}
+                    {footerText(item, visibleRows, footer, i === 0)}
                   </td>
                 ))}
               </tr>
             </tfoot>
           )}
         </table>
-        {order.length > rows && (
-          <Button isSmall onClick={() => setRows(rows + 5 * rowsStep)}>
-            Show {order.length - rows} more
+        {visibleRows.length > rowLimit && (
+          <Button isSmall onClick={() => setRowLimit(rowLimit + 5 * rowsStep)}>
+            Show {visibleRows.length - rowLimit} more
           </Button>
         )}
       </div>
@@ -196,14 +214,19 @@ function footerText(
   footer: PanelData['options']['footer'],
   isFirst: boolean,
 ): string {
-  const values = rows.toSorted((a, b) => a - b).map((at) => field.values[at] ?? null)
+  const values = rows.toSorted((a, b) => a - b).map((row) => field.values[row] ?? null)
   // A count does not have the unit of its column
   const textOf = (reducer: string): string =>
     /count/i.test(reducer)
       ? String(reduced(values, reducer))
       : valueText(reduced(values, reducer), { noValue: '', ...display }, field.kind)
-  const own = display.footer?.filter((reducer) => field.kind === 'number' || /count|first|last|values/i.test(reducer))
-  if (own !== undefined) return own.map((reducer) => `${reducerTitle(reducer)} ${textOf(reducer)}`).join(', ')
+
+  const columnReducers = display.footer?.filter(
+    (reducer) => field.kind === 'number' || /count|first|last|values/i.test(reducer),
+  )
+  if (columnReducers !== undefined)
+    return columnReducers.map((reducer) => `${reducerTitle(reducer)} ${textOf(reducer)}`).join(', ')
+
   if (footer?.reducer === 'countAll') return isFirst ? `Count ${rows.length}` : ''
   if (footer === undefined || field.kind !== 'number') return ''
   return footer.fields.length === 0 || footer.fields.includes(name) || footer.fields.includes(field.name)

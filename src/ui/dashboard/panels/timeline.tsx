@@ -1,4 +1,4 @@
-// Shows states over time, with a row for each series. Consecutive values that look the same become one field.
+// Shows states over time, with a row for each series. Consecutive values that look the same become one span.
 import { useMemo, useState } from 'preact/hooks'
 import { inkOn, type Theme } from '../colors.ts'
 import { isTransparent, rangeOf, shownValue, type Item } from '../fields.ts'
@@ -21,9 +21,11 @@ export default function TimelinePanel({ panel, answer, shown, widthPx }: PanelPr
     [answer, merges, colors],
   )
   const [pointed, setPointed] = useState<Readonly<{ name: string; span: Span; pointer: Pointer }> | null>(null)
+
   const lengthMs = shown.endMs - shown.startMs || 1
-  const share = (ms: number): number => Math.max(0, Math.min(100, ((ms - shown.startMs) / lengthMs) * 100))
+  const percentOf = (ms: number): number => Math.max(0, Math.min(100, ((ms - shown.startMs) / lengthMs) * 100))
   const ticks = [0, 0.25, 0.5, 0.75, 1].map((part) => shown.startMs + part * lengthMs)
+
   return (
     <div
       class={styles.timeline}
@@ -40,13 +42,14 @@ export default function TimelinePanel({ panel, answer, shown, widthPx }: PanelPr
           <span class={styles.spans} onPointerOut={() => setPointed(null)}>
             {spans.map((span) => {
               const { text, color, fromMs, toMs } = span
-              const width = share(toMs) - share(fromMs)
+              const width = percentOf(toMs) - percentOf(fromMs)
+              // An estimate: the spans take 70% of the panel's width, and a character 7 px
               const hasRoom = (width / 100) * widthPx * 0.7 > 7 * text.length + 8
               return (
                 <i
                   key={fromMs}
                   style={{
-                    left: `${share(fromMs)}%`,
+                    left: `${percentOf(fromMs)}%`,
                     width: `${width}%`,
                     background: color || colors.main,
                     color: color === 'transparent' ? colors.quiet : inkOn(color || colors.main),
@@ -79,17 +82,20 @@ export default function TimelinePanel({ panel, answer, shown, widthPx }: PanelPr
   )
 }
 
+/** Each value lasts one step. @param merges whether adjacent values with the same text and colour are joined. */
 function spansOf(item: Item, merges: boolean, theme: Theme): readonly Span[] {
   const { field, frame, display, index } = item
   const times = frame.fields.find(({ kind }) => kind === 'time')?.values ?? []
   const stepMs = Number(times[1] ?? 0) - Number(times[0] ?? 0)
   const range = rangeOf(display, [field])
+
   const spans: Span[] = []
   for (const [i, value] of field.values.entries()) {
     if (value === null) continue
     const ms = Number(times[i])
     const { text, color: opaque } = shownValue(value, display, { range, index, theme })
     const color = isTransparent(value, display, range) ? 'transparent' : opaque
+
     const last = spans.at(-1)
     if (last !== undefined && merges && last.text === text && last.color === color && ms - last.toMs <= stepMs / 2)
       last.toMs = ms + stepMs

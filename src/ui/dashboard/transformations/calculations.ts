@@ -1,4 +1,7 @@
 // The transformation `calculateField`, which adds columns.
+//
+// A frame is a table of results, and a field is one of its columns. `options` is unchecked JSON from the dashboard's
+// file, with Grafana's names.
 import { reducerTitle } from '../../../../protocols/http/dashboard-reducers.ts'
 import { isNamed, type Field, type Frame } from '../frames.ts'
 import { reduced } from '../reduce.ts'
@@ -36,6 +39,7 @@ const callText = (name: string, argument: string): string => (argument === '' ? 
 const sideOf = (side: unknown): string =>
   text(side) || text(record(record(side)['matcher'])['options']) || text(record(side)['fixed'])
 
+/** The column that a side names, or a column that repeats its constant. Undefined if it is neither. */
 function operandOf(side: unknown, frame: Frame): Field | undefined {
   const constant = Number.parseFloat(sideOf(side))
   const field = 'fixed' in record(side) && !('matcher' in record(side)) ? undefined : shownAs(sideOf(side), frame)
@@ -110,6 +114,7 @@ const modes: Readonly<Record<string, (frame: Frame, options: Options) => Field |
     const [input] = inputsOf([text(field)], frame)
     if (input === undefined) return null
 
+    // The window is a number of rows, or a share of all rows
     const size = Math.ceil((number(windowSize) ?? 0.1) * (windowSizeMode === 'fixed' ? 1 : input.values.length))
     const before = windowAlignment === 'centered' ? Math.floor(size / 2) : size - 1
     const name = callText(`${text(windowAlignment)} moving ${text(reducer)}`, text(field))
@@ -135,9 +140,11 @@ export const calculateField: Transform = (frames, options) => {
   const hasConstant = number(record(operation['right'])['fixed'] ?? operation['right']) !== null
   const isForAllNumbers = record(record(operation['left'])['matcher'])['id'] === 'byType'
 
+  // Operands may come from different queries, so the series are first joined into one table
   const inputs = usesTime && !hasConstant ? joinedByTime(frames) : frames
   return inputs.flatMap((frame) => {
     const time = usesTime && mode !== 'index' ? frame.fields.filter(isTime).slice(0, 1) : []
+    // Each numeric column is the left operand in turn
     if (isForAllNumbers) {
       const fields: Field[] = []
       for (const field of frame.fields) {

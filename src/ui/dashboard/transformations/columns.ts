@@ -1,4 +1,6 @@
 // What transformations have in common: making columns, finding them, and choosing rows.
+//
+// A frame is a table of results, and a field is one of its columns.
 import { nameOf, type Field, type Frame } from '../frames.ts'
 import type { Cell } from '../reduce.ts'
 import type { Options } from './options.ts'
@@ -45,6 +47,7 @@ export const withRows = (frame: Frame, rows: readonly number[]): Frame => ({
 export const eachField = (frames: readonly Frame[], change: (field: Field, frame: Frame) => Field): readonly Frame[] =>
   frames.map((frame) => ({ ...frame, fields: frame.fields.map((field) => change(field, frame)) }))
 
+/** Finds a column by the name that users see. */
 export const shownAs = (name: string, frame: Frame): Field | undefined =>
   frame.fields.find((field) => nameOf(field, frame) === name)
 

@@ -1,4 +1,7 @@
 // Joins several tables: by all columns that they share, by one column, or by labels.
+//
+// A frame is a table of results, and a field is one of its columns. `options` is unchecked JSON from the dashboard's
+// file, with Grafana's names.
 import { isNamed, type Field, type Frame } from '../frames.ts'
 import type { Cell } from '../reduce.ts'
 import { atRows, columnOf, isTime, refOf, rowsOf, withRows, type Transform } from './columns.ts'
@@ -9,7 +12,10 @@ const joinedRowsMax = 1_000_000
 /** Stands for the row of a table that lacks a key. Its cells are empty. */
 const noRow = -1
 
-/** Adds each row to all earlier rows that it does not contradict, and appends it if there is none. */
+/**
+ * Grafana's `merge`. The columns that all tables share are the key. A row is merged into each earlier row with the same
+ * key whose cells are empty or equal to its own. If there is no such row, it is appended.
+ */
 export function merged(frames: readonly Frame[]): readonly Frame[] {
   const tables = frames.filter(({ fields }) => fields.length > 0)
   const byName = Map.groupBy(
@@ -106,6 +112,10 @@ function paired([leftKey, ...left]: Keyed, [rightKey, ...right]: Keyed, isOuter:
   return [{ ...leftKey, values }, ...picked(left, leftRows), ...picked(right, rightRows)]
 }
 
+/**
+ * Joins by one column, by default the time. The mode `outer` gives a row for each key; `inner` and `outerTabular` join
+ * as in SQL.
+ */
 export const joinByField: Transform = (frames, options) => {
   if (frames.length < 2) return frames
 
@@ -120,6 +130,7 @@ export const joinByField: Transform = (frames, options) => {
   const fields =
     mode === 'outer' ? aligned(tables) : tables.reduce((left, right) => paired(left, right, mode === 'outerTabular'))
   const frame = { ref: refOf('joinByField', frames), fields }
+  // An inner join is empty if a frame lacks the key column
   return [mode === 'inner' && tables.length < frames.length ? withRows(frame, []) : frame]
 }
 

@@ -1,4 +1,7 @@
 // Transformations that choose, order and rename columns.
+//
+// A frame is a table of results, and a field is one of its columns. `options` is unchecked JSON from the dashboard's
+// file, with Grafana's names.
 import { isNamed, nameOf, type Field, type Frame } from '../frames.ts'
 import { replacedBy, tests } from '../patterns/patterns.ts'
 import { eachField, isTime, type Transform } from './columns.ts'
@@ -17,7 +20,10 @@ function matcherOf(rule: unknown, isByVariable: boolean): ((field: Field, frame:
   return (field, frame) => isNamed(names, field, frame) || (pattern !== '' && tests(pattern, nameOf(field, frame)))
 }
 
-/** Later steps refer to a column as `job 2` even when `job 1` has been removed or moved. */
+/**
+ * Pins the name that a column has now. Columns with equal names are numbered, and later steps refer to `job 2` even
+ * when `job 1` has been removed or moved.
+ */
 const withLastingName = (field: Field, frame: Frame): Field =>
   field.legend === '' && !field.title && nameOf(field, frame) !== field.name
     ? { ...field, legend: nameOf(field, frame) }

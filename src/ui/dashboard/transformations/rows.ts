@@ -1,4 +1,7 @@
 // Transformations that choose and order rows.
+//
+// A frame is a table of results, and a field is one of its columns. `options` is unchecked JSON from the dashboard's
+// file, with Grafana's names.
 import type { Field } from '../frames.ts'
 import { partialPattern, tests } from '../patterns/patterns.ts'
 import { isPresent, type Cell } from '../reduce.ts'
@@ -52,6 +55,7 @@ const isEqual = (cell: Cell, other: unknown): boolean =>
 const contains = (cell: Cell, part: unknown): boolean =>
   (typeof cell === 'string' ? cell : '').toLowerCase().includes(text(part).toLowerCase())
 
+/** The conditions of `filterByValue`. `amount` is the cell as a number. */
 const conditions: Readonly<Record<string, (cell: Cell, amount: number, options: Options) => boolean>> = {
   isNull: (cell) => cell === null,
   isNotNull: (cell) => cell !== null,

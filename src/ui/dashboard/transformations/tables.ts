@@ -1,4 +1,4 @@
-// Transformations of results before they are shown, by Grafana's ids. Each takes frames and returns frames.
+// Transformations of results before they are shown, by Grafana's ids. Each takes frames and returns frames (tables).
 // The server passes on only those whose modes are supported: see src/dashboards/remarks/transformations.ts.
 import type { TransformationData } from '../../../../protocols/http/dashboards.ts'
 import { withoutPadding, type Frame } from '../frames.ts'
@@ -73,18 +73,20 @@ export function transformed(frames: readonly Frame[], all: readonly Transformati
   let result: readonly Frame[] = frames.map(withoutPadding)
   for (const { id, options } of all) {
     // A transformation may apply only to the results of some queries
-    const only = text(options['frames'])
-    const isOther = (frame: Frame): boolean => only !== '' && !isOfQuery(only, frame)
+    const selection = text(options['frames'])
+    const isUntouched = (frame: Frame): boolean => selection !== '' && !isOfQuery(selection, frame)
     const changed = transformations[id]!(
-      result.filter((frame) => !isOther(frame)),
+      result.filter((frame) => !isUntouched(frame)),
       options,
     )
-    // Grafana puts the other frames back at this position, which decides the order of columns in a later join
+
+    // As in Grafana, the untouched frames go back in at the first index above 0 that one of them had, or else at the
+    // front. This decides the order of columns in a later join
     const at = Math.max(
       0,
-      result.findIndex((frame, i) => i > 0 && isOther(frame)),
+      result.findIndex((frame, i) => i > 0 && isUntouched(frame)),
     )
-    result = [...changed.slice(0, at), ...result.filter(isOther), ...changed.slice(at)]
+    result = [...changed.slice(0, at), ...result.filter(isUntouched), ...changed.slice(at)]
   }
   return result
 }

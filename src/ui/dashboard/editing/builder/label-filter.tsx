@@ -10,6 +10,7 @@ import { matches } from '../../../text.ts'
 import { Picker } from './picker.tsx'
 import { isOutcome } from './recipe.ts'
 
+/** Patterns for classes of HTTP status codes, with their texts. */
 const statusClasses = Object.entries({
   '5..': '5xx (server errors)',
   '4..': '4xx (client errors)',
@@ -17,6 +18,7 @@ const statusClasses = Object.entries({
 })
 const loadedMax = 5_000
 const listedMax = 100
+/** A longer list gets a search field. */
 const unfilteredMax = 10
 
 /** The alternatives of a matcher, each as a regular expression. */
@@ -37,6 +39,7 @@ type Props = Readonly<{
   selector: string
   /** The names of the dashboard's variables. */
   variables: readonly string[]
+  /** Null if the query does not restrict this label. */
   filter: Matcher | null
   set: (filter: Matcher | null) => void
 }>
@@ -46,17 +49,22 @@ export function LabelFilter({ label, selector, variables, filter, set }: Props) 
   const parameters = { 'match[]': selector, limit: String(loadedMax) }
   const loaded = useApiState<readonly string[]>(`api/v1/label/${encodeURIComponent(label)}/values`, parameters)
   const values = loaded.answer?.data ?? []
+
   const chosen = filter === null ? [] : patternsOf(filter)
   const isEqual = filter?.isEqual ?? true
+  /** The text of each entry, by its pattern. */
   const offered = new Map([
     ...(variables.includes(label) ? [[`$${label}`, `$${label} (variable)`] as const] : []),
     ...(isOutcome(label) && values.some((value) => /^[1-5]\d\d$/.test(value)) ? statusClasses : []),
     ...values.map((value) => [escapedRegex(value), value] as const),
   ])
+  // Chosen patterns stay in the list even if no series has them, so that they can be deselected
   const all = [...chosen.filter((one) => !offered.has(one)).map((one) => [one, one] as const), ...offered]
+
   const found = loaded.answer === null ? [] : all.filter(([, text]) => matches(search, text))
-  // Enter chooses the first match
+  // Enter chooses the first entry, so an exact match comes first
   found.sort(([, a], [, b]) => Number(b === search.trim()) - Number(a === search.trim()))
+
   const toggle = (pattern: string): void =>
     set(
       matcherOf(
@@ -65,6 +73,7 @@ export function LabelFilter({ label, selector, variables, filter, set }: Props) 
         isEqual,
       ),
     )
+
   return (
     <Picker>
       {filter !== null && (

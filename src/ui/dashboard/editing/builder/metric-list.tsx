@@ -27,17 +27,22 @@ const itemsStep = 100
 
 export function MetricList({ metrics, choose }: Readonly<{ metrics: Metrics; choose: (metric: Metric) => void }>) {
   const [search, setSearch] = useState('')
+  /** The first word of the opened group; '' while the groups are listed. */
   const [prefix, setPrefix] = useState('')
   const [count, setCount] = useState(itemsStep)
+
   const found = [...metrics.values()].filter(({ name, help }) => matches(search, `${name} ${help}`))
   // Enter chooses the first match, which must be the metric whose whole name was typed
   found.sort((a, b) => Number(b.name === search.trim()) - Number(a.name === search.trim()))
+
   const groups = Map.groupBy(found, ({ name }) => /^.[^_:.]*/s.exec(name)?.[0] ?? '')
   const isGrouped = search === '' && found.length > ungroupedMax && groups.size > 1
+  // An item is a metric, or a group with its `count`. A group of one is shown as that metric
   const items =
     isGrouped && prefix === ''
       ? [...groups].map(([name, members]) => (members.length === 1 ? members[0]! : { name, count: members.length }))
       : ((isGrouped ? groups.get(prefix) : found) ?? [])
+
   return (
     <Picker>
       <Filter value={search} set={setSearch} what="metrics" isWide />

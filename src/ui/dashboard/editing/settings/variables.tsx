@@ -1,4 +1,6 @@
 // The variables of a dashboard, and the form for a new one.
+//
+// `draft` is the unsaved dashboard: `apply` sends an edit to the server at once, and `type` when the user pauses.
 import { Plus } from 'lucide'
 import { variableTypes, type VariableType } from '../../../../../protocols/http/dashboard-edits.ts'
 import type { VariableData } from '../../../../../protocols/http/dashboards.ts'
@@ -12,6 +14,7 @@ import type { Draft } from '../draft.ts'
 import { CheckField, Setting, TextField } from '../fields.tsx'
 import { Card, Group } from '../sheet.tsx'
 
+/** The texts of the form for each kind of variable. `field` labels the input that defines its values. */
 const types = {
   query: {
     title: 'Values of a label',
@@ -33,7 +36,7 @@ export const Variables = ({ draft, variables }: Readonly<{ draft: Draft; variabl
   </Group>
 )
 
-/** A file may have the values of a list only as saved options. */
+/** Writes options as users type them: `eu, Asia : ap`. A file may have the values of a list only as saved options. */
 const listOf = ({ options }: VariableData): string =>
   options.map(({ text, value }) => (text === value ? value : `${text} : ${value}`).replaceAll(',', '\\,')).join(', ')
 
@@ -82,12 +85,14 @@ function NewVariable({ draft, taken }: Readonly<{ draft: Draft; taken: readonly 
   const labels = useApi<readonly string[]>('api/v1/labels', { limit: '1000' }).answer?.data ?? []
   const name = label.replace(/^[$_]+|_+$/g, '')
   const isTaken = taken.includes(name)
+
   const add = (event: Event): void => {
     event.preventDefault()
     const query = isQuery ? `label_values(${[content, label].filter((part) => part !== '').join(', ')})` : content
     draft.apply({ kind: 'variable', name, type, query, isMulti: types[type].allowsSeveral })
     discard()
   }
+
   const usage =
     type === 'interval'
       ? `rate(…[$${name || 'interval'}])`
