@@ -61,6 +61,7 @@ export function parseFlags<const T extends readonly FlagSpec[]>(table: T, argv: 
   for (const spec of table) if (spec.alias !== undefined) byName.set(spec.alias, spec)
   const given = new Map<string, string[]>()
   const fail = (message: string): ParsedFlags<T> => ({ kind: 'problem', message })
+
   for (let i = 0; i < argv.length; i++) {
     const word = argv[i]!
     if (word === '-h') return { kind: 'help' }
@@ -68,16 +69,19 @@ export function parseFlags<const T extends readonly FlagSpec[]>(table: T, argv: 
       if (word === '--') return i + 1 < argv.length ? fail(`unexpected ${argv[i + 1]}`) : finish(table, given)
       return fail(/^-./.test(word) ? `unknown short flag '${word.slice(0, 2)}'` : `unexpected ${word}`)
     }
+
     const equals = word.indexOf('=')
     const written = equals < 0 ? word.slice(2) : word.slice(2, equals)
     if (written === 'help' || written === 'help-long' || written === 'help-man') return { kind: 'help' }
     if (written === 'version') return { kind: 'version' }
+
     const negated = !byName.has(written) && written.startsWith('no-') && byName.get(written.slice(3))?.kind === 'bool'
     const spec = byName.get(negated ? written.slice(3) : written)
     if (spec === undefined) {
       const near = nearestName(written, byName.keys())
       return fail(`unknown long flag '--${written}'${near === null ? '' : `, did you mean '--${near}'?`}`)
     }
+
     let value: string
     if (spec.kind === 'bool') {
       if (equals >= 0) return fail(`unexpected ${word.slice(equals + 1)}`)
@@ -86,11 +90,13 @@ export function parseFlags<const T extends readonly FlagSpec[]>(table: T, argv: 
       value = word.slice(equals + 1)
     } else {
       const next = argv[++i]
+      // A word that begins with a dash is the next flag, unless it is a lone dash or a negative number
       if (next === undefined || (next.startsWith('-') && next.length > 1 && !/^-\.?\d/.test(next))) {
         return fail(`expected argument for flag '--${spec.name}'`)
       }
       value = next
     }
+
     const before = given.get(spec.name)
     if (before === undefined) given.set(spec.name, [value])
     else if (spec.kind === 'texts' || spec.kind === 'words') before.push(value)
@@ -99,14 +105,14 @@ export function parseFlags<const T extends readonly FlagSpec[]>(table: T, argv: 
   return finish(table, given)
 }
 
+/** Converts the given texts to values, and fills in the defaults. */
 function finish<const T extends readonly FlagSpec[]>(
   table: T,
   given: ReadonlyMap<string, readonly string[]>,
 ): ParsedFlags<T> {
   const flags: Record<string, Value> = {}
   for (const spec of table) {
-    const initial =
-      spec.initial === undefined ? undefined : typeof spec.initial === 'string' ? [spec.initial] : spec.initial
+    const initial = typeof spec.initial === 'string' ? [spec.initial] : spec.initial
     const written = given.get(spec.name) ?? initial
     const value = written === undefined ? zero(spec.kind) : readValue(spec, written)
     if (typeof value === 'object' && 'problem' in value)
@@ -127,14 +133,11 @@ function adviceFor({ name, kind }: FlagSpec, text: string): string {
   return examples === undefined ? `in --${name}` : `--${name} needs a unit, as in ${examples.join(' or ')}`
 }
 
+/** The value of a flag that is not given and has no default. */
 function zero(kind: FlagKind): Value {
-  return kind === 'bool'
-    ? false
-    : kind === 'texts' || kind === 'words'
-      ? Object.freeze([])
-      : kind === 'text' || kind === 'choice'
-        ? ''
-        : 0
+  if (kind === 'bool') return false
+  if (kind === 'texts' || kind === 'words') return Object.freeze([])
+  return kind === 'text' || kind === 'choice' ? '' : 0
 }
 
 function readValue(spec: FlagSpec, written: readonly string[]): Value | { problem: string } {

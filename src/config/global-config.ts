@@ -1,5 +1,8 @@
-// The `global` and `runtime` sections, and the settings that jobs inherit from them.
-// Source: prometheus config.GlobalConfig.
+// The `global` and `runtime` sections of prometheus.yml, and the settings that jobs inherit from them. A setting that
+// the file lacks is read as 0, '' or null, and `finishGlobal` fills in its default.
+//
+// Source: prometheus config.GlobalConfig. Names such as 'config.plain' are its Go types, which appear in error
+// messages.
 import { isLegacyLabelName, labelsFromObject, quote } from '../model/labels.ts'
 import type { Labels } from '../model/labels.ts'
 import type { NameValidation } from '../relabel/rule.ts'
@@ -95,7 +98,7 @@ export type ConfigFeatures = Readonly<{
 
 export type GlobalDefaults = Readonly<{ value: GlobalValue; externalLabels: Labels; validation: NameValidation }>
 
-/** Adds defaults to the section and checks it. `place` is the section as read, or null if the file has none. */
+/** Checks the section as it is `written` in the file, and adds the defaults. Problems are reported to `reader`. */
 export function finishGlobal(
   written: GlobalValue,
   reader: Reader,
@@ -107,17 +110,20 @@ export function finishGlobal(
   const scrape_interval = written.scrape_interval === 0 ? 60_000 : written.scrape_interval
   if (written.scrape_timeout > scrape_interval)
     report('scrape_timeout', 'global scrape timeout greater than scrape interval')
+
   for (const [name, value] of Object.entries(written.external_labels)) {
     const valid = validation === 'legacy' ? isLegacyLabelName(name) : isValidName(name)
     if (!valid) report(['external_labels', name], `${quote(name)} is not a valid label name`)
     if (!value.isWellFormed()) report(['external_labels', name], `${quote(value)} is not a valid label value`)
   }
+
   const protocols =
     written.scrape_protocols ?? (options.features.protoFirst === true ? protoFirstScrapeProtocols : null)
   if (protocols !== null) {
     const why = protocolsProblem(protocols)
     if (why !== null) report('scrape_protocols', `${why} for global config`)
   }
+
   const external = Object.entries(written.external_labels).map(
     ([name, value]) => [name, expandVariables(value, options)] as const,
   )

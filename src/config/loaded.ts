@@ -17,6 +17,6 @@ export type Loaded = Readonly<{
    * applied.
    */
   checksums: ReadonlyMap<string, number>
-  /** See `sharedChecksumOf` in src/server/prometheus/configuration.ts. */
+  /** Equal on all nodes with this configuration, whatever directory it is in (see `sharedChecksumOf`). */
   sharedChecksum: number
 }>

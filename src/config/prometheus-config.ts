@@ -4,8 +4,7 @@
 //   text ──yaml──▶ nodes with positions ──schema──▶ values with the file's names ──finish…──▶ options with the program's names
 //                                                                └──dump──▶ the redacted YAML of /api/v1/status/config
 //
-// A reload takes over the jobs whose text is unchanged. Their positions are not known, so it starts again without them
-// after a problem.
+// Generators (`Steps`) yield now and then, so that a reload of a large file does not block the server.
 import { appendAll } from '../base/append-all.ts'
 import { freezeDeep } from '../base/freeze.ts'
 import { sameValue } from '../base/secret.ts'
@@ -73,7 +72,7 @@ export type PrometheusConfig = Readonly<{
   files: readonly string[]
   /** Warnings for the log, about environment variables that are not set. */
   warnings: readonly string[]
-  /** For the next reload. */
+  /** Lets the next reload reuse the jobs whose text is unchanged. */
   knownJobs: KnownJobs
 }>
 
@@ -108,6 +107,9 @@ export function* loadConfigSteps(path: string, options: LoadOptions, before?: Kn
   if (text === null) return { config: null, problems }
   const jobs = new JobLoader(before?.byText)
   const result = yield* parseConfigSteps(text, path, options, jobs)
+
+  // Parse again without reusing jobs if `global`, from which they inherit, has changed. Do so after a problem too
+  // (`config` is then null), because reused jobs have no positions for its message
   const isFinal = !jobs.hasReused || sameValue(result.config?.knownJobs.global, before?.global)
   return isFinal ? result : yield* parseConfigSteps(text, path, options, new JobLoader())
 }
@@ -139,7 +141,7 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
   const escaping = globalEscapingProblem(global.value.metric_name_escaping_scheme)
   if (escaping !== null) reader.problemIn(value.global, 'metric_name_escaping_scheme', escaping)
 
-  const own = yield* jobs.finish(value.scrape_configs, global, reader, 'main')
+  const mainJobs = yield* jobs.finish(value.scrape_configs, global, reader, 'main')
   const included = yield* includeScrapeConfigs(value.scrape_config_files, global, jobs, options)
 
   const alerting = finishAlerting(value.alerting, global.externalLabels, global.validation, reader)
@@ -153,6 +155,7 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
   if (translation !== null) reader.problemIn(value.otlp, 'translation_strategy', translation)
   if (options.agent === true) checkAgent(value, reader)
 
+  // The main file first, then by file and position
   const problems = [...reader.problems, ...included.problems].sort(
     (a, b) =>
       Number(a.file !== path) - Number(b.file !== path) ||
@@ -161,7 +164,8 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
   if (problems.length > 0) return { config: null, problems }
 
   const gogc = value.runtime.gogc === 0 ? goGc(options.env('GOGC')) : value.runtime.gogc
-  // Prometheus prints its default if the section is missing; otherwise each job checks the empty scheme
+
+  // Like Prometheus, print the default escaping scheme only if the file has no `global` section
   const hasGlobal =
     tree.root.kind === 'map' && tree.root.pairs.some((pair) => pair.key.text === 'global' && !isNull(pair.value))
   const printed: PrometheusValue = {
@@ -173,6 +177,7 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
     },
     storage: storage.value,
   }
+
   const config = freezeDeep({
     file: path,
     global: Object.freeze({
@@ -199,13 +204,13 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
     storage: storage.options,
     tracing: finishTracing(value.tracing),
     otlp: finishOtlp(value.otlp),
-    yaml: yield* printConfig(printed, own),
+    yaml: yield* printConfig(printed, mainJobs),
     includedJobYaml: new Map(included.jobs.map(({ job, yaml }) => [job.options.jobName, yaml])),
     files: Object.freeze([path, ...included.files]),
     warnings: Object.freeze(warnings),
     knownJobs: { global: global.value, byText: jobs.byText },
   })
-  const scrapeJobs = Object.freeze([...own, ...included.jobs].map(({ job }) => job))
+  const scrapeJobs = Object.freeze([...mainJobs, ...included.jobs].map(({ job }) => job))
   return { config: Object.freeze({ ...config, scrapeJobs }), problems: [] }
 }
 
@@ -271,6 +276,7 @@ function globFiles(pattern: string, { glob }: ConfigFiles, problems: ConfigProbl
   }
 }
 
+/** Parses $GOGC like Prometheus: -1 for `off`, and 75 by default. */
 function goGc(text: string | undefined): number {
   if (text?.toLowerCase() === 'off') return -1
   return text !== undefined && /^[+-]?\d+$/.test(text) ? Number(text) : 75

@@ -1,5 +1,7 @@
 // The flags of `promhive serve`: all of Prometheus' own, hidden ones included, with its defaults.
 // Source: prometheus cmd/prometheus/main.go.
+//
+// A flag is declared as `kind(default or options, help)`; the first argument is optional (flag-table.ts).
 import { printDuration } from '../model/duration.ts'
 import { quote } from '../model/labels.ts'
 import { regexProblem } from '../model/regex.ts'
@@ -363,16 +365,18 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
       1,
     )
   }
+
   const converted = flags['query.convert-classic-histograms-from']
-  const odd = converted.find((kind) => kind !== 'nhcb')
-  if (odd !== undefined)
-    return fail(`Error parsing command line arguments: enum value must be one of nhcb, got '${odd}'`, 2)
+  const unknownKind = converted.find((kind) => kind !== 'nhcb')
+  if (unknownKind !== undefined)
+    return fail(`Error parsing command line arguments: enum value must be one of nhcb, got '${unknownKind}'`, 2)
   if (converted.length > 0 && !features.has('promql-native-histograms-as-classic')) {
     return fail(
       '--query.convert-classic-histograms-from requires --enable-feature=promql-native-histograms-as-classic',
       1,
     )
   }
+
   const rangeMs = flags['web.metadata.default-time-range']
   if (features.has('metadata-default-time-range') && rangeMs <= 0) {
     return fail(
@@ -380,34 +384,39 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
       1,
     )
   }
+
   const maxLimit = flags['web.search.max-limit']
   if (maxLimit < 0)
     return fail(`--web.search.max-limit must be non-negative; got ${maxLimit} (use 0 to disable the cap)`, 1)
-  // For samples, 0 means no limit or the default. Here it would delete all incidents, and the size would do so on every
-  // node
+
+  // Unlike in the retention flags for samples, 0 would delete all incidents here; a size of 0 even on every node
   if (flags['incidents.max-size'] < 1 << 20) return fail('--incidents.max-size must be at least 1MB.', 1)
   if (flags['incidents.retention'] <= 0) return fail('--incidents.retention must be greater than 0.', 1)
+
   const ofMode = (mode: 'server' | 'agent'): string[] =>
     [...given]
       .filter((name) => serveFlagTable.some((spec) => spec.name === name && 'mode' in spec && spec.mode === mode))
       .map((name) => quote(`--${name}`))
-  const wrong = ofMode(flags.agent ? 'server' : 'agent')
-  if (wrong.length > 0) {
+  const flagsOfOtherMode = ofMode(flags.agent ? 'server' : 'agent')
+  if (flagsOfOtherMode.length > 0) {
     return fail(
-      `The following flag(s) can ${flags.agent ? 'not be used' : 'only be used'} in agent mode: [${wrong.join(' ')}]`,
+      `The following flag(s) can ${flags.agent ? 'not be used' : 'only be used'} in agent mode: [${flagsOfOtherMode.join(' ')}]`,
       3,
     )
   }
   if (flags.agent && flags['storage.agent.checkpoint-batch-size'] <= 0) {
     return fail('--storage.agent.checkpoint-batch-size must be greater than 0.', 1)
   }
-  const bare = (path: string): string => path.replace(/^(?:\.\/+)+|(?<=.)(?:\/+\.?)+$/g, '')
-  if (bare(flags['storage.whole-blocks.path']) === bare(flags['storage.tsdb.path'])) {
+
+  // Removes a leading `./` and a trailing `/` or `/.`
+  const normalizedPath = (path: string): string => path.replace(/^(?:\.\/+)+|(?<=.)(?:\/+\.?)+$/g, '')
+  if (normalizedPath(flags['storage.whole-blocks.path']) === normalizedPath(flags['storage.tsdb.path'])) {
     return fail(
       '--storage.whole-blocks.path must be another directory than --storage.tsdb.path: that one has the blocks of shards.',
       1,
     )
   }
+
   const replicaLabel = flags['web.remote-write-receiver.replica-label'].find(
     (name) => name === '__name__' || /^$|[\s,=]/.test(name),
   )
@@ -417,14 +426,19 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
       1,
     )
   }
+
   const ratio = flags['auto-gomemlimit.ratio']
   if (!(ratio > 0 && ratio <= 1))
     return fail('--auto-gomemlimit.ratio must be greater than 0 and less than or equal to 1.', 1)
+
   const external = flags['web.external-url']
   if (/^["']|["']$/.test(external))
     return fail(`parse external URL ${quote(redactUrl(external))}: URL must not begin or end with quotes`, 2)
+
   const cors = regexProblem(flags['web.cors.origin'], { anchored: true })
   if (cors !== null) return fail(`could not compile CORS regex string ${quote(flags['web.cors.origin'])}: ${cors}`, 2)
+
+  // Intervals below one second are raised instead of refused
   const raised: { -readonly [K in ServeFlagName]?: ServeFlags[K] } = {}
   if (
     (flags['config.auto-reload'] || features.has('auto-reload-config')) &&

@@ -23,7 +23,7 @@ export const webRoutePrefixFlag = {
   ),
 }
 
-/** Logging of Alertmanager and Pushgateway. A Prometheus rejects invalid values with other messages. */
+/** For Alertmanager and Pushgateway. `serve` declares its own, because Prometheus has other error messages. */
 export const loggingFlags = {
   'log.level': choice(
     { initial: 'info', values: ['debug', 'info', 'warn', 'error'] },

@@ -1,7 +1,9 @@
-// The conditions under which Grafana's new format shows a row, tab or panel.
+// Reads the conditions under which a row, tab or panel is shown: the "conditional rendering" of Grafana's new format.
+// Rules on variables and on the length of the time range are supported; those on the presence of data are not.
 import type { ConditionData } from '../../protocols/http/dashboards.ts'
 import { recordOf, recordsOf, textOf, type Json } from './json.ts'
 
+/** A list with the converted rule; empty if the rule is not supported. */
 function ruleOf({ kind, spec }: Json): ConditionData['rules'] {
   const { variable, operator, value } = recordOf(spec)
   const rule = { variable: textOf(variable), value: textOf(value), isNegated: textOf(operator).startsWith('not') }
@@ -10,7 +12,10 @@ function ruleOf({ kind, spec }: Json): ConditionData['rules'] {
   return operator === 'matches' || operator === 'notMatches' ? [{ ...rule, kind: 'matches' }] : []
 }
 
-/** With an unsupported rule, there is no condition, so the row or panel is always shown. */
+/**
+ * With an unsupported rule, there is no condition, so the row or panel is always shown. `remarks` then tells the user
+ * what is not applied.
+ */
 export function conditionOf(panel: Json): Readonly<{ condition: ConditionData | null; remarks: readonly string[] }> {
   const { visibility, condition, items } = recordOf(panel['condition'])
   const given = recordsOf(items)
@@ -18,7 +23,8 @@ export function conditionOf(panel: Json): Readonly<{ condition: ConditionData | 
   const rules = given.flatMap(ruleOf)
   if (rules.length === given.length)
     return { condition: rules.length === 0 ? null : { hides, needsAll: condition !== 'or', rules }, remarks: [] }
-  // Where Grafana only hides an empty panel, the panel says why it is empty
+
+  // "Show if there is data" and "hide if there is none" need no remark, because an empty panel says why it is empty
   const hidesEmpty = given.every(
     ({ kind, spec }) => kind === 'ConditionalRenderingData' && recordOf(spec)['value'] !== hides,
   )

@@ -11,6 +11,7 @@ import { allPanels } from './rows.ts'
 import { distinctSources, sourcesOf } from './sources.ts'
 import { variablesOf } from './variables.ts'
 
+/** What the library knows of a dashboard. `isOwn`: it is built in. `readOnly`: why it cannot be edited, or ''. */
 export type Place = Readonly<{ uid: string; folder: string; isOwn: boolean; readOnly: string }>
 
 export function dashboardOf(

@@ -61,7 +61,10 @@ function parsed(text: string, file: string): unknown {
   }
 }
 
-/** Null for a JSON that is something else, such as a list of alert rules. */
+/**
+ * Unwraps a response of Grafana's API (`dashboard`) or a resource (`spec`), and converts the new format to the classic
+ * one. Null for other JSON, such as a list of alert rules.
+ */
 function dashboardIn(value: unknown): Json | null {
   const outer = recordOf(value)
   if (Object.keys(recordOf(outer['dashboard'])).length > 0) return dashboardIn(outer['dashboard'])
@@ -95,9 +98,8 @@ function ofYaml(text: string, file: string): readonly Found[] {
 }
 
 /**
- * Replaces each block of text under a key that ends in `.json` by its number, before the YAML is parsed.
- * These blocks are long dashboards in short resources, and the parser would take most of a second for the dashboards of
- * a cluster.
+ * Cuts out the text block below each `name.json: |`, and leaves its index in `blocks` as the key's value. These blocks
+ * are long dashboards, for which the YAML parser would take most of a second in a typical cluster.
  */
 function withoutDashboards(text: string): Readonly<{ short: string; blocks: readonly string[] }> {
   const blocks: string[] = []
@@ -110,10 +112,13 @@ function withoutDashboards(text: string): Readonly<{ short: string; blocks: read
       short.push(line)
       continue
     }
+
+    // The block has all following lines that are blank, or indented deeper than the key
     const outer = key[1]!.length
     const from = at + 1
     while (at + 1 < lines.length && (lines[at + 1]!.trim() === '' || indentOf(lines[at + 1]!) > outer)) at++
     short.push(`${key[1]!}${key[2]!} ${blocks.length}`)
+
     const indent = indentOf(lines[from] ?? '')
     blocks.push(
       lines
@@ -135,6 +140,7 @@ function ofResource(resource: Json, blocks: readonly string[], file: string): re
   return Object.entries(recordOf(resource['data']))
     .filter(([name]) => /\.json$/i.test(name))
     .map(([name, value]) => {
+      // A number is the index that `withoutDashboards` has left
       const text = typeof value === 'number' ? blocks[value]! : textOf(value)
       return { name, folder, text, dashboard: dashboardIn(parsed(text, `${file}: ${name}`)) }
     })

@@ -12,6 +12,7 @@ export function libraryModelOf(panel: Json, dashboard: Json): Json | null {
   return 'type' in model ? model : null
 }
 
+/** Fills in the library panel to which a panel refers. If the file lacks it, the type becomes `library-panel`. */
 export function withLibraryModel(panel: Json, dashboard: Json): Json {
   const model = libraryModelOf(panel, dashboard)
   if (model !== null) return { ...panel, ...model, ...defined<Json>({ id: panel['id'], gridPos: panel['gridPos'] }) }
@@ -30,7 +31,8 @@ export function withInputs(dashboard: Json): Json {
     const value = values.get(textOf(variable['query']))
     return value === undefined ? variable : { ...variable, query: value, current: { value } }
   })
-  // Some files also use them directly in queries
+
+  // Some files use the constants directly in queries, so each also becomes a variable
   const direct = constants.map(({ name, value }) => ({ type: 'constant', name, query: value }))
   return {
     ...dashboard,

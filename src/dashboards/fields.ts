@@ -1,4 +1,6 @@
-// How values are shown: the `fieldConfig` of a panel, whose overrides are turned into the same shape as its defaults.
+// Converts the `fieldConfig` of a Grafana panel, which says how the values of a field (a series or a table column) are
+// shown. Its `defaults` apply to all fields, and each of its `overrides` to those that a matcher selects. Both become
+// `FieldData`.
 import type { FieldData, LinkData, MappingData, OverrideData } from '../../protocols/http/dashboards.ts'
 import { defined, listOf, numberOf, recordOf, recordsOf, textOf, textsOf, type Json } from './json.ts'
 
@@ -121,8 +123,8 @@ export const unknownMatchers = (overrides: readonly Json[]): readonly string[] =
     .filter((id) => id !== '' && !matchers.some((known) => known === id))
 
 /**
- * Grafana saves a click in a legend as an override that hides all other series. Applied here, nobody could bring them
- * back.
+ * Grafana saves a click in a legend as an override that hides all other series. It is ignored here, because viewers
+ * could not bring these series back.
  */
 export const isSavedSelection = ({ __systemRef: origin }: Json): boolean => origin === 'hideSeriesFrom'
 
@@ -138,7 +140,7 @@ export function propertiesOf(override: Json): Json {
   )
 }
 
-/** An override without a value for one of these removes the panel's. */
+/** An override that names one of these settings without a value removes the panel's default for it. */
 const clearable = ['unit', 'decimals', 'min', 'max', 'displayName', 'noValue', 'mappings', 'links'] as const
 
 /** Null for an override that selects fields in an unsupported way. */

@@ -1,6 +1,9 @@
 // All dashboards of this server: saved ones, those of --web.dashboards, of ConfigMaps and of tenants, and built-in
 // ones. A request checks the files for changes, at most every few seconds, and reads changed ones again. Only the data
 // for lists is kept in memory.
+//
+// A source (`DashboardFiles`) has files, and a file has one or more dashboards, its documents. An `Entry` is what stays
+// in memory of a dashboard. "Own" dashboards are the built-in ones.
 import {
   tenantUid,
   type DashboardData,
@@ -17,6 +20,7 @@ import { textOf, type Json } from './json.ts'
 import type { JobMetrics } from './own/job-metrics.ts'
 import { jobDashboard, jobUid } from './own/job.ts'
 
+/** A file as its source lists it. */
 type Found = Readonly<{
   /** Relative to the directory. */
   path: string
@@ -27,7 +31,7 @@ type Found = Readonly<{
   version: string
   /** Why the file is not to be read. */
   problem?: string
-  /** That of a ConfigMap. */
+  /** The Kubernetes namespace, for a file in a ConfigMap. */
   namespace?: string
   /** For the dashboard of a tenant, which other tenants do not see. */
   owned?: Readonly<{ tenant: string; uid: string }>
@@ -57,8 +61,8 @@ type Clock = Readonly<{ monotonicMs(): number; sleep(delayMs: number): Promise<v
 /** A built-in dashboard, in the format of Grafana's files. */
 export type OwnDashboard = Readonly<{
   dashboard: Json
-  /**
-   * Shown only if one of these metrics exists; an empty list: always. */ needs: readonly string[]
+  /** The dashboard is listed only if one of these metrics exists, or if this list is empty. */
+  needs: readonly string[]
 }>
 
 /** The scrape jobs, each of which has a dashboard that is generated when it is opened. */
@@ -78,10 +82,12 @@ const jobsMax = 200
 type Entry = Readonly<{
   listed: ListedDashboard
   metrics: ReadonlySet<string>
-  /**
-   * Index among the documents of its file. */ at: number
+  /** Index among the documents of its file, or among the built-in dashboards. */
+  at: number
+  /** As in `OwnDashboard`. */
   needs: readonly string[]
 }>
+/** A file as of the last check. It is read again when its `stamp` (size and version) changes. `problem` may be ''. */
 type FileEntry = Pick<Found, 'namespace' | 'owned'> &
   Readonly<{ path: string; stamp: string; entries: readonly Entry[]; problem: string; source: DashboardFiles }>
 type Located = Readonly<{ document: Document; listed: ListedDashboard; file: FileEntry | null }>
@@ -89,11 +95,11 @@ type Located = Readonly<{ document: Document; listed: ListedDashboard; file: Fil
 export class DashboardLibrary {
   readonly #sources: readonly DashboardFiles[]
   readonly #clock: Clock
-  readonly #own: readonly OwnDashboard[]
-  readonly #ownEntries: readonly Entry[]
-  readonly #jobs: Viewer
+  readonly #builtIns: readonly OwnDashboard[]
+  readonly #builtInEntries: readonly Entry[]
+  readonly #unrestrictedViewer: Viewer
   /** By the name of the source and the path. */
-  #known = new Map<string, FileEntry>()
+  #files = new Map<string, FileEntry>()
   #runningCheck: Promise<void> | null = null
   #checkedMs = -Infinity
   #isOutdated = false
@@ -101,11 +107,11 @@ export class DashboardLibrary {
   #opened: Readonly<{ file: FileEntry; documents: readonly Document[] }> | null = null
 
   constructor(sources: readonly DashboardFiles[], own: readonly OwnDashboard[], jobs: Jobs, clock: Clock) {
-    this.#jobs = jobs
+    this.#unrestrictedViewer = jobs
     this.#sources = sources
-    this.#own = own
+    this.#builtIns = own
     this.#clock = clock
-    this.#ownEntries = own.map(({ dashboard, needs }, at) => ({
+    this.#builtInEntries = own.map(({ dashboard, needs }, at) => ({
       ...entryOf(builtInDocument(dashboard), '', 'Promhive', builtIn),
       at,
       needs,
@@ -120,16 +126,17 @@ export class DashboardLibrary {
   async list(
     metrics: ReadonlySet<string>,
     exists: (metrics: readonly string[]) => Promise<ReadonlySet<string>>,
-    viewer = this.#jobs,
+    viewer = this.#unrestrictedViewer,
   ): Promise<DashboardList> {
     await this.refresh()
-    const there = await exists([...new Set(this.#own.flatMap(({ needs }) => needs))])
+    const existingMetrics = await exists([...new Set(this.#builtIns.flatMap(({ needs }) => needs))])
     const { entries: all, problems } = this.#entries(viewer)
-    const entries = all.filter(({ needs }) => needs.length === 0 || needs.some((name) => there.has(name)))
+    const entries = all.filter(({ needs }) => needs.length === 0 || needs.some((name) => existingMetrics.has(name)))
     if (metrics.size === 0) {
       const ofJobs = (await viewer.list()).slice(0, jobsMax).map(jobEntry)
       return { dashboards: [...entries.map(({ listed }) => listed), ...ofJobs], problems }
     }
+
     const matching = entries
       .map(({ listed, metrics: own }) => ({ listed, count: [...metrics].filter((name) => own.has(name)).length }))
       .filter(({ count }) => count > 0)
@@ -140,12 +147,12 @@ export class DashboardLibrary {
   /** For each metric, the titles of the dashboards that show it. */
   async showing(metrics: readonly string[]): Promise<string[][]> {
     await this.refresh()
-    const { entries } = this.#entries(this.#jobs)
+    const { entries } = this.#entries(this.#unrestrictedViewer)
     return metrics.map((name) => entries.filter((entry) => entry.metrics.has(name)).map(({ listed }) => listed.title))
   }
 
   /** Throws NOT_FOUND. */
-  async open(uid: string, viewer = this.#jobs): Promise<Omit<DashboardData, 'scrapeInterval'>> {
+  async open(uid: string, viewer = this.#unrestrictedViewer): Promise<Omit<DashboardData, 'scrapeInterval'>> {
     const { document, listed } = await this.#document(uid, viewer)
     return {
       ...dashboardOf(document.dashboard, { ...listed, uid }),
@@ -154,12 +161,12 @@ export class DashboardLibrary {
   }
 
   /** The dashboard as a file for Grafana. Throws NOT_FOUND. */
-  async file(uid: string, viewer = this.#jobs): Promise<string> {
+  async file(uid: string, viewer = this.#unrestrictedViewer): Promise<string> {
     return JSON.stringify((await this.#document(uid, viewer)).document.dashboard, null, 2)
   }
 
   /** Throws NOT_FOUND. */
-  async origin(uid: string, viewer = this.#jobs): Promise<DashboardOrigin> {
+  async origin(uid: string, viewer = this.#unrestrictedViewer): Promise<DashboardOrigin> {
     const { document, listed, file } = await this.#document(uid, viewer)
     return { text: document.text, files: file?.source ?? null, path: file?.path ?? '', readOnly: listed.readOnly }
   }
@@ -172,10 +179,12 @@ export class DashboardLibrary {
       ({ listed }, file) => listed.uid === uid || namespacedUid(listed.uid, file) === uid,
     )
     if (inFile !== null) return inFile
+
     if (uid.startsWith(jobUid(''))) return this.#ofJob(uid.slice(jobUid('').length), viewer)
-    const own = this.#ownEntries.find(({ listed }) => listed.uid === uid)
+    const own = this.#builtInEntries.find(({ listed }) => listed.uid === uid)
     if (own !== undefined)
-      return { document: builtInDocument(this.#own[own.at]!.dashboard), listed: own.listed, file: null }
+      return { document: builtInDocument(this.#builtIns[own.at]!.dashboard), listed: own.listed, file: null }
+
     // The links between a tenant's imported dashboards do not name the tenant
     const linked = viewer.hasTenant === undefined ? null : this.#find(files, (_, { owned }) => owned?.uid === uid)
     if (linked === null) throw new PromhiveError('NOT_FOUND', `there is no dashboard ${JSON.stringify(uid)}`)
@@ -199,12 +208,12 @@ export class DashboardLibrary {
   }
 
   /**
-   * In the order of precedence. ConfigMaps of other namespaces than the viewer's come last, so they cannot take a uid
-   * from it.
+   * The files that a viewer may see, in the order of precedence. ConfigMaps of other namespaces come last, so that they
+   * cannot hide one of the viewer's dashboards by using its uid.
    */
   #filesFor({ hasTenant = () => true }: Viewer): FileEntry[] {
     const isForeign = ({ namespace }: FileEntry): boolean => namespace !== undefined && !hasTenant(namespace)
-    return [...this.#known.values()]
+    return [...this.#files.values()]
       .filter(({ owned }) => owned === undefined || hasTenant(owned.tenant))
       .sort((a, b) => Number(isForeign(a)) - Number(isForeign(b)))
   }
@@ -228,18 +237,21 @@ export class DashboardLibrary {
       if (problem !== '') problems.push({ file, problem })
       for (const entry of entries) {
         const { uid: written, folder } = entry.listed
-        const uid =
-          (shown.get(written)?.namespace ?? namespace) === namespace ? written : namespacedUid(written, { namespace })
+        const isTakenByOtherNamespace = (shown.get(written)?.namespace ?? namespace) !== namespace
+        const uid = isTakenByOtherNamespace ? namespacedUid(written, { namespace }) : written
+
         const first = shown.get(uid) ?? { file, namespace, entry }
         if (first.entry !== entry)
           problems.push({ file, problem: `its uid ${uid} is that of a dashboard in ${first.file}, which is shown` })
+
         // A dashboard that a hive has saved stays in the folder of the file that it replaces
         const listed = { ...first.entry.listed, uid, folder: first.entry.listed.folder || folder }
         shown.set(uid, { ...first, entry: { ...first.entry, listed } })
       }
     }
+
     const entries = Array.from(shown.values(), ({ entry }) => entry)
-    return { entries: [...entries, ...this.#ownEntries.filter(({ listed }) => !shown.has(listed.uid))], problems }
+    return { entries: [...entries, ...this.#builtInEntries.filter(({ listed }) => !shown.has(listed.uid))], problems }
   }
 
   /** Makes the next request check the files, even if the last check was a moment ago. */
@@ -270,18 +282,19 @@ export class DashboardLibrary {
       } catch (thrown) {
         report(source.name, messageOf(thrown))
       }
+
       // Each tenant has a limit of its own, which applies when it saves
       const read = found.filter(({ owned }, i) => owned !== undefined || i < filesMax)
       for (const file of read) {
         const key = `${source.name}: ${file.path}`
         const stamp = `${file.sizeBytes} ${file.version}`
-        const before = this.#known.get(key)
+        const before = this.#files.get(key)
         next.set(key, before?.stamp === stamp ? before : await this.#readFile(source, file, stamp))
       }
       if (found.length > read.length)
         report(`${source.name} …`, `there are ${found.length} files, of which the first ${filesMax} are read`)
     }
-    this.#known = next
+    this.#files = next
   }
 
   async #readFile(source: DashboardFiles, file: Found, stamp: string): Promise<FileEntry> {

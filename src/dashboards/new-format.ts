@@ -1,10 +1,16 @@
 // Converts the format that Grafana writes since version 13, which stores panels, queries and positions separately, to
 // the classic format.
+//
+// The new format has its panels in `elements`, and a tree of layouts (rows, tabs and grids) that refer to them by name.
+// The classic one has a flat list of panels and rows, each with a position in one grid. Rows and tabs may have
+// variables of their own, which become variables of the dashboard; `renames` maps their names to those that they have
+// there.
 import { appendAll } from '../base/append-all.ts'
 import { numberOf, recordOf, recordsOf, textOf, type Json } from './json.ts'
 import { withPath } from './panel-paths.ts'
 import { SectionVariables, withRenames, type Renames } from './section-variables.ts'
 
+/** The sort orders of variables. The classic format stores the index. */
 const sorts = [
   'disabled',
   'alphabeticalAsc',
@@ -63,13 +69,7 @@ function variable(whole: Json): Json {
     ...spec,
     isOfSection: whole['isOfSection'],
     type: variableTypes[textOf(kind)] ?? '',
-    // the classic format stores the type of a data source variable as its query
-    query:
-      kind === 'DatasourceVariable'
-        ? spec['pluginId']
-        : 'spec' in query
-          ? queryText(recordOf(query['spec']))
-          : spec['query'],
+    query: variableQuery(kind, spec),
     // filter variables have no query, and name their data source themselves
     datasource: kind === 'AdhocVariable' ? (spec['datasource'] ?? sourceOf({ ...whole, kind: '' })) : sourceOf(query),
     sort: Math.max(0, sorts.indexOf(textOf(spec['sort']))),
@@ -82,6 +82,13 @@ function variable(whole: Json): Json {
       ],
     }),
   }
+}
+
+function variableQuery(kind: unknown, spec: Json): unknown {
+  // The classic format stores the type of a data source variable as its query
+  if (kind === 'DatasourceVariable') return spec['pluginId']
+  const query = recordOf(spec['query'])
+  return 'spec' in query ? queryText(recordOf(query['spec'])) : spec['query']
 }
 
 const queryText = (spec: Json): unknown => ('query' in spec ? spec['query'] : spec['__legacyStringValue'])
@@ -165,7 +172,7 @@ function classicPanel(element: Json): Json {
 
 type Arranged = Readonly<{ panels: readonly Json[]; height: number }>
 
-/** @param top line at which the layout begins. */
+/** Flattens a layout to classic panels and rows. @param top the grid line at which the layout begins. */
 function arranged(layout: Json, context: Context, top: number): Arranged {
   const spec = recordOf(layout['spec'])
   if (layout['kind'] === 'RowsLayout') return inRows(recordsOf(spec['rows']), context, top)
@@ -174,7 +181,7 @@ function arranged(layout: Json, context: Context, top: number): Arranged {
   const items = recordsOf(spec['items'])
   if (layout['kind'] === 'AutoGridLayout') return evenly(items, spec, context, top)
   if ((layout['kind'] ?? 'GridLayout') === 'GridLayout') return asPlaced(items, context, top)
-  // A panel of this unknown kind names the layout in its place
+  // An unknown layout becomes a panel of an unknown type, which the page reports by name
   return { panels: [{ type: layout['kind'], gridPos: { x: 0, y: top, w: columns, h: 3 } }], height: 3 }
 }
 
@@ -203,6 +210,7 @@ function inRows(rows: readonly Json[], context: Context, top: number): Arranged 
   return { panels, height: y - top }
 }
 
+/** Converts the items of a grid, which have their own positions. */
 function asPlaced(items: readonly Json[], context: Context, top: number): Arranged {
   let height = 0
   const panels = items.flatMap(({ kind, spec: given }): readonly Json[] => {
@@ -234,6 +242,7 @@ function asPlaced(items: readonly Json[], context: Context, top: number): Arrang
 function evenly(items: readonly Json[], spec: Json, context: Context, top: number): Arranged {
   const perRow = Math.max(1, Math.min(items.length, numberOf(spec['maxColumnCount']) ?? 3, columns))
   const w = Math.floor(columns / perRow)
+  // The height in grid lines. A custom height is in pixels, of which a line has 38
   const h =
     { short: 5, tall: 14, custom: Math.ceil((numberOf(spec['rowHeight']) ?? 320) / 38) }[
       textOf(spec['rowHeightMode'])

@@ -4,6 +4,9 @@
 //   n1 n2 n3 ── s1 s2 s3        all of them connect through the doors of the network, where links can fail
 //     │    a1 a2 ── pager
 //   hosts
+//
+// `promhive chaos` runs each scenario on a new installation. Nodes are named n1…, nats-servers s1…, and Alertmanagers
+// a1…. A door (network.ts) is the port of a proxy in front of a program, at which a scenario can cut or delay traffic.
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -29,6 +32,7 @@ import type { Timeline } from './timeline.ts'
 /** This version of Promhive. */
 export const ownLauncher = fileURLToPath(new URL('../../../src/cli/promhive.js', import.meta.url))
 
+/** The programs and settings that a scenario needs. */
 export type Needs = Readonly<{
   natsServers: number
   nodes: number
@@ -72,7 +76,7 @@ export class Installation {
   #pagerDoor = 0
   #oldNatsServers: readonly Program[] = []
   /** Number of nodes that have a name, including those that are still starting. */
-  #named = 0
+  #nodeCount = 0
 
   private constructor(needs: Needs, timeline: Timeline, hosts: Hosts, pager: Pager) {
     this.#needs = needs
@@ -101,6 +105,7 @@ export class Installation {
   get natsAddresses(): readonly string[] {
     return this.#natsDoors.map((door) => `127.0.0.1:${door}`)
   }
+  /** Whether any Alertmanager runs, separate or embedded. */
   get notifies(): boolean {
     return this.alertmanagers.length > 0 || this.#needs.embedsAlertmanagers === true
   }
@@ -110,14 +115,15 @@ export class Installation {
 
   /** Adds a node, which gets all nats-servers and the name of the hive. */
   async addNode(): Promise<Program> {
-    const number = ++this.#named
+    const number = ++this.#nodeCount
     const name = `n${number}`
-    const home = this.#home(name)
+    const home = this.#makeHome(name)
     const port = await freePort()
     const door = await this.network.door(name, port)
     const { firstNodeBy, hasClock } = number === 1 ? this.#needs : {}
     const data = join(home, 'data')
     mkdirSync(data)
+
     const node = this.#program({
       name,
       url: `http://127.0.0.1:${port}`,
@@ -145,6 +151,7 @@ export class Installation {
         ...(this.#needs.embedsAlertmanagers === true ? this.#embeddedFlags() : []),
       ],
     })
+
     this.nodes.push(node)
     await node.start()
     return node
@@ -174,9 +181,10 @@ export class Installation {
     if (!keep) rmSync(this.directory, { recursive: true, force: true })
   }
 
+  /** The cleanup at the exit of this process, where nothing can be awaited. */
   readonly #endNow = (): void => {
     for (const program of this.programs) program.endNow()
-    // A process that was killed may still write a file
+    // Sleeps for a moment, because a process that was killed may still write a file
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300)
     try {
       rmSync(this.directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 50 })
@@ -188,7 +196,8 @@ export class Installation {
   async #open(): Promise<void> {
     const { nodes, stockAlertmanager, hasDiscovery, embedsAlertmanagers = false } = this.#needs
     await this.#startNats()
-    const doors = await this.#startAlertmanagers(stockAlertmanager)
+    const doors = await this.#createAlertmanagers(stockAlertmanager)
+
     const hosts = await this.network.door('hosts', this.hosts.port)
     this.#pagerDoor = await this.network.door('pager', this.pager.port)
     this.#write('alertmanager.yml', alertmanagerConfiguration(this.#pagerDoor, embedsAlertmanagers))
@@ -196,6 +205,7 @@ export class Installation {
     const discovery = hasDiscovery === true ? await this.network.door('discovery', this.hosts.port) : null
     this.#write('prometheus.yml', prometheusConfiguration(hosts, doors, discovery))
     this.#write('rules.yml', rules)
+
     // The first node has to found the hive before others can join it
     const founder = await this.addNode()
     if (embedsAlertmanagers) await saveRoutes(founder.url, team, alertmanagerConfiguration(this.#pagerDoor))
@@ -221,14 +231,16 @@ export class Installation {
       throw new Error(
         'a hive needs NATS, and there is no nats-server on the PATH: apt install nats-server, or https://nats.io/download',
       )
+
     const names = Array.from({ length: this.#needs.natsServers }, (_, i) => `s${this.#oldNatsServers.length + i + 1}`)
     const ports = await Promise.all(
       names.map(async () => ({ client: await freePort(), cluster: await freePort(), monitor: await freePort() })),
     )
     this.#natsDoors = await Promise.all(names.map((name, i) => this.network.door(name, ports[i]!.client)))
     const clusterDoors = await Promise.all(names.map((name, i) => this.network.door(name, ports[i]!.cluster)))
+
     this.natsServers = names.map((name, i) => {
-      const home = this.#home(name)
+      const home = this.#makeHome(name)
       const file = join(home, 'nats.conf')
       const doors = {
         client: this.#natsDoors[i]!,
@@ -242,13 +254,13 @@ export class Installation {
     await Promise.all(this.natsServers.map((server) => server.start()))
   }
 
-  /** Creates the Alertmanagers, which start when there is a configuration. @returns ports at which they take alerts. */
-  async #startAlertmanagers(stock: string | undefined): Promise<number[]> {
+  /** Creates the Alertmanagers without starting them. @returns the doors at which they take alerts. */
+  async #createAlertmanagers(stock: string | undefined): Promise<number[]> {
     const names = Array.from({ length: this.#needs.alertmanagers }, (_, i) => `a${i + 1}`)
     const ports = await Promise.all(names.map(async () => ({ web: await freePort(), gossip: await freePort() })))
     const gossipDoors = await Promise.all(names.map((name, i) => this.network.door(name, ports[i]!.gossip, true)))
     for (const [i, name] of names.entries()) {
-      const home = this.#home(name)
+      const home = this.#makeHome(name)
       const { web, gossip } = ports[i]!
       const isStock = stock !== undefined && i === names.length - 1
       const command = [
@@ -282,7 +294,7 @@ export class Installation {
     return new Program(options, this.network, this.#timeline)
   }
 
-  #home(name: string): string {
+  #makeHome(name: string): string {
     const home = join(this.directory, name)
     mkdirSync(home)
     return home

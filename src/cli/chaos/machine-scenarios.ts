@@ -1,5 +1,8 @@
-// Scenarios in which whole machines fail. The first machine runs n1, s1 and a1, and so on, as far as there are such
-// programs. The survivors must record, page and resolve before the others return, as the survivor of an HA pair does.
+// Scenarios of `promhive chaos` in which whole machines fail. Machine 1 runs the first node, the first nats-server and
+// the first Alertmanager, and so on. The survivors must record, page and resolve before the other machines return, as
+// the survivor of an HA pair of Prometheus does.
+//
+// `whole` is the full installation: three nodes, three nats-servers and two Alertmanagers.
 import { messageOf } from '../../base/errors.ts'
 import { until } from './catch-up.ts'
 import { ruleSeries } from './configuration.ts'
@@ -10,7 +13,7 @@ import { whole } from './node-scenarios.ts'
 import type { Program } from './program.ts'
 import type { Scenario, Stage } from './scenario.ts'
 
-/** A pair needs up to 15 s with this configuration, and a hive may be 30 s later. */
+/** An HA pair notifies within 15 s with this configuration, and a hive may take 30 s longer. */
 const notifiedMsMax = 45_000
 const failingHost = 'h2'
 const twoMachines = { natsServers: 1, nodes: 2, alertmanagers: 2 } as const
@@ -19,7 +22,7 @@ function programsOn({ natsServers, nodes, alertmanagers }: Installation, machine
   return [natsServers, nodes, alertmanagers].flatMap((programs) => programs[machine - 1] ?? [])
 }
 
-/** Lets an outage begin and end. The second machine survives in all scenarios. */
+/** Takes a scraped host down and up again, and reports what the survivor misses. Machine 2 always survives. */
 async function checkSurvivor({ installation: { hosts, pager, nodes }, report }: Stage): Promise<void> {
   const expect = (what: string, check: () => Promise<boolean>): Promise<void> =>
     until(`the survivor ${what}`, notifiedMsMax, check).catch((thrown: unknown) => report(messageOf(thrown)))
@@ -79,11 +82,11 @@ export const machineScenarios: readonly Scenario[] = [
       const { installation, timeline } = stage
       const namesOn = (machine: number): string[] => programsOn(installation, machine).map(({ name }) => name)
 
-      const over = timeline.begin('network', 'the machines are apart')
+      const endEvent = timeline.begin('network', 'the machines are apart')
       const mend = installation.network.split(namesOn(1), namesOn(2))
       await Promise.all([stage.wait(), checkSurvivor(stage)])
       mend()
-      over()
+      endEvent()
     },
   },
 ]

@@ -1,4 +1,8 @@
-// Scenarios with faults of the nats-servers of a hive, and of the links between all programs.
+// Scenarios of `promhive chaos` with faults of the nats-servers, and of the links between all programs.
+//
+// They run on the `whole` installation: nodes n1 to n3, nats-servers s1 to s3, and Alertmanagers a1 and a2. `wait`
+// waits for the scenario's `seconds`. `limits` are the tolerated effects, such as duplicate pages or missed rule
+// evaluations.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { largest } from '../../base/extremes.ts'
 import type { Program } from './program.ts'
@@ -14,7 +18,7 @@ type Split = Readonly<{
   limits?: Scenario['limits']
 }>
 
-/** The programs of one list do not reach those of the other. */
+/** A network partition: the programs in one list of `apart` do not reach those in the other. */
 const split = (name: string, about: string, { seconds = 40, description, apart, limits = {} }: Split): Scenario => ({
   name,
   about,
@@ -22,11 +26,11 @@ const split = (name: string, about: string, { seconds = 40, description, apart, 
   seconds,
   limits,
   async run({ installation: { network }, timeline, wait }) {
-    const over = timeline.begin('network', description)
+    const endEvent = timeline.begin('network', description)
     const mend = network.split(...apart)
     await wait()
     mend()
-    over()
+    endEvent()
   },
 })
 
@@ -94,11 +98,11 @@ export const natsScenarios: readonly Scenario[] = [
     needs: whole,
     seconds: 30,
     async run({ installation: { network }, timeline, wait }) {
-      const over = timeline.begin('network', 'nothing goes from n1 to n2')
+      const endEvent = timeline.begin('network', 'nothing goes from n1 to n2')
       network.link('n1', 'n2').cut()
       await wait()
       network.link('n1', 'n2').mend()
-      over()
+      endEvent()
     },
   },
   {
@@ -107,12 +111,12 @@ export const natsScenarios: readonly Scenario[] = [
     needs: whole,
     seconds: 30,
     async run({ installation: { network, programs }, timeline, wait }) {
-      const over = timeline.begin('network', 'is slow')
+      const endEvent = timeline.begin('network', 'is slow')
       const names = programs.map(({ name }) => name)
       network.slowDown(names, slowMs)
       await wait()
       network.slowDown(names, 0)
-      over()
+      endEvent()
       await sleep(slowMs)
     },
   },
@@ -121,6 +125,6 @@ export const natsScenarios: readonly Scenario[] = [
 /** The server that leads most streams, according to the first server. */
 export async function leaderOf(servers: readonly Program[]): Promise<Program> {
   const text = await (await fetch(`${servers[0]!.url}/jsz?accounts=1&streams=1`)).text()
-  const led = servers.map(({ name }) => text.split(new RegExp(`"leader": ?"${name}"`)).length)
-  return servers[led.indexOf(largest(led))]!
+  const leaderCounts = servers.map(({ name }) => text.split(new RegExp(`"leader": ?"${name}"`)).length)
+  return servers[leaderCounts.indexOf(largest(leaderCounts))]!
 }

@@ -1,4 +1,7 @@
-// Scenarios with faults of the nodes of a hive.
+// Scenarios of `promhive chaos` with faults of the nodes of a hive, which are named n1, n2 and so on.
+//
+// A scenario only causes and ends its faults; `runScenario` checks the effects. `wait` waits for the scenario's
+// `seconds`, and the timeline records the faults for the report.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import { flipBits } from './damage.ts'
@@ -8,14 +11,18 @@ import type { Scenario } from './scenario.ts'
 import { fillDisk, onSmallDisk, smallDiskMissing } from './small-disk.ts'
 import { clientMetric } from './client.ts'
 
-const restMs = 5_000
+const recoveryMs = 5_000
 const clockOffMs = 300_000
 const moveMsMax = 120_000
 const hardQueriesAtOnce = 8
 const slowDiscoveryMs = 15_000
 
+/** The full installation, which most scenarios use. */
 export const whole = { natsServers: 3, nodes: 3, alertmanagers: 2 } as const
-/** While samples cannot be read, recording rules write nothing. Forty seconds have thirteen evaluations. */
+/**
+ * Limits for scenarios in which some shards cannot be read for 40 seconds. Recording rules write nothing meanwhile, and
+ * so miss up to 13 evaluations.
+ */
 export const partLimits = { ruleSlotsMissed: 13 } as const
 
 export const nodeScenarios: readonly Scenario[] = [
@@ -29,7 +36,7 @@ export const nodeScenarios: readonly Scenario[] = [
         await node.kill()
         await wait()
         await node.start()
-        await sleep(restMs)
+        await sleep(recoveryMs)
       }
     },
   },
@@ -53,13 +60,13 @@ export const nodeScenarios: readonly Scenario[] = [
     seconds: 30,
     async run({ installation: { nodes, network }, timeline, wait }) {
       const [node] = nodes
-      const over = timeline.begin(node!.name, 'hears of its targets late')
+      const endEvent = timeline.begin(node!.name, 'hears of its targets late')
       network.link(node!.name, 'discovery').delayMs = slowDiscoveryMs
       await node!.stop()
       await node!.start()
       await wait()
       network.link(node!.name, 'discovery').delayMs = 0
-      over()
+      endEvent()
     },
   },
   {
@@ -71,7 +78,7 @@ export const nodeScenarios: readonly Scenario[] = [
       nodes[0]!.pause()
       await wait()
       nodes[0]!.resume()
-      await sleep(restMs)
+      await sleep(recoveryMs)
     },
   },
   {
@@ -80,7 +87,7 @@ export const nodeScenarios: readonly Scenario[] = [
     needs: whole,
     seconds: 1,
     async run({ installation, timeline, wait }) {
-      const over = timeline.begin('hive', 'two nodes join, n2 is drained')
+      const endEvent = timeline.begin('hive', 'two nodes join, n2 is drained')
       const [first, leaving] = installation.nodes
       await Promise.all([installation.addNode(), installation.addNode()])
       await wait()
@@ -89,7 +96,7 @@ export const nodeScenarios: readonly Scenario[] = [
         (await clusterStatus(first!.url)).nodes.some((node) => node.name === leaving!.name && hasLeft(node)),
       )
       await leaving!.stop()
-      over()
+      endEvent()
     },
   },
   {
@@ -99,10 +106,10 @@ export const nodeScenarios: readonly Scenario[] = [
     seconds: 15,
     async run({ installation: { clock }, timeline, wait }) {
       for (const byMs of [clockOffMs, -clockOffMs]) {
-        const over = timeline.begin('n1', `is ${byMs / 1000} s off`)
+        const endEvent = timeline.begin('n1', `is ${byMs / 1000} s off`)
         clock.set(byMs)
         await wait()
-        over()
+        endEvent()
       }
       clock.set(0)
     },
@@ -115,11 +122,11 @@ export const nodeScenarios: readonly Scenario[] = [
     missing: smallDiskMissing,
     async run({ installation, timeline, wait }) {
       const [node] = installation.nodes
-      const over = timeline.begin(node!.name, 'has a full disk')
-      const giveBack = fillDisk(node!.pid, installation.dataDirectory(node!))
+      const endEvent = timeline.begin(node!.name, 'has a full disk')
+      const freeDisk = fillDisk(node!.pid, installation.dataDirectory(node!))
       await wait()
-      giveBack()
-      over()
+      freeDisk()
+      endEvent()
     },
   },
   {
@@ -143,10 +150,10 @@ export const nodeScenarios: readonly Scenario[] = [
     needs: whole,
     seconds: 20,
     async run({ installation: { nodes }, timeline, wait }) {
-      const over = timeline.begin('n1', `answers ${hardQueriesAtOnce} hard queries at once`)
+      const endEvent = timeline.begin('n1', `answers ${hardQueriesAtOnce} hard queries at once`)
       let isOver = false
-      const asking = Array.from({ length: hardQueriesAtOnce }, async () => {
-        // An error counts as an answer
+      const queryLoops = Array.from({ length: hardQueriesAtOnce }, async () => {
+        // Each query covers 600 s in 10,000 steps. Only the load matters, so errors are ignored
         while (!isOver)
           await rangeQuery(nodes[0]!.url, `quantile_over_time(0.9, ${clientMetric}[10m])`, 600, 0.06).catch(() =>
             sleep(100),
@@ -154,8 +161,8 @@ export const nodeScenarios: readonly Scenario[] = [
       })
       await wait()
       isOver = true
-      await Promise.all(asking)
-      over()
+      await Promise.all(queryLoops)
+      endEvent()
     },
   },
 ]

@@ -1,5 +1,5 @@
-// Scenarios in which one part is slow but alive. The status must name it, and clients of the other nodes must soon be
-// served quickly again.
+// Scenarios of `promhive chaos` in which one program is slow but alive. The status of the hive must name that program,
+// and clients of the other nodes must soon be served quickly again.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client, clientMetric } from './client.ts'
 import type { Installation } from './installation.ts'
@@ -25,6 +25,7 @@ const median = (all: readonly number[]): number =>
 async function measure(url: string): Promise<Readonly<Record<'write' | 'query', number>>> {
   const client = new Client('latency', () => [url])
   const queries: number[] = []
+
   client.start()
   for (const endMs = performance.now() + measureMs; performance.now() < endMs; await sleep(200)) {
     const startMs = performance.now()
@@ -36,9 +37,11 @@ async function measure(url: string): Promise<Readonly<Record<'write' | 'query', 
     )
   }
   await client.stop()
+
   return { write: median(client.written.map(({ timeMs, ackedMs }) => ackedMs - timeMs)), query: median(queries) }
 }
 
+/** A scenario that compares the latencies of a healthy node before and after `begin` has slowed a program down. */
 function slow(name: string, about: string, begin: (installation: Installation) => Promise<SlowProgram>): Scenario {
   return {
     name,
@@ -48,10 +51,12 @@ function slow(name: string, about: string, begin: (installation: Installation) =
     async run({ installation, timeline, wait, report }) {
       const healthy = installation.nodes[0]!
       const before = await measure(healthy.url)
+
       const program = await begin(installation)
-      const over = timeline.begin(program.name, 'is slow')
+      const endEvent = timeline.begin(program.name, 'is slow')
       await wait()
       const after = await measure(healthy.url)
+
       const { warnings = [] } = await clusterStatus(healthy.url)
       if (!warnings.some((text) => text.includes(program.name) && text.includes('slow')))
         report(`the status does not name ${program.name}`)
@@ -60,17 +65,18 @@ function slow(name: string, about: string, begin: (installation: Installation) =
         timeline.emit(healthy.name, text)
         if (after[kind] > slowerMax * Math.max(before[kind], noiseMs)) report(`${healthy.name} ${text}`)
       }
+
       await program.repair()
-      over()
+      endEvent()
     },
   }
 }
 
 export const slowScenarios: readonly Scenario[] = [
   slow('node-far', `one node is ${distanceMs} ms away from all other programs`, async ({ network, programs }) => {
-    const set = (delayMs: number): void => programs.forEach(({ name }) => network.slowDown(['n3', name], delayMs))
-    set(distanceMs)
-    return { name: 'n3', repair: async () => set(0) }
+    const setDelay = (delayMs: number): void => programs.forEach(({ name }) => network.slowDown(['n3', name], delayMs))
+    setDelay(distanceMs)
+    return { name: 'n3', repair: async () => setDelay(0) }
   }),
   {
     ...slow('node-slow-disk', `the syncs of one node take ${syncMs / 1000} s`, async ({ nodes, directory }) => ({

@@ -19,16 +19,19 @@ const children: Child[] = []
 process.on('exit', () => {
   for (const child of children) child.kill()
 })
+
 /**
- * The terminal and npm may both send the same signal. A signal that comes later than this is a new one, and ends the
- * programs at once.
+ * The terminal and npm may both pass on the same Ctrl-C. A signal that comes more than this long after the first one is
+ * a second request to stop, and kills the programs at once.
  */
-const hurryMs = 1_000
-const asked = new Promise<string>((resolve) => {
-  let firstMs = Infinity
+const duplicateSignalMs = 1_000
+
+/** Resolves at the first signal with '', which `main` takes as an end without a failure. */
+const stopRequested = new Promise<string>((resolve) => {
+  let firstSignalMs = Infinity
   const end = (): void => {
-    if (performance.now() - firstMs > hurryMs) process.exit(1)
-    firstMs = Math.min(firstMs, performance.now())
+    if (performance.now() - firstSignalMs > duplicateSignalMs) process.exit(1)
+    firstSignalMs = Math.min(firstSignalMs, performance.now())
     resolve('')
   }
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, end)
@@ -36,6 +39,8 @@ const asked = new Promise<string>((resolve) => {
 
 async function main(flags: readonly string[]): Promise<number> {
   mkdirSync(directory, { recursive: true })
+
+  // The nodes run NATS themselves, unless the user names a server or an older release has left its separate one
   const isNatsGiven = flags.some((flag) => /^--cluster\.nats(=|$)/.test(flag))
   const nats = !isNatsGiven && hasSeparateNats(directory) ? startSeparateNats(directory) : null
   if (nats !== null) children.push(nats)
@@ -43,9 +48,11 @@ async function main(flags: readonly string[]): Promise<number> {
 
   const ports: number[] = []
   for (let number = 0; number < nodes; number++) ports.push(await freePort((ports.at(-1) ?? firstPort - 1) + 1))
-  const configured = flags.some((flag) => flag.startsWith('--config.file'))
+
+  const isConfigGiven = flags.some((flag) => flag.startsWith('--config.file'))
   const config = join(directory, 'prometheus.yml')
-  if (!configured) writeFileSync(config, configuration(ports))
+  if (!isConfigGiven) writeFileSync(config, configuration(ports))
+
   for (const [i, port] of ports.entries()) {
     const name = `node-${i + 1}`
     const home = join(directory, name)
@@ -59,30 +66,31 @@ async function main(flags: readonly string[]): Promise<number> {
         `--cluster.name=${name}`,
         `--storage.tsdb.path=${home}`,
         `--web.listen-address=127.0.0.1:${port}`,
-        ...(configured ? [] : [`--config.file=${config}`]),
+        ...(isConfigGiven ? [] : [`--config.file=${config}`]),
         ...(hiveFlags[i] ?? []),
         ...flags,
       ],
       join(home, 'node.log'),
     )
     children.push(node)
-    await Promise.race([ready(port), node.ended, asked])
+    await Promise.race([ready(port), node.ended, stopRequested])
     if (!node.running) break
     console.log(`${name}       http://localhost:${port}  ${node.log}`)
   }
+
   console.log('Ctrl-C ends all of them.')
-  const why = await Promise.race([
-    asked,
+  const failure = await Promise.race([
+    stopRequested,
     ...children.map(
       async (child) => `${child.name} ${await child.ended}; it said in ${child.log}:\n${child.lastLines()}`,
     ),
   ])
-  if (why !== '') console.error(why)
+  if (failure !== '') console.error(failure)
 
   // Nodes still write to NATS while they end
   await Promise.all(children.filter((child) => child !== nats).map((node) => node.end()))
   await nats?.end()
-  return why === '' ? 0 : 1
+  return failure === '' ? 0 : 1
 }
 
 async function separateNatsFlags(nats: Child): Promise<string[][]> {

@@ -1,5 +1,6 @@
-// Until 0.6.0, `npm run hive` started one nats-server beside its nodes. A hive cannot change to servers of its own, so
-// a directory from that time keeps its server, which may be of any version with JetStream.
+// Until 0.6.0, `npm run hive` started a separate nats-server beside its nodes. An existing hive cannot switch to NATS
+// servers that its nodes manage, so a directory from that time keeps its separate server. Any version with JetStream
+// works.
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -41,7 +42,7 @@ export async function urlOf(server: Child): Promise<string> {
   throw new Error(`nats-server does not start; it said in ${server.log}:\n${server.lastLines()}`)
 }
 
-/** Without /proc, every running process counts as one. */
+/** Without /proc, every running process counts as a nats-server. */
 function isNatsServer(pid: number): boolean {
   try {
     process.kill(pid, 0)

@@ -9,7 +9,7 @@ export function onPath(program: string): string | null {
       accessSync(path, constants.X_OK)
       return path
     } catch {
-      // the next one
+      // Not in this directory, or not executable
     }
   }
   return null

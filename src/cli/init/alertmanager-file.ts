@@ -1,37 +1,48 @@
 // The alertmanager.yml that `promhive init` writes.
+//
+// Text in {{ }} is a Go template, which the Alertmanager expands for each notification.
 import type { Destination } from './destinations.ts'
 
 export const receiverName = 'team'
 
-/** Summaries quote labels, which must not become mentions or links. These functions also exist in Alertmanager. */
+/**
+ * Template pipelines that escape a summary, because the label values in it must not become mentions or links. They use
+ * only functions that the original Alertmanager has too.
+ */
 const escapes = {
   slack: ' | reReplaceAll "&" "&amp;" | reReplaceAll "<" "&lt;" | reReplaceAll ">" "&gt;"',
   teams: ' | reReplaceAll "][(]" "] ("',
 }
+
 const summary = (escape: string): string =>
   `{{ or .Annotations.summary (print .Labels.alertname " " .Labels.instance)${escape} }}`
 const slackLines = `{{ range .Alerts }}{{ .Status }}: ${summary(escapes.slack)}\n{{ end }}`
+
+/** For example: "[FIRING] ‹summary of the first alert› (1 of 3 alerts)". */
 const titleWith = (escape: string): string =>
   `[{{ toUpper .Status }}] {{ with or .Alerts.Firing .Alerts }}{{ with index . 0 }}${summary(escape)}{{ end }}` +
   '{{ if gt (len .) 1 }} (1 of {{ len . }} alerts){{ end }}{{ end }}'
 const title = titleWith('')
+
 /**
- * The incident of the alert in the title. Only the server with its rule has a graph, so other alerts lead to the
- * Alertmanager's list.
+ * The URL of the incident page for the alert in the title. Only the server that evaluates the rule can show its graph,
+ * so an alert from another server links to the Alertmanager's list of alerts instead.
  */
 const link =
   '{{ with index (or .Alerts.Firing .Alerts) 0 }}{{ if eq $.ExternalURL (reReplaceAll "/graph[?].*" "" .GeneratorURL) }}' +
   '{{ $.ExternalURL }}/alert?{{ range .Labels.SortedPairs }}{{ urlquery .Name }}={{ urlquery .Value }}&{{ end }}' +
   '__at={{ .StartsAt.UnixMilli }}{{ else }}{{ template "__alertmanagerURL" $ }}{{ end }}{{ end }}'
+
 /** For services whose titles cannot be links. The link comes first, because a long message is cut. */
 const linked = (template: string): string => `[Open the incident](${link})\n{{ template "${template}" . }}`
+
 /** PagerDuty refuses an event whose severity it does not know. */
 const severity =
   '{{ $s := .CommonLabels.severity }}{{ if eq $s "critical" "warning" "info" }}{{ $s }}{{ else }}error{{ end }}'
 
 /**
- * The default titles have only the labels that all alerts share, and Slack's default text is empty, so they may name no
- * machine.
+ * By integration, the settings that replace the default texts. The defaults may not name the failing machine: their
+ * titles have only the labels that all alerts share, and Slack's text is empty.
  */
 const texts: Readonly<Record<string, object>> = {
   email: { headers: { Subject: title } },
@@ -69,6 +80,7 @@ export function alertmanagerFile(destinations: readonly Destination[], heartbeat
     '    # webhook_configs:',
     '    #   - url: https://example.org/alerts',
   ]
+
   return `# Who is notified of alerts, in the format of Alertmanager. This file may contain secrets.
 # After a change, send SIGHUP to the server (systemctl reload promhive). To send a test notification:
 #

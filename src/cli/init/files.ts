@@ -9,7 +9,7 @@ import { prometheusFile } from './prometheus-file.ts'
 import { localUrl, type Setup } from './setup.ts'
 import { heartbeatRules, machineRules, siteRules } from './starter-rules.ts'
 
-/** Scripts rely on these names, so rules.yml stays beside the directory of rules, except for a service. */
+/** Users' scripts rely on these names. So rules.yml becomes rules/machines.yml only in the setup of a service. */
 export const mainFiles = ['prometheus.yml', 'rules.yml', 'alertmanager.yml'] as const
 
 export function configurationFiles(directory: string, setup: Setup): NewFile[] {

@@ -1,6 +1,6 @@
 // Finds the service that `promhive init --service` has set up on this machine, so that tools need neither its URL nor
-// its password. Everything follows from the flags that systemd gives it, and so stays correct when somebody edits
-// these.
+// its password. Both follow from the service's current flags, which are in a systemd environment file (`flagsFile`) as
+// ARGS="--flag=value …". This module also reads and writes that syntax.
 import { readText, type ConfigFiles } from '../../config/config-files.ts'
 import { reachable } from './addresses.ts'
 import { flagsFile, serviceDirectory } from './setup.ts'
@@ -22,6 +22,7 @@ export const loginAdvice = (status: number): string =>
  */
 export function serviceVariables(files: Files): ReadonlyMap<string, string> {
   const text = (readText(flagsFile, files, []) ?? '').replace(/\\\r?\n/g, '')
+  // NAME="value", NAME='value' or NAME=value. Lines that end in a backslash were joined above
   const assignments = text.matchAll(/^[ \t]*(\w+) *= *(?:"((?:\\.|[^"\\])*)"|'([^']*)'|(.*))/gm)
 
   const variables = new Map<string, string>()
@@ -34,6 +35,8 @@ export function serviceVariables(files: Files): ReadonlyMap<string, string> {
 export function serviceArguments(files: Files): string[] | null {
   const value = serviceVariables(files).get('ARGS')
   if (value === undefined) return null
+
+  // A word ends at white space that is neither quoted nor escaped
   return Array.from(value.matchAll(/(?:\\.|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|\S)+/g), ([word]) => unquoted(word))
 }
 
@@ -51,19 +54,25 @@ const inVariable = (word: string): string => word.replace(/[\s"'\\]/g, '\\$&')
 export const argumentsText = (words: readonly string[]): string =>
   `ARGS="${words.map((word) => inFile(inVariable(word))).join(' \\\n  ')}"`
 
-/** `httpConfigFile` is '' unless the service listens, has users, and this user may read the password. */
+/**
+ * How to reach the service's server or its Alertmanager; null if the flags do not show that part. `httpConfigFile` is
+ * '' unless the service listens, has users, and this user may read the password.
+ */
 export function serviceListener(part: Part, files: Files): Listener | null {
+  // Splits `--name=value`, so that each value is the word after its flag
   const words = serviceArguments(files)?.flatMap((word) => word.split(/=(.*)/, 2)) ?? []
   const flag = (name: string): string | undefined => words.find((_, i) => words[i - 1] === `--${part}${name}`)
   if (flag('config.file') === undefined) return null
+
   const webFile = flag('web.config.file')
   const webConfig = webFile === undefined ? '' : (readText(webFile, files, []) ?? '')
   const scheme = /^tls_server_config/m.test(webConfig) ? 'https' : 'http'
   const address = reachable(flag('web.listen-address') ?? (part === '' ? ':9090' : ':9093'))
   const prefix = flag('web.route-prefix') ?? URL.parse(flag('web.external-url') ?? '')?.pathname ?? ''
+
   const clientFile = `${serviceDirectory}/client.yml`
   const isReadable = [clientFile, `${serviceDirectory}/promhive.password`].every((path) => readText(path, files, []))
-  const hasLogin = webConfig !== '' && isReadable && hasPort(Number(address.split(':').at(-1)), files)
+  const hasLogin = webConfig !== '' && isReadable && serviceOwnsPort(Number(address.split(':').at(-1)), files)
   return {
     url: [`${scheme}://${address}`, ...prefix.split('/').filter(Boolean)].join('/'),
     httpConfigFile: hasLogin ? clientFile : '',
@@ -71,10 +80,12 @@ export function serviceListener(part: Part, files: Files): Listener | null {
 }
 
 /** Whether the service's user listens on this port. While the service is stopped, another program may do so. */
-function hasPort(port: number, files: Files): boolean {
+function serviceOwnsPort(port: number, files: Files): boolean {
   const uid = /^promhive:[^:]*:(\d+)/m.exec(readText('/etc/passwd', files, []) ?? '')?.[1]
   const sockets = ['tcp', 'tcp6'].flatMap((name) => (readText(`/proc/net/${name}`, files, []) ?? '').split('\n'))
+
   const listening = '0A'
+  // The columns have the local address as hexadecimal IP:PORT, the socket's state, and the user id of its owner
   return sockets
     .map((line) => line.trim().split(/ +/))
     .some(
@@ -89,12 +100,12 @@ export const defaultUrl = (files: Files): string => serviceListener('', files)?.
 /** Adds the service's login to a URL that leads to the service. No other server gets it. */
 export function withServiceLogin(url: string, files: Files): Listener {
   // `localhost` may also mean ::1, where another program can have the same port
-  const exact = url.replace(/(?<=^https?:\/\/)localhost:/, '127.0.0.1:')
+  const ipv4Url = url.replace(/(?<=^https?:\/\/)localhost:/, '127.0.0.1:')
   for (const part of ['', 'alertmanager.'] as const) {
     const listener = serviceListener(part, files)
-    const own = listener && [url, exact].find((one) => `${one}/`.startsWith(`${listener.url}/`))
+    const matchingUrl = listener && [url, ipv4Url].find((one) => `${one}/`.startsWith(`${listener.url}/`))
     // With TLS, the certificate identifies the server, and must be checked against the given name
-    if (own) return { ...listener, url: url.startsWith('https:') ? url : own }
+    if (matchingUrl) return { ...listener, url: url.startsWith('https:') ? url : matchingUrl }
   }
   return { url, httpConfigFile: '' }
 }

@@ -7,6 +7,7 @@ import { startCommand, type Setup } from './setup.ts'
 
 export const sitesJob = 'sites'
 
+/** The jobs that read the target files which `promhive add` writes. */
 export const addedJobs = (
   blackboxAddress: string,
 ): string => `  # Exporters from "promhive add HOST". Their files set the label "job".
@@ -26,6 +27,7 @@ export const addedJobs = (
       - { target_label: __address__, replacement: '${blackboxAddress}' }
 `
 
+/** The YAML of a job for each kind of exporter in the setup, for Promhive itself, and for its Alertmanager. */
 function localJobs({ exporters, machineName, address, alertmanagerAddress, externalUrl, password }: Setup): string[] {
   const groupOf = (target: string): string[] => [
     `  - targets: ['${target}']`,
@@ -33,12 +35,14 @@ function localJobs({ exporters, machineName, address, alertmanagerAddress, exter
   ]
   const jobOf = (name: string, settings: readonly string[], targets: readonly string[]): string =>
     `  - ${[`job_name: ${name}`, ...settings, 'static_configs:', ...targets.flatMap(groupOf)].join('\n    ')}\n`
+
   const prefix = prefixOf(externalUrl)
   const own = [
     ...(prefix === '' ? [] : [`metrics_path: ${prefix}/metrics`]),
     ...(password === null ? [] : [ownCredentials]),
   ]
   const pushed = ['honor_labels: true # pushed metrics keep their own job and instance']
+
   const byJob = Map.groupBy(exporters, ({ job }) => job)
   return [
     ...Array.from(byJob, ([job, all]) =>
@@ -59,6 +63,7 @@ export function prometheusFile(setup: Setup): string {
   const check = isService ? 'sudo promhive tool check service' : 'promhive tool check config prometheus.yml'
   const storage =
     retentionMs === null ? '' : `\nstorage:\n  tsdb:\n    retention:\n      time: ${printDuration(retentionMs)}\n`
+
   return `# What to scrape, and which rules to evaluate, in the format of Prometheus.${start}
 # The server notices changes of this file and of rules within 30 seconds. To check them: ${check}
 

@@ -15,9 +15,10 @@ export const unitFile = '/etc/systemd/system/promhive.service'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 const isDebianPackage = root === '/usr/lib/promhive/'
+/** The command that runs this installation of Promhive. */
 export const program = isDebianPackage ? ['/usr/bin/promhive'] : [process.execPath, `${root}src/cli/promhive.js`]
 
-/** Throws before any question is asked. */
+/** Throws if no service can be set up. `init` calls this before it asks any question. */
 export function checkServiceIsPossible(): void {
   checkProgramCanServe()
   // This file would also override the unit of the package
@@ -42,7 +43,7 @@ export function serviceFiles(setup: Setup): NewFile[] {
   return [...files, ...unitFiles()]
 }
 
-/** None if the package has brought the unit. */
+/** The unit file to write. Empty for the Debian package, which installs the unit itself. */
 export function unitFiles(): (NewFile & Readonly<{ text: string }>)[] {
   if (isDebianPackage) return []
   const command = program.map((path) => JSON.stringify(path).replaceAll('%', '%%')).join(' ')
@@ -57,6 +58,7 @@ const exporter = '/usr/bin/prometheus-blackbox-exporter'
 const dropInFile = '/etc/systemd/system/prometheus-blackbox-exporter.service.d/promhive.conf'
 const modulesFile = `${serviceDirectory}/blackbox.yml`
 
+/** Debian's blackbox exporter, which probes web sites, and the systemd drop-in that overrides its command line. */
 export const blackbox = {
   program: exporter,
   modulesFile,
@@ -85,6 +87,7 @@ modules:
   return isOurs ? files.filter(({ path }) => !existsSync(path)) : []
 }
 
+/** Runs a command and returns its standard output. Throws UNAVAILABLE if it fails. */
 export function run(command: readonly string[], options: SpawnSyncOptions = {}): string {
   const { status, stdout, stderr, error } = spawnSync(command[0]!, command.slice(1), { ...options, encoding: 'utf8' })
   if (status !== 0)
@@ -93,8 +96,8 @@ export function run(command: readonly string[], options: SpawnSyncOptions = {}):
 }
 
 /**
- * Creates user, data directory and files. The files are kept only if that user can read them, or else if `check`
- * passes.
+ * Creates the service's user, data directory and files. The files are removed again if `check` throws. The default
+ * check loads the configuration as that user.
  */
 export function installService(files: readonly NewFile[], check?: () => void): void {
   if (spawnSync('id', [user]).status !== 0)
@@ -102,6 +105,7 @@ export function installService(files: readonly NewFile[], check?: () => void): v
   const uid = Number(run(['id', '-u', user]))
   const gid = Number(run(['id', '-g', user]))
   run(['install', '-d', '-m', '750', '-o', user, '-g', String(gid), dataDirectory])
+
   const checkConfig = (): unknown =>
     run([...program, 'tool', 'check', 'config', `${serviceDirectory}/prometheus.yml`], { uid, gid, cwd: '/' })
   writeAll(files, gid, check ?? checkConfig)
@@ -118,11 +122,13 @@ export async function startService(url: string, io: ToolIo): Promise<void> {
     )
     return
   }
+
   io.print('Starting the service …')
   io.flush()
   run(['systemctl', 'daemon-reload'])
   run(['systemctl', 'enable', 'promhive'])
   run(['systemctl', 'restart', 'promhive'])
+
   if (!(await keepsRunning(url)))
     throw new PromhiveError(
       'UNAVAILABLE',
@@ -132,7 +138,8 @@ export async function startService(url: string, io: ToolIo): Promise<void> {
 }
 
 /**
- * One response is no proof: it may come from another program that has the port, or from a server that is about to fail.
+ * Whether the service stays active until it has responded three times. One response is no proof: it may come from
+ * another program that has the port, or from a server that is about to fail.
  */
 async function keepsRunning(url: string): Promise<boolean> {
   const client = toolPorts.http.client(defaultHttpClientOptions)

@@ -19,7 +19,9 @@ export type Setup = Readonly<{
   destinations: readonly Destination[]
   /** Gets a request every minute while alerting works. */
   heartbeatUrl: string | null
+  /** The interval of scrapes and rule evaluations. */
   intervalMs: number
+  /** Thresholds of the generated alerting rules. */
   diskPercent: number
   downAfterMs: number
   /** Null leaves it to the server's flags. */
@@ -38,10 +40,12 @@ export function serveFlags(
   directory: string,
 ): string[][] {
   const at = (name: string): string => join(directory, name)
-  // An open server must not let the whole network silence alerts. Links then lead to the Alertmanager, which has its
-  // own address
-  const setsSilences = password !== null || (isLoopback(address) && isLoopback(`${new URL(externalUrl).hostname}:`))
-  const alertmanagerUrl = setsSilences ? externalUrl : urlOf(alertmanagerAddress) + prefixOf(externalUrl)
+
+  // Without a password, the server's pages may create silences only on loopback. If they may not, the links in
+  // notifications lead to the Alertmanager's own address instead
+  const allowsSilences = password !== null || (isLoopback(address) && isLoopback(`${new URL(externalUrl).hostname}:`))
+  const alertmanagerUrl = allowsSilences ? externalUrl : urlOf(alertmanagerAddress) + prefixOf(externalUrl)
+
   return [
     [
       `--config.file=${at('prometheus.yml')}`,
@@ -51,7 +55,7 @@ export function serveFlags(
     [
       `--web.listen-address=${address}`,
       `--web.external-url=${externalUrl}`,
-      ...(setsSilences ? ['--web.enable-silences'] : []),
+      ...(allowsSilences ? ['--web.enable-silences'] : []),
     ],
     [`--alertmanager.web.listen-address=${alertmanagerAddress}`, `--alertmanager.web.external-url=${alertmanagerUrl}`],
     ['--alertmanager.silences.send-resolved'],

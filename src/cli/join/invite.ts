@@ -1,4 +1,7 @@
 // `promhive cluster invite`: makes the service the first node of a hive, and prints what another machine needs to join.
+//
+// The service is this machine's systemd service. `words` are its command-line arguments, and `flags` their parsed
+// values. The command can be repeated: on an existing node, it prints the same invitation.
 import { existsSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { dirname } from 'node:path'
@@ -21,7 +24,7 @@ import { flagsOf, nodeWords, type NodeChoices } from './service-flags.ts'
 
 const rulesDirectory = `${serviceDirectory}/rules`
 const rulesSource = new URL('../../../examples/hive-rules.yml', import.meta.url)
-const init = '--cluster.init'
+const initFlag = '--cluster.init'
 
 const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot invite: ${why}`)
 
@@ -32,7 +35,7 @@ export async function invite(choices: NodeChoices, io: ToolIo): Promise<void> {
     throw refusal('this hive has external NATS servers, so give new nodes the same --cluster.nats')
 
   const isNode = flagsOf(before)['cluster.secret-file'] !== ''
-  const words = isNode ? before : [...before, ...nodeWords(choices), init]
+  const words = isNode ? before : [...before, ...nodeWords(choices), initFlag]
   const flags = flagsOf(words)
   const changed = nodeWords(choices).filter((word) => !words.includes(word))
   if (changed.length > 0)
@@ -50,10 +53,11 @@ export async function invite(choices: NodeChoices, io: ToolIo): Promise<void> {
 
   service.letServiceWriteTargets(flags)
   // With this flag, the service would found a second hive if it lost its disk
-  if (words.includes(init)) service.writeArguments(words.filter((word) => word !== init))
+  if (words.includes(initFlag)) service.writeArguments(words.filter((word) => word !== initFlag))
   printInvitation(flags, secret, io)
 }
 
+/** Restarts the service as the first node. If that fails before the hive exists, restores the single server. */
 async function foundHive(words: readonly string[], secret: string, client: MemberClient, io: ToolIo): Promise<void> {
   const flags = flagsOf(words)
   await findNatsServer()
@@ -70,7 +74,7 @@ async function foundHive(words: readonly string[], secret: string, client: Membe
     service.controlService('restart')
     await service.nodeStatus(client, flags)
   } catch (thrown) {
-    // Otherwise its next attempt could found the hive during the way back
+    // Stop it first: an automatic restart could found the hive while its files are being restored
     run(['systemctl', 'stop', 'promhive'])
     const isFounded = service.isMember(flags)
     if (!isFounded) {

@@ -1,4 +1,8 @@
-// `promhive join`: from an installed package to a node of a hive. Nothing is written until all checks have passed.
+// `promhive join`: makes this machine a node of a hive. It checks the machine, copies the configuration from a member
+// (the `seed`), and starts the systemd service. Nothing is written until the machine has passed its checks.
+//
+// The command can be repeated: a machine that is set up already keeps its files. `words` are the command-line arguments
+// of the service, and `flags` their parsed values.
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
@@ -39,28 +43,31 @@ const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot
 
 export async function join(member: string, options: JoinFlags, io: ToolIo): Promise<void> {
   const seed = parsePeerAddress(member, JSON.stringify(member))
-  const existing = service.serviceWords('join', io)
+  const existingWords = service.serviceWords('join', io)
   const dialog = terminalDialog(
     process.stdout,
     () => io.flush(),
     'Nothing was written. In a script, give --secret-file and --yes.',
   )
-  const flags = flagsOf(existing ?? (await setUp(seed, options, dialog, io).finally(() => dialog.close())))
+  const words = existingWords ?? (await setUp(seed, options, dialog, io).finally(() => dialog.close()))
+  const flags = flagsOf(words)
   if (flags['cluster.secret-file'] !== serviceSecretFile)
     throw refusal(
       `this machine has a service of its own, so stop that and move ${serviceDirectory} away; its samples then join the hive`,
     )
 
   const client = new MemberClient(readSecret(serviceSecretFile))
-  if (existing !== null) {
+  if (existingWords !== null) {
     // A repeated command must not report success for another hive
     await findMember(client, seed)
     // This node may have lost its data, and the member through which it once joined may be gone
-    const others = existing.filter((word) => !/^--cluster\.(init$|join=)/.test(word))
+    const others = existingWords.filter((word) => !/^--cluster\.(init$|join=)/.test(word))
     if (!service.isMember(flags)) service.writeArguments([...others, `--cluster.join=${printAddress(seed)}`])
   }
 
-  io.print(existing === null ? 'Starting the service …' : 'This machine is set up already, and keeps its settings.')
+  io.print(
+    existingWords === null ? 'Starting the service …' : 'This machine is set up already, and keeps its settings.',
+  )
   io.flush()
   service.letServiceWriteTargets(flags)
   service.controlService(service.isMember(flags) ? 'start' : 'restart')
@@ -105,6 +112,7 @@ async function setUp(seed: Address, options: JoinFlags, dialog: Dialog, io: Tool
   return words
 }
 
+/** Throws if this machine cannot join. Returns the member's files, and the arguments for the new service. */
 async function checkMachine(client: MemberClient, seed: Address, options: JoinFlags, io: ToolIo) {
   const { clock, disk } = toolPorts
   const node = nodeOptionsOf(flagsOf(nodeWords(options)))
@@ -121,6 +129,7 @@ async function checkMachine(client: MemberClient, seed: Address, options: JoinFl
   if (service.isMember(flagsOf(words))) throw refusal(`${dataDirectory} has the data of a former node, so move it away`)
   await checkWebPorts(flagsOf(words))
 
+  // --force turns these problems into warnings
   const missing = missingFiles(fetched)
   const doubts = [
     differencesElsewhere(fetched),
@@ -156,7 +165,10 @@ async function checkWebPorts(flags: ServeFlags): Promise<void> {
   }
 }
 
-/** Sites must be probed alike on all nodes. But others may rely on an exporter that is installed already. */
+/**
+ * Whether to give the blackbox exporter the hive's settings, so that all nodes probe sites alike. Asks first if the
+ * exporter is installed already, because other programs may rely on its settings.
+ */
 async function maySetUpProber({ files }: MemberFiles, { yes }: JoinFlags, dialog: Dialog): Promise<boolean> {
   const hasModules = files.some(({ path }) => `${serviceDirectory}/${path}` === blackbox.modulesFile)
   if (!hasModules || !existsSync('/etc/debian_version')) return false

@@ -1,4 +1,5 @@
-// The configuration that is fetched from a member. Root writes it, so no path from there is trusted.
+// Fetches the configuration directory of a hive's member for `join` and `cluster pull`, and finds the files outside of
+// it that this machine needs too. The files are written as root, so the paths that the member sends are checked.
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import type { FileElsewhere, ServiceFile } from '../../../protocols/bus/member-messages.ts'
@@ -13,12 +14,16 @@ import { namedFiles } from '../migrate/named-files.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { sharedWords } from './service-flags.ts'
 
-/** `files` lacks the file with the flags, which differs between the machines. */
 export type MemberFiles = Readonly<{
+  /** Paths are relative to `serviceDirectory`. Lacks the file with the flags, which differs between machines. */
   files: readonly ServiceFile[]
+  /** Paths that the member could not read. */
   skipped: readonly string[]
+  /** Paths and digests of the member's configuration files outside that directory. These files are not copied. */
   elsewhere: readonly FileElsewhere[]
+  /** The file with the member's flags. */
   flags: ServiceFile
+  /** The command-line arguments in that file. */
   words: string[]
 }>
 
@@ -45,7 +50,7 @@ export async function fetchFiles(
   return { files: files.filter((file) => file !== flags), skipped, elsewhere, flags, words }
 }
 
-/** A sentence with the cure; null if this machine has the same configuration outside the copied directory. */
+/** Names the files of `elsewhere` that are missing or different on this machine, and the remedy; null if none. */
 export function differencesElsewhere({ elsewhere }: MemberFiles): string | null {
   const differing = elsewhere.filter(({ path, digest }) => digestOf(path) !== digest).map(({ path }) => path)
   if (differing.length === 0) return null
@@ -56,15 +61,19 @@ export function differencesElsewhere({ elsewhere }: MemberFiles): string | null 
 
 /** Files that the flags or the configuration name, and that are not copied. */
 export function neededFiles({ files, elsewhere, words }: MemberFiles): string[] {
-  const yaml = files
+  const yamlWithoutComments = files
     .filter(({ path }) => /\.ya?ml$/.test(path))
     .map((file) => String(contentOf(file)).replace(/(^|\s)#.*/g, ''))
+  // Absolute paths under keys such as `password_file`. Log files are left out, because the server creates them
   const inFiles = Array.from(
-    yaml.join('\n').matchAll(/(?<!_log)_file["']?: +["']?(\/[^\s"',}]+)/g),
+    yamlWithoutComments.join('\n').matchAll(/(?<!_log)_file["']?: +["']?(\/[^\s"',}]+)/g),
     ([, path]) => path!,
   )
+
+  // Likewise for flags such as `--web.config.file`, without the file in which the Pushgateway stores its metrics
   const inFlags = sharedWords(words).flatMap((word) => /(?<!persistence)[.-]file=(\/.*)/.exec(word)?.[1] ?? [])
-  // A receiver reads its secret only when it has to page
+
+  // Configuration files outside the directory may name secrets, whose absence would show only at the first page
   const inFilesElsewhere = elsewhere
     .flatMap(({ path }) => (inFlags.includes(path) && digestOf(path) !== '' ? namedFiles(path) : []))
     .flatMap(({ key, path }) => (key.endsWith('_log_file') ? [] : path))

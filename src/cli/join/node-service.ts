@@ -1,4 +1,5 @@
-// The systemd service on this machine, as a node of a hive.
+// Configures and controls this machine's systemd service as a node of a hive, for `join`, `cluster invite` and `cluster
+// pull`. `words` are the service's command-line arguments, and `flags` their parsed values.
 import { spawnSync } from 'node:child_process'
 import { chmodSync, chownSync, constants, existsSync, readFileSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -49,7 +50,9 @@ export function serviceWords(verb: string, io: ToolIo): string[] | null {
 }
 
 const dataOf = (flags: ServeFlags): string => resolve(dataDirectory, flags['storage.tsdb.path'])
+/** The group id of the service, which owns its data directory. */
 export const groupOf = (flags: ServeFlags): number => statSync(dataOf(flags)).gid
+/** Whether the data directory has already founded or joined a hive. */
 export const isMember = (flags: ServeFlags): boolean => existsSync(join(dataOf(flags), 'promhive/member.json'))
 
 export function letServiceWriteTargets(flags: ServeFlags): void {
@@ -60,7 +63,7 @@ export function letServiceWriteTargets(flags: ServeFlags): void {
 }
 
 export function writeArguments(words: readonly string[]): void {
-  // The node passes this file on to new machines
+  // The service's group must be able to read this file, because the node sends it to machines that join
   const access = { mode: statSync(flagsFile).mode | constants.S_IRGRP, gid: groupOf(flagsOf(words)) }
   replaceWhole(flagsFile, withArguments(readFileSync(flagsFile, 'utf8'), words), access)
 }

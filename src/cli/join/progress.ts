@@ -1,10 +1,11 @@
-// Shows how far a new node has come, and then what its hive survives.
+// The last step of `promhive join`: shows the progress until the new node has its replicas, and then the verdict
+// (`machineLoss`) on whether the hive would survive the loss of a machine.
 import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { sleep, type ToolIo } from '../tool/tool-io.ts'
 
 const pollEveryMs = 1_000
-/** The verdict follows the NATS servers with some delay. */
+/** Further polls to wait for a better verdict, which lags behind changes of the NATS servers. */
 const verdictPollsMax = 25
 
 export async function followJoin(fetchStatus: () => Promise<ClusterStatus>, waits: boolean, io: ToolIo): Promise<void> {
@@ -14,7 +15,7 @@ export async function followJoin(fetchStatus: () => Promise<ClusterStatus>, wait
 
   let printed = ''
   let verdictPolls = 0
-  while (!isComplete(status) || (mayImprove(status) && verdictPolls++ < verdictPollsMax)) {
+  while (!isComplete(status) || (mayVerdictImprove(status) && verdictPolls++ < verdictPollsMax)) {
     const line = progressOf(status)
     if (line !== printed && !isComplete(status)) io.print(line)
     printed = line
@@ -32,7 +33,9 @@ export async function followJoin(fetchStatus: () => Promise<ClusterStatus>, wait
 
 const ownEntry = (status: ClusterStatus) => currentNodes(status).find(({ name }) => name === status.node)
 
+/** Whether the node has its replicas. A hive is `settled` when all replicas are on their intended nodes. */
 function isComplete(status: ClusterStatus): boolean {
+  // A partitioned node knows only an outdated status
   if (status.cutOff) return false
 
   // A hive with a dead member may never settle
@@ -41,7 +44,7 @@ function isComplete(status: ClusterStatus): boolean {
   return status.settled || (hasDeadMember && own?.copying === 0 && own.shards > 0)
 }
 
-function mayImprove({ machineLoss, managedNats }: ClusterStatus): boolean {
+function mayVerdictImprove({ machineLoss, managedNats }: ClusterStatus): boolean {
   return machineLoss!.survives === 'unknown' || (machineLoss!.survives === 'degraded' && managedNats!.nodes.length > 1)
 }
 

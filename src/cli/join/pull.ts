@@ -31,6 +31,7 @@ import { flagsOf, sharedWords } from './service-flags.ts'
 
 export type PullFlags = Readonly<{ yes?: true; dryRun?: true }>
 
+/** `before` is undefined for a new file, and `after` for a removed one. */
 type Change = Readonly<{ path: string; before: ServiceFile | undefined; after: ServiceFile | undefined }>
 
 export async function pull(node: string, options: PullFlags, io: ToolIo): Promise<void> {
@@ -42,28 +43,28 @@ export async function pull(node: string, options: PullFlags, io: ToolIo): Promis
       'cannot pull: this machine has no service that `cluster invite` or `join` has set up',
     )
 
-  // The service may be down because of its configuration. The argument is then a host
+  // The local service translates the node's name to an address. If the service is down, `node` is taken as a host
   const client = new MemberClient(readSecret(serviceSecretFile))
   const status = await client.send(locally(nodeOptionsOf(flags).listen), 'status', null).catch(() => null)
   const address = parsePeerAddress(findNode(status?.nodes ?? [], node)?.address ?? node, JSON.stringify(node))
   const fetched = await fetchFiles(client, await findMember(client, address), io)
 
-  warnOfRest(words, fetched, io)
+  warnOfUncopiedDifferences(words, fetched, io)
   const changes = changesTo(fetched)
   if (changes.length === 0) return io.print(`${serviceDirectory} is the same as on ${node}.`)
   for (const change of changes) io.print(describe(change))
   if (options.dryRun) return
   if (!options.yes) await confirm(io)
 
-  const kept = keepOldFiles(changes)
+  const backupDirectory = keepOldFiles(changes)
   applyChecked(changes, groupOf(flags))
-  if (existsSync(kept)) io.print(`The old files are in ${kept}.`)
+  if (existsSync(backupDirectory)) io.print(`The old files are in ${backupDirectory}.`)
   restartProber(changes)
   run(['systemctl', 'reload-or-restart', 'promhive'])
   io.print('Reloaded.')
 }
 
-/** Otherwise, probes with a new module would fail whenever this node makes them. */
+/** Restarts the blackbox exporter if its modules have changed. Probes with a new module would otherwise fail. */
 function restartProber(changes: readonly Change[]): void {
   const hasNewModules = changes.some(
     ({ path, after }) => after && join(serviceDirectory, path) === blackbox.modulesFile,
@@ -72,8 +73,8 @@ function restartProber(changes: readonly Change[]): void {
     run(['systemctl', 'try-restart', 'prometheus-blackbox-exporter'])
 }
 
-/** Names flags without their values, which may be secret. */
-function warnOfRest(words: readonly string[], fetched: MemberFiles, io: ToolIo): void {
+/** Warns of the differences that a pull does not remove. Flags are named without their values, which may be secret. */
+function warnOfUncopiedDifferences(words: readonly string[], fetched: MemberFiles, io: ToolIo): void {
   const differing = new Set(sharedWords(words)).symmetricDifference(new Set(sharedWords(fetched.words)))
   const names = new Set(
     Array.from(differing, (word) => word.split('=')[0]!).filter((name) => !/(listen-address|external-url)$/.test(name)),
@@ -120,19 +121,21 @@ async function confirm(io: ToolIo): Promise<void> {
   if (!/^y/i.test(answer)) throw new PromhiveError('BAD_REQUEST', 'Nothing was changed.')
 }
 
+/** Backs up the files that will change. Returns the backup's directory, which is created only if there are any. */
 function keepOldFiles(changes: readonly Change[]): string {
   const parent = join(serviceDirectory, localDirectory)
-  const kept = join(parent, `before-pull-${new Date().toISOString().replaceAll(':', '')}`)
+  const backupDirectory = join(parent, `before-pull-${new Date().toISOString().replaceAll(':', '')}`)
   if (!existsSync(parent)) run(['install', '-d', parent])
 
   for (const { path, before } of changes) {
     if (before === undefined) continue
-    mkdirSync(dirname(join(kept, path)), { recursive: true, mode: 0o700 })
-    writeFileSync(join(kept, path), contentOf(before), { mode: 0o600, flush: true })
+    mkdirSync(dirname(join(backupDirectory, path)), { recursive: true, mode: 0o700 })
+    writeFileSync(join(backupDirectory, path), contentOf(before), { mode: 0o600, flush: true })
   }
-  return kept
+  return backupDirectory
 }
 
+/** Writes the changes, and undoes them if the service could not load the result. */
 function applyChecked(changes: readonly Change[], gid: number): void {
   const write = (relative: string, file: ServiceFile | undefined): void => {
     const path = join(serviceDirectory, relative)

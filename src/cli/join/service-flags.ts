@@ -1,4 +1,5 @@
-// The flags of a service in a hive: which of them belong to one machine, and how they get into its file.
+// The flags of a systemd service in a hive: which of them all nodes share, and how they are written to the service's
+// environment file. `words` are unparsed command-line arguments, such as `--cluster.name=a`.
 import { hostname } from 'node:os'
 import { PromhiveError } from '../../base/errors.ts'
 import { serviceSecretFile } from '../../config/init-layout.ts'
@@ -8,11 +9,14 @@ import { isLoopback } from '../init/addresses.ts'
 import { argumentsText } from '../init/local-service.ts'
 import { dataDirectory, flagsFile } from '../init/setup.ts'
 
+/** The options of `join` and `cluster invite` that describe this node. */
 export type NodeChoices = Readonly<Partial<Record<`cluster.${'name' | 'zone' | 'address' | 'listenAddress'}`, string>>>
 
-const ofOneMachine =
+/** Flags that a new node must not inherit from a member. */
+const perMachineFlag =
   /^--(cluster\.(init|join|name|zone|address|listen-address|secret-file)|storage\.tsdb\.path|alertmanager\.storage\.path)(=|$)/
-const assignment = /^[ \t]*ARGS *= *(?:"(?:\\[^]|[^"\\])*"|'[^']*'|(?:\\\r?\n|.)*)/gm
+/** `ARGS=` with a double-quoted, single-quoted or bare value, which may span lines. */
+const argsAssignment = /^[ \t]*ARGS *= *(?:"(?:\\[^]|[^"\\])*"|'[^']*'|(?:\\\r?\n|.)*)/gm
 
 export function flagsOf(words: readonly string[]): ServeFlags {
   const parsed = parseServeFlags(words, { program: 'promhive serve', version: '' })
@@ -27,7 +31,8 @@ export function flagsOf(words: readonly string[]): ServeFlags {
 export function nodeWords(choices: NodeChoices): string[] {
   const values = {
     'secret-file': serviceSecretFile,
-    // A machine has only one service, so its name needs no port
+    // With a listen address, the default name may include the port. A machine has one service, so its host name is
+    // enough
     name: choices['cluster.name'] ?? (choices['cluster.listenAddress'] && hostname()),
     zone: choices['cluster.zone'],
     address: choices['cluster.address'],
@@ -38,15 +43,17 @@ export function nodeWords(choices: NodeChoices): string[] {
 
 /** The flags that all nodes should have, each as one word. */
 export function sharedWords(words: readonly string[]): string[] {
+  // Turns `--name value` into `--name=value`
   const joined: string[] = []
   for (const word of words) joined.push(word.startsWith('-') ? word : `${joined.pop()}=${word}`)
-  return joined.filter((word) => !ofOneMachine.test(word))
+  return joined.filter((word) => !perMachineFlag.test(word))
 }
 
 /** A member's flags for a new machine. Where the member listens on its own address, the new one listens on `host`. */
 export function inheritedWords(words: readonly string[], host: string): string[] {
   const moved = sharedWords(words).map((word) => {
     const [, flag, address = ''] = /^(--[\w.]*listen-address)=(.+)$/.exec(word) ?? []
+    // Other flags have no address here. The empty host counts as a wildcard, so they stay unchanged
     const { host: before, port } = splitHostPort(address)
     return isWildcard(before) || isLoopback(address) ? word : `${flag}=${printAddress({ host, port })}`
   })
@@ -55,6 +62,6 @@ export function inheritedWords(words: readonly string[], host: string): string[]
 
 /** Replaces $ARGS in the text of the file, and keeps its comments and other variables. */
 export function withArguments(text: string, words: readonly string[]): string {
-  const { index, 0: old } = Array.from(text.matchAll(assignment)).at(-1)!
+  const { index, 0: old } = Array.from(text.matchAll(argsAssignment)).at(-1)!
   return text.slice(0, index) + argumentsText(words) + text.slice(index + old.length)
 }

@@ -1,12 +1,12 @@
-// Tests whether a new machine reaches what its hive scrapes. It takes over targets within seconds, and would report
-// them as down.
+// Tests whether a machine that is about to join reaches the targets of its hive. The new node takes over targets within
+// seconds, and would report those that it cannot reach as down.
 import { acceptsConnection } from '../../../cluster/nats/managed/node-ports.ts'
 import type { Endpoint } from '../../../protocols/bus/member-messages.ts'
 import { printAddress } from '../../model/net/address.ts'
 
 const namedMax = 5
 
-/** A sentence with the cure; null if all endpoints accept a connection. */
+/** Describes the first problem and its remedy; null if all endpoints accept a connection. */
 export async function unreachedTargets(endpoints: readonly Endpoint[]): Promise<string | null> {
   const accepts = await Promise.all(endpoints.map(acceptsConnection))
   const closed = endpoints.filter((_, i) => !accepts[i])

@@ -1,4 +1,7 @@
-// The steps from Promhive back to the old services. They read only its files, so Promhive need not be able to start.
+// The steps of `promhive migrate --back`, from Promhive to the old services: the Prometheus and Alertmanager that it
+// has replaced. The steps need only Promhive's files, so they also work if Promhive cannot start.
+//
+// The recorded phase (plan.ts) is `returning` until the old services run with Promhive's data, and then `returned`.
 import { existsSync, readFileSync } from 'node:fs'
 import { basename, resolve } from 'node:path'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -42,7 +45,7 @@ function ownDirectories(): Readonly<{ samples: string; alertmanager: string }> {
 
 export const hasPromhiveRun = (): boolean => existsSync(`${ownDirectories().samples}/promhive`)
 
-/** A full disk may be the reason for going back, and must not keep the old services down. */
+/** Only warns if the phase cannot be recorded: a full disk must not keep the old services down. */
 export function enterPhaseIfPossible(migration: Migration, phase: Migration['phase']): void {
   try {
     enterPhase(migration, phase)
@@ -51,7 +54,7 @@ export function enterPhaseIfPossible(migration: Migration, phase: Migration['pha
   }
 }
 
-/** Changes nothing. */
+/** Throws if the old services could not take over. Changes nothing. */
 export async function checkWayBack(plan: Plan): Promise<void> {
   for (const service of oldServices(plan)) {
     if (!existsSync(service.executable) || (await unitProperties(service.unit))['LoadState'] !== 'loaded')
@@ -113,7 +116,8 @@ async function handOver(plan: Plan): Promise<void> {
   const { prometheus, alertmanager, account } = plan
   if (!hasPromhiveRun()) return say('Promhive has stored nothing.')
   const own = ownDirectories()
-  // A reboot, a person or an interrupted command may have started them
+
+  // A reboot, a person or an interrupted command may have started the old services
   await stopOld(plan)
 
   if (alertmanager) transferAlertmanagerState({ account, dataDirectory: own.alertmanager }, alertmanager, say)
@@ -144,7 +148,10 @@ async function checkAlerting({ plan, before }: Migration): Promise<void> {
   )
 }
 
-/** Makes room for another migration. `keepsData` is false only for a copy that has nothing worth keeping. */
+/**
+ * Removes Promhive's service files and the record of the migration, so that another one can begin. With `keepsData`,
+ * Promhive's data and settings move to a dated folder; otherwise they are deleted.
+ */
 export async function cleanUp(
   { account, files }: Plan,
   { keepsData }: Readonly<{ keepsData: boolean }>,
@@ -166,8 +173,9 @@ export async function cleanUp(
     asUser(account, () => entries.forEach((name) => disk.remove(`${dataDirectory}/${name}`)))
   }
 
-  // Otherwise systemd would give all contents to the user of a later service, including files that Prometheus shares.
-  // An installation from the tarball has no such user
+  // If the directory kept its owner, systemd would give all contents to the user of a later service, including blocks
+  // that are hard-linked with Prometheus'. This fails harmlessly after an installation from the tarball, which has no
+  // such user
   await run(['chown', 'promhive:', dataDirectory]).catch(() => {})
   for (const { path } of files) disk.remove(path)
   await systemctl('daemon-reload')

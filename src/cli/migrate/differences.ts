@@ -1,9 +1,11 @@
-// Compares Promhive with the services that it has replaced.
+// The final check of `promhive migrate`: compares what Prometheus and Alertmanager reported before the move with what
+// Promhive reports after it.
 import type { Observation } from './plan.ts'
 
+/** A target or a rule. Its health is `up` or `down` for a target, `ok` or `err` for a rule, and at first `unknown`. */
 type Part = Observation['targets'][number]
 
-/** A sentence for each difference. What failed before may fail now. */
+/** A sentence for each difference. A target or rule that already failed before the move may still fail. */
 export function differencesOf(before: Observation, after: Observation): string[] {
   const silenceIds = new Set(after.silences.map(({ id }) => id))
   const lostSilences = before.silences.filter(({ id, isExpired }) => !isExpired && !silenceIds.has(id))
@@ -25,7 +27,7 @@ export function differencesOf(before: Observation, after: Observation): string[]
   ]
 }
 
-/** The number of targets and rules that have not had their first turn. */
+/** The number of targets and rules that have not been scraped or evaluated yet. */
 export function untriedCount({ targets, rules }: Observation): number {
   return [...targets, ...rules].filter(({ health }) => health === 'unknown').length
 }

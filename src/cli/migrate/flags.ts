@@ -9,7 +9,10 @@ import type { RunningService } from './running-services.ts'
 
 /** `value` is null for a switch. */
 export type Flag = Readonly<{ name: string; value: string | null }>
-/** `dropped` are flags without a counterpart, whose absence changes neither samples nor notifications. */
+/**
+ * `words` are the arguments for `promhive serve`. `dropped` are flags without a counterpart, whose absence changes
+ * neither samples nor notifications.
+ */
 export type Translation = Readonly<{ words: string[]; dropped: string[] }>
 
 const pathFlags = [
@@ -82,6 +85,7 @@ export function readFlags({
     else throw refusal(`the argument ${JSON.stringify(word)} is not a flag`)
   }
 
+  // The output of --help shows defaults as `--name="value"`
   for (const [, name = '', value = ''] of help.matchAll(/^ +--([\w.-]+)="([^"]+)"/gm))
     if (pathFlags.includes(name) && !hasFlag(flags, name)) flags.push({ name, value })
 
@@ -96,6 +100,8 @@ export function translatePrometheus(flags: readonly Flag[], configFile: string):
   const features = featuresOf(flags)
   if (hasFlag(flags, 'agent') || features.includes('agent'))
     throw refusal('Prometheus runs as an agent. Use `promhive serve --agent`')
+
+  // Thanos' sidecar needs compaction to be delayed, or switched off by equal block durations
   const blockDurationMin = valueOf(flags, 'storage.tsdb.min-block-duration') || '2h'
   if (
     valueOf(flags, 'storage.tsdb.max-block-duration') === blockDurationMin ||
@@ -110,6 +116,7 @@ export function translatePrometheus(flags: readonly Flag[], configFile: string):
   for (const flag of flags) {
     if (['config.file', 'storage.tsdb.path', 'enable-feature'].includes(flag.name)) continue
     if (needlessInPrometheus.has(flag.name)) dropped.push(wordOf(flag))
+    // The deprecated `storage.tsdb.retention` becomes `storage.tsdb.retention.time`, unless that is given too
     else if (flag.name !== 'storage.tsdb.retention') words.push(wordOf(flag))
     else if (hasFlag(flags, 'storage.tsdb.retention.time')) dropped.push(wordOf(flag))
     else words.push(`--storage.tsdb.retention.time=${flag.value}`)
@@ -145,6 +152,7 @@ export function translateAlertmanager(
   return { words, dropped }
 }
 
+/** Whether Alertmanager would behave the same without this flag. */
 function repeatsDefault(flag: Flag, flags: readonly Flag[]): boolean {
   if (flag.name === 'web.route-prefix')
     return routePrefixOf(flags) === routePrefixOf(flags.filter((other) => other !== flag))

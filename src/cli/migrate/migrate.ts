@@ -1,5 +1,8 @@
-// `promhive migrate`: decides from the recorded phase (plan.ts) what remains to be done, and which side runs after a
-// failure.
+// `promhive migrate`: replaces the systemd services of Prometheus and Alertmanager (the old services) by Promhive, or
+// goes back to them. Decides what remains to be done after an interruption, and which side runs after a failure.
+//
+// The progress is recorded as a phase (plan.ts). The move passes through `copying` and `checking` to `moved`. The way
+// back is `returning` until the old services have Promhive's data, and `returned` until the cleanup has ended.
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -41,7 +44,7 @@ export async function migrate(options: MigrateFlags): Promise<void> {
   }
 }
 
-/** The file that was given for the move may have been a temporary one. */
+/** Updates the recorded file with HTTP client settings: the one that was given for the move may be gone by now. */
 function updateLogin(service: OldService | undefined, given: string | undefined): void {
   if (service === undefined) return
   if (given !== undefined) service.httpConfigFile = resolve(given)
@@ -62,12 +65,14 @@ async function move(recorded: Migration | null, options: MigrateFlags): Promise<
     throw refusal('the old services run again. Repeat the command for a new attempt')
   }
 
+  // Once Promhive has run, it has data of its own, so the copying must not be repeated
   const hasNewData = recorded !== null && (hasPromhiveRun() || (await isRunning(ownUnit)))
   const migration =
     recorded !== null && hasNewData
       ? { ...recorded, phase: 'checking' as const }
       : await fromTheStart(recorded, options)
   if (recorded !== null) say('Continuing the interrupted migration.')
+
   const steps = moveSteps(migration, options)
   if (!(await confirm(steps, options))) return
 
@@ -99,7 +104,7 @@ async function fromTheStart(recorded: Migration | null, options: MigrateFlags): 
   return { version: 1, phase: 'copying', ...(await prepare(options)) }
 }
 
-/** The old directories get nothing from a Promhive that has just failed its check. */
+/** Starts the old services after a failed move, without giving them any of Promhive's data. */
 async function abandon(migration: Migration): Promise<void> {
   await stopPromhive()
   const keepsData = hasPromhiveRun()
@@ -138,6 +143,7 @@ async function goBack(migration: Migration | null, options: MigrateFlags): Promi
   say(`\nRunning again: ${oldUnitsText(plan)}.`)
 }
 
+/** Hands Promhive's data to the old services and starts them. If they do not work, starts Promhive again. */
 async function returnWithData(migration: Migration): Promise<void> {
   const { plan } = migration
   try {

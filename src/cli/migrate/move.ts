@@ -1,4 +1,6 @@
-// The steps from the old services to Promhive.
+// The steps of `promhive migrate` from the old services (Prometheus and Alertmanager) to Promhive. In the phase
+// `copying`, their data is copied. In `checking`, Promhive starts and is compared with `migration.before`, the last
+// observation of the old services.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { PromhiveError } from '../../base/errors.ts'
@@ -37,8 +39,10 @@ export function moveSteps(migration: Migration, options: MigrateFlags): Step[] {
     {
       title: `Stop ${oldUnitsText(plan)}`,
       async run() {
-        // The question and the copy may have taken long. But after an interruption, the services may already be down
+        // Observe again, because the confirmation and the copying may have taken long. After an interruption the
+        // services may be down, and the earlier observation stays
         migration.before = await observe(plan).catch(() => migration.before)
+        // The phase is the same, but this saves the observation
         enterPhase(migration, 'copying')
         await stopOld(plan)
       },

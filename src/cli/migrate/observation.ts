@@ -1,4 +1,6 @@
-// Reads what the servers at the old addresses do, before and after the move.
+// Observes targets, rules, silences and past samples through the HTTP APIs, for `promhive migrate`. Promhive takes over
+// the addresses of Prometheus and Alertmanager, so the same requests are made before and after the move, and
+// differences.ts compares the results.
 import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { largest } from '../../base/extremes.ts'
@@ -16,7 +18,7 @@ import type { Observation, OldService, Plan } from './plan.ts'
 type Query = Readonly<Record<string, string>>
 type Sample = Readonly<{ metric: Record<string, string>; value: [number, string] }>
 
-/** The last one reads a block, and the others what was in the head of Prometheus. */
+/** Queries that show whether the samples have moved. The last one reads a block, and the others Prometheus' head. */
 const oldQueries = ['timestamp(up)', 'up', 'up offset 4h']
 
 export async function getText(service: OldService, path: string, query: Query = {}): Promise<string> {
@@ -61,6 +63,7 @@ export async function observe(
 
   const longestMs = (key: 'scrapeInterval' | 'scrapeTimeout'): number =>
     largest([0, ...activeTargets.map((target) => parseDuration(target[key] ?? '1m').ms)])
+  // Scrapes that began before this time have ended, so query results at this time no longer change
   const pastMs = before?.pastMs ?? atMs - longestMs('scrapeTimeout') - 5_000
   const rules = groups.flatMap((group) =>
     group.rules.map(({ name, health, lastError = '', query }) => ({
@@ -96,7 +99,10 @@ async function readOldResults(prometheus: OldService, pastMs: number): Promise<s
   return results
 }
 
-/** Only those for one metric, because `timestamp` fails on series that differ only in their names. */
+/**
+ * The selectors that the rules depend on. Those without an exact metric name are left out, because `timestamp` in
+ * `readSelectors` fails on series that differ only in their names.
+ */
 function selectorsOf(rules: Observation['rules']): string[] {
   const needs = rules.flatMap(({ query }) => {
     const { expr } = parseExpr(query, allFeatures)
@@ -112,10 +118,10 @@ function selectorsOf(rules: Observation['rules']): string[] {
  * event of their kind.
  */
 async function readSelectors(prometheus: OldService, selectors: readonly string[]): Promise<Observation['selectors']> {
-  const others = 'timestamp(up) unless on (job, instance) (prometheus_build_info or alertmanager_build_info)'
+  const latestScrapeTimes = 'timestamp(up) unless on (job, instance) (prometheus_build_info or alertmanager_build_info)'
   const found: Observation['selectors'] = []
   for (const selector of selectors) {
-    const query = `count by (job) (timestamp(${selector}) == on (job, instance) group_left () max by (job, instance) (${others}))`
+    const query = `count by (job) (timestamp(${selector}) == on (job, instance) group_left () max by (job, instance) (${latestScrapeTimes}))`
     const jobs = (await evaluate(prometheus, { query })).map(({ metric }) => metric['job'] ?? '')
     if (jobs.length > 0) found.push({ selector, jobs })
   }

@@ -1,4 +1,5 @@
-// What a migration does, and the record of its progress, from which an interrupted command continues.
+// The plan of `promhive migrate`, which replaces Prometheus and Alertmanager (the old services) by Promhive, and the
+// record of its phase, from which an interrupted command continues. The shapes validate that record when it is read.
 //
 //   (none) ─▶ copying ─▶ checking ─▶ moved ─▶ returning ─▶ returned ─▶ (none)
 //                └──────────┴── failure ─────────────────────▲
@@ -48,19 +49,24 @@ const planShape = object({
   alertmanager: withDefault<OldService | undefined>(serviceShape, undefined),
   /** Promhive runs as Prometheus' user, so that it can read the same secrets and share the blocks. */
   account: accountShape,
+  /** The files to write for Promhive's service. */
   files: list(object({ path: text, text, mode: count })),
 })
 export type Plan = ReturnType<typeof planShape>
 
+/** What the APIs show, for the comparison before and after the move (observation.ts). */
 const observationShape = object({
   atMs: count,
-  /** The time of the old queries. All scrapes that began before it had ended. */
+  /** The time at which `oldResults` are evaluated. All scrapes that began before it had ended. */
   pastMs: count,
+  /** The longest interval of any target or rule group. */
   intervalMsMax: count,
   targets: list(object({ name: text, health: text, error: text })),
   rules: list(object({ name: text, health: text, error: text, query: text })),
+  /** The selectors of the rules, with the jobs in which they find series. */
   selectors: list(object({ selector: text, jobs: list(text) })),
   silences: list(object({ id: text, isExpired: flag })),
+  /** The results of a few fixed queries, with a line for each series. */
   oldResults: list(text),
   alertmanagerUrls: list(text),
 })

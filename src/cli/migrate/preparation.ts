@@ -1,4 +1,5 @@
-// Makes the plan of a migration, and checks all that can be checked while the old services run. Changes nothing.
+// Makes the plan by which `promhive migrate` replaces the systemd services of Prometheus and Alertmanager, and checks
+// all that can be checked while they run. Changes nothing.
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { messageOf } from '../../base/errors.ts'
@@ -30,8 +31,10 @@ import { run } from './system.ts'
 import { say } from './terminal.ts'
 import { checkUnits, dropInFile, serviceFilesFor, sharedEnvironment } from './unit-settings.ts'
 
+/** A running service with its parsed flags. `service` is the part that the plan records. */
 type Found = RunningService & Readonly<{ flags: readonly Flag[]; service: OldService }>
 
+/** For each program: its default address, its flag for the data directory, and our flag for its client settings. */
 const kinds = {
   prometheus: { address: ':9090', dataFlag: 'storage.tsdb.path', loginFlag: 'http.config.file' },
   alertmanager: { address: ':9093', dataFlag: 'storage.path', loginFlag: 'alertmanager.http.config.file' },
@@ -69,7 +72,9 @@ export async function prepare(options: MigrateFlags): Promise<Readonly<{ plan: P
     groups: [...new Set(found.flatMap((one) => [one.account.gid, ...one.account.groups]))],
   }
   const environment = sharedEnvironment(found)
-  // This user cannot yet enter the new data directory
+
+  // Run `check service` as the future service's user. That user cannot enter the new data directory yet, so the check
+  // gets the old one
   const checkedWords = words.filter((word) => !word.startsWith('--storage.tsdb.path='))
   const check = [
     ...program,
@@ -86,6 +91,7 @@ export async function prepare(options: MigrateFlags): Promise<Readonly<{ plan: P
     },
   )
   say(`\n${stderr.trim()}`)
+
   for (const one of found) checkReadable(namedFiles(valueOf(one.flags, 'config.file')), one.account, account)
   say(await checkSpace(prometheus.service.dataDirectory, dataDirectory))
 
@@ -100,6 +106,7 @@ export async function prepare(options: MigrateFlags): Promise<Readonly<{ plan: P
 async function find(kind: keyof typeof kinds, options: MigrateFlags): Promise<Found | null> {
   const running = await findService(kind, options[`${kind}Unit`])
   if (running === null) return null
+
   const { unit, executable, account, properties } = running
   const { address, dataFlag, loginFlag } = kinds[kind]
   const flags = readFlags(running)
@@ -110,6 +117,7 @@ async function find(kind: keyof typeof kinds, options: MigrateFlags): Promise<Fo
   const webFile = valueOf(flags, 'web.config.file')
   const webConfig = webFile === '' ? '' : readText(webFile)
   const hasTls = /^[^#\n]*\bcert(_file)?["']? *:/m.test(webConfig)
+  // Users are recognized by the bcrypt hashes of their passwords
   const hasUsers = /^[^#\n]*\$2[abxy]?\$/m.test(webConfig)
   const loginFile = options[loginFlag]
   if ((hasTls || hasUsers) && loginFile === undefined)
@@ -128,6 +136,7 @@ async function find(kind: keyof typeof kinds, options: MigrateFlags): Promise<Fo
   return { ...running, flags, service }
 }
 
+/** Returns the flags for the embedded Alertmanager. Throws if it cannot replace the running one. */
 async function embed({ service, flags }: Found, { alertmanagerUrls }: Observation): Promise<Translation> {
   // The embedded Alertmanager gets all alerts, and would page people whom this Prometheus has never paged
   if (!(await sendsAlertsTo(service.url, alertmanagerUrls, nodeSockets())))

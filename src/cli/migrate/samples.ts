@@ -18,7 +18,7 @@ const reserveBytes = 64 << 20
 export const ownEntries = (): string[] =>
   disk.list(dataDirectory).filter((name) => !name.startsWith(formerPrefix) && name !== 'lost+found')
 
-/** Prometheus may still run, and remove a block meanwhile. `copyRest` corrects the result. */
+/** The first pass, while Prometheus still runs and may change or remove blocks. `copyRest` corrects the result. */
 export function copyBlocks(from: string, to: string): void {
   for (const ulid of blockNames(disk, from))
     if (!disk.exists(`${to}/${ulid}`)) unlessAbsent(() => copyBlock(ulid, from, to))
@@ -33,6 +33,7 @@ export function copyRest(from: string, to: string): void {
         unlessAbsent(() => disk.read(`${directory}/${ulid}/${name}`)) ?? new Uint8Array()
       return Buffer.compare(contentIn(from), contentIn(to)) === 0
     })
+
   for (const ulid of blockNames(disk, to))
     if (!disk.exists(`${from}/${ulid}`) || !isCurrent(ulid)) deleteBlock(disk, to, ulid)
   for (const ulid of blockNames(disk, from)) if (!disk.exists(`${to}/${ulid}`)) copyBlock(ulid, from, to)
@@ -51,8 +52,9 @@ export async function checkSpace(from: string, to: string): Promise<string> {
     (await run(['findmnt', '--noheadings', '--output=ID', '--target', path])).stdout
   const canLink = (await mountOf(from)) === (await mountOf(existing))
   const copiedBlocks = canLink ? [] : blockNames(disk, from).filter((ulid) => !disk.exists(`${to}/${ulid}`))
-  // The head of Prometheus is copied, and then written to Promhive's log and snapshots. That of Promhive becomes
-  // smaller blocks
+
+  // Towards Promhive, the head is stored three times: as a copy, in Promhive's log, and in its snapshots. On the way
+  // back, Promhive's log and snapshots become blocks, which are smaller
   const headBytes =
     to === dataDirectory ? 3 * sizeOf(from, headFolders) : sizeOf(from, ['promhive/shards', 'promhive/log'])
   const neededBytes = sizeOf(from, copiedBlocks) + headBytes + reserveBytes

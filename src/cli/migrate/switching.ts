@@ -1,5 +1,5 @@
-// Stops and starts the two sides. One of them is enabled at any time, so a reboot during a migration brings a server
-// back.
+// Switches systemd between the old services (Prometheus and Alertmanager) and Promhive (`ownUnit`), for `promhive
+// migrate`. One side is enabled before the other is disabled, so a reboot during a migration brings a server back.
 import { existsSync } from 'node:fs'
 import { PromhiveError } from '../../base/errors.ts'
 import { nodeConfigFiles } from '../../server/prometheus/config-files.ts'
@@ -10,7 +10,9 @@ import { run, systemctl, unitProperties } from './system.ts'
 import { say } from './terminal.ts'
 
 const { clock } = toolPorts
-/** A server listens before it replays its log, which may take much longer. */
+/**
+ * How long a server may take to listen. It then responds with 503 while it replays its log, for up to `replayMsMax`.
+ */
 const listenMsMax = 2 * 60_000
 const replayMsMax = 30 * 60_000
 const stopMsMax = 10 * 60_000
@@ -59,6 +61,7 @@ async function stop(unit: string): Promise<void> {
   }
 }
 
+/** Waits until `unit` is ready at the URL of `service`. Promhive listens at the addresses of the old services. */
 async function untilReady(unit: string, service: OldService): Promise<void> {
   const { InvocationID } = await unitProperties(unit)
   const failure = async (what: string): Promise<PromhiveError> => {
@@ -74,7 +77,7 @@ async function untilReady(unit: string, service: OldService): Promise<void> {
     const now = await unitProperties(unit)
     // With Restart=, a program that fails at each start seems to run most of the time
     if (now['SubState'] !== 'running' || now['InvocationID'] !== InvocationID) throw await failure('has ended')
-    // The way back must not depend on a password that was valid at the move
+    // 401 counts as ready, because the password may have changed since the move, which must not block the way back
     if (status === 200 || status === 401) return
 
     hasResponded ||= status === 503

@@ -24,13 +24,17 @@ export async function run(command: readonly string[], { account, ...options }: R
   )
 }
 
-/** The program ends with this process, so that it is not in the way of the command that continues. */
+/**
+ * The prefix that runs a command as this user. The command is killed when this process ends, so that it cannot
+ * interfere with a repeated `promhive migrate`.
+ */
 function switchTo({ uid, gid, groups }: Account): string[] {
   return ['setpriv', `--reuid=${uid}`, `--regid=${gid}`, `--groups=${[gid, ...groups].join(',')}`, '--pdeathsig=KILL']
 }
 
 /**
- * New files then have the right owner, and root follows no link that this user has made. `work` must be synchronous.
+ * Runs the synchronous `work` as this user instead of root. New files then have the right owner, and the user's
+ * symbolic links are not followed with root's rights.
  */
 export function asUser<T>({ uid, gid, groups }: Account, work: () => T): T {
   const ownGroups = process.getgroups!()

@@ -1,4 +1,5 @@
-// Output and confirmation. While no server runs, neither a lost terminal nor one Ctrl-C may end the command.
+// Output and confirmation for `promhive migrate`. No server runs during a part of a migration, so neither a lost
+// terminal nor a single Ctrl-C may end the command.
 import { writeSync } from 'node:fs'
 import { PromhiveError } from '../../base/errors.ts'
 import { terminalDialog } from '../init/dialog.ts'
@@ -11,7 +12,7 @@ export function say(text: string): void {
   try {
     writeSync(1, forTerminal(`${text}\n`))
   } catch {
-    // The terminal is gone. The other tools end at this point
+    // The terminal is gone, but the migration must continue
   }
 }
 

@@ -24,7 +24,8 @@ const { output, quick, natsServer } = command.parse().opts<{ output: string; qui
 if (process.platform !== 'linux' || !hasNodePackage())
   command.error('Packages are built on Linux with glibc, on x64 or arm64.')
 const node = testedNode(root) ?? command.error('The Node for the packages cannot be installed.')
-// By the Node of the packages, because no other can use the compiled code
+
+// Build with the Node that the packages include, because cached compiled code works only in the Node that made it
 if (!quick || !isBuilt(root)) execFileSync(node, [join(root, 'src/cli/build/main.js')], { stdio: 'inherit' })
 
 const { version } = buildInfo
@@ -53,6 +54,7 @@ try {
     console.error(
       'The packages have no nats-server, so a hive needs one on the PATH. To include it, install Go or give --nats-server.',
     )
+
   const tarFlags = [
     '--sort=name',
     '--owner=0',
@@ -61,6 +63,7 @@ try {
     `--use-compress-program=gzip -${quick ? 1 : 6}`,
   ]
   writeWithChecksum(`${name}.tar.gz`, (path) => execFileSync('tar', [...tarFlags, '-cf', path, '-C', stage, name]))
+
   if (spawnSync('dpkg-deb', ['--version']).status !== 0)
     console.error('No Debian package is built, because dpkg-deb is not installed.')
   else

@@ -5,8 +5,8 @@ import { shellSettings } from '../allocator.js'
 import { bundledLicences, licenceOf, licencesFile, manifestOf } from '../build/licences.ts'
 import { releaseInfo } from '../build/release-info.js'
 
-// Where memory cannot be made executable, Node ends with SIGTRAP (133) before it runs any of our code. systemd sets
-// INVOCATION_ID
+// Where memory cannot be made executable, Node ends with SIGTRAP (status 133) before it runs any of our code. So under
+// systemd, which sets INVOCATION_ID, the launcher tries Node first and explains that failure
 const launcher = `#!/bin/sh
 home=$(dirname "$(readlink -f "$0")")
 if [ -n "$INVOCATION_ID" ] && { "$home/node" -e 0; [ $? = 133 ]; } </dev/null >/dev/null 2>&1; then

@@ -1,4 +1,4 @@
-// How V8 treats the heap of a server, once that has loaded its code.
+// Tunes V8's garbage collection to the memory limit of a server. Called after the server has loaded its code.
 import { limitGarbage } from '../../ports/node/garbage-limit.ts'
 import { growthPercent, setHeapFlags, setSmallHeapFlags } from '../../ports/node/heap-flags.js'
 

@@ -1,5 +1,7 @@
 // `promhive serve`: command line, logger, signals, exit codes (0 orderly shutdown, 1 failure, 2 invalid configuration
 // or flags, as in Prometheus).
+//
+// For a quick start, modules are imported step by step, while the storage workers start and recover on other threads.
 import module from 'node:module'
 import type { Worker } from 'node:worker_threads'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -36,7 +38,7 @@ import { onShutdownSignal } from '../shutdown-signals.ts'
 import { workersOf } from './workers.ts'
 import { tuneHeap } from './heap.ts'
 
-/** Features that `serve` supports; then features of Prometheus that need no switch here. */
+/** The values of --enable-feature that `serve` supports. */
 const actedOnFeatures: ReadonlySet<FeatureName> = new Set<FeatureName>([
   'auto-recording-metadata', 'auto-reload-config', 'concurrent-rule-eval', 'created-timestamp-zero-ingestion',
   'exemplar-storage', 'extra-scrape-metrics', 'histograms-st-encoding', 'st-storage', 'st-synthesis',
@@ -46,6 +48,7 @@ const actedOnFeatures: ReadonlySet<FeatureName> = new Set<FeatureName>([
   'promql-native-histograms-as-classic', 'promql-per-step-stats', 'promql-unquoted-utf8-names', 'query-cost',
   'search-api', 'type-and-unit-labels', 'use-start-timestamps', 'xor2-encoding', 'zstd-scrape',
 ]) // prettier-ignore
+/** Features of Prometheus that are accepted, but need no switch here. */
 const needlessFeatures: ReadonlySet<FeatureName> = new Set<FeatureName>([
   'delayed-compaction', 'fast-startup', 'memory-snapshot-on-shutdown', 'use-uncached-io', 'old-ui',
   'metadata-wal-records', // version 2 of remote write always has metadata
@@ -66,35 +69,43 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     console.log(parsed.text)
     return 0
   }
+
   const refused = refusedFlags(parsed)
   if (refused.length > 0) {
     for (const line of refused) console.error(line)
     return 2
   }
+
   loadMachineZone()
   const logger = nodeLogger({
     level: parsed.flags['log.level'] as LogLevel,
     format: parsed.flags['log.format'] as LogFormat,
   })
   logFlagNotices(parsed, logger)
+
   // The storage workers load their code while this thread loads the rest
   const compute = nodeCompute({ threads })
   const workers = workersOf(parsed.flags, compute.cores)
-  // A worker needs a shard. A thread that fails is reported when its worker is started
+  // There are never more workers than shards. A thread that fails is reported when its worker is started. The result is
+  // a function that releases the threads which remain unused
   const preparing = compute
     .prepare(storageWorker, Math.min(workers.first, parsed.flags['storage.shards']))
     .catch(() => () => {})
+
   // First loads the code for the configuration, then that of the storage.
   // The code that serves and scrapes is loaded while the storage recovers
   const { loadConfiguration, loadUsable } = await import('../../server/prometheus/configuration.ts')
   const { fallbackFiles } = await import('../../server/fallback-files.ts')
   const configFiles = fallbackFiles(parsed.flags['config.fallback-path'], 'prometheus', logger)
+
   // A SIGHUP between reading the files and starting the server must not be lost
-  let changed = false
-  const early = (): void => void (changed = true)
-  process.on('SIGHUP', early)
+  let isReloadPending = false
+  const deferReload = (): void => void (isReloadPending = true)
+  process.on('SIGHUP', deferReload)
+
   let settings: Settings
   let loaded: Loaded
+  // Stays null for a single server
   let member: HiveNode | null = null
   let access: AccessFile | null
   let alertmanager: EmbeddedAlertmanager | null = null
@@ -124,9 +135,10 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     for (const line of messageOf(thrown).split('\n')) logger.error({}, line)
     return 2
   }
+
   const { openNodeStorage } = await import('../../server/storage/node-storage.ts')
   const storageLogger = logger.child({ component: 'tsdb' })
-  const open = (member: HiveNode | null): OpeningStorage =>
+  const openStorage = (member: HiveNode | null): OpeningStorage =>
     openNodeStorage(
       settings,
       loaded,
@@ -137,16 +149,23 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   if (isInHive(settings.flags)) {
     const { openHiveNode } = await import('../../server/hive/open.ts')
     try {
-      member = await openHiveNode(settings, loaded, () => open(null).storage, logger.child({ component: 'hive' }))
+      member = await openHiveNode(
+        settings,
+        loaded,
+        () => openStorage(null).storage,
+        logger.child({ component: 'hive' }),
+      )
     } catch (thrown) {
       logger.error({}, messageOf(thrown))
       return thrown instanceof PromhiveError && thrown.code === 'CONFIG_INVALID' ? 2 : 1
     }
   }
-  const opening = open(member)
+
+  const opening = openStorage(member)
   // The storage may have started fewer workers than expected
   void Promise.allSettled([opening.storage]).then(async () => (await preparing)())
   await opening.recovering
+
   // Loaded in parts, because the records of the log are passed to the workers in between
   await import('../../api/prometheus/prometheus-api.ts')
   await nextTurn()
@@ -154,6 +173,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   await nextTurn()
   const { Server } = await import('../../server/prometheus/server.ts')
   const { nodeProfiler } = await import('../../ports/node/profiler.ts')
+
   const profiler = nodeProfiler(compute, logger.child({ component: 'web' }))
   const pushgateway = await pushgatewayOf(settings, { access, member }, logger)
   const ended = Promise.withResolvers<void>()
@@ -170,6 +190,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     onQuit: () => ended.resolve(),
     setLogLevel: (level) => logger.setLevel(level),
   })
+
   onShutdownSignal((signal) => {
     logger.warn({ signal }, 'Received an OS signal, exiting gracefully...')
     ended.resolve()
@@ -178,13 +199,16 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     void server.reload().catch(() => {})
     void alertmanager?.reload().catch(() => {})
   }
-  process.off('SIGHUP', early).on('SIGHUP', reload)
-  if (changed) reload()
-  // The failure of this reload shows the mistake on pages and in metrics
+  process.off('SIGHUP', deferReload).on('SIGHUP', reload)
+  if (isReloadPending) reload()
+  // The configuration is invalid, so its fallback copy was loaded. A failing reload shows that on pages and in metrics
   if (configFiles.usesCopy()) void server.reload().catch(() => {})
+
+  // A node also stops when it is fenced: a newer process has superseded it, or an older hive has displaced its hive
   const exit = member === null ? ended.promise : Promise.race([ended.promise, member.storage.fenced])
   const code = await run(server, settings.memory, pushgateway, exit, () => profiler.watch(), logger)
   if (code !== 0) return code
+
   const fence = await exit
   if (fence === 'displaced') return startAgain(logger)
   if (fence === undefined) return 0

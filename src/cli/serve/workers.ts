@@ -6,18 +6,23 @@ import type { StorageOptions } from '../../server/storage/storage-options.ts'
 import { readWorkerCount } from '../../data-directory/worker-count.ts'
 
 /**
- * `first` is the number that the storage will probably start with, so that their threads can load their code in
- * advance.
+ * `workers` is the number of workers or, with `scaling`, the maximum up to which it follows the load. `first` is the
+ * number that the storage will probably start with, so that their threads can load their code in advance.
  */
 export function workersOf(
   flags: Settings['flags'],
   cores: number,
 ): Pick<StorageOptions, 'workers' | 'scaling'> & { first: number } {
   if (flags.agent) return { workers: 1, first: 1 }
+
+  // Fault tests make the number change at this interval, whatever the load
   const cycleMs = Number(process.env['PROMHIVE_CYCLE_WORKERS_MS'])
   if (cycleMs > 0) return { workers: cycledWorkersMax, first: 1, scaling: { cycleMs } }
+
   const fixed = flags['storage.workers']
   if (fixed > 0) return { workers: fixed, first: fixed }
+
+  // By default, cores and memory set the maximum, and the storage starts with the number that it has recorded
   const workers = Math.min(cores, workersWithin(budgetOf(flags)))
   return { workers, first: Math.min(workers, readWorkerCount(nodeDisk(), flags['storage.tsdb.path'])), scaling: {} }
 }

@@ -66,7 +66,9 @@ export class ApiClient {
             timeoutMs,
             bodyBytesMax: 0,
           })
+
     let response = await send(method)
+    // Some servers and proxies allow only GET
     if (method === 'POST' && (response.status === 405 || response.status === 501)) response = await send('GET')
     return decodeResponse(response)
   }
@@ -81,6 +83,7 @@ export class ApiClient {
       timeoutMs: usualTimeoutMs,
       bodyBytesMax: 0,
     })
+    // Decoded only to throw the server's error
     if (response.status !== 200) decodeResponse(response)
     return response.body
   }
@@ -88,6 +91,13 @@ export class ApiClient {
   close(): Promise<void> {
     return this.#client.close()
   }
+}
+
+/** The words of client_golang for a response that is not in the API's format. */
+function failureKindOf(status: number): string {
+  if (status >= 500) return 'server_error: server error'
+  if (status >= 400) return 'client_error: client error'
+  return 'bad_response: bad response code'
 }
 
 /** Throws if the response is an error. */
@@ -106,13 +116,9 @@ function decodeResponse(response: HttpResponse): ApiResponse {
   } catch {
     json = null
   }
+
   if (json === null || (json.status !== 'success' && json.status !== 'error')) {
-    const kind =
-      response.status >= 500
-        ? 'server_error: server error'
-        : response.status >= 400
-          ? 'client_error: client error'
-          : 'bad_response: bad response code'
+    const kind = failureKindOf(response.status)
     throw new PromhiveError(
       'UNAVAILABLE',
       `${kind}: ${response.status}${text.trim() === '' ? '' : ` (detail: ${text.trim().slice(0, 4096)})`}${loginAdvice(response.status)}`,
@@ -136,6 +142,7 @@ export function completed(server: GivenServer, io: Pick<CheckIo, 'readFile'>): G
   return hasLogin ? { ...server, url } : withServiceLogin(url, io)
 }
 
+/** The base URL without credentials, and the client options with the login. Throws PromhiveError CONFIG_INVALID. */
 export function serverOf(
   server: GivenServer,
   io: Pick<CheckIo, 'readFile'>,
@@ -149,6 +156,7 @@ export function serverOf(
       `cannot use ${JSON.stringify(redactUrl(server.url))}: it is not a URL${advice}`,
     )
   }
+
   let options = defaultHttpClientOptions
   if (httpConfigFile !== '') {
     if (parsed.username !== '') {

@@ -29,6 +29,7 @@ import type { Environment } from '../../yaml/environment.ts'
 
 export type BacktestFlags = Readonly<{
   server: ApiServer
+  /** The length of the time range. */
   lastMs: number
   /** '' for now. */
   end: string
@@ -38,6 +39,7 @@ export type BacktestFlags = Readonly<{
   /** Only with --config.expand-env. */
   env?: Environment | undefined
   format: 'text' | 'json'
+  /** More notifications make the command fail. Infinity: no limit. */
   notificationsMax: number
   timeoutMs: number
   features: PromqlFeatures
@@ -61,8 +63,10 @@ export async function backtestFiles(
   })
   if (problems.length > 0) throw invalid(problems)
   if (flags.lastMs <= 0) throw new PromhiveError('BAD_REQUEST', '--last must be a positive duration')
+
   const nowMs = ports.clock.nowMs()
   const endMs = flags.end === '' ? nowMs : Math.min(nowMs, readNamedTime('end', flags.end))
+
   const client = new ApiClient(flags.server, ports.http, io)
   try {
     const { server, notes } = await describeServer(client, flags.features)
@@ -79,6 +83,7 @@ export async function backtestFiles(
       server,
       new Allowance(flags.timeoutMs, () => ports.clock.monotonicMs(), new Cancel()),
     )
+
     const result = { ...found, warnings: [...warnings, ...notes, ...found.warnings] }
     if (flags.format === 'json') io.print(JSON.stringify(result))
     else for (const line of report(result)) io.print(line)
@@ -100,8 +105,9 @@ async function describeServer(
   features: PromqlFeatures,
 ): Promise<{ server: BacktestedServer; notes: string[] }> {
   const source = sourceOf(client)
-  // Without queries nothing works, so this failure is reported as it is
+  // Fail at once if the server answers no queries. The requests below are optional
   await client.request('POST', '/api/v1/query', [['query', '1']], statusTimeoutMs)
+
   const status = <T>(path: string): Promise<T | null> =>
     client
       .request('GET', `/api/v1/${path}`, path === 'rules' ? [['exclude_alerts', 'true']] : [], statusTimeoutMs)
@@ -114,6 +120,7 @@ async function describeServer(
     status<Record<string, string>>('status/flags'),
     status<{ groups: BacktestedServer['groups'] }>('rules'),
   ])
+
   const config = configOf(printed?.yaml ?? '')
   const resendDelay = parseDuration(flags?.['rules.alert.resend-delay'] ?? '')
   const server = {
@@ -132,6 +139,7 @@ async function describeServer(
       return typeof found?.message === 'string' ? found : null
     },
   }
+
   const assumed = `groups without an interval are evaluated every ${printDuration(config.global.evaluationIntervalMs)}, and alerts get no external labels`
   return { server, notes: printed === null ? [`The server does not show its configuration, so ${assumed}`] : [] }
 }
@@ -156,6 +164,7 @@ function configOf(printed: string): BacktestedServer['config'] {
   return { global: { ...config.global, externalLabels }, alerting: { ...config.alerting, externalLabels } }
 }
 
+/** Runs the queries of rules on the server. A step of 0 means an instant query. */
 function sourceOf(client: ApiClient): Source {
   return async (query, { startMs, endMs, stepMs }, limit) => {
     const times =
@@ -176,7 +185,10 @@ function sourceOf(client: ApiClient): Source {
   }
 }
 
-/** The routes from the file or the Alertmanager that a flag names, or else from the Alertmanager inside the server. */
+/**
+ * The routes from the file or the Alertmanager that a flag names, or else from the Alertmanager inside the server. If
+ * the latter cannot be read, returns a string with advice for the user.
+ */
 async function routingOf(
   { server, alertmanagerFile, alertmanagerUrl, env }: BacktestFlags,
   io: CheckIo,
@@ -191,6 +203,7 @@ async function routingOf(
     if (config === null) throw invalid(problems)
     return { config, origin: alertmanagerFile }
   }
+
   const isEmbedded = alertmanagerUrl === ''
   // The credentials for the server are not sent to another address
   const { base, options } = serverOf(isEmbedded ? server : { url: alertmanagerUrl, httpConfigFile: '' }, io)
@@ -278,6 +291,7 @@ function exitCodeOf({ rules, notifications, unrecorded }: Backtest, notification
   if (notificationsMax === Infinity) return exitCodes.success
   if (notifications === null)
     throw new PromhiveError('BAD_REQUEST', 'cannot check --max-notifications: the routes are unknown')
+
   const count = notifications.receivers
     .flatMap(({ integrations }) => integrations)
     .reduce((sum, one) => sum + one.notifications, 0)
@@ -285,6 +299,8 @@ function exitCodeOf({ rules, notifications, unrecorded }: Backtest, notification
     io.printError(`${count} notifications are more than --max-notifications=${notificationsMax}`)
     return exitCodes.lint
   }
+
+  // The count may be too low if a rule failed, or needs a recorded metric that has no samples
   const failing = rules.find(({ failures }) => failures !== null)
   if (failing === undefined && unrecorded.length === 0) return exitCodes.success
   const why =

@@ -1,4 +1,7 @@
 // `bucket purge`: writes the blocks of a bucket again without the samples that the admin API has deleted.
+//
+// A deletion is a record in the bucket, which hides samples until they are purged. Blocks and deletions belong to a
+// server by its external labels. The catalog lists both, and the lineage says how these labels have changed over time.
 import { Cancel } from '../../base/cancel.ts'
 import { messageOf } from '../../base/errors.ts'
 import { silentLogger } from '../../base/logger.ts'
@@ -26,19 +29,23 @@ export async function purgeBucket(
   const { disk, temporary } = ports
   const lineage = lineageOf(listed, ports.clock.nowMs())
   const catalog = renamed(listed, lineage)
+
+  // A deletion reaches the blocks of other servers only if the flag allows that
   const deletions = catalog.deletions.map((one) => ({
     ...one,
     ofAllServers: one.ofAllServers && flags['history.deleteOtherServers'],
   }))
+
   const files = new FetchedFiles(disk, `${temporary}/indexes`, Infinity)
   const problems = [...catalog.problems]
-  let count = 0
+  let purgedCount = 0
   for (const { block, markedForDeletionMs } of catalog.entries) {
     if (markedForDeletionMs !== null || deletedIn(block, deletions) === null) continue
     try {
       const open = await RemoteBlock.open(block, new Fetcher(bucket, files), new PageCache(8 << 20), new Cancel())
       const { found, series } = await findDeleted(open, deletions).finally(() => open.close())
       if (series === 0) continue
+
       const about = `${block.ulid} ${printLabels(block.labels)}: deleted samples in ${series} of ${block.series} series`
       if (flags.dryRun) print(about)
       else {
@@ -50,7 +57,7 @@ export async function purgeBucket(
         })
         print(`${about}, ${ulid === null ? 'nothing is left' : `replaced by ${ulid}`}`)
       }
-      count++
+      purgedCount++
     } catch (thrown) {
       problems.push(`cannot purge ${block.ulid}: ${messageOf(thrown)}`)
     } finally {
@@ -59,11 +66,15 @@ export async function purgeBucket(
   }
   files.close()
   disk.remove(temporary)
+
   for (const problem of problems) print(problem)
   if (catalog.deletions.some(({ ofAllServers }) => ofAllServers) && !flags['history.deleteOtherServers'])
     print(
       'some deletions also apply to other servers, whose blocks are purged only with --history.delete-other-servers',
     )
+
+  // A server with the labels `to` may read blocks with the labels `from` as its past without owning them. Say when its
+  // deletions will reach these blocks. Those of a fork, which is a copy of the server, never will
   for (const { kind, from, to } of lineage.shared) {
     const ofNewLabels = catalog.deletions.filter(({ owner }) => owner === to)
     const isAffected = catalog.blocks.some(
@@ -76,7 +87,7 @@ export async function purgeBucket(
     )
   }
   print(
-    `${count} ${count === 1 ? 'block' : 'blocks'} ${flags.dryRun ? 'would be purged' : 'purged and marked for deletion'}`,
+    `${purgedCount} ${purgedCount === 1 ? 'block' : 'blocks'} ${flags.dryRun ? 'would be purged' : 'purged and marked for deletion'}`,
   )
   return problems.length === 0 ? exitCodes.success : exitCodes.failure
 }

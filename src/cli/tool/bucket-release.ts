@@ -1,5 +1,8 @@
 // `bucket release`: lets another server take the external labels of one that is gone
 // (src/history/identity/claimant.ts).
+//
+// A server may write under its external labels only while it holds their claim, an object in the bucket. Each node of a
+// hive has one. This command checks that the holders have stopped, and marks their claims as released.
 import { PromhiveError } from '../../base/errors.ts'
 import {
   holdersOf,
@@ -36,9 +39,12 @@ export async function releaseLabels(
   const name = printLabels(labels)
   if (!isKnown(labels, catalog))
     throw new PromhiveError('NOT_FOUND', `cannot release ${name}: no server has had exactly these labels`)
+
   const holders = holdersOf(labels, catalog.claims)
   await refuseIfRunning(`release ${name}`, holders, opened, flags, print)
-  // A server that has changed its labels still holds the old ones. If it is running, it gives up only those.
+
+  // A server that has changed its labels (the successor) still holds the old ones. If it is running, only the old
+  // labels are released; otherwise its present ones are too
   const present = lineageOf(catalog, Infinity).presentOf(labels)
   const successors = labelsEqual(present, labels) ? [] : holdersOf(present, catalog.claims)
   const successor = await livenessOf(successors, opened, flags, print)
@@ -46,18 +52,21 @@ export async function releaseLabels(
     print(
       `warning: a server with the labels ${printLabels(present)} may be running. Only a run without --dry-run and --force checks that`,
     )
-  const isReuse = successor.kind === 'running'
-  if (isReuse)
+  const isSuccessorRunning = successor.kind === 'running'
+  if (isSuccessorRunning)
     print(
       `${printLabels(present)} keeps running, and reads its past from the blocks of ${name} until their next owner removes them`,
     )
-  // Without an id, the next server does not become the same storage as the running one
-  const claims = isReuse ? holders.map((claim) => ({ ...claim, id: '' })) : [...holders, ...successors]
+
+  // The next server takes over the storage id in a claim. Clear it if the successor still runs under that id
+  const claims = isSuccessorRunning ? holders.map((claim) => ({ ...claim, id: '' })) : [...holders, ...successors]
+
   if (flags.dryRun) {
     print(`the next server with the labels ${name} would take their blocks and deletions; nothing is changed`)
     return exitCodes.success
   }
-  // Thanos' sidecar and releases before 0.5 make no claims
+
+  // Thanos' sidecar and releases before 0.5 make no claims, so their labels are released by an empty one
   const unclaimed: Omit<Claim, 'isReleased'> = {
     labels,
     id: '',
@@ -102,22 +111,25 @@ export async function refuseIfRunning(
   )
 }
 
-/** An idle server renews its claim only after a probe. A dry run writes none, and --force does not wait for one. */
+/**
+ * Whether a holder of these claims is running. An idle server renews its claim only when it finds a probe in the
+ * bucket, so this writes one and waits. A dry run may not write, and gives `unknown`; --force assumes `stopped`.
+ */
 async function livenessOf(
   claims: readonly Claim[],
   { bucket, ports: { clock } }: OpenedBucket,
   { dryRun, force }: CheckFlags,
   print: (line: string) => void,
 ): Promise<Liveness> {
-  const open = claims.filter(({ isStopped, isReleased }) => !isStopped && !isReleased)
-  let running = runningAmong(open, clock.nowMs())
+  const activeClaims = claims.filter(({ isStopped, isReleased }) => !isStopped && !isReleased)
+  let running = runningAmong(activeClaims, clock.nowMs())
   if (running !== undefined) return { kind: 'running', claim: running }
-  if (open.length === 0 || force) return { kind: 'stopped' }
-  if (dryRun) return { kind: 'unknown', claim: open[0]! }
+  if (activeClaims.length === 0 || force) return { kind: 'stopped' }
+  if (dryRun) return { kind: 'unknown', claim: activeClaims[0]! }
 
-  const { labels } = open[0]!
+  const { labels } = activeClaims[0]!
   print(`waiting up to ${probeWaitMs / 1000} seconds to see whether ${printLabels(labels)} is running`)
-  await probe(bucket, open)
+  await probe(bucket, activeClaims)
   const isRenewed = (claim: Claim): boolean =>
     !claim.isStopped && !claims.some(({ renewedMs }) => renewedMs === claim.renewedMs)
   for (let waitedMs = 0; running === undefined && waitedMs < probeWaitMs; waitedMs += pollEveryMs) {

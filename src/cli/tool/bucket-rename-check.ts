@@ -1,6 +1,9 @@
 // Checks the arguments of `bucket rename` against the bucket. A wrong rename takes blocks from their server: its
 // queries then count samples twice, and its deletions miss them. Servers record each change of their labels, so the
 // bucket usually knows what is meant.
+//
+// A rename of the kind `same` says that the external labels `from` and `to` are those of one server. The kind `copy`
+// says that `to` is a copy of that server, and does not own its blocks.
 import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../../model/labels.ts'
 import { interned } from '../../history/blocks/description.ts'
 import type { Catalog } from '../../history/catalog.ts'
@@ -20,36 +23,45 @@ export function isKnown(labels: Labels, { entries, damaged, deletions, renames, 
 
 /** Why a rename is probably a mistake, in a sentence; null if the bucket has nothing against it. */
 export function objectionTo({ from, to, kind }: Change & Pick<Rename, 'kind'>, catalog: Catalog): string | null {
+  // No objection if the server or its HA partner has recorded this change
   const changes = catalog.renames.filter((one) => one.kind !== 'copy')
   if (leadsTo(from, to, changes) || changes.some((one) => isChangeOfPartner(one, { from, to }))) return null
+
+  // Nor if `to` already reads the past of `from`, or if the two storages have a common origin
   const isShared = lineageOf(catalog, Infinity).shared.some(
     (past) => labelsEqual(past.from, from) && labelsEqual(past.to, to),
   )
   if (isShared || unlinkedRelatives(from, catalog).includes(interned(to))) return null
+
   const related = changes.findLast((one) =>
     [one.from, one.to].some((labels) => labelsEqual(labels, from) || labelsEqual(labels, to)),
   )
   const hint =
     related === undefined ? '' : `. The bucket knows of this change: ${renameCommand(related.from, related.to)}`
   if (!isKnown(to, catalog)) return `no server has used the bucket with exactly the labels ${printLabels(to)}${hint}`
-  // A backup of release 0.3 does not name its server, so no change is on record. `--copy` moves no blocks.
-  return (related === undefined && !mixesDeletions({ from, to }, catalog)) || kind === 'copy'
-    ? null
-    : `no server has changed these labels to ${printLabels(to)}${hint}`
+
+  // `--copy` moves no blocks. And a backup of release 0.3 does not name its server, so a rename without any record may
+  // be right
+  const isPlausible = related === undefined && !mixesDeletions({ from, to }, catalog)
+  if (isPlausible || kind === 'copy') return null
+  return `no server has changed these labels to ${printLabels(to)}${hint}`
 }
 
 /** Whether the two are unrelated storages, of which one would apply the other's deletions to its own disk. */
 function mixesDeletions({ from, to }: Change, { claims, deletions }: Catalog): boolean {
-  const [first, second] = [from, to].map((labels) => familyOf(holdersOf(labels, claims)[0]?.id ?? ''))
+  // A storage and its copies have the same family. It is '' if no claim in the bucket names the storage
+  const [fromFamily, toFamily] = [from, to].map((labels) => familyOf(holdersOf(labels, claims)[0]?.id ?? ''))
   return (
-    first !== '' &&
-    second !== '' &&
-    first !== second &&
+    fromFamily !== '' &&
+    toFamily !== '' &&
+    fromFamily !== toFamily &&
     deletions.some(({ owner }) => labelsEqual(owner, from) || labelsEqual(owner, to))
   )
 }
 
+/** Whether a chain of changes leads from one label set to the other. */
 function leadsTo(from: Labels, to: Labels, changes: readonly Change[]): boolean {
+  // Equal label sets are interned as one object. The loop also visits the sets that it adds
   const reached = new Set([interned(from)])
   for (const labels of reached)
     for (const change of changes) if (labelsEqual(change.from, labels)) reached.add(interned(change.to))
@@ -57,8 +69,8 @@ function leadsTo(from: Labels, to: Labels, changes: readonly Change[]): boolean 
 }
 
 /**
- * A retired replica never records the change that its partner has made. The two differ only in labels that the change
- * leaves alone.
+ * Whether `wanted` is the change that the other server of an HA pair has recorded; a retired server never records its
+ * own. The two may differ only in labels that both leave alone, such as `replica`.
  */
 function isChangeOfPartner(recorded: Change, wanted: Change): boolean {
   const names = [recorded.from, recorded.to, wanted.from, wanted.to].flatMap((labels) =>

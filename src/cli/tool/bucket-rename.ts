@@ -1,5 +1,8 @@
 // `bucket rename`: records whether two sets of external labels are those of one server
 // (src/history/identity/renames.ts).
+//
+// By default, the blocks with the labels --from then belong to the server with the labels --to. With --copy, that
+// server is only a copy of the original, which keeps its blocks.
 import { PromhiveError } from '../../base/errors.ts'
 import { deletionsPrefix } from '../../history/deletions.ts'
 import { holdersOf } from '../../history/identity/claims.ts'
@@ -29,6 +32,7 @@ export async function renameServer(
     throw new PromhiveError('CONFIG_INVALID', 'cannot rename: --from and --to are the same labels')
   if (!isKnown(from, catalog))
     throw new PromhiveError('NOT_FOUND', `cannot rename ${printLabels(from)}: no block has exactly these labels`)
+
   const kind = flags.copy ? 'copy' : 'same'
   const objection = flags.force ? null : objectionTo({ from, to, kind }, catalog)
   if (objection !== null)
@@ -36,10 +40,13 @@ export async function renameServer(
       'NOT_FOUND',
       `cannot rename ${printLabels(from)}: ${objection}. If your labels are right, add --force`,
     )
+
+  // Blocks must not be taken from a running server. No check is needed if the owner itself has changed its labels:
+  // then only other nodes of its hive can still be using the old ones
   const { presentOf } = lineageOf(catalog, Infinity)
-  // After a change by their owner, only other nodes of its hive can still be using the old labels
   if (kind === 'same' && presentOf(from) !== presentOf(to))
     await refuseIfRunning(`rename ${printLabels(from)}`, holdersOf(from, catalog.claims), opened, flags, print)
+
   if (flags.dryRun) {
     const { length } = catalog.entries.filter(({ block }) => labelsEqual(block.labels, from))
     const blocks = `${length} ${length === 1 ? 'block' : 'blocks'} of ${printLabels(from)}`
@@ -49,6 +56,7 @@ export async function renameServer(
     print(`${blocks} would ${flags.copy ? 'not ' : ''}belong to ${printLabels(to)}; nothing is changed`)
     return exitCodes.success
   }
+
   await putRename(bucket, newRename({ from, to, kind }, catalog, ports.clock.nowMs()))
   print(
     `the blocks of ${printLabels(from)} ${flags.copy ? 'do not belong' : 'belong'} to ${printLabels(to)}; servers notice this within five minutes`,

@@ -1,8 +1,8 @@
 // `bucket upload`: brings the blocks of a data directory or a backup into a bucket. The directory is only read.
 //
-// A bucket can take neither tombstones nor overlapping blocks, such as those of shards. So the blocks of one time are
-// written as one, in the same way as a server's window. Its source follows from theirs, by which a later run sees that
-// it is done.
+// A bucket can take neither tombstones nor overlapping blocks, such as those of shards. So each group of overlapping
+// blocks is merged into one. The merged block lists a source id that is derived from the group's blocks, by which a
+// later run recognizes and skips the group.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { sourceNumber } from '../../history/blocks/description.ts'
 import { uploadBlock } from '../../history/blocks/upload.ts'
@@ -46,14 +46,17 @@ export async function uploadDirectory(
       'CONFIG_INVALID',
       `cannot upload with a label named "${wrong}": give one --label=NAME=VALUE for each label`,
     )
+
+  // List the bucket as a server with these labels sees it, including the blocks from before changes of its labels
   const lineage = lineageOf(listed, Infinity, labels)
   const catalog = withSharedPast(renamed(listed, lineage), lineage, { externalLabels: labels, replicaLabels: [] })
   const groups = groupsIn(disk, from)
-  const present = new Set(
+  const uploadedSources = new Set(
     stayingBlocks(catalog.entries).flatMap((block) => (labelsEqual(block.labels, labels) ? [...block.sources] : [])),
   )
   const files = new FetchedFiles(disk, `${temporary}/fetched`, Infinity)
   const reader = new HistoryReader(new Fetcher(bucket, files), { externalLabels: labels, replicaLabels: [] })
+
   const totalBytes = groups.reduce((sum, { bytes }) => sum + bytes, 0)
   let doneBytes = 0
   let uploaded = 0
@@ -71,8 +74,10 @@ export async function uploadDirectory(
         source,
         deletions: [],
       }
+
+      // Merge the group into this directory. It gets no block if the bucket already has all samples
       const ready = `${temporary}/ready`
-      if (!present.has(sourceNumber(source)))
+      if (!uploadedSources.has(sourceNumber(source)))
         await prepareUpload(window, ready, {
           disk,
           clock,
@@ -81,15 +86,18 @@ export async function uploadDirectory(
           node: '',
           open: (block) => reader.open(block),
         })
+
       const [ulid] = disk.exists(ready) ? blockNames(disk, ready) : []
       if (ulid === undefined) skipped += metas.length
       else if (flags.dryRun) uploaded += metas.length
       else {
+        // The merged block has another size than the group, so its progress is capped until the upload has ended
         const counting = countingBytes(bucket, (sent) => progress(doneBytes + Math.min(sent, bytes - 1), totalBytes))
         const as = { labels, source: 'sidecar', resolutionMs: 0, nowMs: clock.nowMs() } as const
         await uploadBlock(counting, disk, `${ready}/${ulid}`, readMeta(disk, `${ready}/${ulid}`), as)
         uploaded += metas.length
       }
+
       disk.remove(ready)
       // Frees what was fetched of the bucket's earlier blocks
       reader.use(catalog.blocks.filter((block) => block.maxTime > maxTime))
@@ -100,13 +108,16 @@ export async function uploadDirectory(
     files.close()
     disk.remove(temporary)
   }
+
   print(
     `${uploaded} of ${uploaded + skipped} blocks ${flags.dryRun ? 'would be ' : ''}uploaded as ${printLabels(labels)}${skipped > 0 ? '; the bucket had the samples of the others' : ''}`,
   )
+
   const servers = new Set(catalog.entries.map(({ block }) => printLabels(block.labels)))
   // A mistyped or missing label looks like the labels of a new server
   if (flags.dryRun && servers.size > 0 && !servers.has(printLabels(labels)))
     print(`these labels would be those of a new server: the bucket has ${[...servers].sort().join(', ')}`)
+
   for (const deletion of catalog.deletions)
     if ((deletion.ofAllServers || labelsEqual(deletion.owner, labels)) && touches(groups.map(rangeOf), deletion))
       print(
@@ -140,6 +151,7 @@ function groupsIn(disk: Disk, directory: string): Group[] {
     group.maxTime = Math.max(group.maxTime, meta.maxTime)
     group.bytes += sizeBytes
   }
+
   if (broken.length > 0)
     throw new PromhiveError('STORAGE_CORRUPT', `cannot upload block ${broken[0]!.ulid}: ${messageOf(broken[0]!.error)}`)
   if (groups.length === 0)

@@ -1,5 +1,9 @@
 // `promhive cluster`: shows the state of a hive, and passes orders to it through any of its nodes. Exit codes: 0
 // success, 1 failure.
+//
+// The API and the output keep older terms: `copies` are the replicas of a shard, `ready` lists the nodes with an
+// in-sync replica, `settled` means that all replicas are in place, and `cutOff` that the responding node is
+// partitioned.
 import { Command } from 'commander'
 import { findNode, hasLeft } from '../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -18,7 +22,7 @@ import { addServiceVerbs } from '../join/commands.ts'
 import { defaultUrl } from '../init/local-service.ts'
 import { readableDefaults } from './readable-defaults.ts'
 
-const askAgainMs = 1_000
+const pollEveryMs = 1_000
 
 type Options = Readonly<{
   url: string
@@ -45,6 +49,8 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
       'file with HTTP client settings (basic_auth, authorization, oauth2, tls_config, …)',
       '',
     )
+
+  // Adds a subcommand that calls the API. `run` gets its first two arguments as `name` and `second`, '' if absent
   const verb = (
     usage: string,
     about: string,
@@ -64,11 +70,13 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
       }
     })
   }
+
   verb('status', 'Shows nodes, shards and running transfers.', (hive, _, { json }) => hive.show(json === true)).option(
     '--json',
     'print the answer of the API',
   )
   addServiceVerbs(program, io)
+
   const noWait = ['--no-wait', 'do not wait until the copies are complete'] as const
   const drain: Command = verb(
     'drain <node...>',
@@ -124,6 +132,7 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
     'Checks all stored samples now, also of a single server, and repairs damage from other replicas.',
     (hive, _, own) => hive.verify(own.acceptLosses === true),
   ).option('--accept-losses', 'give up the samples that cannot be repaired, so that responses no longer warn of them')
+
   const pauseFor = ['--for <duration>', 'how long, at most 7d; 0 ends a pause', '1h'] as const
   verb(
     'pause-target <job> [url]',
@@ -141,6 +150,7 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
 /** Servers before release 0.5.0 know only `scrapePool`. */
 const targetsOf = (job: string, scrapeUrl: string) => ({ job, scrapePool: job, scrapeUrl })
 
+/** The subcommands that call the API. Each prints its result, and returns the exit code. */
 class Hive {
   readonly #client: ApiClient
   readonly #io: ToolIo
@@ -159,24 +169,24 @@ class Hive {
   async order(what: 'restore' | 'rebalance' | 'reshard', argument: string, wait: boolean): Promise<ExitCode> {
     const parameters: [string, string][] =
       what === 'rebalance' ? [] : [[what === 'reshard' ? 'shards' : 'node', argument]]
-    return this.#follow(await this.#give(what, parameters), ({ settled }) => !wait || settled)
+    return this.#follow(await this.#sendOrder(what, parameters), ({ settled }) => !wait || settled)
   }
 
   async drain(names: readonly string[], wait: boolean): Promise<ExitCode> {
     const parameters = names.map((name): [string, string] => ['node', name])
-    let status = await this.#give('drain', parameters)
+    let status = await this.#sendOrder('drain', parameters)
 
     // Servers before release 0.7.0 read only the first name
     for (const name of names.slice(1)) {
       const node = findNode(status.nodes, name)
-      if (node === undefined || node.state === 'member') status = await this.#give('drain', [['node', name]])
+      if (node === undefined || node.state === 'member') status = await this.#sendOrder('drain', [['node', name]])
     }
     return this.#follow(status, (latest) => !wait || isDrainComplete(latest, names))
   }
 
   async drainDead(names: readonly string[], wait: boolean): Promise<ExitCode> {
     const parameters = names.map((name): [string, string] => ['node', name])
-    const status = await this.#give('drain-dead', parameters)
+    const status = await this.#sendOrder('drain-dead', parameters)
 
     this.#io.print(
       `Gave up ${names.join(', ')}. Samples that no other node has, such as spooled ones, are lost with these machines.`,
@@ -184,7 +194,7 @@ class Hive {
     return this.#follow(status, (latest) => !wait || isDrainComplete(latest, names))
   }
 
-  async #give(order: string, parameters: [string, string][]): Promise<ClusterStatus> {
+  async #sendOrder(order: string, parameters: [string, string][]): Promise<ClusterStatus> {
     return (await this.#client.request('POST', `/api/v1/cluster/${order}`, parameters)).data as ClusterStatus
   }
 
@@ -197,7 +207,7 @@ class Hive {
       if (line !== printed) this.#io.print(line)
       this.#io.flush()
       printed = line
-      await sleep(askAgainMs)
+      await sleep(pollEveryMs)
       status = await this.#status()
     }
     for (const line of printStatus(status)) this.#io.print(line)
@@ -304,9 +314,11 @@ export function printStatus(status: ClusterStatus): string[] {
   ])
   const table = [['NODE', 'STATE', 'ZONE', 'ADDRESS', 'SHARDS', 'COPYING', 'WORK'], ...rows]
   const widths = table[0]!.map((_, column) => largest(table.map((row) => row[column]!.length)))
+
   const alive = new Set(status.nodes.filter((node) => node.alive).map(({ name }) => name))
-  const lost = status.shards.filter(({ ready }) => !ready.some((name) => alive.has(name))).length
-  // Older nodes do not report their configuration
+  const unavailableShards = status.shards.filter(({ ready }) => !ready.some((name) => alive.has(name))).length
+
+  // Group the names of the nodes by configuration. Older nodes do not report theirs
   const configured = status.nodes.filter((node) => node.alive && !hasLeft(node) && (node.configuration ?? '') !== '')
   const groups = [...new Set(configured.map(({ configuration }) => configuration))].map((configuration) =>
     configured
@@ -314,11 +326,13 @@ export function printStatus(status: ClusterStatus): string[] {
       .map(({ name }) => name)
       .join(', '),
   )
+
   const settledText =
     troubledNatsServers(status).length > 0
       ? 'all copies are in place, but NATS is degraded'
       : 'all is where it should be'
   const members = status.nodes.filter(({ state }) => state === 'member').length
+
   return [
     ...table.map((row) =>
       row
@@ -345,9 +359,9 @@ export function printStatus(status: ClusterStatus): string[] {
           `These nodes have different configurations, and each uses its own for its share of the work: ${groups.join(' | ')}`,
         ]
       : []),
-    ...(lost > 0
+    ...(unavailableShards > 0
       ? [
-          `${lost} of the shards have no whole copy on a node that is alive: answers lack their samples until one of these nodes is back`,
+          `${unavailableShards} of the shards have no whole copy on a node that is alive: answers lack their samples until one of these nodes is back`,
         ]
       : []),
     // Older nodes report neither of these

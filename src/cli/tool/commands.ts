@@ -53,6 +53,9 @@ export function toolCommands(io: ToolIo, ended: (code: number) => void): Command
         .default([], 'none'),
     )
     .option('--experimental', 'allow experimental commands', false)
+
+  // `verb` adds a command whose `run` gets the arguments and flags, and returns the exit code. `group` adds a command
+  // that only has subcommands
   const verb: Verb = (parent, usage, about, run) =>
     parent
       .command(usage)
@@ -222,7 +225,7 @@ function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
     const server = { url, httpConfigFile: flags['http.config.file'], headers }
     return query(server, request, flags.format, { ...io, http, nowMs })
   }
-  const times = (command: Command): Command =>
+  const withTimeRange = (command: Command): Command =>
     command
       .option('--start <time>', 'RFC 3339 or Unix seconds', '')
       .option('--end <time>', 'RFC 3339 or Unix seconds', '')
@@ -235,7 +238,7 @@ function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
   )
     .option('--time <time>', 'RFC 3339 or Unix seconds, default now', '')
     .addOption(headerOption())
-  times(
+  withTimeRange(
     verb(
       parent,
       'range <server> <expr>',
@@ -246,12 +249,12 @@ function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
       .option('--step <duration>', 'default: a 250th of the range', readDuration, 0)
       .addOption(headerOption()),
   )
-  times(
+  withTimeRange(
     verb(parent, 'series <server>', 'Finds series.', (url: string, flags: RangeFlags) =>
       run(url, { kind: 'series', match: flags.match, start: flags.start, end: flags.end }),
     ).addOption(matchOption().makeOptionMandatory()),
   )
-  times(
+  withTimeRange(
     verb(
       parent,
       'labels <server> <name>',
@@ -451,16 +454,12 @@ function promqlCommands(
     ])
     const { expr, problems } = parseExpr(text, features())
     if (expr === null || problems.length > 0) throw new PromhiveError('PROMQL_PARSE', printProblem(text, problems[0]!))
-    io.print(
-      prettyExpr(
-        change === 'format'
-          ? expr
-          : change === 'set'
-            ? setMatcher(expr, { name, kind, value })
-            : deleteMatchers(expr, name),
-        features().printsUnquotedNames,
-      ),
-    )
+
+    const edited = () => {
+      if (change === 'format') return expr
+      return change === 'set' ? setMatcher(expr, { name, kind, value }) : deleteMatchers(expr, name)
+    }
+    io.print(prettyExpr(edited(), features().printsUnquotedNames))
     return exitCodes.success
   }
   verb(promql, 'format <query>', 'Formats a query.', (text: string) => edit(text, 'format'))

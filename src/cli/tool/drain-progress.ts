@@ -1,4 +1,5 @@
-// Decides from the status of a hive how long `promhive cluster drain` waits.
+// Decides when `promhive cluster drain` stops waiting. A drain moves all replicas off some nodes, which then leave the
+// hive. It normally ends when the hive is `settled`: all replicas are on their intended nodes.
 import { lostMs } from '../../../actors/membership/timers.ts'
 import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 import { findNode, hasLeft } from '../../../protocols/http/node-states.ts'
@@ -10,17 +11,20 @@ import { PromhiveError } from '../../base/errors.ts'
 export function isDrainComplete(status: ClusterStatus, names: readonly string[]): boolean {
   if (status.settled) return true
 
-  // A hive with a dead member may never settle
+  // Once the nodes have left, keep waiting only if all others are alive: a hive with a dead member may never settle
   const leaving = names.flatMap((name) => findNode(status.nodes, name) ?? []).filter((node) => !hasLeft(node))
   if (leaving.length === 0) return status.nodes.some((node) => !hasLeft(node) && !node.alive)
 
+  // A shard cannot move off a leaving node if all nodes with an in-sync replica (`ready`) have long been down
   const lost = status.nodes.filter((node) => !hasLeft(node) && node.silentSeconds * 1000 > lostMs)
-  const holders = status.shards
+  const stuckHolders = status.shards
     .filter(({ ready }) => leaving.some(({ name }) => ready.includes(name)))
     .filter(({ ready }) => ready.every((holder) => lost.some(({ name }) => name === holder)))
     .flatMap(({ ready }) => ready)
+
+  // The hive waits for those of them that are not being drained. A partitioned node (`cutOff`) cannot judge that
   const blocking = lost
-    .filter(({ name, state }) => state === 'member' && holders.includes(name))
+    .filter(({ name, state }) => state === 'member' && stuckHolders.includes(name))
     .map(({ name }) => name)
   if (blocking.length === 0 || status.cutOff) return false
 

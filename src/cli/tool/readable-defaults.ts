@@ -1,4 +1,5 @@
-// Commander prints a flag's default as JSON, such as `30000` for 30 seconds, and also prints `""` and `false`.
+// Prints the defaults of flags in --help as a user would type them. Commander itself prints JSON, such as `30000` for
+// 30 seconds, and also prints `""` and `false`.
 import type { HelpConfiguration, Option } from 'commander'
 import { printDuration } from '../../model/duration.ts'
 

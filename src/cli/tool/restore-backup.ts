@@ -19,7 +19,7 @@ import { readMeta } from '../../tsdb/block/meta.ts'
 import { checkBlock, fillDirectory, type BackupDependencies } from './backup.ts'
 
 const pieceBytes = 4 << 20
-/** The default of --rules.alert.for-outage-tolerance. */
+/** The alerting state of an older backup is outdated. This is the default of --rules.alert.for-outage-tolerance. */
 const recentMs = 3_600_000
 const yearMs = 365 * 86_400_000
 
@@ -38,9 +38,11 @@ export async function restoreBackup(
   if (disk.exists(`${source}/incomplete`)) refuse('the backup was interrupted')
   if (disk.exists(`${source}/promhive`) || disk.exists(`${source}/wal`))
     refuse('a server has used it, so its blocks may lack samples')
+
   const blocks = blockNames(disk, source)
   const paths = [...blocks, ...stateFolders].flatMap((name) => filesBelow(disk, `${source}/${name}`))
   if (paths.length === 0) refuse('there is no backup in this directory')
+
   const total = paths.reduce((sum, path) => sum + disk.stat(path).sizeBytes, 0)
   let done = 0
   await fillDirectory(disk, destination, 'restore a backup', async (directory) => {
@@ -59,8 +61,9 @@ export async function restoreBackup(
 }
 
 /**
- * The original server may have resolved the alerts that the notification log lists as firing, so those that fire after
- * the restore must page again. The entries stay, for the resolutions of the others.
+ * Dates the entries of the notification log back by a year, so that alerts which fire after the restore page again: the
+ * original server may have resolved them since the backup. Removing the entries would lose the notifications for alerts
+ * that have ended.
  */
 function makeRepeatsDue(disk: Disk, path: string): void {
   if (!disk.exists(path)) return
@@ -73,8 +76,8 @@ function makeRepeatsDue(disk: Disk, path: string): void {
 }
 
 /**
- * Restored alerts keep their start, so an acknowledgement would otherwise mute an outage that has begun since the
- * backup.
+ * Ends the silences that acknowledge alerts. Restored alerts keep their start, so such a silence would mute an outage
+ * that has begun since the backup.
  */
 function endAcknowledgements(disk: Disk, path: string, nowMs: number): void {
   if (!disk.exists(path)) return
@@ -83,7 +86,7 @@ function endAcknowledgements(disk: Disk, path: string, nowMs: number): void {
   splitDelimited(disk.read(path), ({ whole, message }) => {
     const mesh = decodeSilence(message)
     const mustEnd = mesh.endsAtNs > nowNs && acknowledgementOf(mesh.silence) !== null
-    // The file may also have a later version, which must stay the newest
+    // Only 1 ns newer, because the file may also have a later version of the silence, which must stay the newest
     versions.push(mustEnd ? encodeSilence({ ...mesh, endsAtNs: nowNs, updatedAtNs: mesh.updatedAtNs + 1n }) : whole)
   })
   replaceFile(disk, path, Buffer.concat(versions))

@@ -1,5 +1,5 @@
-// Labels, annotations and comments come from outside. Their control characters could rewrite the screen, or set the
-// clipboard.
+// Escapes control characters in text for a terminal. Labels, annotations and comments come from outside, and could
+// otherwise rewrite the screen or set the clipboard.
 
 /** This form is also valid within a string of JSON. */
 const escapeOf = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`

@@ -32,8 +32,8 @@ export type ToolIo = CheckIo &
 
 const flushBytes = 1 << 16
 /**
- * If the reader closes the pipe, as in `… | head`, a command still finishes its work and returns its own exit code.
- * Only listings such as a dump print this much, and they are ended, because printing is all that they do.
+ * If the reader closes the pipe, as in `… | head`, a command still finishes its work and returns its own exit code. But
+ * after this much discarded output it exits: only listings such as a dump print so much, and they have no other work.
  */
 const unreadBytesMax = 4 << 20
 
@@ -46,20 +46,20 @@ export const sleep = (ms: number): Promise<void> => new Promise((resolve) => voi
  */
 export function toolIo(): ToolIo {
   loadMachineZone()
-  let gathered = ''
+  let buffered = ''
   let unreadBytes = 0
   const flush = (): void => {
     // Files and pipes get the exact text, because a dump must be read back
-    if (!writeAll(1, process.stdout.isTTY ? forTerminal(gathered) : gathered)) unreadBytes += gathered.length
+    if (!writeAll(1, process.stdout.isTTY ? forTerminal(buffered) : buffered)) unreadBytes += buffered.length
     if (unreadBytes > unreadBytesMax) process.exit(0)
-    gathered = ''
+    buffered = ''
   }
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') throw error
   })
   const write = (text: string): void => {
-    gathered += text
-    if (gathered.length >= flushBytes) flush()
+    buffered += text
+    if (buffered.length >= flushBytes) flush()
   }
   const printError = (line: string): void => {
     flush() // both streams may go to one terminal, so the order matters
@@ -83,6 +83,7 @@ export function toolIo(): ToolIo {
   }
 }
 
+/** Never changes, so `Atomics.wait` on it is a synchronous sleep. */
 const sleeper = new Int32Array(new SharedArrayBuffer(4))
 
 /**

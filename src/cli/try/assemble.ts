@@ -1,4 +1,8 @@
-// Builds the server of a trial from the parts of `serve`, with confined ports and with Prometheus as a source.
+// Builds the server of `promhive try` from the parts of `serve`. A trial runs beside a production Prometheus, and
+// compares the two. Its ports are confined: it notifies nobody, and writes only to its temporary directory.
+//
+// If the trial `scrapes`, it stores new samples itself, and reads only the past from Prometheus. Otherwise, all samples
+// and the status of targets and rules come from Prometheus.
 import { readFileSync } from 'node:fs'
 import { migrationGuidePath, trialPath, type Remark } from '../../../protocols/http/trial.ts'
 import { plain, success } from '../../api/edge/envelope.ts'
@@ -52,6 +56,7 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
   const { flags, dataDirectory } = settings
   const logger = nodeLogger({ level: settings.logLevel, format: flags['log.format'] as LogFormat })
 
+  // Each load of the configuration removes its outputs, such as remote write, and remembers them for the report
   let outputs: readonly Remark[] = []
   let configYaml = ''
   const read: ServerTrial['read'] = function* (before) {
@@ -76,6 +81,8 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
 
   const contentTypes = new ContentTypes()
   const past = { ...setup, queriesWithoutPast: new Set<string>() }
+
+  // The comparison (`Trial`) needs the server's API backend, so it is created when the server calls `backendOf`
   const created = Promise.withResolvers<Trial>()
   const backendOf = (deps: BackendDependencies): ApiBackend => {
     const request = scrapes ? deps.request : mirroredStatus(deps.request, prometheus, clock)
@@ -85,6 +92,7 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
       hasOnlySamples: !scrapes,
       diagnosed: () => deps.queries().queryable,
     })
+
     const trial = new Trial({
       ...past,
       backend,
@@ -106,6 +114,7 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
       },
     })
     created.resolve(trial)
+
     const rules = scrapes
       ? backend.rules
       : { ...backend.rules, groups: async () => trial.marked(await backend.rules.groups()) }
@@ -158,8 +167,8 @@ const skippedRemark = (job: string): Remark => ({
 })
 
 /**
- * After a typo or a renaming, the trial would scrape the job. At this point, only Prometheus knows the jobs of
- * Kubernetes resources.
+ * Throws if --skip-job names an unknown job: after a typo, the trial would scrape the job that it should skip. Jobs
+ * from Kubernetes resources are not discovered yet, so their names are taken from Prometheus.
  */
 function checkSkippedJobs({ config }: Loaded, { skippedJobs, scrapes, settings, facts }: TrialSetup): void {
   if (!scrapes) return
@@ -173,7 +182,10 @@ function checkSkippedJobs({ config }: Loaded, { skippedJobs, scrapes, settings, 
     )
 }
 
-/** They become saved dashboards of the trial, so that those of --web.dashboards are shown too. */
+/**
+ * Imports Grafana's dashboards as saved dashboards, which appear beside those of --web.dashboards. Returns remarks on
+ * what cannot be imported.
+ */
 async function importGrafana(
   grafana: GrafanaApi,
   { disk, settings, documents }: BackendDependencies,
@@ -184,6 +196,7 @@ async function importGrafana(
     files.save(dashboard)
     documents.folder('sharedDashboards').onChange(dashboard.uid)
   }
+
   const rules = await grafana.alertRules().then(
     (names) =>
       names.map((name) => ({

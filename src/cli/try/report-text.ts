@@ -1,4 +1,5 @@
-// The report of a trial for the terminal.
+// Formats the report of `promhive try` for the terminal. A trial compares Promhive with a running Prometheus, and gives
+// each comparison a verdict. The wording that the web page shares is in protocols/http/trial.ts.
 import { manualLink } from '../../../protocols/http/manual.ts'
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import {
@@ -19,7 +20,10 @@ import {
 import { largest, smallest } from '../../base/extremes.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 
-/** @param url of the trial; null once it has ended. @param shownMax items of each list. */
+/**
+ * @param url of the trial's server, for links; null once it has ended.
+ * @param shownMax the maximum number of items in each list.
+ */
 export function reportText(report: TrialReport, url: string | null, shownMax: number): string {
   const { prometheus, comparisons, obstacles, problems, progress } = report
   const items = (all: readonly (Remark | Comparison)[]): string[] => [
@@ -28,18 +32,22 @@ export function reportText(report: TrialReport, url: string | null, shownMax: nu
   ]
   const list = (title: string, all: readonly Remark[]): string[] =>
     all.length === 0 ? [] : ['', `  ${title} (${all.length})`, ...items(all)]
+
   const tally = table(
     ['', ...Object.values(verdicts)],
     tallyOf(report).map(({ title, counts }) => [title, ...counts.map(String)]),
   )
+
   const section = (title: string, lines: readonly string[], otherwise = 'Nothing was found.'): string[] => [
     '',
     title,
     ...(lines.length > 0 ? lines : [`  ${otherwise}`]),
   ]
+
   const ofVerdicts = (['different', 'version', 'unknown'] as const).flatMap((one) =>
     list(verdicts[one], withVerdict(comparisons, one)),
   )
+
   return [
     '',
     `Trial report: Promhive beside Prometheus ${prometheus.version} at ${prometheus.url}`,
@@ -70,7 +78,7 @@ export function reportText(report: TrialReport, url: string | null, shownMax: nu
 
 const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19).replace('T', ' ')} UTC`
 
-/** Equal verdicts are too many to list. */
+/** A summary of the comparisons with equal results, which are too many to list. */
 function equalLines(report: TrialReport): string[] {
   const timesMs = withVerdict(report.comparisons, 'equal').flatMap(({ atMs }) => atMs ?? [])
   return timesMs.length === 0
@@ -78,6 +86,7 @@ function equalLines(report: TrialReport): string[] {
     : ['', `  ${scopeText(report)}`, `  The oldest equal verdict is from ${timeText(smallest(timesMs))}.`]
 }
 
+/** One remark or comparison. A difference gets links to the trial (`url`) and to Prometheus (`theirUrl`). */
 export function itemLines(item: Remark & Partial<Comparison>, url: string | null, theirUrl: string): string[] {
   const { subject, name, detail, remedy, verdict, links } = item
   const title = subject === undefined ? name : `${subjects[subject]}: ${name}`

@@ -1,4 +1,5 @@
-// The settings of a trial's server: the harmless flags of the user, and the trial's own paths and addresses.
+// The settings of the server that `promhive try` runs beside a production Prometheus. They combine the user's harmless
+// flags (`given.applied`), what Prometheus reports of itself (`facts`), and the trial's own paths and addresses.
 import { writeFileSync } from 'node:fs'
 import type { Remark } from '../../../protocols/http/trial.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -10,6 +11,7 @@ import { featuresOf } from '../../trial/obstacles.ts'
 import type { PrometheusFacts } from '../../trial/source/prometheus.ts'
 import { freePort } from '../free-port.ts'
 
+/** `scrapes`: the trial scrapes targets itself. `switchedOff`: the given flags that are not applied. */
 export type TrialSettings = Readonly<{ settings: Settings; scrapes: boolean; switchedOff: readonly Remark[] }>
 
 /** @throws PromhiveError CONFIG_INVALID */
@@ -18,11 +20,12 @@ export async function trialSettings(
   facts: PrometheusFacts,
   directory: string,
 ): Promise<TrialSettings> {
-  // Such an address was copied with the other flags. The trial would take the port from Prometheus, or serve its
-  // clients
+  // Ignore Prometheus' own listen address, which users copy with its other flags. The trial would take the port from
+  // Prometheus, or serve its clients
   const isOfProduction = ({ name, word }: GivenFlag): boolean =>
     name === 'web.listen-address' && word.endsWith(`=${facts.flags[name]}`)
   const applied = given.applied.filter((flag) => !isOfProduction(flag))
+
   const has = (wanted: string): boolean => applied.some(({ name }) => name === wanted)
   const scrapes = has('config.file') || has('kubernetes.monitors')
   if (has('alertmanager.config.file') && !scrapes)
@@ -30,11 +33,14 @@ export async function trialSettings(
       'CONFIG_INVALID',
       'cannot use --alertmanager.config.file without --config.file: no rule would be evaluated',
     )
+
+  // Without --config.file, the configuration has only the intervals of Prometheus
   const global = {
     scrape_interval: printDuration(facts.scrapeIntervalMs),
     evaluation_interval: printDuration(facts.evaluationIntervalMs),
   }
   writeFileSync(`${directory}/prometheus.yml`, JSON.stringify({ global }))
+
   const defaults = {
     'config.file': `${directory}/prometheus.yml`,
     'storage.tsdb.path': `${directory}/data`,
@@ -49,6 +55,7 @@ export async function trialSettings(
   const added = Object.entries(defaults).flatMap(([name, value]) =>
     has(name) || value === '' ? [] : [`--${name}=${value}`],
   )
+
   const parsed = parseServeFlags([...applied.map(({ word }) => word), ...added], {
     program: 'promhive try',
     version: '',
@@ -57,6 +64,7 @@ export async function trialSettings(
     throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
   const settings = settingsOf(parsed)
   checkPartsRun(settings)
+
   const address = settings.flags['web.listen-address'][0]!.replace(/^(0\.0\.0\.0|\[::\]|):/, 'localhost:')
   const names = new Set([...given.switchedOff, ...given.applied.filter(isOfProduction)].map(({ name }) => `--${name}`))
   return {

@@ -1,4 +1,4 @@
-// Opens the servers from which a trial reads.
+// Connects to the servers from which `promhive try` reads: a running Prometheus and, if one is given, a Grafana.
 import { Cancel } from '../../base/cancel.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { metricNameLabel } from '../../model/labels.ts'
@@ -34,6 +34,7 @@ export async function openSources({ url, flags, samplesMax }: CommandLine, clock
   )
   const onPause = (ms: number): void => say(`Prometheus is slow, so the trial pauses for ${Math.round(ms / 1000)} s.`)
   const prometheus = new Prometheus(base, gentleClient(client, clock, onPause))
+  // Fails early if the URL or the login is wrong
   await prometheus.get('query', { query: '1' })
 
   const samples = new PrometheusSamples(prometheus, samplesMax)

@@ -37,7 +37,8 @@ export class Terminal {
     for (const problem of problems) this.#sayOnce(problem, [problem])
 
     for (const one of comparisons.filter(isDifference)) {
-      // A known change may affect all targets alike
+      // A known change between Prometheus versions may affect the stored series of all targets, so print it once for
+      // each remedy
       const key = one.subject === 'stored' && one.verdict === 'version' ? one.remedy : one.name
       this.#sayOnce(`${one.subject} ${one.verdict} ${key}`, [
         `${verdicts[one.verdict]}:`,

@@ -61,6 +61,7 @@ export type AlertmanagerLoadResult =
   | Readonly<{ config: AlertmanagerConfig; problems: readonly [] }>
   | Readonly<{ config: null; problems: readonly ConfigProblem[] }>
 
+// Names such as 'config.plain' are Alertmanager's Go types, which appear in error messages
 const globalConfig = struct(
   'config.plain',
   { resolve_timeout: always(duration(), 300_000), ...receiverGlobalFields },
@@ -129,6 +130,7 @@ function readTree(tree: YamlTree, { source, path, mode, check }: TreeOptions): A
     const problems = [...reader.problems].sort((a, b) => a.line - b.line || a.column - b.column)
     return { config: null, problems }
   }
+
   if (isNull(tree.root)) {
     reader.problem(tree.root.at, '', 'no route provided in config')
     return fail()
@@ -156,6 +158,7 @@ function readTree(tree: YamlTree, { source, path, mode, check }: TreeOptions): A
       timeIntervals.set(one.name, toTimeIntervals(one))
     }
   }
+
   if (value.route === null) {
     // a route that could not be read already has a problem
     if (reader.problems.length === 0) reader.problemIn(value, 'route', 'no routes provided')
@@ -191,14 +194,16 @@ function routeWarnings(value: RouteValue, options: RouteOptions, reader: Reader)
     const { line, column } = reader.placeOf(written)
     const warn = (message: string): void => void warnings.push(`${reader.file}:${line}:${column}: ${message}`)
     const { repeatIntervalMs, groupIntervalMs } = route
-    // a notification is repeated at the first flush after repeat_interval, which counts from the end of the last
-    // notification, slightly after a flush
-    const realMs = (Math.floor(repeatIntervalMs / groupIntervalMs) + 1) * groupIntervalMs
-    if (isOwn(written) && realMs - repeatIntervalMs > repeatIntervalMs / 10) {
+
+    // A notification is repeated at the group's first flush after repeat_interval. That interval starts slightly after
+    // a flush, so even an exact multiple of group_interval takes one more. Warn if the delay exceeds a tenth
+    const actualRepeatMs = (Math.floor(repeatIntervalMs / groupIntervalMs) + 1) * groupIntervalMs
+    if (setsInterval(written) && actualRepeatMs - repeatIntervalMs > repeatIntervalMs / 10) {
       warn(
-        `notifications repeat every ${seconds(realMs)}, not every ${seconds(repeatIntervalMs)}: groups are looked at once in a group_interval of ${seconds(groupIntervalMs)}`,
+        `notifications repeat every ${seconds(actualRepeatMs)}, not every ${seconds(repeatIntervalMs)}: groups are looked at once in a group_interval of ${seconds(groupIntervalMs)}`,
       )
     }
+
     if (written.routes.length === 0) {
       const name = labelsKey([route.key, route.receiver])
       const other = logEntries.get(name)
@@ -216,7 +221,7 @@ function routeWarnings(value: RouteValue, options: RouteOptions, reader: Reader)
 }
 
 /** Whether the route itself sets an interval. Inherited intervals give no further warnings. */
-function isOwn(written: RouteValue): boolean {
+function setsInterval(written: RouteValue): boolean {
   return written.repeat_interval !== null || written.group_interval !== null
 }
 function seconds(ms: number): string {

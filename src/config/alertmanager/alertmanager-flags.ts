@@ -150,7 +150,7 @@ const features = [
 ] as const // prettier-ignore
 export type AlertmanagerFeature = (typeof features)[number]
 
-/** Why flags of parts that this program does not have do nothing. */
+/** Flags that are accepted but have no effect, with the reason. */
 const needlessFlags = {
   'dispatch.maintenance-interval': 'groups are removed with their last alert',
   'auto-gomemlimit': 'it is for the Go runtime',
@@ -179,6 +179,7 @@ export function parseAlertmanagerFlags(
   if (parsed.kind === 'help') {
     return { kind: 'text', text: printFlagHelp(program.name, alertmanagerHelp, alertmanagerFlagTable) }
   }
+
   const { flags, given } = parsed
   const chosen = new Set<AlertmanagerFeature>()
   for (const name of flags['enable-feature']) {
@@ -188,6 +189,7 @@ export function parseAlertmanagerFlags(
   }
   if (chosen.has('classic-mode') && chosen.has('utf8-strict-mode'))
     return fail('cannot have both classic and UTF-8 modes enabled')
+
   for (const name of ['data.retention', 'data.maintenance-interval', 'alerts.gc-interval'] as const) {
     if (flags[name] <= 0) return fail(`--${name} must be above 0`)
   }
@@ -195,6 +197,7 @@ export function parseAlertmanagerFlags(
   if (without !== undefined) return fail(`cannot use --${without} without --kubernetes.configs`)
   const origins = regexProblem(flags['web.cors.origin'], { anchored: true })
   if (origins !== null) return fail(`error parsing --web.cors.origin: ${origins}`)
+
   const needless = Object.entries(needlessFlags).filter(([name]) => given.has(name as keyof typeof needlessFlags))
   return { kind: 'flags', flags, features: chosen, needless }
 }

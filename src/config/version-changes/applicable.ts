@@ -1,5 +1,6 @@
-// Finds the changes of changes.ts that apply to the flags, the configuration and the queries of a Prometheus. It reads
-// plain YAML, because some of the changes make a file invalid for Promhive.
+// Finds out which changes between Prometheus versions (changes.ts) affect the flags, configuration and queries of an
+// older Prometheus, for `promhive try` and `promhive migrate`. The configuration is read as plain YAML, because some of
+// the changes make a file invalid for Promhive.
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatcher } from '../../model/matching.ts'
 import { openMetricsFloat } from '../../model/number-text.ts'
@@ -97,7 +98,7 @@ function* ofScraping(config: Section, features: readonly string[]): Generator<Fi
     if (itemsOf(job, 'metric_relabel_configs').some(relabelsWholeBound)) yield { id: 'bounds', effect: 'changed', name }
   }
 
-  // An entry of `scrape_config_files` stands for jobs that have no settings of their own
+  // The files of `scrape_config_files` are not read. Each entry counts as a job without settings of its own
   const allJobs = [...jobs, ...itemsOf(config, 'scrape_config_files')]
   const inherited = (job: Section, name: string): string => setting(job, name) || setting(child(config, 'global'), name)
   const asksForUtf8 = (job: Section): boolean =>
@@ -128,8 +129,8 @@ function lacksPort(job: Section): boolean {
 const boundLabels = ['le', 'quantile']
 
 /**
- * The expression covers several labels, so this only looks for an alternative that is a whole number, and for no ".0"
- * anywhere.
+ * Whether a relabelling rule seems to match a bound as "1", which is now stored as "1.0". This is a heuristic, because
+ * the regex may span several labels: it must have a whole number as an alternative, and no ".0" anywhere.
  */
 function relabelsWholeBound(rule: Section): boolean {
   const readsBound = itemsOf(rule, 'source_labels').some((label) => boundLabels.includes(textOf(label)))
@@ -165,6 +166,7 @@ function dependsOnSpelling(matcher: Matcher): boolean {
 
 const needTwoSamples = ['rate', 'irate', 'increase', 'delta', 'idelta', 'deriv', 'predict_linear', 'changes', 'resets']
 
+/** Finds calls such as `rate(x[1m:1m])`. Ranges now exclude their start, so this subquery has only one sample. */
 function lacksSecondStep(node: Expr): boolean {
   if (node.kind !== 'call' || !needTwoSamples.includes(node.func)) return false
   const [window] = node.args

@@ -1,5 +1,11 @@
-// Edits Grafana's classic format. Its oldest variant, with `rows`, has no positions, and is converted when an edit
-// needs them.
+// Edits a dashboard in Grafana's classic format, by changing its parsed JSON in place. format.ts describes the methods.
+//
+// The top-level list `panels` has both panels and rows. A row is a title, one grid line high. The panels of an open row
+// are in the top-level list, and belong to it only by their position below it. A collapsed row has its panels in a list
+// of its own. So the path of a panel is `panels/3` or `panels/3/panels/0`. Rows count from 1, and 0 is the area above
+// the first row. A `Place` is [x, y, width, height] in a grid of 24 columns.
+//
+// The oldest variant of the format has `rows` without positions. It is converted when an edit needs positions.
 import type { RepeatChange, VariableType } from '../../../protocols/http/dashboard-edits.ts'
 import {
   bottomOf,
@@ -43,11 +49,12 @@ function shiftTo(top: number, panels: readonly Mutable[]): void {
   if (shift !== 0) for (const panel of panels) objectAt(panel, 'gridPos')['y'] = placeOf(panel)[1] + shift
 }
 
+/** A panel, and the list of the JSON that contains it. */
 type Located = Readonly<{ path: string; list: unknown[]; panel: Mutable }>
 type Placed = Readonly<{ panel: Mutable; place: Place }>
 /**
- * The panels below a title, or those without one. `list` is where the file has them: in a collapsed row, or else at the
- * top level. It is null while there are none.
+ * A row with its panels; `row` is null above the first row. `list` is the list of the JSON that contains the panels:
+ * that of a collapsed row, or the top-level one. It is null if the section has no panels.
  */
 type Section = { readonly row: Mutable | null; list: unknown[] | null; panels: readonly Placed[] }
 
@@ -81,8 +88,8 @@ export class ClassicFormat implements Format {
     return `panels/${list.push(panel) - 1}`
   }
 
-  duplicate(given: string): string {
-    const { path, list, panel } = this.#locate(this.#convertRows(given))
+  duplicate(givenPath: string): string {
+    const { path, list, panel } = this.#locate(this.#convertRows(givenPath))
     const at = list.indexOf(panel) + 1
     const copy = { ...structuredClone(panel), id: nextId(allPanels(this.#root)) }
     list.splice(at, 0, copy)
@@ -95,34 +102,37 @@ export class ClassicFormat implements Format {
     list.splice(list.indexOf(panel), 1)
   }
 
-  place(given: string, place: Place): string {
-    const { path, panel } = this.#locate(this.#convertRows(given))
+  place(givenPath: string, place: Place): string {
+    const { path, panel } = this.#locate(this.#convertRows(givenPath))
     this.#arrange(path, (panels) => rearranged(panels, (one) => one.panel === panel, place))
     return path
   }
 
-  move(given: string, row: number, place: Place): string {
-    const { list, panel } = this.#locate(this.#convertRows(given))
-    const outer = listAt(this.#root, 'panels')
+  move(givenPath: string, row: number, place: Place): string {
+    const { list, panel } = this.#locate(this.#convertRows(givenPath))
+    const topLevel = listAt(this.#root, 'panels')
     const sections = this.#sections()
     const target = sections[row]
     if (target === undefined) throw noRow(row)
+
     list.splice(list.indexOf(panel), 1)
     for (const section of sections) section.panels = section.panels.filter((one) => one.panel !== panel)
-    target.list ??= target.row?.['collapsed'] === true ? listAt(target.row, 'panels') : outer
+
+    target.list ??= target.row?.['collapsed'] === true ? listAt(target.row, 'panels') : topLevel
     const at = target.list.indexOf(target.panels.at(-1)?.panel ?? target.row) + 1
     target.list.splice(at, 0, panel)
     target.panels = inserted(target.panels, { panel, place })
-    // Only its line says to which open row a panel belongs, so all of these get new lines
+
+    // A panel belongs to an open row only by its y, so all rows and top-level panels are laid out again
     let top = 0
     for (const section of sections) {
       if (section.row !== null) objectAt(section.row, 'gridPos')['y'] = top++
-      if (section.list !== outer && section !== target) continue
+      if (section.list !== topLevel && section !== target) continue
       const panels = compacted(section.panels)
       for (const one of panels) setPlace(one.panel, [one.place[0], top + one.place[1], one.place[2], one.place[3]])
-      if (section.list === outer) top += bottomOf(panels.map((one) => one.place))
+      if (section.list === topLevel) top += bottomOf(panels.map((one) => one.place))
     }
-    return target.list === outer ? `panels/${at}` : `panels/${outer.indexOf(target.row)}/panels/${at}`
+    return target.list === topLevel ? `panels/${at}` : `panels/${topLevel.indexOf(target.row)}/panels/${at}`
   }
 
   repeat(path: string, { variable, direction, maxPerRow }: RepeatChange): void {
@@ -142,7 +152,7 @@ export class ClassicFormat implements Format {
   }
 
   renameRow(row: number, title: string): void {
-    const json = this.#oldRow(row) ?? this.#titled(row).json
+    const json = this.#oldRow(row) ?? this.#requireRow(row).json
     json['title'] = title
   }
 
@@ -150,25 +160,25 @@ export class ClassicFormat implements Format {
     const old = this.#oldRow(row)
     // Old rows have no titles unless one of them is collapsed or shows its title
     if (old !== null) return void Object.assign(old, { collapse: isCollapsed, showTitle: true })
-    const { sections, section, json } = this.#titled(row)
+    const { sections, section, json } = this.#requireRow(row)
     json['collapsed'] = isCollapsed
     json['panels'] = isCollapsed ? section.panels.map(({ panel }) => panel) : []
     this.#stack(sections)
   }
 
   repeatRow(row: number, variable: string): void {
-    const json = this.#oldRow(row) ?? this.#titled(row).json
+    const json = this.#oldRow(row) ?? this.#requireRow(row).json
     json['repeat'] = variable || undefined
   }
 
   moveRow(row: number, to: number): void {
-    this.#titled(to)
-    const { sections, section } = this.#titled(row)
+    this.#requireRow(to)
+    const { sections, section } = this.#requireRow(row)
     this.#stack(sections.toSpliced(row, 1).toSpliced(to, 0, section))
   }
 
   removeRow(row: number, keepsPanels: boolean): void {
-    const { sections, section } = this.#titled(row)
+    const { sections, section } = this.#requireRow(row)
     const above = sections[row - 1]!
     if (keepsPanels) {
       const top =
@@ -184,8 +194,10 @@ export class ClassicFormat implements Format {
   setVariable(name: string, type: VariableType, query: string): Mutable {
     const list = listAt(objectAt(this.#root, 'templating'), 'list')
     let variable = list.map(mutable).find((one) => one['name'] === name)
+    // In Grafana's numbers: refresh when the time range changes, and sort alphabetically
     const ofQuery = type === 'query' && { datasource: this.#datasource(), refresh: 2, sort: 1 }
     if (variable === undefined) list.push((variable = { name, type, ...ofQuery }))
+
     variable['type'] = type === 'text' ? 'textbox' : type
     if (type === 'query' && typeof variable['query'] === 'object') objectAt(variable, 'query')['query'] = query
     else variable['query'] = query
@@ -207,14 +219,15 @@ export class ClassicFormat implements Format {
     return { path, list, panel }
   }
 
-  /** Null unless the file has `rows`. */
+  /** The entry of `rows` in the oldest variant of the format; null if the file has top-level panels instead. */
   #oldRow(row: number): Mutable | null {
     if (recordsOf(this.#root['panels']).length > 0) return null
     if (allPanels(this.#root).filter(isRow)[row - 1] === undefined) throw noRow(row)
     return mutable(recordsOf(this.#root['rows'])[row - 1])
   }
 
-  #titled(row: number): Readonly<{ sections: readonly Section[]; section: Section; json: Mutable }> {
+  /** The section and the JSON of a row, together with all sections. Throws if there is no such row. */
+  #requireRow(row: number): Readonly<{ sections: readonly Section[]; section: Section; json: Mutable }> {
     this.#convertRows()
     const sections = this.#sections()
     const section = sections[row]
@@ -232,6 +245,7 @@ export class ClassicFormat implements Format {
       if (row !== null) shiftTo(top++, [row])
       shiftTo(top, open)
       top = Math.max(top, bottomOf(open.map(placeOf)))
+
       // The order of the file stays where it can
       const ordered = open.every((one) => before.includes(one))
         ? open.toSorted((a, b) => before.indexOf(a) - before.indexOf(b))
@@ -242,11 +256,11 @@ export class ClassicFormat implements Format {
 
   /** In the order of the page, beginning with the panels above the first row. */
   #sections(): readonly Section[] {
-    const outer = listOf(this.#root['panels'])
+    const topLevel = listOf(this.#root['panels'])
     const groups: { row: Mutable | null; members: Located[] }[] = [{ row: null, members: [] }]
     for (const one of allPanels(this.#root)) {
       const index = /^panels\/(\d+)$/.exec(pathOf(one))?.[1]
-      if (isRow(one)) groups.push({ row: index === undefined ? null : mutable(outer[Number(index)]), members: [] })
+      if (isRow(one)) groups.push({ row: index === undefined ? null : mutable(topLevel[Number(index)]), members: [] })
       else groups.at(-1)!.members.push(this.#locate(pathOf(one)))
     }
     return groups.map(({ row, members }) => ({
@@ -261,12 +275,15 @@ export class ClassicFormat implements Format {
     path: string,
     arrange: <T extends Located & Readonly<{ place: Place }>>(panels: readonly T[]) => readonly T[],
   ): void {
+    // `all` is in the order of the page, so the row's panels lie between the nearest rows before and after this panel
     const all = allPanels(this.#root)
     const at = all.findIndex((one) => pathOf(one) === path)
     const start = all.findLastIndex((one, i) => i < at && isRow(one)) + 1
     const next = all.findIndex((one, i) => i > at && isRow(one))
     const end = next < 0 ? all.length : next
     const panels = all.slice(start, end).map((one) => ({ ...this.#locate(pathOf(one)), place: placeOf(one) }))
+
+    // `arrange` returns places that begin at y = 0, which are moved down to where the row's panels begin
     const highest = panels.reduce((top, { place }) => Math.min(top, place[1]), Infinity)
     const top = Math.max(highest, start === 0 ? 0 : placeOf(all[start - 1]!)[1] + 1)
     const arranged = arrange(panels)
@@ -275,12 +292,16 @@ export class ClassicFormat implements Format {
       place: [x, y, width, height],
     } of arranged)
       setPlace(panel, [x, top + y, width, height])
-    // The panels in a collapsed row take no room
-    const outer = listOf(this.#root['panels'])
-    if (!panels.some(({ list }) => list === outer)) return
+
+    // The panels in a collapsed row take no room, so nothing has to move for them
+    const topLevel = listOf(this.#root['panels'])
+    if (!panels.some(({ list }) => list === topLevel)) return
+
     const later = all
       .slice(end)
-      .flatMap((one) => (/^panels\/\d+$/.test(pathOf(one)) ? [mutable(outer[Number(pathOf(one).split('/')[1])])] : []))
+      .flatMap((one) =>
+        /^panels\/\d+$/.test(pathOf(one)) ? [mutable(topLevel[Number(pathOf(one).split('/')[1])])] : [],
+      )
     const shift = later.length === 0 ? 0 : top + bottomOf(arranged.map(({ place }) => place)) - placeOf(later[0]!)[1]
     if (shift > 0) for (const panel of later) objectAt(panel, 'gridPos')['y'] = placeOf(panel)[1] + shift
   }
@@ -289,20 +310,27 @@ export class ClassicFormat implements Format {
   #convertRows(path = ''): string {
     const root = this.#root
     if (recordsOf(root['panels']).length > 0 || !('rows' in root)) return path
+
     const all = allPanels(root)
     const panels: Mutable[] = []
     let id = nextId(all)
     let moved = path
     for (const one of all) {
-      // A copy through JSON has no path
+      // Copying through JSON drops the path that `allPanels` has attached
       const panel = JSON.parse(JSON.stringify(isRow(one) ? { id: id++, ...one, panels: [] } : one)) as Mutable
       const row = isRow(one) ? undefined : panels.findLast(isRow)
-      const now =
-        row?.['collapsed'] === true
-          ? `panels/${panels.length - 1}/panels/${listAt(row, 'panels').push(panel) - 1}`
-          : `panels/${panels.push(panel) - 1}`
-      if (pathOf(one) === path) moved = now
+      let newPath: string
+      if (row?.['collapsed'] === true) {
+        const inRow = listAt(row, 'panels')
+        inRow.push(panel)
+        newPath = `panels/${panels.length - 1}/panels/${inRow.length - 1}`
+      } else {
+        panels.push(panel)
+        newPath = `panels/${panels.length - 1}`
+      }
+      if (pathOf(one) === path) moved = newPath
     }
+
     delete root['rows']
     root['panels'] = panels
     return moved
@@ -317,13 +345,14 @@ export class ClassicFormat implements Format {
     const variables = recordsOf(recordOf(this.#root['templating'])['list'])
     const variable = variables.find(({ type, query }) => type === 'datasource' && query === 'prometheus')
     if (variable !== undefined) return { type: 'prometheus', uid: `\${${textOf(variable['name'])}}` }
+
     const named = allPanels(this.#root).flatMap(({ datasource, targets }) => {
       const queries = recordsOf(targets).filter((target) => 'expr' in target)
       return queries.length > 0 || sourceOf(datasource).kind === 'own'
         ? [datasource, ...queries.map((one) => one['datasource'])]
         : []
     })
-    // Older files have only a name, without a type
+    // Prefer a Prometheus source (`own`) to one of an unknown kind (''): older files have only a name, without a type
     return structuredClone(
       named.find((one) => sourceOf(one).kind === 'own') ??
         named.find((one) => Boolean(one) && sourceOf(one).kind === ''),

@@ -1,5 +1,7 @@
-// What edits need from the format of a dashboard's file.
-// A format changes the parsed JSON in place, and keeps all keys that it does not know.
+// The interface by which edits.ts changes a dashboard, implemented for Grafana's two file formats in classic-format.ts
+// and resource-format.ts. A format changes the parsed JSON in place, and keeps all keys that it does not know.
+//
+// A path locates a panel in the JSON, such as `panels/3` or `elements/panel-3`. A `Place` is [x, y, width, height].
 import type { RepeatChange, VariableType } from '../../../protocols/http/dashboard-edits.ts'
 import type { Place } from '../../../protocols/http/dashboard-grid.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -13,13 +15,14 @@ export type Mutable = Record<string, unknown>
  */
 export interface Format {
   setUid(uid: string): void
-  /** Has `from` and `to`. */
+  /** The object with the dashboard's `from` and `to`, for the caller to change. */
   time(): Mutable
   panel(path: string): EditablePanel
   /** Adds a panel without queries at the end. */
   add(): string
   duplicate(path: string): string
   remove(path: string): void
+  /** Moves or resizes a panel within its row. */
   place(path: string, place: Place): string
   /** @param row counts from 1; 0 is above the first row. */
   move(path: string, row: number, place: Place): string
@@ -41,19 +44,19 @@ export interface EditablePanel {
   /** The whole panel, as users edit its JSON. */
   readonly json: Mutable
   type: string
-  /** The kind in the file, if it is one that Grafana has replaced; else ''. */
+  /** The panel's type in the file if Grafana has replaced that type, such as `graph`; else ''. */
   readonly oldType: string
   /** `spec` has `expr` and `legendFormat`. */
   readonly queries: readonly Readonly<{ ref: string; spec: Mutable }>[]
-  /** Has `title` and `description`. */
+  /** The object with the panel's `title` and `description`. */
   heading(): Mutable
   setUnit(unit: string): void
   setContent(content: string): void
-  /** Has `defaults` and `overrides`. A panel of an old kind is converted first, because it has neither. */
+  /** The object with `defaults` and `overrides`. A panel of an old type has neither, and is converted first. */
   fieldConfig(): Mutable
-  /** Returns the options of its kind, after the same conversion. */
+  /** The options of the panel's type. Converts a panel of an old type first. */
   options(): Mutable
-  /** After the same conversion. `spec` has `options` and `disabled`. */
+  /** `spec` has `options` and `disabled`. Converts a panel of an old type first. */
   transformations(): readonly Readonly<{ id: string; spec: Mutable }>[]
   addTransformation(index: number, id: string, options: Json): void
   removeTransformation(index: number): void

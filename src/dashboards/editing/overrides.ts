@@ -1,17 +1,19 @@
-// Writes the settings of single series, queries and columns: overrides, and the transformation `organize`.
+// Edits the settings of a panel's single series, queries and table columns. Grafana stores most of them as overrides:
+// `{ matcher: { id, options }, properties: [{ id, value }] }`, where the matcher selects a series by its name or query.
+// Columns are hidden and renamed by the transformation `organize`.
 import { listOf, recordOf, textOf } from '../json.ts'
 import { listAt, mutable, objectAt, removeWhere, type EditablePanel, type Mutable } from './format.ts'
 
-function overridesFor(panel: EditablePanel, name: string, by = 'byName'): readonly Mutable[] {
-  const isMeant = ({ id, options }: Mutable): boolean => id === by && options === name
+function overridesFor(panel: EditablePanel, name: string, matcherId = 'byName'): readonly Mutable[] {
+  const isMeant = ({ id, options }: Mutable): boolean => id === matcherId && options === name
   return listOf(panel.fieldConfig()['overrides'])
     .map(mutable)
     .filter(({ matcher }) => isMeant(mutable(matcher)))
 }
 
 /** Also removes an override that has no other property. */
-function removeProperty(panel: EditablePanel, name: string, id: string, by = 'byName'): void {
-  for (const override of overridesFor(panel, name, by)) {
+function removeProperty(panel: EditablePanel, name: string, id: string, matcherId = 'byName'): void {
+  for (const override of overridesFor(panel, name, matcherId)) {
     const properties = listAt(override, 'properties')
     const count = properties.length
     removeWhere(properties, (one) => one['id'] === id)
@@ -25,19 +27,21 @@ const colorIn = (override: unknown): Mutable | undefined =>
     .map(mutable)
     .findLast(({ id }) => id === 'color')
 
+/** The colour '' removes the setting. */
 export function setSeriesColor(panel: EditablePanel, name: string, color: string): void {
   if (color === '') return removeProperty(panel, name, 'color')
   const all = listAt(panel.fieldConfig(), 'overrides')
   const value = { fixedColor: color, mode: 'fixed' }
-  const own = overridesFor(panel, name).at(-1)
-  // The last override wins, and one with a pattern may match this series too
+  const existing = overridesFor(panel, name).at(-1)
+
+  // The last override wins. If a later one with a pattern may colour this series too, move the colour to the end
   const mayWin = (one: unknown): boolean =>
     colorIn(one) !== undefined && recordOf(mutable(one)['matcher'])['id'] !== 'byName'
-  if (own === undefined || all.slice(all.indexOf(own)).some(mayWin)) {
+  if (existing === undefined || all.slice(all.indexOf(existing)).some(mayWin)) {
     removeProperty(panel, name, 'color')
     all.push({ matcher: { id: 'byName', options: name }, properties: [{ id: 'color', value }] })
-  } else if (colorIn(own) === undefined) listAt(own, 'properties').push({ id: 'color', value })
-  else Object.assign(objectAt(colorIn(own)!, 'value'), value)
+  } else if (colorIn(existing) === undefined) listAt(existing, 'properties').push({ id: 'color', value })
+  else Object.assign(objectAt(colorIn(existing)!, 'value'), value)
 }
 
 const byQuery = 'byFrameRefID'
@@ -46,8 +50,8 @@ const byQuery = 'byFrameRefID'
 function setForQuery(panel: EditablePanel, ref: string, id: string, value: string): void {
   removeProperty(panel, ref, id, byQuery)
   if (value === '') return
-  const own = overridesFor(panel, ref, byQuery).at(-1)
-  if (own !== undefined) listAt(own, 'properties').push({ id, value })
+  const existing = overridesFor(panel, ref, byQuery).at(-1)
+  if (existing !== undefined) listAt(existing, 'properties').push({ id, value })
   else
     listAt(panel.fieldConfig(), 'overrides').push({
       matcher: { id: byQuery, options: ref },
@@ -55,16 +59,17 @@ function setForQuery(panel: EditablePanel, ref: string, id: string, value: strin
     })
 }
 
+/** `name` is the ref of a query, such as A. An undefined `unit` stays unchanged. */
 type AxisChange = Readonly<{ name: string; isOn: boolean; unit?: string | undefined }>
 
 export function setRightAxis(panel: EditablePanel, { name, isOn, unit }: AxisChange): void {
   setForQuery(panel, name, 'custom.axisPlacement', isOn ? 'right' : '')
-  // A unit of its own would keep the query on a second axis
+  // Leaving the right axis also removes the query's unit, which would keep it on a second axis
   const ownUnit = isOn ? unit : ''
   if (ownUnit !== undefined) setForQuery(panel, name, 'unit', ownUnit)
 }
 
-/** The options of the last transformation, after adding `organize` if that is another one. */
+/** The options of the `organize` at the end of the panel's transformations, which is added if there is none. */
 function organizeOptions(panel: EditablePanel): Mutable {
   const all = panel.transformations()
   const last = all.findLast(({ spec }) => spec['disabled'] !== true)
@@ -81,15 +86,17 @@ export function setColumn(panel: EditablePanel, { name, title, isHidden }: Colum
   // A computed key is an own property, also for the label `__proto__`
   const set = (key: string, value: unknown): void => void (options[key] = { ...recordOf(options[key]), [name]: value })
   const shownName = textOf(recordOf(options['renameByName'])[name]) || name
+
   if (isHidden !== undefined) set('excludeByName', isHidden)
   if (isHidden === false) {
     if (Object.keys(recordOf(options['includeByName'])).length > 0) set('includeByName', true)
     removeProperty(panel, shownName, 'custom.hidden')
   }
+
   if (title === undefined) return
   set('renameByName', title)
   removeProperty(panel, shownName, 'displayName')
-  // The column keeps its unit, its links and the order of the rows
+  // Overrides and sorting refer to a column by its shown name, so they must follow the rename
   for (const override of overridesFor(panel, shownName)) objectAt(override, 'matcher')['options'] = title || name
   for (const sort of listOf(panel.options()['sortBy']).map(mutable))
     if (sort['displayName'] === shownName) sort['displayName'] = title || name

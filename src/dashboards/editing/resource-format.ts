@@ -1,5 +1,12 @@
 // Edits the format that Grafana writes since version 13: panels are in `elements`, and a tree of layouts refers to them
 // by name.
+//
+// Each node of the tree is `{ kind, spec }`. A RowsLayout or TabsLayout has rows or tabs, each with a layout of its
+// own; tabs are treated as rows here. A GridLayout has items with a `Place`, [x, y, width, height], and an
+// AutoGridLayout has items without one. Each item names a panel, whose path is `elements/‹name›`.
+//
+// Rows with a title count from 1 in the order of the page, and 0 is the area above them. format.ts describes the
+// methods.
 import type { RepeatChange, VariableType } from '../../../protocols/http/dashboard-edits.ts'
 import {
   bottomOf,
@@ -32,6 +39,7 @@ const variableKinds = {
   text: 'TextVariable',
 }
 
+/** The name of the panel to which an item refers; '' for other items, such as rows. */
 const nameIn = (item: unknown): string => textOf(recordOf(specOf(item)['element'])['name'])
 
 function placeOf(item: unknown): Place {
@@ -55,8 +63,11 @@ const isGrid = (part: Grid | Title): part is Grid => 'items' in part
 const isTitle = (part: Grid | Title): part is Title => 'row' in part
 
 /** The key of a layout's rows or tabs; `items` if it has neither. */
-const childrenKeyOf = ({ kind }: Json): string =>
-  kind === 'RowsLayout' ? 'rows' : kind === 'TabsLayout' ? 'tabs' : 'items'
+function childrenKeyOf({ kind }: Json): string {
+  if (kind === 'RowsLayout') return 'rows'
+  return kind === 'TabsLayout' ? 'tabs' : 'items'
+}
+
 const childrenOf = (layout: Json): unknown[] => listAt(specOf(layout), childrenKeyOf(layout))
 
 /** The grids of a layout and the titles of its rows, in the order of the page. */
@@ -102,6 +113,7 @@ export class ResourceFormat implements Format {
   add(): string {
     const grid = gridsOf(objectAt(this.#root, 'layout')).at(-1)
     if (grid === undefined) throw cannotEdit('its layout has no grid for a new panel')
+
     const data = { kind: 'QueryGroup', spec: { queries: [], transformations: [], queryOptions: {} } }
     const vizConfig = {
       kind: 'VizConfig',
@@ -113,6 +125,7 @@ export class ResourceFormat implements Format {
       kind: 'Panel',
       spec: { id: 0, title: '', description: '', links: [], data, vizConfig },
     })
+
     grid.items.push(
       grid.hasPlaces
         ? { kind: 'GridLayoutItem', spec: { ...positionOf(freePlace(grid.items.map(placeOf))), element } }
@@ -149,6 +162,7 @@ export class ResourceFormat implements Format {
     if (target === null) throw cannotEdit(`it has no row ${row} that can hold panels`)
     removeWhere(grid.items, (one) => one === item)
     if (grid.hasPlaces) this.#arrange(grid, compacted)
+
     item['kind'] = target.hasPlaces ? 'GridLayoutItem' : 'AutoGridLayoutItem'
     target.items.push(item)
     const isOther = (one: Placed): boolean => one.item !== item
@@ -162,6 +176,7 @@ export class ResourceFormat implements Format {
     if (variable === '') return void delete specOf(item)['repeat']
     if (!grid.hasPlaces && (direction ?? maxPerRow) !== undefined)
       throw cannotEdit('this panel is in an automatic layout, which decides the places of its copies')
+
     const repeat = objectAt(item, 'spec', 'repeat')
     repeat['mode'] = 'variable'
     repeat['value'] = variable ?? repeat['value']
@@ -213,8 +228,10 @@ export class ResourceFormat implements Format {
     children.splice(children.indexOf(row), 1)
     children.splice(at, 0, row)
     if (order.length === 0) return
-    for (const [y, one] of order.toSpliced(order.indexOf(row), 1).toSpliced(order.indexOf(other.row), 0, row).entries())
-      specOf(one)['y'] = y
+
+    // Rows among the items of a grid are ordered by y. Number them in the new order, and let #stackRows space them out
+    const reordered = order.toSpliced(order.indexOf(row), 1).toSpliced(order.indexOf(other.row), 0, row)
+    for (const [y, one] of reordered.entries()) specOf(one)['y'] = y
     this.#stackRows()
   }
 
@@ -222,18 +239,22 @@ export class ResourceFormat implements Format {
     const { row, layout } = this.#title(index)
     if (partsOf(recordOf(specOf(row)['layout'])).some(isTitle))
       throw cannotEdit('this row contains other rows or tabs. Delete those first')
+
     const panels = compacted(panelsAmong(this.#gridOfRow(index)?.items))
     const above = this.#gridOfRow(index - 1)
     if (keepsPanels && panels.length > 0 && above === null) {
       if (layout['kind'] === 'TabsLayout')
         throw cannotEdit('this row is a tab in Grafana, and there is no row above it for its panels')
+      // No grid above can take the panels, so the row stays and only loses its title
       return void Object.assign(specOf(row), { hideHeader: true, collapse: false })
     }
+
     const top = bottomOf(panelsAmong(above?.items).map(({ place }) => place))
     for (const { item, place } of panels) {
       if (keepsPanels) this.move(`elements/${nameIn(item)}`, index - 1, [place[0], top + place[1], place[2], place[3]])
       else this.remove(`elements/${nameIn(item)}`)
     }
+
     removeWhere(childrenOf(layout), (one) => one === row)
     // A layout without rows could not take a new panel
     if (childrenOf(layout).length === 0) Object.assign(layout, { kind: 'GridLayout', spec: { items: [] } })
@@ -245,6 +266,7 @@ export class ResourceFormat implements Format {
     const ofQuery = type === 'query' && { refresh: 'onTimeRangeChanged', sort: 'alphabeticalAsc' }
     if (variable === undefined) list.push((variable = { kind: '', spec: { name, ...ofQuery } }))
     variable['kind'] = variableKinds[type]
+
     const spec = specOf(variable)
     if (type !== 'query') return Object.assign(spec, { query: text })
     if (!('spec' in recordOf(spec['query']))) spec['query'] = dataQuery()
@@ -262,6 +284,7 @@ export class ResourceFormat implements Format {
     return title
   }
 
+  /** The grid directly below a row's title; null if there is none, as in a row that contains other rows. */
   #gridOfRow(row: number): Grid | null {
     const parts = partsOf(recordOf(this.#root['layout']))
     const starts = [0, ...parts.flatMap((part, i) => (isTitle(part) ? [i + 1] : []))]

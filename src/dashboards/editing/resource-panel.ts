@@ -1,11 +1,14 @@
 // Edits one panel in the format that Grafana writes since version 13.
+//
+// Each part of the panel is wrapped as `{ kind, spec }`: `data` has the queries and transformations, and `vizConfig`
+// the panel's type, options and field settings. format.ts describes the methods.
 import { listOf, recordOf, textOf, type Json } from '../json.ts'
 import { defaultsOf, listAt, mutable, objectAt, type EditablePanel, type Mutable } from './format.ts'
 
 export const specOf = (owner: unknown): Mutable => mutable(mutable(owner)['spec'])
 export const dataQuery = (): Mutable => ({ kind: 'DataQuery', group: 'prometheus', version: 'v0', spec: {} })
 
-/** A new panel gets the data source of this query. */
+/** The first Prometheus query of any panel in the dashboard. */
 function prometheusQueryIn(elements: Json): unknown {
   const queries = Object.values(elements).flatMap((element) => listOf(specOf(specOf(element)['data'])['queries']))
   return queries.find((one) => ['group', 'kind'].some((key) => recordOf(specOf(one)['query'])[key] === 'prometheus'))
@@ -80,6 +83,7 @@ export class ResourcePanel implements EditablePanel {
   }
 
   addQuery(ref: string): void {
+    // The new query takes its data source from the panel's last query, or else from another panel
     const example = structuredClone(specOf(this.#queries.at(-1) ?? prometheusQueryIn(this.#elements)))
     const query = { ...dataQuery(), ...recordOf(example['query']), spec: { expr: '' } }
     this.#queries.push({

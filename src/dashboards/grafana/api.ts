@@ -101,6 +101,7 @@ export class GrafanaApi {
     return hits
   }
 
+  /** The library panels that a dashboard uses, by uid, as in `__elements` of Grafana's exports. */
   async #elementsOf(dashboard: Json): Promise<Json> {
     const ofSchema2 = Object.values(recordOf(dashboard['elements'])).map((element) =>
       recordOf(recordOf(element)['spec']),

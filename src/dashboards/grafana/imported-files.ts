@@ -22,14 +22,17 @@ export class ImportedFiles {
     this.#checksums = disk.exists(this.#recordPath) ? { ...recordOf(jsonOrNull(disk.read(this.#recordPath))) } : {}
   }
 
+  /** The result is `kept` if somebody has edited the file, which is then not overwritten. */
   save({ uid, json }: FetchedDashboard): Readonly<{ path: string; result: 'saved' | 'unchanged' | 'kept' }> {
     const disk = this.#disk
     const name = `${encodeURIComponent(uid).replaceAll('.', '%2E')}.json`
     const path = `${this.#directory}/${name}`
     const bytes = utf8Bytes(`${JSON.stringify(json, null, 2)}\n`)
+
     const wanted = checksumOf(bytes)
     const found = disk.exists(path) ? checksumOf(disk.read(path)) : null
     if (found !== null && found !== wanted && found !== this.#checksums[name]) return { path, result: 'kept' }
+
     disk.makeDirectory(this.#directory)
     if (found !== wanted) replaceFile(disk, path, bytes)
     if (this.#checksums[name] !== wanted) {

@@ -1,4 +1,4 @@
-// `check config`. Source: prometheus cmd/promtool.
+// `promhive tool check config`: checks prometheus.yml with the output of promtool. Source: prometheus cmd/promtool.
 import { dirname } from 'node:path'
 import { appendAll } from '../../../base/append-all.ts'
 import { loadConfig } from '../../../config/prometheus-config.ts'
@@ -41,6 +41,8 @@ export function checkConfig(files: readonly string[], options: CheckConfigOption
   const none = lints.includes('none')
   const checksInterval = !none && (lints.includes('all') || lints.includes('too-long-scrape-interval'))
   const rulesLint = readRulesLint(none ? '' : lints.filter((name) => name !== 'too-long-scrape-interval').join(','), io)
+
+  // An error sets both flags, and a lint finding only `failed`
   let failed = false
   let broken = false
 
@@ -63,6 +65,7 @@ export function checkConfig(files: readonly string[], options: CheckConfigOption
       io.print(` SUCCESS: ${file} is valid prometheus config file syntax`)
     }
     io.print('')
+
     if (options.syntaxOnly || config === null) continue
     if (checksInterval) {
       const slow = config.scrapeJobs.find((job) => job.options.intervalMs >= options.lookbackDeltaMs)
@@ -74,6 +77,7 @@ export function checkConfig(files: readonly string[], options: CheckConfigOption
         )
       }
     }
+
     const outcome = checkRuleFiles(ruleFiles, options, rulesLint, io)
     failed ||= outcome.failed
     broken ||= outcome.broken
@@ -94,6 +98,7 @@ function checkOne(file: string, options: CheckConfigOptions, io: CheckIo): Check
   if (loaded.config === null) return { config: null, ruleFiles: [], problems: loaded.problems.map(printProblem) }
   const { config } = loaded
   if (options.syntaxOnly) return { config, ruleFiles: [], problems: [...staticProblems(config)] }
+
   const problems: string[] = []
   const ruleFiles = config.ruleFiles.flatMap((pattern) => {
     const matches = io.glob(pattern)
@@ -101,6 +106,7 @@ function checkOne(file: string, options: CheckConfigOptions, io: CheckIo): Check
       problems.push(`${file}: rule_files: ${quote(pattern)} does not point to an existing file`)
     return matches
   })
+
   for (const { options: job, discovery } of config.scrapeJobs) {
     appendAll(problems, credentialProblems(job.http, `job ${quote(job.jobName)}`, io))
     for (const section of discovery) {
@@ -112,10 +118,12 @@ function checkOne(file: string, options: CheckConfigOptions, io: CheckIo): Check
       )
     }
   }
+
   config.alertmanagers.forEach(({ discovery }, i) => {
     const check = (group: TargetGroup): string[] => alertmanagerProblems(config.alerting.alertmanagers[i]!, group)
     for (const section of discovery) appendAll(problems, targetFileProblems(section, 'alertmanager config', check, io))
   })
+
   if (problems.length === 0) for (const warning of likelyMistakes(config, io)) io.print(`  WARNING: ${warning}`)
   return { config, ruleFiles, problems: [...problems, ...staticProblems(config)] }
 }
@@ -131,6 +139,7 @@ function* likelyMistakes(config: PrometheusConfig, io: CheckIo): Generator<strin
   ]
   for (const { of, url } of remote)
     if (!/^https?:\/\/./i.test(url)) yield `${of}: ${quote(redactUrl(url))} is no URL with http:// or https://`
+
   const clients = [
     ...config.scrapeJobs.map(({ options }) => [`job ${quote(options.jobName)}`, options.http] as const),
     ...config.alerting.alertmanagers.map(({ http }) => ['alertmanager config', http] as const),
@@ -204,6 +213,7 @@ function credentialProblems(http: HttpClientOptions, of: string, io: CheckIo): s
   )
 }
 
+/** Checks the target files of a `file_sd_configs` section. @param of names the section's owner in messages. */
 function targetFileProblems(
   section: DiscoveryConfig,
   of: string,
@@ -231,8 +241,8 @@ function targetFileProblems(
 }
 
 /**
- * A pattern for an empty directory, such as `promhive init` creates, is no mistake. Beside files that it misses, it may
- * be one.
+ * Whether the pattern is for an empty directory, such as `promhive init` creates. That deserves no warning, unlike a
+ * pattern that matches none of the files in its directory.
  */
 function awaitsFirstFile(pattern: string, io: CheckIo): boolean {
   const directory = dirname(pattern)

@@ -1,4 +1,6 @@
-// `promhive tool check dashboards`: prints what the pages would say about the settings that they do not apply.
+// `promhive tool check dashboards`: lists the settings of Grafana dashboards that Promhive does not apply. These
+// remarks are the texts that the web pages show: `missing` of a dashboard or panel, which is '' if everything is
+// applied.
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { messageOf } from '../../../base/errors.ts'
@@ -31,7 +33,9 @@ export function checkDashboards(
     io.print('')
   }
   paths.forEach(check)
-  return hasFailed ? exitCodes.failure : hasRemarks && lintFatal ? exitCodes.lint : exitCodes.success
+
+  if (hasFailed) return exitCodes.failure
+  return hasRemarks && lintFatal ? exitCodes.lint : exitCodes.success
 }
 
 function filesIn(directory: string): readonly string[] {
@@ -40,7 +44,7 @@ function filesIn(directory: string): readonly string[] {
   return found.map(({ path }) => join(directory, path))
 }
 
-/** Returns whether there are any. */
+/** Prints the remarks on all dashboards of a file, and returns whether there are any. */
 function printRemarks(file: string, io: CheckIo): boolean {
   // Text from the file must not begin a line of a CI log, or control the terminal
   const print = (line: string): void => io.print(line.replace(/\p{Cc}/gu, ' '))

@@ -27,11 +27,13 @@ export function checkService(given: readonly string[], io: CheckIo): ExitCode {
     throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
   const refused = unsupportedFlags(parsed, actedOnFlags)
   if (refused.length > 0) throw new PromhiveError('CONFIG_INVALID', refused.join('\n'))
+
   const settings = settingsOf(parsed)
   const { flags } = settings
   checkPartsRun(settings)
   checkHiveMode(settings)
   if (settings.hasHistory) checkHistory(settings, { read: io.readFile })
+
   const report = (file: string, { warnings }: Readonly<{ warnings: readonly string[] }>): void => {
     for (const warning of warnings) io.printError(`WARNING: ${warning}`)
     io.printError(`${file} SUCCESS`)
@@ -39,11 +41,13 @@ export function checkService(given: readonly string[], io: CheckIo): ExitCode {
   const named = (...paths: string[]): string[] => [...new Set(paths)].filter((path) => path !== '')
   report(settings.configFile, loadUsable(settings, io))
   for (const file of named(flags['alertmanager.config.file'])) report(file, checkAlertmanagerFiles(flags, io))
+
   const webFiles = named(
     flags['web.config.file'],
     flags['alertmanager.web.config.file'],
     flags['pushgateway.web.config.file'],
   )
+  // Success is 0, so this returns the exit code of the first check that fails
   return checkWebConfig(webFiles, io) || checkAccess(named(flags['web.access.file']), io)
 }
 

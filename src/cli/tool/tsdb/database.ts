@@ -75,8 +75,10 @@ export type ToolSeries = Readonly<{ labels: Labels; read(into: SampleColumns): v
  */
 export class ToolDatabase {
   readonly blocks: readonly BlockReader[]
-  readonly #head: readonly HeadSeries[]
-  readonly #own: OwnHead | null
+  /** The series in Prometheus' head, sorted by labels. */
+  readonly #prometheusSeries: readonly HeadSeries[]
+  /** Null if no Promhive has used the directory. */
+  readonly #promhiveHead: OwnHead | null
   /** Problems of the heads. */
   readonly damages: readonly string[]
 
@@ -104,11 +106,14 @@ export class ToolDatabase {
         if (!(thrown instanceof PromhiveError) || thrown.code !== 'NOT_FOUND') throw thrown
         failure = thrown
       }
-      const isWhole = failure === null && !problems.some(({ isGone }) => isGone)
-      if (isWhole || namesOfFiles(reading, path) === before) {
+
+      // Another attempt helps only if a file was missing and a running server has changed the directory meanwhile
+      const foundAllFiles = failure === null && !problems.some(({ isGone }) => isGone)
+      if (foundAllFiles || namesOfFiles(reading, path) === before) {
         if (database === null) throw failure!
         return database
       }
+
       database?.close()
       if (attempt === attemptsMax) {
         const why = failure?.message ?? problems.find(({ isGone }) => isGone)!.message
@@ -136,6 +141,7 @@ export class ToolDatabase {
         if (!disk.exists(block.path))
           throw new PromhiveError('NOT_FOUND', `block ${block.meta.ulid} is not there any more`)
       }
+
       await own?.replay(blocks)
       const { series, damages } = isTakenOver(disk, path)
         ? { series: [], damages: [] }
@@ -156,8 +162,8 @@ export class ToolDatabase {
     damages: readonly string[],
   ) {
     this.blocks = blocks
-    this.#head = head
-    this.#own = own
+    this.#prometheusSeries = head
+    this.#promhiveHead = own
     this.damages = damages
   }
 
@@ -190,7 +196,7 @@ export class ToolDatabase {
           ),
         )
       }
-      const head = this.#head.filter(({ labels }) => passes(matchers, labels))
+      const head = this.#prometheusSeries.filter(({ labels }) => passes(matchers, labels))
       cursors.push(
         new SeriesCursor(
           head.length,
@@ -199,9 +205,12 @@ export class ToolDatabase {
         ),
       )
     }
-    const own = this.#own?.select(compiled, startMs, endMs)
+
+    const own = this.#promhiveHead?.select(compiled, startMs, endMs)
     // This comes last, because samples in the head of a Promhive replace those in blocks with the same time
     if (own !== undefined) cursors.push(new SeriesCursor(own.length, own.labels, own.append))
+
+    // Merge the sorted cursors: each round yields the smallest labels, from all cursors that have them
     const readAll = own === undefined ? readFirst : readNewest
     for (;;) {
       let labels: Labels | null = null
@@ -234,10 +243,12 @@ function prometheusHead(
       for (let i = 0; i < columns.length; i++) copySample(columns, i, into)
     },
   }
+
   const from = wholeBlocks(disk, path, decompress, blocks).at(-1)?.meta.maxTime ?? -Infinity
   const steps = importHead(disk, path, decompress, sink, { fromMs: from })
   let step = steps.next()
   while (step.done !== true) step = steps.next()
+
   series.sort((a, b) => compareLabels(a.labels, b.labels))
   for (const each of series) each.columns = inOrder(each.columns)
   return { series, damages: step.value.damages }
@@ -245,22 +256,26 @@ function prometheusHead(
 
 type HeadSeries = { readonly labels: Labels; columns: SampleColumns }
 
+/** Iterates over the sorted series of a block or head. `current` is null after the last one. */
 class SeriesCursor {
   current: Labels | null = null
   readonly #length: number
   readonly #labels: (index: number) => Labels
   readonly #append: (index: number, into: SampleColumns) => void
   #at = -1
+
   constructor(length: number, labels: (index: number) => Labels, append: (index: number, into: SampleColumns) => void) {
     this.#length = length
     this.#labels = labels
     this.#append = append
     this.advance()
   }
+
   advance(): void {
     this.#at++
     this.current = this.#at < this.#length ? this.#labels(this.#at) : null
   }
+
   append(into: SampleColumns): void {
     this.#append(this.#at, into)
   }

@@ -1,17 +1,20 @@
-// The identity of a block in the directory of a Prometheus. All Promhive servers name their blocks after their windows,
-// whereas Prometheus takes names as unique, and deletes each block that another one lists as a parent. So an exported
-// block gets its name from its contents.
+// Chooses the name (ULID) and meta.json of a block that is exported to Prometheus. Promhive names blocks after their
+// time windows, so different blocks may share a name. Prometheus takes names as unique, and deletes each block that
+// another one lists as a parent. So an exported block gets a name from its contents, and no parents.
 import type { Disk } from '../../../ports/disk.ts'
 import type { BlockMeta } from '../../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
 import { derivedUlid } from '../../../tsdb/block/ulid.ts'
 
-/** Enough for the checksum of all label values in an index, and for that of the last chunk in a file of chunks. */
+/**
+ * The fingerprint reads this much from the end of a file. That includes a checksum: of all label values in an index, or
+ * of the last chunk in a file of chunks.
+ */
 const tailBytes = 64
 
 /**
- * The same for each export of a block. It stays unchanged if Prometheus has written the block, or `target` already has
- * a plain copy.
+ * Gives the same result for each export of a block. Returns the block's own meta if Prometheus has written the block
+ * (it has no shard), or if the directory `target` already has it under its original name.
  */
 export function exportedMeta(disk: Disk, { meta, path }: BlockReader, target: string): BlockMeta {
   if (meta.shard === null) return meta

@@ -60,6 +60,7 @@ export class OwnHead {
   readonly #manifests = new Map<number, Manifest>()
   readonly #log: Logger
   #blocks: readonly BlockReader[] = []
+  /** The result of `pairRanks`, from the first `select` on. */
   #ranks: Uint32Array | null = null
 
   /**
@@ -86,9 +87,11 @@ export class OwnHead {
         report(`head chunks are damaged, ${problem.chunks} are lost: ${problem.why}`, !disk.exists(problem.path)),
     )
     this.#head = new Head(chunks, { samplesPerChunk, chunkRangeMs: chunkRange(disk, path) })
+
     const buffer = new FileBuffer()
     for (const id of shardsIn(disk, path)) this.#load(id, buffer)
-    // No chunk has been released, so these are all chunks
+
+    // `isLost` is called for its side effect: it loads the chunk. None has been released, so their ids have no gaps
     for (let chunk = 0; chunk < chunks.live; chunk++) chunks.isLost(chunk)
     this.#head.index()
   }
@@ -111,6 +114,7 @@ export class OwnHead {
       },
     })
     if (found !== null) this.#shard(id).restore(found.state)
+
     const manifest = loadManifest(this.#disk, shardDirectory(this.#path, id), (path, problem) =>
       this.#report(
         `the file is damaged, deletions of the log are repeated: ${path}: ${problem}`,
@@ -139,22 +143,29 @@ export class OwnHead {
       const what = `record ${shard.applied} of shard ${shard.id} is in a snapshot, the log ends at ${end}`
       this.#report(`the log ends early: ${this.#path}/promhive/log: ${what}`, false)
     }
+
+    // Outputs of `shard.apply`, which the tools do not need
     const counts = new Float64Array(countsLength)
     const refusals: number[] = []
+    // Closed ranges of unreadable records. Adjacent ones with the same cause are reported together
     const lost: { from: number; until: number; why: string }[] = []
     for (let next = shard.applied + 1; next <= end; next = shard.applied + 1) {
       const span = reader.span(shard.id, next, end)
       if ('failure' in span) {
         const { failure } = span
-        const until =
-          failure.kind === 'truncated' ? failure.first - 1 : failure.kind === 'corrupt' ? failure.offset : end
+        let until = end
+        if (failure.kind === 'truncated') until = failure.first - 1
+        else if (failure.kind === 'corrupt') until = failure.offset
+
         const why = failure.kind === 'corrupt' ? failure.why : 'they are not there any more'
         const before = lost.at(-1)
         if (before !== undefined && before.until === next - 1 && before.why === why) before.until = until
         else lost.push({ from: next, until, why })
+
         // As at the start of a server: if the state of a shard is lost, the shard ignores samples that its blocks have
         if (shard.applied === 0) shard.cutUntil = Math.max(shard.cutUntil, cutUntil(this.#blocks, shard.id))
         shard.skip(until)
+        // A running server may just have removed these records, so they are reported as gone, which allows a retry
         if (failure.kind === 'truncated') this.#report(lostText(this.#path, shard.id, lost.pop()!), true)
         continue
       }
@@ -166,12 +177,15 @@ export class OwnHead {
     for (const each of lost) this.#report(lostText(this.#path, shard.id, each), false)
   }
 
+  /** The shard with this id, which is created at its first use. */
   #shard(id: number): Shard {
     const known = this.#shards.get(id)
     if (known !== undefined) return known
+
     const shard = new Shard(id, this.#head, new ExemplarRing(0), this.#log)
     shard.ledger = () => this.#manifests.get(id)?.ledger ?? []
     shard.onDeletions = (offset, deletions) => {
+      // The blocks already have the deletions before this offset
       if (offset < (this.#manifests.get(id)?.deletedUntil ?? 0)) return
       for (const block of this.#blocks) {
         if (shardOf(block.meta) !== id) continue
@@ -270,6 +284,7 @@ function compareSeries({ labelLists }: Head, ranks: Uint32Array, a: number, b: n
   const pageB = labelLists.page(b)
   const startA = labelLists.start(a)
   const startB = labelLists.start(b)
+  // A series' list has the number of its label pairs, followed by their ids
   const countA = pageA[startA]!
   const countB = pageB[startB]!
   for (let k = 1; k <= countA && k <= countB; k++) {
