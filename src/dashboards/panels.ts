@@ -1,4 +1,5 @@
-// Converts a panel of the classic format for drawing, and names the parts that cannot be shown.
+// Converts a panel from Grafana's classic JSON format to the `PanelData` that the web application draws. Each part that
+// cannot be shown gets a remark: a phrase such as "data links", which the panel lists after "not shown:".
 import {
   heatSchemes,
   type FieldData,
@@ -19,6 +20,7 @@ import { checkedTransformation } from './remarks/transformations.ts'
 import type { VariableRemarks } from './remarks/variables.ts'
 import type { SourceOf } from './sources.ts'
 
+/** By Grafana's panel type. */
 const kinds: Readonly<Record<string, PanelKind>> = {
   row: 'row',
   timeseries: 'graph',
@@ -44,8 +46,10 @@ const withoutQueries: readonly PanelKind[] = ['row', 'text', 'alerts', 'dashboar
 /** What a panel needs to know of its dashboard. */
 export type PanelContext = Readonly<{
   sourceOf: SourceOf
+  /** The dashboard's panels, because one may reuse the results of another. */
   byId: ReadonlyMap<number, Json>
   schemaVersion: number
+  /** Prometheus data sources that the dashboard tells apart, although this server responds for all of them. */
   distinctSources: ReadonlySet<string>
   variableRemarks: VariableRemarks
 }>
@@ -90,6 +94,7 @@ export function panelOf(
     queries.filter(({ isHidden }) => !isHidden),
   ]
 
+  // Nothing can be drawn if the type is unknown, or if all visible queries go to other data sources
   const isUnsupported = kind === 'none' || (others.length > 0 && queries.every(({ isHidden }) => isHidden))
   const remarks = isUnsupported
     ? [notShown(type, kind, others)]

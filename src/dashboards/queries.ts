@@ -7,7 +7,7 @@ export type PanelQueries = Readonly<{
   queries: readonly QueryData[]
   /** The Prometheus data sources of the queries that are not hidden. */
   sources: readonly string[]
-  /** Their other data sources. */
+  /** The names of data sources other than Prometheus, whose queries are left out. */
   others: readonly string[]
   /** Including those of a panel whose transformed results this one shows. */
   transformations: readonly Json[]
@@ -18,6 +18,7 @@ const reuseDepthMax = 3
 /** Where the queries of SQL databases, InfluxDB, Graphite and others have their text. */
 const foreignQueryKeys = ['query', 'rawSql', 'measurement', 'target']
 
+/** @param byId the dashboard's panels. A query with the source kind `panel` reuses the results of one of them. */
 export function queriesOf(panel: Json, sourceOf: SourceOf, byId: ReadonlyMap<number, Json>, depth = 0): PanelQueries {
   const source = sourceOf(panel['datasource'])
   const sources = new Set<string>()
@@ -26,6 +27,7 @@ export function queriesOf(panel: Json, sourceOf: SourceOf, byId: ReadonlyMap<num
 
   const queries = recordsOf(panel['targets']).flatMap((target, i): readonly QueryData[] => {
     const given = 'datasource' in target ? sourceOf(target['datasource']) : source
+    // A query whose source is unknown ('') uses that of its panel
     const inherits = given.kind === '' || (given.kind === 'mixed' && source.kind !== 'mixed')
     const { kind, name } = inherits ? source : given
 

@@ -1,6 +1,6 @@
-// In Grafana's new format, rows and tabs have variables of their own. They become variables of the whole dashboard,
-// because all tabs are shown on one page. One whose name is taken by a different variable gets a number, in its
-// section's references too.
+// In Grafana's new format, sections (rows and tabs) have variables of their own. They become variables of the whole
+// dashboard, because all tabs are shown on one page. If a different variable already has the name, the section's
+// variable gets a suffix (`job` becomes `job_3`), and the references within the section are rewritten.
 import { variableReference } from '../../protocols/http/dashboard-syntax.ts'
 import { recordOf, recordsOf, textOf, type Json } from './json.ts'
 
@@ -9,10 +9,11 @@ export type Renames = ReadonlyMap<string, string>
 
 const nameOf = (variable: Json): string => textOf(recordOf(variable['spec'])['name'])
 
+/** Rewrites `$name`, `[[name]]` and `${name}` in all strings of the JSON. */
 export function withRenames(json: Json, renames: Renames): Json {
   if ([...renames].every(([from, to]) => from === to)) return json
-  const renamed = (whole: string, a?: string, b?: string, _format?: string, c?: string): string =>
-    whole.replace((a ?? b ?? c)!, (name) => renames.get(name) ?? name)
+  const renamed = (whole: string, plain?: string, bracketed?: string, _format?: string, braced?: string): string =>
+    whole.replace((plain ?? bracketed ?? braced)!, (name) => renames.get(name) ?? name)
   return JSON.parse(JSON.stringify(json), (_, value: unknown) =>
     typeof value === 'string' ? value.replace(variableReference, renamed) : value,
   ) as Json
@@ -29,22 +30,28 @@ export class SectionVariables {
     return [...this.#byName.values()]
   }
 
-  /** Returns the renames that apply within the section. */
+  /**
+   * Adds a section's variables, and returns the renames that apply within the section.
+   * @param outer the renames of the enclosing sections.
+   */
   add(section: Json, outer: Renames): Renames {
     const renames = new Map(outer)
     for (const given of recordsOf(section['variables'])) {
       const name = nameOf(given)
       const variable = withRenames({ ...given, isOfSection: true }, renames)
+
+      // The name stays if it is free, or belongs to an identical variable
       if (JSON.stringify(this.#byName.get(name) ?? variable) === JSON.stringify(variable)) {
         this.#byName.set(name, variable)
         renames.set(name, name)
         continue
       }
-      let count = this.#byName.size + 1
-      while (this.#byName.has(`${name}_${count}`)) count++
-      const unique = `${name}_${count}`
+
+      let suffix = this.#byName.size + 1
+      while (this.#byName.has(`${name}_${suffix}`)) suffix++
+      const unique = `${name}_${suffix}`
       const spec = recordOf(variable['spec'])
-      const label = `${textOf(spec['label']) || name} (${textOf(section['title']) || count})`
+      const label = `${textOf(spec['label']) || name} (${textOf(section['title']) || suffix})`
       this.#byName.set(unique, { ...variable, spec: { ...spec, name: unique, label } })
       renames.set(name, unique)
     }

@@ -23,6 +23,7 @@ export type Source = Readonly<{ kind: '' | 'own' | 'mixed' | 'panel' | 'other'; 
 
 export type SourceOf = (datasource: unknown) => Source
 
+/** Returns a function that classifies the `datasource` of a panel, query or variable: a name, or `{ type, uid }`. */
 export function sourcesOf(dashboard: Json): SourceOf {
   /** Type of the data source by the name of the variable that selects it. */
   const variables = new Map<string, string>()
@@ -60,8 +61,10 @@ function classify(type: string, uid: string, name: string): Source {
 }
 
 /**
- * The Prometheus data sources that a dashboard tells apart, so that this server cannot stand for all of them: several
- * variables, several inputs of an export, several fixed names, or a fixed name beside any other form.
+ * The Prometheus data sources that probably mean different servers, so that this server cannot stand for all of them. A
+ * source has one of three forms: a variable, an input of an exported file (`__inputs`), or a fixed name. Sources count
+ * as distinct if several have the same form, and so does a fixed name beside another form.
+ * @param used the names of the sources of all queries.
  */
 export function distinctSources(used: readonly string[], dashboard: Json): ReadonlySet<string> {
   const inputs = recordsOf(dashboard['__inputs']).map(({ name }) => `$${textOf(name)}`)

@@ -1,4 +1,4 @@
-// Variables of a dashboard, in the order of the file.
+// Converts the template variables of a Grafana dashboard for the web application, in the order of the file.
 import type { OptionData, VariableData } from '../../protocols/http/dashboards.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, textsOf, type Json } from './json.ts'
 import type { SourceOf } from './sources.ts'
@@ -113,7 +113,7 @@ function jsonOptions(query: string): readonly OptionData[] {
 const namedOptions = (saved: readonly Json[]): readonly OptionData[] =>
   saved.map((one) => ({ text: textOf(one['text'] ?? one['value']), value: textOf(one['value']) }))
 
-/** Filters in the form of page addresses, where `|` separates label, operator and value. */
+/** Ad hoc filters as in Grafana's URLs: `label|operator|value`, with its escapes for `|` and `,`. */
 const filtersOf = (saved: unknown): readonly string[] =>
   recordsOf(saved).map(({ key, operator, value, values }) =>
     [key, operator, ...(textsOf(values).length > 0 ? textsOf(values) : [value])]

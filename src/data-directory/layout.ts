@@ -13,6 +13,7 @@ const layoutShape = object({
     value === 1 || value === layoutVersion ? value : fail(path, `${JSON.stringify(value)} is not supported`),
   shards: count,
   generation: integer,
+  /** Whether the last run was shut down in order. */
   clean: flag,
   /** The oldest release that can read the directory; missing if an early build of 0.1.0 wrote the file. */
   needs: withDefault(text, ''),
@@ -28,9 +29,10 @@ const layoutShape = object({
   salt: withDefault<string | undefined>(text, undefined),
 })
 export type Layout = ReturnType<typeof layoutShape>
+
 const format: StateFormat<Layout> = {
   shape: layoutShape,
-  // Only these fields, even if others are added, so that older versions compute the same value
+  // The checksum covers only these fields, even if others are added, so that older versions compute the same value
   checked: ({ version, shards, generation, clean }) => JSON.stringify([version, shards, generation, clean]),
   mayLackCheck: () => true,
 }
@@ -43,38 +45,45 @@ export function shardsOf(disk: Disk, dataDirectory: string): number | null {
 }
 
 /**
- * Reads the layout. If it is damaged, renames it and determines the number of shards from their directories.
- * Throws STORAGE_CORRUPT if these are incomplete.
+ * Reads the layout, or returns one with `shardsWanted` for a new directory. If the file is damaged, renames it and
+ * determines the number of shards from their directories. Throws STORAGE_CORRUPT if these are incomplete.
  * @param isInHive the node has only some of the directories, and `shardsWanted` comes from the hive's table.
  */
 export function openLayout(
   disk: Disk,
-  own: string,
+  promhiveDirectory: string,
   shardsWanted: number,
   logger: Logger,
   isInHive = false,
 ): Readonly<{ layout: Layout; damaged: boolean }> {
-  const path = `${own}/layout.json`
-  const problem = readLayout(disk, path)
-  if (typeof problem !== 'string') return { layout: problem, damaged: false }
-  const found = listNumbered(disk, `${own}/shards`)
-  const written = disk.list(`${own}/log`).some((name) => name.includes('.log'))
-  if (found.length === 0 && !written)
+  const path = `${promhiveDirectory}/layout.json`
+  const stored = readLayout(disk, path)
+  if (typeof stored !== 'string') return { layout: stored, damaged: false }
+  const problem = stored
+
+  const shardNames = listNumbered(disk, `${promhiveDirectory}/shards`)
+  const hasLog = disk.list(`${promhiveDirectory}/log`).some((name) => name.includes('.log'))
+  if (shardNames.length === 0 && !hasLog)
     return { layout: { ...newLayout, shards: shardsWanted, clean: true }, damaged: false }
-  const numbers = new Set(found.map(Number))
-  const whole =
-    found.length > 0 && (found.length & (found.length - 1)) === 0 && found.every((_, shard) => numbers.has(shard))
-  if (!whole && !isInHive)
+
+  // Shards are numbered from 0 without gaps, and their count is a power of two
+  const numbers = new Set(shardNames.map(Number))
+  const hasAllShards =
+    shardNames.length > 0 &&
+    (shardNames.length & (shardNames.length - 1)) === 0 &&
+    shardNames.every((_, shard) => numbers.has(shard))
+  if (!hasAllShards && !isInHive)
     throw new PromhiveError(
       'STORAGE_CORRUPT',
-      `cannot open ${path}: ${problem}, and ${own}/shards has ${found.length} directories`,
+      `cannot open ${path}: ${problem}, and ${promhiveDirectory}/shards has ${shardNames.length} directories`,
       {
         path,
       },
     )
-  const [shards, source] = isInHive ? [shardsWanted, 'the hive'] : [found.length, 'their directories']
+
+  const [shards, source] = isInHive ? [shardsWanted, 'the hive'] : [shardNames.length, 'their directories']
   logger.error({ path, problem, shards }, `the layout is damaged: the number of shards is taken from ${source}`)
-  if (disk.exists(path)) disk.rename(path, `${own}/damaged-layout.json`)
+  if (disk.exists(path)) disk.rename(path, `${promhiveDirectory}/damaged-layout.json`)
   return { layout: { ...newLayout, shards, clean: false }, damaged: true }
 }
 

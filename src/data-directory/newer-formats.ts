@@ -32,49 +32,55 @@ export const placesVersion = 1
 const versionMax = 1_000
 
 /** Throws STORAGE_NEWER if files below the directory, ‹data›/promhive, need a newer version. */
-export function refuseNewerFormats(disk: Disk, own: string): void {
-  const refuse = (name: string, version: number, known: number): void => {
+export function refuseNewerFormats(disk: Disk, promhiveDirectory: string): void {
+  const refuseIfNewer = (name: string, version: number, known: number): void => {
     if (version <= known || version > versionMax) return
-    const { needs } = jsonOf(disk, `${own}/layout.json`)
+    const { needs } = jsonOf(disk, `${promhiveDirectory}/layout.json`)
     const wanted =
       typeof needs === 'string' && needs !== neededVersion
         ? `Promhive ${needs} or newer`
         : 'the Promhive that wrote it, or a newer one'
-    const path = `${own}/${name}`
+    const path = `${promhiveDirectory}/${name}`
     throw new PromhiveError(
       'STORAGE_NEWER',
       `cannot open ${path}: it has version ${version} of its format, and this program reads ${known}. Start ${wanted}; nothing was changed`,
       { path, version, needs },
     )
   }
+
   const jsonFiles = {
     'layout.json': layoutVersion,
     'takeover.json': takeoverVersion,
     'remote-write/places.json': placesVersion,
   }
   for (const [name, known] of Object.entries(jsonFiles)) {
-    const { version } = jsonOf(disk, `${own}/${name}`)
-    if (typeof version === 'number') refuse(name, version, known)
+    const { version } = jsonOf(disk, `${promhiveDirectory}/${name}`)
+    if (typeof version === 'number') refuseIfNewer(name, version, known)
   }
-  const binary = (directory: string, prefix: string, magic: number, known: number, check: Check): void => {
-    for (const name of disk.list(`${own}/${directory}`)) {
+
+  // Log segments and snapshots begin with a magic number and a version, of four bytes each
+  const checkBinaryFiles = (directory: string, prefix: string, magic: number, known: number, check: Check): void => {
+    for (const name of disk.list(`${promhiveDirectory}/${directory}`)) {
       if (!name.startsWith(prefix) || name.endsWith('.tmp')) continue
-      const [first, second] = firstWords(disk, `${own}/${directory}/${name}`)
-      if (first !== magic || second <= known) continue
-      if (!hasDamagedVersion(disk.read(`${own}/${directory}/${name}`), name, known, check))
-        refuse(`${directory}/${name}`, second, known)
+      const [fileMagic, fileVersion] = firstWords(disk, `${promhiveDirectory}/${directory}/${name}`)
+      if (fileMagic !== magic || fileVersion <= known) continue
+      if (!hasDamagedVersion(disk.read(`${promhiveDirectory}/${directory}/${name}`), name, known, check))
+        refuseIfNewer(`${directory}/${name}`, fileVersion, known)
     }
   }
-  binary('log', '', segmentMagic, segmentVersion, (bytes, name) => checkSegmentHead(bytes, Number.parseInt(name)))
-  for (const shard of listNumbered(disk, `${own}/shards`))
-    binary(`shards/${shard}`, 'snapshot-', snapshotMagic, snapshotVersion, checkSnapshot)
-  // The last letter of their magic number is the version
-  for (const name of disk.list(`${own}/remote-write`)) {
+  checkBinaryFiles('log', '', segmentMagic, segmentVersion, (bytes, name) =>
+    checkSegmentHead(bytes, Number.parseInt(name)),
+  )
+  for (const shard of listNumbered(disk, `${promhiveDirectory}/shards`))
+    checkBinaryFiles(`shards/${shard}`, 'snapshot-', snapshotMagic, snapshotVersion, checkSnapshot)
+
+  // The magic number of remote write's base files is three fixed bytes and the version as an ASCII digit
+  for (const name of disk.list(`${promhiveDirectory}/remote-write`)) {
     if (!name.startsWith('base-')) continue
-    const [magic] = firstWords(disk, `${own}/remote-write/${name}`)
-    const digit = (word: number): number => (word >>> 24) - 0x30
-    if ((magic ^ baseMagic) << 8 === 0 && digit(magic) < 10)
-      refuse(`remote-write/${name}`, digit(magic), digit(baseMagic))
+    const [magic] = firstWords(disk, `${promhiveDirectory}/remote-write/${name}`)
+    const versionOf = (word: number): number => (word >>> 24) - 0x30
+    if ((magic ^ baseMagic) << 8 === 0 && versionOf(magic) < 10)
+      refuseIfNewer(`remote-write/${name}`, versionOf(magic), versionOf(baseMagic))
   }
 }
 
@@ -100,6 +106,7 @@ function jsonOf(disk: Disk, path: string): Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {}
 }
 
+/** The first two little-endian 32-bit numbers of a file; zeros if it cannot be read. */
 function firstWords(disk: Disk, path: string): [number, number] {
   const bytes = new Uint8Array(8)
   // The code that needs the file reports why it is unusable

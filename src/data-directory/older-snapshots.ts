@@ -61,29 +61,34 @@ async function recoverShard(options: RecoveryOptions, id: number, dependencies: 
   const { disk, logger, log } = dependencies
   const { dataDirectory, samplesPerChunk, chunkRangeMs } = options
   const directory = shardDirectory(dataDirectory, id)
+
   let takenBack: SetAsideSnapshot | null = null
   for (const name of setAsideNames(disk, dataDirectory, id)) {
     const snapshot = SetAsideSnapshot.load(disk, directory, name, { samplesPerChunk, chunkRangeMs })
     if (snapshot?.shard.id !== id) continue
     const path = `${directory}/${name}`
-    // A shard that has skipped records notes this, so with equal notes this is simply the snapshot before the one that
-    // was taken back
+
+    // `lacksUntilMs` changes when a shard skips records. If it is equal, no server has skipped any between the two
+    // files, so this is simply the predecessor of the snapshot that got its name back.
     if (takenBack?.shard.lacksUntilMs === snapshot.shard.lacksUntilMs) {
       takeBackSnapshot(disk, dataDirectory, id, name)
       continue
     }
-    const continuing = log !== null && (await snapshot.isContinuedBy(log)) ? log : null
+
+    // The log, if it continues where the snapshot ends
+    const continuingLog = log !== null && (await snapshot.isContinuedBy(log)) ? log : null
     const isNewest = snapshot.offset > newestSnapshotOffset(disk, dataDirectory, id)
-    if (isNewest && snapshot.chunksLost === 0 && (log === null || continuing !== null)) {
+    if (isNewest && snapshot.chunksLost === 0 && (log === null || continuingLog !== null)) {
       takeBackSnapshot(disk, dataDirectory, id, name)
       takenBack = snapshot
       logger.info({ shard: id, path }, 'a head snapshot that an older version has renamed is valid, and is used again')
       continue
     }
+
     // Nothing is missing if the log was complete, because the server has then replayed all of it. Agents have no
     // blocks.
-    if (continuing?.first(id) !== 1 && options.forgetsChunks !== true)
-      await writeBlocks(options, snapshot, continuing, dependencies)
+    if (continuingLog?.first(id) !== 1 && options.forgetsChunks !== true)
+      await writeBlocks(options, snapshot, continuingLog, dependencies)
     disk.remove(path)
     disk.syncDirectory(directory)
   }
@@ -92,17 +97,20 @@ async function recoverShard(options: RecoveryOptions, id: number, dependencies: 
 async function writeBlocks(
   { dataDirectory, chunkRangeMs, blockSegmentBytesMax: segmentBytesMax }: RecoveryOptions,
   snapshot: SetAsideSnapshot,
-  continuing: ShardLog | null,
+  continuingLog: ShardLog | null,
   { disk, clock, logger, log, hive }: RecoveryDependencies,
 ): Promise<void> {
   const { shard, offset, chunksLost } = snapshot
+
   let isProgressDamaged = false
   // Deletions from this offset on are applied to all blocks when the log is replayed, so also to the new ones
   const { deletedUntil } = loadManifest(disk, shardDirectory(dataDirectory, shard.id), () => (isProgressDamaged = true))
-  const hasCaughtUp = continuing !== null && (await snapshot.catchUp(continuing))
+  const hasCaughtUp = continuingLog !== null && (await snapshot.catchUp(continuingLog))
   // Offsets of a log that was deleted and begun again cannot be compared with that of the snapshot
   const isTrimmed = log === null || log.first(shard.id) > offset
+  // The samples are safe to serve if the snapshot has applied the rest of the log, or if nothing was deleted after it
   const hasAllDeletions = hasCaughtUp || (!isProgressDamaged && deletedUntil <= (isTrimmed ? offset + 1 : 0))
+
   const directory = hasAllDeletions ? dataDirectory : `${dataDirectory}/promhive/recovered`
   makeDurableDirectory(disk, directory)
   const cut = new BlockCut({ disk, clock, metrics: new BlockMetrics(), segmentBytesMax, hive })

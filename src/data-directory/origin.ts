@@ -1,5 +1,10 @@
-// Passes a storage's external labels, id and ledger on to the one that is made from its blocks
-// (src/storage/shared/origin-file.ts).
+// A storage's origin is what it inherits when it is made from the blocks of another one, as by restoring a backup: the
+// external labels, the id, and the ledger (the list of applied deletions). This file passes the origin on and takes it
+// over; src/storage/shared/origin-file.ts has the format.
+//
+// The origin matters with a bucket. There, one storage holds the claim on a set of external labels, and renews it with
+// tokens that it keeps on its disk. A copy must know up to which time it shares the samples and deletions of its
+// original (docs/internals/bucket.md#claims).
 import type { StorageOrigin } from '../../protocols/bus/peer-message.ts'
 import { silentLogger, type Logger } from '../base/logger.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -23,8 +28,8 @@ type Files = Readonly<{ disk: Disk; dataDirectory: string }>
 const historyDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/history`
 
 /**
- * To be called before the blocks are written, so that these have all its deletions. Null if there is nothing to pass
- * on.
+ * The origin for a copy of this storage; null if there is nothing to pass on. To be called before the copy's blocks are
+ * written, so that all listed deletions are applied in those blocks.
  */
 export async function originOf(
   { disk, dataDirectory, clock }: Files & Readonly<{ clock: Pick<Clock, 'nowMs'> }>,
@@ -32,10 +37,14 @@ export async function originOf(
 ): Promise<StorageOrigin | null> {
   const earlier = readOrigin(disk, dataDirectory, silentLogger)
   const { labels, id, tokens, renewedMs, startedMs } = identityOf({ disk, dataDirectory })
+
   // A storage that has not held its claim since its start may be a copy, which shares only the earlier samples with its
   // original
-  const takenMs =
-    startedMs === 0 ? Math.ceil(clock.nowMs()) : tokens.length === 0 && renewedMs > 0 ? renewedMs : startedMs
+  const mayBeCopy = startedMs !== 0
+  const isRestoredBackup = tokens.length === 0 && renewedMs > 0
+  const sharedUntilMs = isRestoredBackup ? renewedMs : startedMs
+  const takenMs = mayBeCopy ? sharedUntilMs : Math.ceil(clock.nowMs())
+
   const requests = new Map(
     [...(earlier?.deletions ?? []), ...requestsOf(await readLedgers(holders))].map((one) => [one.id, one]),
   )
@@ -45,6 +54,7 @@ export async function originOf(
   return labels.length + id.length + deletions.length === 0 ? null : { labels, id, takenMs, deletions }
 }
 
+/** The stored identity or, if its file is missing or damaged, the one that the origin gives. */
 function identityOf({ disk, dataDirectory }: Files): StoredIdentity {
   const stored = readIdentityFile(disk, historyDirectory(dataDirectory))
   return (
@@ -70,8 +80,9 @@ export function noteStart({ disk, dataDirectory }: Files, nowMs: number, logger:
 }
 
 /**
- * To be called before the first claim, which gives the storage the id of the server that it replaces. An empty file
- * remembers that its samples are not that server's. Null if their origin is known.
+ * Detects samples of unknown origin, as in the directory of a Prometheus, to which the bucket's earlier deletions must
+ * not be applied. Null if the origin is known. To be called before the first claim, which gives the storage the id of
+ * the server that it replaces. The empty file `unknown-origin` keeps the finding until `settle` is called.
  */
 export function unknownOriginOf(
   files: Files,
@@ -80,11 +91,13 @@ export function unknownOriginOf(
   const { disk } = files
   const directory = historyDirectory(files.dataDirectory)
   const path = `${directory}/unknown-origin`
+
   const { labels, renewedMs } = identityOf(files)
   // An empty node cannot tell where the samples of other nodes come from. One with a backup has applied its deletions
   // before it joined.
   const isUnknown = labels.length === 0 && ((isAlone && renewedMs === 0) || (isInHive && hasSamples))
   if (isUnknown && !disk.exists(path)) replaceFile(disk, path, new Uint8Array(0))
+
   const settle = (): void => {
     disk.remove(path)
     disk.syncDirectory(directory)
@@ -93,8 +106,8 @@ export function unknownOriginOf(
 }
 
 /**
- * Gives an id to a storage that runs without a bucket. It is then no empty disk, which might replace any server in a
- * bucket.
+ * Gives an id to a storage that runs without a bucket. Without an id it would later count as an empty disk, which may
+ * replace any stopped server in a bucket.
  */
 export function noteRunWithoutBucket({ disk, dataDirectory }: Files, id: string, logger: Logger): void {
   const known = identityOf({ disk, dataDirectory })

@@ -24,14 +24,14 @@ export type OversizedHeadsDependencies = Readonly<{
   workerOf: (shard: number) => StorageWorkers
 }>
 
-/** The memory of a series with few labels, none of which is its own. */
+/** A low estimate of a series' memory: five labels, whose texts it shares with other series. */
 const smallSeriesBytes = seriesCost.series + 5 * seriesCost.label
 
 export class OversizedHeads {
   readonly #deps: OversizedHeadsDependencies
   /**
-   * Heads up to this size are loaded. It is more than their share, so that a server that has fitted before keeps its
-   * series.
+   * Heads up to this size are loaded as they are. It includes the memory for scrapes and queries, so that a server
+   * whose heads have fitted before keeps its series.
    */
   readonly bytesMax: number
 
@@ -55,28 +55,31 @@ export class OversizedHeads {
       { limit_bytes: memory.limitBytes },
       'The heads do not fit into the memory limit: series are written to blocks, shard by shard',
     )
+
+    // Each shard shrinks to its share of the size from which the growth of heads is limited
     const request = { bytesMax: (memory.headBytes * reserveFrom) / shards.length, isAlone: log !== null }
-    let leftBytes = 0
+    let remainingBytes = 0
     for (const shard of shards) {
       const worker = workerOf(shard)
       try {
         await worker.start(Promise.resolve(withoutTrimming(log)))
         const { series, bytes } = await worker.requestOwner(shard, operations.shrinkHead, { shard, ...request })
-        leftBytes += bytes
+        remainingBytes += bytes
         logger.info({ shard, series }, 'Series are written to blocks')
       } finally {
         await worker.stop()
       }
     }
-    if (leftBytes > this.bytesMax)
+
+    if (remainingBytes > this.bytesMax)
       logger.error(
-        { head_bytes: leftBytes, limit_bytes: memory.limitBytes },
+        { head_bytes: remainingBytes, limit_bytes: memory.limitBytes },
         'The heads still do not fit: if this process is killed, give it more memory until their series have ended and are in blocks',
       )
   }
 }
 
-/** Remote write may still need the records. Without a log, the shard has only its snapshot. */
+/** A view of the log that removes no records, because remote write may still need them. Null gives an empty log. */
 function withoutTrimming(log: ReadableLog | null): ReadableLog {
   return {
     first: (shard) => log?.first(shard) ?? 1,

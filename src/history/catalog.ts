@@ -2,6 +2,10 @@
 // and duplicates.
 //
 //   list ─▶ files by block ─▶ no meta.json: half uploaded │ known │ new: read meta.json ─▶ without deleted ones and duplicates ─▶ blocks
+//
+// A block's description is its meta.json. Marks are small files beside it, such as the deletion mark. Records are
+// Promhive's own objects in the bucket: deletions of series, changes of external labels (renames), and claims on
+// labels.
 import type { Cancellation } from '../base/cancel.ts'
 import { messageOf } from '../base/errors.ts'
 import { utf8Text } from '../base/bytes.ts'
@@ -31,6 +35,9 @@ const decoders = { [deletionsPrefix]: decodeDeletion, [renamesPrefix]: decodeRen
 const decoderOf = (key: string): ((bytes: Uint8Array, path: string) => BucketRecord) | undefined =>
   Object.entries(decoders).find(([prefix]) => key.startsWith(prefix))?.[1]
 
+/**
+ * The sizes and marks that the list shows of one block. `metaBytes` is −1 without a meta.json; `bytes` is the total.
+ */
 type Files = { metaBytes: number; indexBytes: number; segmentBytes: number[]; marks: Set<string>; bytes: number }
 
 export type CatalogEntry = Readonly<{
@@ -89,20 +96,23 @@ export function withRecords(catalog: Catalog, { deletions = [], renames = [], cl
 
 export class CatalogReader {
   readonly #bucket: Bucket
-  readonly #claims: Bucket
+  readonly #claimsBucket: Bucket
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #readAfterMarkMs: number
   #known = new Map<string, KnownBlock>()
   /** Number of descriptions read since the start. */
   fetched = 0
   /** When blocks were marked. A mark is read once while it is listed. */
-  readonly #marked = new Map<string, number>()
+  readonly #markedMs = new Map<string, number>()
   /** By key. */
   #records = new Map<string, BucketRecord>()
 
-  /** @param claims the same bucket, for the reads whose refusal does not make it unusable. */
+  /**
+   * @param claims the same bucket without its guard (buckets/guarded.ts), so that a missing right to read claims does
+   * not make all requests fail.
+   */
   constructor(bucket: Bucket, clock: Pick<Clock, 'nowMs'>, deleteDelayMs = Infinity, claims = bucket) {
-    this.#claims = claims
+    this.#claimsBucket = claims
     this.#readAfterMarkMs = Math.min(readAfterMarkMsMax, deleteDelayMs / 2)
     this.#bucket = bucket
     this.#clock = clock
@@ -129,12 +139,15 @@ export class CatalogReader {
         if (key.startsWith('promhive/') && key.endsWith('.json') && decoderOf(key) !== undefined) recordKeys.push(key)
         else noteFile(found, key, sizeBytes)
       }
+
     const problems = await this.#readRecords(recordKeys, signal)
     const damaged: DamagedBlock[] = []
     const known = new Map<string, KnownBlock>()
     const partial = [...found].filter(([, { metaBytes }]) => metaBytes < 0).map(([ulid]) => ulid)
     const halfRemoved = partial.filter((ulid) => found.get(ulid)!.marks.has(marks.deletion))
     const whole = [...found].filter(([, { metaBytes }]) => metaBytes >= 0)
+
+    // Read the descriptions of blocks that are new, have changed, or have a damage mark
     await inParallel(whole, descriptionsAtOnce, async ([ulid, files]) => {
       const before = this.#known.get(ulid)
       if (before !== undefined && hasSameSizes(before, files) && !files.marks.has(marks.damage))
@@ -163,22 +176,26 @@ export class CatalogReader {
       }
     })
     this.#known = known
+
+    // Read the times of new deletion marks, and forget marks that are gone
     const marked = whole.filter(([ulid, files]) => known.has(ulid) && files.marks.has(marks.deletion))
-    for (const ulid of this.#marked.keys())
-      if (found.get(ulid)?.marks.has(marks.deletion) !== true) this.#marked.delete(ulid)
+    for (const ulid of this.#markedMs.keys())
+      if (found.get(ulid)?.marks.has(marks.deletion) !== true) this.#markedMs.delete(ulid)
     await inParallel(marked, descriptionsAtOnce, ([ulid]) => this.#readMark(ulid, signal))
+
     const entries = whole
       .filter(([ulid]) => known.has(ulid))
       .map(([ulid, files]): CatalogEntry => {
-        const markedForDeletionMs = files.marks.has(marks.deletion) ? (this.#marked.get(ulid) ?? null) : null
+        const markedForDeletionMs = files.marks.has(marks.deletion) ? (this.#markedMs.get(ulid) ?? null) : null
         return { block: known.get(ulid)!.block, bytes: files.bytes, marks: files.marks, markedForDeletionMs }
       })
       .sort((a, b) => a.block.minTime - b.block.minTime || (a.block.ulid < b.block.ulid ? -1 : 1))
+
     const nowMs = this.#clock.nowMs()
-    const counting = entries.filter(({ markedForDeletionMs: ms }) => ms === null || nowMs - ms < this.#readAfterMarkMs)
+    const readable = entries.filter(({ markedForDeletionMs: ms }) => ms === null || nowMs - ms < this.#readAfterMarkMs)
     return {
       entries,
-      blocks: withoutDuplicates(counting.map(({ block }) => block)),
+      blocks: withoutDuplicates(readable.map(({ block }) => block)),
       partial,
       halfRemoved,
       damaged,
@@ -198,7 +215,7 @@ export class CatalogReader {
       const known = this.#records.get(key)
       if (known !== undefined && !isClaim) return void found.set(key, known)
       try {
-        const bytes = await (isClaim ? this.#claims : this.#bucket).get(key, undefined, signal)
+        const bytes = await (isClaim ? this.#claimsBucket : this.#bucket).get(key, undefined, signal)
         found.set(key, decoderOf(key)!(bytes, `${this.#bucket.name}/${key}`))
       } catch (thrown) {
         if (!isCode(thrown, 'STORAGE_CORRUPT') && !(isClaim && isRefusal(thrown))) throw thrown
@@ -211,9 +228,9 @@ export class CatalogReader {
   }
 
   async #readMark(ulid: string, signal?: Cancellation): Promise<void> {
-    if (this.#marked.has(ulid)) return
+    if (this.#markedMs.has(ulid)) return
     const markedMs = await readDeletionMark(this.#bucket, ulid, signal)
-    if (markedMs !== null) this.#marked.set(ulid, markedMs)
+    if (markedMs !== null) this.#markedMs.set(ulid, markedMs)
   }
 }
 
@@ -252,6 +269,7 @@ function isCode(thrown: unknown, code: string): boolean {
   return thrown instanceof Error && 'code' in thrown && thrown.code === code
 }
 
+/** Adds an object to the files of its block. Ignores keys other than `‹ULID of 26 characters›/‹path›`. */
 function noteFile(found: Map<string, Files>, key: string, sizeBytes: number): void {
   const ulid = key.slice(0, 26)
   if (key[26] !== '/' || !isUlid(ulid)) return

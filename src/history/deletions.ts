@@ -1,12 +1,14 @@
 // Deletions in a bucket. Its blocks never change, so each request of the admin API is an object of its own, which every
 // reader applies:
 //
-//   promhive/deletions/‹id›.json     { "id", "owner": [name, value, …], "ofAllServers", "matchers", "startMs", "endMs"
-//                                    }
+//   promhive/deletions/‹id›.json   { "id", "owner": [name, value, …], "ofAllServers", "matchers", "startMs", "endMs" }
 //
 // People delete wrong samples in order to write correct ones. A block with samples that were written after a deletion
 // is exempt from it. It says so in a hint of its meta.json, with a time range, so that the hint stays true when the
 // block is merged with its neighbours.
+//
+// A deletion's id is a ULID, so ids sort by time. Its `owner` is the external labels of the server that got the
+// request.
 import { flag, integer, list, object, text, textOf, type Shape } from '../base/shape.ts'
 import { labelsEqual, labelValue, type Labels } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'
@@ -51,7 +53,7 @@ export const decodeDeletion = recordDecoder((value, path) => {
   return deletion
 })
 
-/** Each query tests each block against all deletions. */
+/** A cache, because each query tests each block against all deletions. */
 const compiledMatchers = new WeakMap<readonly Matcher[], readonly CompiledMatcher[]>()
 
 /** @param external labels that count as those of each series. */
@@ -79,15 +81,19 @@ export function deletedIn(
     startMs: beforeWindow(startMs, resolutionMs) + 1,
     endMs: beforeWindow(endMs, resolutionMs) + resolutionMs,
   })
+
   const applying = deletions.flatMap((deletion) => {
     const range = overlap(deletion, rangeOf(block))
     const isOwn = isOwnerOf(block, deletion, shownAs)
     if (range === null || !(isOwn || deletion.ofAllServers)) return []
+
+    // The deletion applies only through `shownAs`, as when the other server of an HA pair has made it
     const isOfPartner = isOwn && !isOwnerOf(block, deletion, [])
     const exempt = [
       ...exemptionsFrom(deletion.id, block),
       ...(isOfPartner ? rewrittenAfter(deletion, block, deletions) : []),
     ]
+    // Seams are small gaps that release 0.3 left between exemptions
     const ranges = difference([range], resolutionMs === 0 ? exempt : withoutSeams(exempt))
     return [
       {
@@ -96,14 +102,15 @@ export function deletedIn(
       },
     ]
   })
+
   return applying.length === 0
     ? null
     : (labels) => applying.flatMap(({ matches, ranges }) => (matches(labels) ? ranges : []))
 }
 
 /**
- * A pair gets each deletion twice. What a replica has written after the later request is also newer than the earlier
- * one.
+ * Further exemptions of a block from a partner's deletion. Each server of an HA pair gets the request, so there are two
+ * deletions with equal matchers. Samples that are exempt from the later one are also newer than the earlier one.
  */
 function rewrittenAfter(
   { id, matchers }: Deletion,
@@ -120,6 +127,11 @@ function rewrittenAfter(
   })
 }
 
+/**
+ * Whether a deletion counts as one of the block's own server. If a copy shares the block with its original
+ * (`sharedBy`), the original's deletions count if the copy has inherited them, or if they are from before the two
+ * parted.
+ */
 function isOwnerOf(
   { labels, sharedBy }: HistoryBlock,
   { id, owner, isInherited }: Deletion,

@@ -1,4 +1,8 @@
-// The history of a server in its bucket: keeps the list of blocks up to date, and reads series for queries.
+// A server's access to its bucket, in the history thread: keeps the list of blocks up to date, reads series for
+// queries, uploads blocks and deletions, and starts compactions. "The storage" is the server's local data.
+//
+// Blocks and deletions are filed under external labels. The server's standing says whether it holds the claim on its
+// labels, and so what it may write (identity/standing.ts).
 import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
 import type { Deletion } from '../../protocols/bus/history-messages.ts'
 import type { Cancellation } from '../base/cancel.ts'
@@ -69,8 +73,8 @@ export function waitingDirectory(directory: string): string {
 }
 
 /**
- * A list that is so much older than it should be may lack blocks which other nodes of a hive have uploaded, and no
- * longer have.
+ * A list that is overdue by this long is outdated: it may lack blocks that other nodes of a hive have uploaded, and
+ * have since removed from their disks.
  */
 export const outdatedMs = 60_000
 /** Wait before the bucket is listed again after a failure. */
@@ -89,12 +93,16 @@ export class History {
   readonly #removals = noRemovals()
   #identity: HistoryIdentity
   #standing: Standing
-  /** See identity/older-labels.ts. */
+  /** For data of older releases, whose former labels may be unknown (identity/older-labels.ts). */
   #unnamedMs = 0
+  /**
+   * The last list in three forms: `listed` as the bucket has it, `catalog` with all changes of labels applied, for
+   * reading, and `confirmed` with only the final ones, for changing the bucket.
+   */
   #view = emptyView()
-  /** What this server has read or written since the running list began, which may therefore lack it. */
+  /** Deletions, renames and claims that were read or written during the running listing, which may have missed them. */
   #noted: Records[] = []
-  /** What the operator has to say about renames. */
+  /** Messages about changes of labels that the operator has to confirm. */
   #questions: readonly string[] = []
   /** Servers whose blocks may repeat this one's samples. These are guesses, so they raise no alert. */
   #duplicates: readonly Duplicate[] = []
@@ -174,7 +182,7 @@ export class History {
   async ship(window: CollectedWindow): Promise<Comparison> {
     const { directory, node = '' } = this.#options
     const comparison = await prepareUpload(
-      { ...window, deletions: this.#owned(window.deletions) },
+      { ...window, deletions: this.#withPresentOwners(window.deletions) },
       waitingDirectory(directory),
       {
         ...this.#deps,
@@ -245,14 +253,16 @@ export class History {
     )
     this.#reader.deletions = [
       ...this.#view.catalog.deletions,
-      ...this.#owned(this.#deletions.filter(({ id }) => !stored.has(id))),
+      ...this.#withPresentOwners(this.#deletions.filter(({ id }) => !stored.has(id))),
     ]
   }
 
-  /** Those of the storage's deletions that the bucket lacks and may have. */
+  /** The storage's deletions that have yet to be written to the bucket. Inherited ones are never written. */
   unlistedDeletions(): Deletion[] {
     const listed = new Set(this.#view.catalog.deletions.map(({ id }) => id))
-    return this.#owned(this.#deletions).filter(({ id, isInherited }) => !listed.has(id) && isInherited !== true)
+    return this.#withPresentOwners(this.#deletions).filter(
+      ({ id, isInherited }) => !listed.has(id) && isInherited !== true,
+    )
   }
 
   /** The bucket's deletions of the servers with these labels that the storage has not applied. */
@@ -279,7 +289,7 @@ export class History {
     }
   }
 
-  #owned(deletions: readonly Deletion[]): Deletion[] {
+  #withPresentOwners(deletions: readonly Deletion[]): Deletion[] {
     return deletions.map((one) => withPresentOwner(one, this.#identity.externalLabels, this.#view.lineage))
   }
 
@@ -293,10 +303,10 @@ export class History {
     if (this.#listing !== null) this.#noted.push(records)
     const listed = withRecords(this.#view.listed, records)
     // Most calls only bring renewed claims, which change nothing else
-    const isSame =
+    const hasOnlyClaims =
       this.#view.listed.renames.length === 0 && records.renames === undefined && records.deletions === undefined
-    if (isSame) this.#view = { ...this.#view, listed }
-    else this.#use(listed)
+    if (hasOnlyClaims) this.#view = { ...this.#view, listed }
+    else this.#applyList(listed)
   }
 
   /** Gives the disk space of the cache to uploads. */
@@ -321,13 +331,13 @@ export class History {
   identify(identity: HistoryIdentity): void {
     this.#identity = identity
     this.#reader.identity = identity
-    this.#use(this.#view.listed)
+    this.#applyList(this.#view.listed)
     // The next start must not take the old labels for those of another server
     if (this.#listedMs !== null) this.#saveCatalog()
     this.#deps.listed?.(this.status())
   }
 
-  #use(listed: Catalog): void {
+  #applyList(listed: Catalog): void {
     this.#view = viewOf(listed, this.#identity, this.#deps.clock.nowMs())
     this.#reader.use(this.#view.catalog.blocks, this.#view.catalog.damaged)
     this.#hideDeleted()
@@ -380,7 +390,7 @@ export class History {
 
   /** Runs a query's work on the blocks of the bucket. It may be run twice. */
   async read<T>(scope: ReadScope, signal: Cancellation, work: (reading: Reading) => Promise<T>): Promise<T> {
-    await this.#firstList()
+    await this.#waitForFirstList()
     for (let isRetry = false; ; isRetry = true) {
       const reading = this.#reader.begin(scope, signal, this.#unlisted())
       const result = await work(reading).finally(() => reading.close())
@@ -491,6 +501,7 @@ export class History {
     return ageMs > this.#options.listEveryMs + outdatedMs
   }
 
+  /** The servers and times whose blocks an outdated list may lack. */
   #unlisted(): Unlisted[] {
     if (!this.#isOutdated) return []
     const isListed = this.#listedMs !== null
@@ -508,7 +519,7 @@ export class History {
 
   async #list(): Promise<void> {
     const { clock, logger } = this.#deps
-    const before = this.#bucket.trouble
+    const earlierTrouble = this.#bucket.trouble
     try {
       this.#noted = []
       const catalog = await this.#catalogs.read()
@@ -516,13 +527,13 @@ export class History {
         if (!this.#view.catalog.problems.includes(problem))
           logger.error({ problem }, 'a block in the bucket is left out')
 
-      this.#use(this.#noted.reduce(withRecords, catalog))
-      if (this.#listedMs === null || before !== null)
+      this.#applyList(this.#noted.reduce(withRecords, catalog))
+      if (this.#listedMs === null || earlierTrouble !== null)
         logger.info({ bucket: this.#bucket.name, blocks: catalog.blocks.length }, 'the bucket is listed')
       this.#listedMs = clock.nowMs()
       this.#saveCatalog()
     } catch (thrown) {
-      if (before === null)
+      if (earlierTrouble === null)
         logger.warn(
           { bucket: this.#bucket.name, err: messageOf(thrown) },
           'the bucket cannot be listed; it is tried again',
@@ -541,7 +552,7 @@ export class History {
   }
 
   /** Waits a while for the first list, unless it has failed. */
-  async #firstList(): Promise<void> {
+  async #waitForFirstList(): Promise<void> {
     if (this.#listedMs === null && this.#bucket.trouble === null)
       await Promise.race([this.list().catch(() => {}), this.#deps.clock.sleep(firstListMs)])
   }

@@ -4,6 +4,9 @@
 // A job that fails because of its blocks is tried three times, an hour apart, while other jobs continue. Then the
 // responsible blocks are marked, so that neither this compactor nor that of Thanos tries them again. A failure of the
 // bucket or of the disk pauses all jobs. Removals need more rights than the rest, so they pause separately.
+//
+// Blocks are maintained in groups with the same external labels. A group has `all` its blocks, and those that queries
+// `read`. A job's `parents` are its input blocks.
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import { labelsEqual, labelsKey, printLabels, type Labels } from '../model/labels.ts'
 import { readDeletionMark, stayingBlocks, type Catalog, type CatalogEntry } from './catalog.ts'
@@ -31,7 +34,7 @@ import { keepAll, Resolutions, type HistoryRetention } from './downsampling/reso
 import { storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
 import { isPatch } from './blocks/patches.ts'
 
-const restMs = 3_600_000
+const pauseMs = 3_600_000
 const triesMax = 3
 /**
  * A range of another server is complete this long after its end, even without a newer block. Otherwise the last blocks
@@ -55,16 +58,17 @@ export type MaintenanceOptions = Readonly<{
   deleteDelayMs?: number
 }>
 
-/** Why maintained blocks stay as they are. */
+/** Numbers of blocks that are not compacted, because they overlap or have a mark that forbids it. */
 export type HaltedBlocks = Readonly<{ overlapping: number; marked: number }>
 
 export class Maintenance {
   readonly #options: MaintenanceOptions
   readonly #deps: CompactorDependencies & FromBucket
-  /** Everything rests until then, on the monotonic clock. */
-  #restsUntilMs = -Infinity
-  /** The same for single blocks, and why. */
-  readonly #resting = new Map<string, Readonly<{ untilMs: number; why: string }>>()
+  /** All work is paused until then, on the monotonic clock. */
+  #pausedUntilMs = -Infinity
+  /** By ULID: until when jobs with this block are skipped, and why. */
+  readonly #pausedBlocks = new Map<string, Readonly<{ untilMs: number; why: string }>>()
+  /** By ULID: the number of failed jobs for which the block was to blame. */
   readonly #tries = new Map<string, number>()
   /** Half uploaded blocks, and since when they have been seen. */
   #partialSinceMs: ReadonlyMap<string, number> = new Map()
@@ -89,27 +93,31 @@ export class Maintenance {
   async run(catalog: Catalog, labels: Labels): Promise<boolean> {
     if (this.#options.compacts === 'off') return false
     const { clock, logger } = this.#deps
+
     const problems = [
       ...this.problems(catalog, labels),
-      ...overlaps(this.#readEntries(catalog, labels).map(({ block }) => block)),
+      ...overlaps(this.#queriedEntries(catalog, labels).map(({ block }) => block)),
     ]
     for (const problem of problems)
       if (!this.#reported.has(problem)) logger.warn({ problem }, 'blocks in the bucket are not compacted')
     this.#reported = new Set(problems)
-    if (clock.monotonicMs() < this.#restsUntilMs) return false
+
+    if (clock.monotonicMs() < this.#pausedUntilMs) return false
     this.trouble = ''
     if (clock.monotonicMs() >= (this.cleanupFailure?.untilMs ?? Infinity)) this.cleanupFailure = null
     if (this.#otherCompactor(catalog, labels) !== null) return false
+
     try {
       return await this.#run(catalog, labels)
     } catch (thrown) {
-      this.#restsUntilMs = clock.monotonicMs() + restMs
+      this.#pausedUntilMs = clock.monotonicMs() + pauseMs
       this.trouble = messageOf(thrown)
       this.failed++
       throw thrown
     }
   }
 
+  /** Cleans up all groups, and then runs the first due job that is not paused and fits on the disk. */
   async #run(catalog: Catalog, labels: Labels): Promise<boolean> {
     const { clock } = this.#deps
     const {
@@ -118,17 +126,21 @@ export class Maintenance {
       mergesOverlapping = false,
       deletesOthers = false,
     } = this.#options
+
+    // Runs a step that marks or removes blocks. Null while removals are paused, so that those steps are skipped.
     const cleanUp =
       this.cleanupFailure === null
         ? (step: () => Promise<void>) => step().catch((thrown) => this.#pauseCleanup(thrown))
         : null
     await cleanUp?.(() => this.#removePartial(catalog))
     const nowMs = clock.nowMs()
-    const before = JSON.stringify(this.#deps.removals)
+
+    const removalsBefore = JSON.stringify(this.#deps.removals)
     const planned: [BlockGroup, Iterable<CompactionJob>][] = []
     for (const group of this.#groups(catalog, labels)) {
       await cleanUp?.(() => this.#markSuperseded(group.all))
       await cleanUp?.(() => this.#removeMarked(group.all, deleteDelayMs, catalog))
+
       const mayDelete = group.isOwn || deletesOthers
       const staying = group.read.filter(({ markedForDeletionMs }) => markedForDeletionMs === null)
       const endedMs = labelsEqual(group.labels, labels) ? -Infinity : nowMs - retiredAfterMs
@@ -142,18 +154,22 @@ export class Maintenance {
       await cleanUp?.(() => removeBlocks(this.#deps, expired))
       planned.push([group, dueJobs(group.read, resolutions, mergesOverlapping && mayDelete)])
     }
+
     for (const [group, jobs] of planned)
       for (const job of jobs) {
         if (
-          job.parents.some(({ block }) => clock.monotonicMs() < (this.#resting.get(block.ulid)?.untilMs ?? -Infinity))
+          job.parents.some(
+            ({ block }) => clock.monotonicMs() < (this.#pausedBlocks.get(block.ulid)?.untilMs ?? -Infinity),
+          )
         )
           continue
         if (hasRoomFor(job, this.#deps)) return this.#carryOut(job, group, labels, catalog)
         // smaller blocks may still fit
-        this.#rest(job, `too little space is free in ${this.#deps.directory}`)
+        this.#pauseJob(job, `too little space is free in ${this.#deps.directory}`)
       }
+
     // With the old list, the next run would mark and count the same blocks again
-    return JSON.stringify(this.#deps.removals) !== before
+    return JSON.stringify(this.#deps.removals) !== removalsBefore
   }
 
   /** The blocks that this server maintains. */
@@ -161,14 +177,14 @@ export class Maintenance {
     return blockGroups(catalog, labels).filter(({ isOwn }) => isOwn || this.#options.compacts === 'on')
   }
 
-  #readEntries(catalog: Catalog, labels: Labels): CatalogEntry[] {
+  #queriedEntries(catalog: Catalog, labels: Labels): CatalogEntry[] {
     return this.#groups(catalog, labels).flatMap(({ read }) => read)
   }
 
   #pauseCleanup(thrown: unknown): void {
     if (!(thrown instanceof PromhiveError)) throw thrown
     if (this.cleanupFailure !== null) return
-    this.cleanupFailure = { why: thrown.message, untilMs: this.#deps.clock.monotonicMs() + restMs }
+    this.cleanupFailure = { why: thrown.message, untilMs: this.#deps.clock.monotonicMs() + pauseMs }
     this.failed++
   }
 
@@ -206,6 +222,7 @@ export class Maintenance {
       if (nowMs - sinceMs >= abandonedAfterMs) await removePartialBlock(this.#deps, ulid, 'abandoned')
   }
 
+  /** Runs a job, and returns whether it has changed the bucket. */
   async #carryOut(
     job: CompactionJob,
     { labels, isOwn, all }: BlockGroup,
@@ -222,9 +239,10 @@ export class Maintenance {
         await removeMark(deps.bucket, result.ulid, marks.damage)
       // The name follows from the old blocks. If it has a deletion mark, the job stays due until that block is removed.
       if (all.some(({ block }) => block.ulid === result.ulid))
-        this.#rest(job, `${result.ulid} is needed, but marked for deletion`)
+        this.#pauseJob(job, `${result.ulid} is needed, but marked for deletion`)
       return true
     }
+
     const { bucket, clock } = this.#deps
     const isMerge = job.resolutionMs === job.parents[0]!.block.resolutionMs
     if (result.kind === 'empty') {
@@ -236,7 +254,9 @@ export class Maintenance {
           await markForNoCompaction(bucket, block.ulid, 'none of its samples are within its time range', clock.nowMs())
       return true
     }
-    this.#rest(job, result.why)
+
+    // The job has failed because of its blocks
+    this.#pauseJob(job, result.why)
     let marked = false
     for (const ulid of result.blamed) {
       const tries = (this.#tries.get(ulid) ?? 0) + 1
@@ -251,28 +271,29 @@ export class Maintenance {
       this.#tries.delete(ulid)
       marked = true
     }
+
     // the blocks that are not to blame need not wait
-    if (marked) for (const { block } of job.parents) this.#resting.delete(block.ulid)
+    if (marked) for (const { block } of job.parents) this.#pausedBlocks.delete(block.ulid)
     return marked
   }
 
-  #rest({ parents }: CompactionJob, why: string): void {
+  #pauseJob({ parents }: CompactionJob, why: string): void {
     this.failed++
     const nowMs = this.#deps.clock.monotonicMs()
-    for (const [ulid, { untilMs }] of this.#resting) if (untilMs <= nowMs) this.#resting.delete(ulid)
-    const untilMs = nowMs + restMs
-    for (const { block } of parents) this.#resting.set(block.ulid, { untilMs, why })
+    for (const [ulid, { untilMs }] of this.#pausedBlocks) if (untilMs <= nowMs) this.#pausedBlocks.delete(ulid)
+    const untilMs = nowMs + pauseMs
+    for (const { block } of parents) this.#pausedBlocks.set(block.ulid, { untilMs, why })
   }
 
   /** Maintained blocks that are not merged or downsampled until a user has handled their marks. */
   halted(catalog: Catalog, labels: Labels): HaltedBlocks {
     if (this.#options.compacts === 'off') return { overlapping: 0, marked: 0 }
-    const own = this.#readEntries(catalog, labels)
+    const own = this.#queriedEntries(catalog, labels)
     const groups = Map.groupBy(own, ({ block }) => `${block.resolutionMs} ${labelsKey(storedLabelsOf(block))}`)
     const overlapping = [...groups.values()].flatMap((group) =>
       overlappingRuns(group.filter(({ block }) => !isPatch(block.ulid))).flat(),
     )
-    return { overlapping: overlapping.length, marked: own.filter(isMarked).length }
+    return { overlapping: overlapping.length, marked: own.filter(hasHaltingMark).length }
   }
 
   /** What users should know, in sentences. */
@@ -285,17 +306,18 @@ export class Maintenance {
         : [
             `${other.block.ulid} was made by another compactor: this server leaves ${printLabels(labels)} to that one until it has made no block for two days`,
           ]
-    const own = this.#readEntries(catalog, labels)
-    const marked = own.filter(isMarked)
+    const own = this.#queriedEntries(catalog, labels)
+
+    const marked = own.filter(hasHaltingMark)
     const nowMs = this.#deps.clock.monotonicMs()
-    const resting = own.flatMap(({ block }) => {
-      const { untilMs = -Infinity, why = '' } = this.#resting.get(block.ulid) ?? {}
+    const pauseReasons = own.flatMap(({ block }) => {
+      const { untilMs = -Infinity, why = '' } = this.#pausedBlocks.get(block.ulid) ?? {}
       return untilMs > nowMs ? [why] : []
     })
     return [
       ...waits,
       ...(this.cleanupFailure === null ? [] : [`old blocks are not removed: ${this.cleanupFailure.why}`]),
-      ...new Set(resting),
+      ...new Set(pauseReasons),
       ...marked.map(
         ({ block, marks: set }) =>
           `${block.ulid} is left as it is: ${[...set].filter(isHalting).join(' and ')} says why`,
@@ -313,6 +335,6 @@ function replaces(larger: HistoryBlock, { resolutionMs, sources }: HistoryBlock)
 }
 
 const isHalting = (mark: string): boolean => mark === marks.noCompaction || mark === marks.noDownsampling
-function isMarked({ marks: set }: CatalogEntry): boolean {
+function hasHaltingMark({ marks: set }: CatalogEntry): boolean {
   return [...set].some(isHalting)
 }

@@ -1,5 +1,9 @@
 // One query's access to a bucket: chooses the blocks for its selectors, keeps their indexes in the cache meanwhile, and
 // reports what could not be read.
+//
+// A source is a server with blocks in the bucket: this one (`own`), a replica that scrapes the same targets
+// (`partner`), or any `other`. A part is the time range that a selector reads from one block. "The storage" is the
+// local data.
 import type { Cancellation } from '../base/cancel.ts'
 import { messageOf } from '../base/errors.ts'
 import { labelPairs, labelsEqual, labelValue, withoutLabels, type Labels } from '../model/labels.ts'
@@ -47,6 +51,7 @@ export type ReadScope = Readonly<{
   /** Whether other servers are read only for the selectors that ask for them. */
   isRule?: boolean
 }>
+
 /** The times at which a server's blocks are read even if the storage shows no gap. */
 export function timesRead(kind: SourceKind, range: TimeRange, { ownUntilMs, covered = [] }: ReadScope): TimeRange[] {
   if (kind === 'other') return [{ startMs: range.startMs, endMs: range.endMs }]
@@ -96,7 +101,7 @@ export class Reading {
   readonly scope: ReadScope
   readonly #view: BucketView
   readonly #signal: Cancellation
-  readonly #used: RemoteBlock[] = []
+  readonly #openBlocks: RemoteBlock[] = []
   #isClosed = false
   readonly #parts: (readonly SelectedPart[])[] = []
 
@@ -122,7 +127,7 @@ export class Reading {
     expect: (bytes: number) => void = () => {},
   ): Promise<Selection> {
     const selection = new Selection(this.#partsOf(selector, sources), this.#signal)
-    await selection.list(({ block }) => this.#opened(block), expect)
+    await selection.list(({ block }) => this.#open(block), expect)
     return selection
   }
 
@@ -134,7 +139,7 @@ export class Reading {
     const failed = parts.flatMap((part) =>
       part.failure === null ? [] : [{ source: part.source, range: part, why: messageOf(part.failure) }],
     )
-    const damaged = this.#matching(selector, sources).flatMap((source) =>
+    const damaged = this.#matchingSources(selector, sources).flatMap((source) =>
       source.damaged.map(({ block, why }) => ({
         source,
         range: { startMs: block.minTime, endMs: block.maxTime - 1 },
@@ -144,10 +149,12 @@ export class Reading {
     const needed = [...failed, ...damaged].flatMap((one) =>
       intersection([one.range], this.#rangesOf(one.source, selector)).map((range) => ({ ...one, range })),
     )
+
     return needed.map(({ source, range, why }) => {
       const replicas = parts.filter(
         (part) => part.failure === null && part.source !== source && labelsEqual(part.source.group, source.group),
       )
+      // The storage makes up for a partner's recent samples
       const covering: TimeRange[] =
         source.kind === 'partner' ? [...replicas, { startMs: this.scope.ownUntilMs, endMs: Infinity }] : replicas
       return { ...range, why, uncovered: difference([range], covering) }
@@ -157,13 +164,15 @@ export class Reading {
   /** The times for which a selector may need blocks that are not known, because the bucket could not be listed. */
   unlisted(selector: HistorySelector): MissingPart[] {
     return this.#view.unlisted.flatMap(({ why, isLikely, ...extent }) => {
-      const [source] = this.#matching(
+      const [source] = this.#matchingSources(
         selector,
         sourcesOf([{ ...extent, blocks: [], damaged: [] }], this.#view.identity),
       )
       if (source === undefined) return []
       const ranges = intersection(timesRead(source.kind, extent, this.scope), [selector])
+
       const { isUnrecorded = false, localFromMs = Infinity, downtime = [] } = this.scope
+      // All these ranges get a warning, but steps are omitted only where blocks probably exist
       const omitted = isLikely && source.kind !== 'partner' ? before(isUnrecorded ? localFromMs : Infinity) : []
       const likely = source.kind === 'own' ? difference(omitted, downtime) : omitted
       return ranges.map((range) => ({ ...range, why, uncovered: intersection([range], likely) }))
@@ -182,7 +191,7 @@ export class Reading {
   /** The times of a selector's range that are left out, because they exist only in a resolution beyond its limit. */
   tooCoarse(selector: HistorySelector): TimeRange[] {
     if (selector.resolutionLimitMs === Infinity) return []
-    return this.#matching(selector, this.sources)
+    return this.#matchingSources(selector, this.sources)
       .flatMap(({ kind, blocks }) =>
         timesRead(kind, selector, this.scope).flatMap((range) => coverRange(blocks, range, selector.resolutionLimitMs)),
       )
@@ -195,29 +204,32 @@ export class Reading {
   async labelTexts({ name, matchers, startMs, endMs }: LabelRequest): Promise<LabelResponse> {
     const texts = new Set<string>()
     const missing: MissingPart[] = []
-    const note = (labels: readonly string[]): void => {
+    const addTexts = (labels: readonly string[]): void => {
       for (const [label, value] of labelPairs(labels)) {
         if (name === null) texts.add(label)
         else if (name === label) texts.add(value)
       }
     }
+
     const readPart = async (part: SelectedPart): Promise<void> => {
+      // A source's series are shown with its external labels added, and without replica labels
       const { added, removed } = part.source
       if (name !== null && removed.has(name)) return
-      const block = await this.#opened(part.block)
-      const isAdded = name !== null && labelValue(added, name) !== ''
+      const block = await this.#open(part.block)
+      const isExternalLabel = name !== null && labelValue(added, name) !== ''
       if (part.matchers.length > 0)
-        return listPart(
-          block,
-          part,
-          this.#signal,
-          (labels) => (note(added), isAdded || note(withoutLabels(labels, removed))),
-        )
-      note(added)
-      if (!isAdded)
+        return listPart(block, part, this.#signal, (labels) => {
+          addTexts(added)
+          if (!isExternalLabel) addTexts(withoutLabels(labels, removed))
+        })
+
+      // Without matchers, the index has the texts, so no series need be listed
+      addTexts(added)
+      if (!isExternalLabel)
         for (const text of await block.labelTexts(name, this.#signal))
           if (name !== null || !removed.has(text)) texts.add(text)
     }
+
     for (const one of matchers.length === 0 ? [[]] : matchers) {
       const selector = labelSelector(one, { startMs, endMs })
       const sources = this.listedSources(selector)
@@ -240,22 +252,23 @@ export class Reading {
 
   close(): void {
     this.#isClosed = true
-    for (const block of this.#used.splice(0)) block.use(-1)
+    for (const block of this.#openBlocks.splice(0)) block.use(-1)
   }
 
-  async #opened(description: HistoryBlock): Promise<RemoteBlock> {
+  async #open(description: HistoryBlock): Promise<RemoteBlock> {
     const block = await this.#view.open(description)
-    this.#used.push(block)
+    this.#openBlocks.push(block)
     // A query that has failed does not wait for the blocks that it has begun to open
     if (this.#isClosed) this.close()
     return block
   }
 
-  #matching({ matchers }: HistorySelector, sources: readonly Source[]): Source[] {
+  #matchingSources({ matchers }: HistorySelector, sources: readonly Source[]): Source[] {
     const compiled = compileMatchers(matchers)
     return sources.filter((source) => this.#matchersFor(source, compiled) !== null)
   }
 
+  /** The matchers to apply within a source's blocks; null if the source is not read. */
   #matchersFor(source: Source, matchers: readonly CompiledMatcher[]): CompiledMatcher[] | null {
     const isRead = this.scope.isRule !== true || isReadByRule(source.labels, matchers, this.#view.identity)
     return isRead ? matchersFor(source, matchers) : null
@@ -267,7 +280,8 @@ export class Reading {
   }
 
   /**
-   * Where the replica label is the name of a pod, a partner's deletion is that of this server before its last start.
+   * The labels under which this server and its partners have made deletions. All of these apply to a partner's blocks:
+   * if the replica label is the name of a pod, the partner may be this server before its last start.
    */
   #deletingReplicas(): Labels[] {
     const { deletions, identity } = this.#view
@@ -276,6 +290,7 @@ export class Reading {
     )
   }
 
+  /** Chooses the parts that a selector reads, and remembers them for `isOutdated`. */
   #partsOf(selector: HistorySelector, sources: readonly Source[]): SelectedPart[] {
     const { resolutionMaxMs, resolutionLimitMs, readsAround } = selector
     const compiled = compileMatchers(selector.matchers)
@@ -283,6 +298,7 @@ export class Reading {
     const parts = sources.flatMap((source, rank) => {
       const matchers = this.#matchersFor(source, compiled)
       if (matchers === null || overlap(selector, source) === null) return []
+
       const blocks = source.blocks.filter(({ resolutionMs }) => resolutionMs <= resolutionLimitMs)
       const found = this.#rangesOf(source, allTime).flatMap((bounds) => {
         const range = overlap(bounds, selector)
@@ -291,6 +307,8 @@ export class Reading {
           ? partsAround(blocks, range, bounds, resolutionMaxMs)
           : coverRange(blocks, range, resolutionMaxMs)
       })
+
+      // The order of preference among replicas, with this server first
       const replica = source.kind === 'own' ? 0 : rank + 1
       const shownAs = source.kind === 'partner' ? (replicas ??= this.#deletingReplicas()) : [source.labels]
       return found.map((part): SelectedPart => {
@@ -298,6 +316,7 @@ export class Reading {
         return { ...part, source, replica, matchers, deleted, series: 0, failure: null }
       })
     })
+
     this.#parts.push(parts)
     return parts
   }

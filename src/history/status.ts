@@ -17,9 +17,13 @@ export type HistoryStatus = Readonly<{
   /** Whether the list is older than it should be. */
   isOutdated: boolean
   blocks: number
+  /** Number of blocks without a meta.json, as during their upload. */
   partialBlocks: number
+  /** Why blocks or other objects cannot be used, in sentences. */
   problems: readonly string[]
+  /** Number of changes of external labels that wait for the operator's decision. */
   unconfirmedRenames: number
+  /** Whether this server holds the claim on its external labels, and so what it may write. */
   standing: Standing
   /** The servers whose blocks may repeat this one's samples. */
   duplicates: readonly SourceExtent[]
@@ -33,6 +37,7 @@ export type HistoryStatus = Readonly<{
   unrelatedDeletions: readonly Deletion[]
   /** The deletions of this server's replicas. */
   partnerDeletions: readonly Deletion[]
+  /** The servers and times whose blocks an outdated list may lack. */
   unlisted: readonly Unlisted[]
   /** The servers of the last list, which may be that of an earlier run; null if there is none. */
   lastSources: readonly SourceExtent[] | null

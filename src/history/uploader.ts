@@ -1,6 +1,6 @@
-// Uploads the copies of windows that wait in a directory, oldest first, and removes each when the bucket lists it
-// whole. The list of the bucket shows which uploads are complete, so after a crash at most one block is uploaded again.
-// In a hive another node may have uploaded a window meanwhile; then the copy here is not needed.
+// Uploads the blocks that wait in a directory, oldest first, and removes each when the bucket lists it whole. The list
+// of the bucket shows which uploads are complete, so after a crash at most one block is uploaded again. In a hive,
+// another node may have uploaded the same samples meanwhile; the waiting block is then only removed.
 import type { Logger } from '../base/logger.ts'
 import type { Labels } from '../model/labels.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -53,15 +53,15 @@ export class Uploader {
     const { disk, directory, list } = this.#deps
     const names = blockNames(disk, directory)
     if (names.length === 0) return
-    const there = await list()
-    for (const ulid of names) await this.#forget(ulid, there)
+    const inBucket = await list()
+    for (const ulid of names) await this.#forget(ulid, inBucket)
   }
 
   /** Removes a block here, and what was uploaded of it unless it is complete. */
-  async #forget(ulid: string, there: Uploaded): Promise<void> {
+  async #forget(ulid: string, inBucket: Uploaded): Promise<void> {
     const { disk, directory } = this.#deps
     try {
-      if (!there.names.has(ulid)) await removePartialBlock(this.#deps, ulid, 'not needed')
+      if (!inBucket.names.has(ulid)) await removePartialBlock(this.#deps, ulid, 'not needed')
     } catch (thrown) {
       // Later blocks must not wait for the right to delete. Any compactor removes abandoned uploads.
       if (!isRefusal(thrown)) throw thrown
@@ -73,11 +73,12 @@ export class Uploader {
     const { bucket, disk, clock, logger, directory, list, labelsOf } = this.#deps
     const names = blockNames(disk, directory) // names begin with the end of their window
     if (names.length === 0) return
-    let there = await list()
+
+    let inBucket = await list()
     for (const ulid of names) {
       const path = `${directory}/${ulid}`
       const meta = readMeta(disk, path)
-      if (!there.names.has(ulid) && !isCovered(meta, there)) {
+      if (!inBucket.names.has(ulid) && !isCovered(meta, inBucket)) {
         try {
           await uploadBlock(bucket, disk, path, meta, {
             labels: labelsOf(meta),
@@ -89,17 +90,18 @@ export class Uploader {
           this.failed++
           throw thrown
         }
-        there = await list()
-        if (!there.names.has(ulid))
+        inBucket = await list()
+        if (!inBucket.names.has(ulid))
           throw new PromhiveError('UNAVAILABLE', `${bucket.name} does not list block ${ulid} after its upload`)
         this.uploaded++
         logger.info({ ulid, bucket: bucket.name }, 'a block is uploaded')
       }
-      await this.#forget(ulid, there)
+      await this.#forget(ulid, inBucket)
     }
   }
 }
 
-function isCovered({ compaction: { sources } }: BlockMeta, there: Uploaded): boolean {
-  return sources.length > 0 && sources.every((source) => there.sources.has(sourceNumber(source)))
+/** Whether the bucket has the block's samples under other names. Sources are the blocks from which one was made. */
+function isCovered({ compaction: { sources } }: BlockMeta, inBucket: Uploaded): boolean {
+  return sources.length > 0 && sources.every((source) => inBucket.sources.has(sourceNumber(source)))
 }

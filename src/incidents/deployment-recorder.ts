@@ -3,6 +3,8 @@
 // It works by hours rather than by incidents, so a thousand alerts cost no more reads than one. Nothing says which
 // hours are done: after a start, all hours with incidents are examined again, a few in each round. That also covers
 // downtimes and incidents of older releases.
+//
+// An incident is the record of one alert from its start to its end. A deployment is a change of a target's version.
 import type { RecordedDeployment } from '../../protocols/bus/incident-records.ts'
 import { isRelated, isSameEvent, rangesAround } from '../../protocols/http/target-events.ts'
 import { messageOf } from '../base/errors.ts'
@@ -49,6 +51,8 @@ export class DeploymentRecorder {
     const nowMs = clock.nowMs()
     await this.#inSlices(this.#addDueHours(Math.min(this.#lastRoundMs, nowMs), nowMs))
     this.#lastRoundMs = nowMs
+
+    // The hours with the fewest failures come first, and among those the newest
     const due = [...this.#dueHours].sort(([a, aFailures], [b, bFailures]) => aFailures - bFailures || b - a)
     for (const [hour, failures] of due.slice(0, hoursPerRound)) {
       try {
@@ -62,6 +66,7 @@ export class DeploymentRecorder {
     }
   }
 
+  /** Adds the hours around incidents, as far as they may have new samples since the last round at `sinceMs`. */
   *#addDueHours(sinceMs: number, nowMs: number): Steps {
     for (const [i, entry] of this.#firedSince(sinceMs - hourMs).entries()) {
       if (i % 1_024 === 0) yield
@@ -81,8 +86,10 @@ export class DeploymentRecorder {
       .filter(({ firedMs, endMs }) => firedMs !== null && (endMs ?? Infinity) >= sinceMs)
   }
 
+  /** Finds the deployments in the hour from `startMs`, and adds them to the incidents around them. */
   async #examine(source: DeploymentSource, startMs: number, nowMs: number): Promise<void> {
     if (this.#isClosed || startMs > nowMs) return
+
     const endMs = startMs + hourMs
     const entries = this.#firedSince(startMs - marginMs).filter((entry) => entry.startMs < endMs + hourMs)
     const alerts = entries.slice(0, preferredMax).map(({ series }) => labelsToObject(labelsOf(series)))
@@ -91,6 +98,7 @@ export class DeploymentRecorder {
       const target = labelsToObject(labels)
       return alerts.some((alert) => ('instance' in alert || 'pod' in alert) && isRelated(target, alert))
     }
+
     const range = { startMs: startMs - marginMs, endMs: Math.min(endMs + marginMs, nowMs) }
     const found = await findDeployments(source, { ...range, tenantLabel: this.#tenantLabel(), isPreferred })
     const inHour = found.filter(({ atMs }) => atMs >= startMs && atMs < endMs)
@@ -106,6 +114,7 @@ export class DeploymentRecorder {
         .filter(({ atMs }) => ranges.some(({ startMs, endMs }) => atMs >= startMs && atMs <= endMs))
         .filter(({ labels }) => tenant === '' || labelValue(labels, this.#tenantLabel()) === tenant)
       if (around.length === 0) continue
+
       amend(this.#store, entry, ({ deployments: known = [] }) => {
         const deployments = around.filter((one) => !known.some((other) => isSameEvent(one, other)))
         return deployments.length === 0 ? null : { deployments }

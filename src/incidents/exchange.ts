@@ -3,6 +3,9 @@
 // the buckets that differ.
 //
 //   digest ─▶ for each bucket with another sum: pull with the known checksums ─▶ up to 1 MiB of other incidents ─▶ merge ─▶ again
+//
+// A bucket here is a subset of the incidents, chosen by the hash of their labels. A digest has the sum of the checksums
+// in each bucket. A frame is one encoded message: an incident, a digest, a pull, or the bounds of what a store keeps.
 import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.ts'
 import { nodeOf } from '../../protocols/bus/cluster-table.ts'
 import {
@@ -49,10 +52,13 @@ export class IncidentExchange implements GossipedState {
   constructor(store: IncidentStore, hive: GossipHive, hasAlertmanager = false) {
     this.#store = store
     this.#hive = hive
+
+    // Nodes of releases without incidents get no requests
     const request: GossipHive['request'] = async (node, ...rest) =>
       (nodeOf(hive.membership.table, node)?.reads ?? 1) < recordFormats.incidents ? absent : hive.request(node, ...rest)
     const serve: GossipHive['serve'] = (respond) =>
       hive.serve((received) => this.#withPulled(received, respond(received)))
+
     this.peer = new HivePeer(
       hasAlertmanager ? nameWithAlertmanager : this.key,
       { membership: hive.membership, request, serve },
@@ -126,6 +132,7 @@ export class IncidentExchange implements GossipedState {
   }
 
   async #pullAll(): Promise<void> {
+    // Lets the caller set `#pulling` before this method clears it
     await Promise.resolve()
     for (const [node, { sinceMs, sums }] of this.#digests) {
       this.#digests.delete(node)
@@ -154,18 +161,23 @@ export class IncidentExchange implements GossipedState {
         pull: 'none',
       }
       const response = (await this.#hive.request(node, request, pullTimeoutMs)) as GossipResponse
+
       const data = Buffer.concat(response.parts.map((part) => part.data))
       await this.#mergeInSlices(data)
       await this.#store.whenWritten()
-      // Merged incidents may have other checksums, and expired ones are not kept
+
+      // The next pull must skip what was received. The index cannot tell, because merging changes checksums, and
+      // expired incidents are not kept.
       for (const { frame } of framesIn(data)) known.push(checksumOf(frame))
       hasMore = data.length >= pullBytesMax
     }
   }
 
+  /** Responds to a pull with the incidents of a bucket that the other node lacks. Other responses stay as they are. */
   #withPulled({ parts }: GossipRequest, response: GossipResponse): GossipResponse {
     const part = parts.find(({ key }) => key === pullKey)
     if (part === undefined || !this.peer.isMember) return response
+
     const { bucket, sinceMs, known } = decodeFrame(part.data) as IncidentPull
     const checksums = new Set(known)
     const frames: Uint8Array[] = []

@@ -1,5 +1,5 @@
-// Finds the deployments in a time range. The index says which jobs had several versions, so usually no samples are
-// read.
+// Finds the deployments in a time range, for the record of incidents. A deployment is a change of the `version` label
+// in a target's build metric. The index says which jobs had several versions, so usually no samples are read.
 import type { RecordedDeployment } from '../../protocols/bus/incident-records.ts'
 import { startMetric, targetEvents, versionMetrics, type RawSeries } from '../../protocols/http/target-events.ts'
 import {
@@ -50,15 +50,19 @@ export async function findDeployments(
   search: DeploymentSearch,
 ): Promise<RecordedDeployment[]> {
   const { startMs, endMs, tenantLabel, isPreferred } = search
-  const names = ['job', 'namespace', 'cluster', ...(tenantLabel === '' ? [] : [tenantLabel])]
+  const jobLabelNames = ['job', 'namespace', 'cluster', ...(tenantLabel === '' ? [] : [tenantLabel])]
   const all = await source.series({ matchers: [versions], startMs, endMs, limit: 0 })
+  // A program is one version metric within one job
   const programs = Map.groupBy(all, (labels) =>
-    labelsKey([metricName(labels), ...names.map((name) => labelValue(labels, name))]),
+    labelsKey([metricName(labels), ...jobLabelNames.map((name) => labelValue(labels, name))]),
   )
+
   const found: RecordedDeployment[][] = []
   for (const series of programs.values().filter(hasSeveralVersions)) {
     const first = series.sort(compareLabels)[0]!
-    const ofJob = names.map((name) => equals(name, labelValue(first, name)))
+    const ofJob = jobLabelNames.map((name) => equals(name, labelValue(first, name)))
+
+    // A series that is absent at the start belongs to a new version, and one that is absent at the end to an old one
     const instancesAbsentAt = async (timeMs: number): Promise<string[]> => {
       const matchers = [[equals(metricNameLabel, metricName(first)), ...ofJob]]
       const latest = await source.latest({ matchers, startMs: timeMs - lookbackMs, endMs: timeMs, limit: 0 })
@@ -68,6 +72,7 @@ export async function findDeployments(
     }
     const instances = [...(await instancesAbsentAt(startMs)), ...(await instancesAbsentAt(endMs))]
     if (instances.length === 0) continue
+
     const metrics = matcherOfValues(metricNameLabel, ['up', startMetric, metricName(first)])
     const samples = await source.select([metrics, ...ofJob, matcherOfValues('instance', instances)], startMs, endMs)
     const events = targetEvents(samples.map(rawSeries), search).filter(({ kind }) => kind === 'deployed')

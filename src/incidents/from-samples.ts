@@ -1,6 +1,6 @@
-// Reads the incidents from before the record out of the raw samples of ALERTS. An incident is a run of samples of one
-// alert, pending or firing, up to a staleness marker or a gap. Runs are followed beyond the requested range, so that
-// times and ids do not depend on it.
+// Rebuilds the incidents from before recording began out of the raw samples of ALERTS. An incident is a run of samples
+// of one alert, pending or firing, up to a staleness marker or a gap. Runs are followed beyond the requested range, so
+// that times and ids do not depend on it.
 import { detailRanks, type IncidentRecord } from '../../protocols/bus/incident-records.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { labelsKey, labelValue, metricNameLabel, withoutLabels, type Labels } from '../model/labels.ts'
@@ -24,10 +24,11 @@ export type SampleSource = Readonly<{
   isLive?: boolean
 }>
 
-/** `endMs` is the time of the staleness marker, if there is one. */
+/** `lastMs` is the time of the last sample; −Infinity if there is none. `endMs` is that of the staleness marker. */
 type Run = { startMs: number; firedMs: number | null; lastMs: number; endMs: number | null }
 type AlertRuns = { readonly labels: Labels; readonly runs: Run[] }
 
+/** Samples are read in pieces of this length. */
 const pieceMs = 86_400_000
 /** Few samples can make many runs, and each takes about 1.5 KiB outside of the memory for queries. */
 const runsMax = 20_000

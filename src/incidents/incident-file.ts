@@ -1,6 +1,8 @@
 // The file of incidents: frames are appended, read by their offsets, and from time to time copied to a new file without
 // the outdated ones. Unlike the other state files, it is never in memory as a whole.
 // Methods throw as the disk does. Only `read` may be called while another one runs.
+//
+// A frame is one encoded incident or other message, with its checksum.
 import { frameBytesMax, framesIn } from '../../protocols/bus/incident-records.ts'
 import { byteBatches } from '../base/memory/byte-batches.ts'
 import type { Steps } from '../base/steps.ts'
@@ -16,6 +18,7 @@ export class IncidentFile {
   readonly #path: string
   /** Null while there is no file, so that a server without alerts has none. */
   #file: DiskFile | null = null
+  /** False until the directory has been synced after the file was created or replaced. */
   #isNameDurable = true
 
   constructor(disk: Disk, path: string) {
@@ -29,9 +32,12 @@ export class IncidentFile {
    */
   *load(take: (frame: Uint8Array, offset: number) => void): Steps<number> {
     if (!this.#disk.exists(this.#path)) return 0
+
     const file = (this.#file ??= this.#disk.open(this.#path, 'append'))
     const size = file.size()
+    // Each read has room for one more frame, so that a frame that begins in a piece is complete
     const piece = new Uint8Array(Math.min(size, pieceBytes + frameBytesMax))
+
     let intactBytes = 0
     let end = 0
     for (let start = 0; start < size; start = Math.max(end, start + pieceBytes)) {
@@ -59,6 +65,7 @@ export class IncidentFile {
       this.#file = this.#disk.open(this.#path, 'append')
       this.#isNameDurable = false
     }
+
     const offset = this.bytes
     const bytes = Buffer.concat(frames)
     await this.#file.writeSynced([bytes], offset)

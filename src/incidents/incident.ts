@@ -1,6 +1,8 @@
 // What identifies an incident, and how two records of it are merged. Merging is commutative, associative and
 // idempotent, so nodes that have got the same facts have the same record, in whichever order and however often these
 // came.
+//
+// An incident is one alert from its start to its end. Its id consists of the hash of its labels and its start.
 import {
   detailsRow,
   eventRow,
@@ -18,7 +20,9 @@ import { compareLabels, compareText, labelsEqual, labelsKey, labelsToObject, typ
 export const eventsMax = 100
 const deploymentsMax = { related: 10, elsewhere: 3 }
 const annotationCharactersMax = 4_096
-const annotationsCharactersMax = 16_384
+const allAnnotationsCharactersMax = 16_384
+const sentenceCharacters = 200
+const nameCharactersMax = 200
 
 /** 16 hexadecimal digits. The hash is cryptographic, so that no tenant can write into the incidents of another. */
 export const hashOfTexts = (texts: readonly string[]): string =>
@@ -38,12 +42,13 @@ export const shortened = (text: string, charactersMax: number): string =>
 export function keptAnnotations(annotations: Labels): Labels {
   const kept: string[] = []
   const count = annotations.length / 2
-  for (let i = 0, room = annotationsCharactersMax; i < count && room > 0; i++) {
+  for (let i = 0, room = allAnnotationsCharactersMax; i < count && room > 0; i++) {
     const name = annotations[2 * i]!
     const text = annotations[2 * i + 1]!
     // The later annotations keep room for a sentence each
-    const charactersMax = Math.min(annotationCharactersMax, Math.max(200, room - 200 * (count - 1 - i)))
-    kept.push(shortened(name, 200), shortened(text, charactersMax))
+    const reserved = sentenceCharacters * (count - 1 - i)
+    const charactersMax = Math.min(annotationCharactersMax, Math.max(sentenceCharacters, room - reserved))
+    kept.push(shortened(name, nameCharactersMax), shortened(text, charactersMax))
     room -= kept.at(-2)!.length + kept.at(-1)!.length
   }
   return kept
@@ -73,7 +78,7 @@ function mergeEvents(all: readonly RecordedEvent[]): RecordedEvent[] {
     .map(([, event]) => event)
 }
 
-/** Keeps those that are nearest to the start. */
+/** Keeps the deployments nearest to the incident's start, with separate limits for related targets and for others. */
 function mergeDeployments(
   all: readonly RecordedDeployment[],
   { labels, startMs }: IncidentRecord,
@@ -84,6 +89,7 @@ function mergeDeployments(
       ([aText, a], [bText, b]) => Math.abs(a.atMs - startMs) - Math.abs(b.atMs - startMs) || compareText(aText, bText),
     )
     .map(([, one]) => one)
+
   const room = { ...deploymentsMax }
   const kept: RecordedDeployment[] = []
   for (const one of nearest)
@@ -118,7 +124,7 @@ export const isPage = (event: RecordedEvent): event is Extract<RecordedEvent, { 
 export const receiversOf = ({ events }: IncidentRecord): string[] =>
   [...new Set(events.filter(isPage).map(({ receiver }) => receiver))].sort(compareText)
 
-/** Each node finds an inhibition or a time interval at its own flush. */
+/** Whether two events report the same inhibition or mute intervals. Each node records these at a time of its own. */
 export function hasSameCause(a: RecordedEvent, b: RecordedEvent): boolean {
   if (a.kind === 'inhibited' && b.kind === 'inhibited') return labelsEqual(a.by, b.by)
   return a.kind === 'muted' && b.kind === 'muted' && labelsEqual(a.intervals, b.intervals)

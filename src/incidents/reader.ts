@@ -1,5 +1,7 @@
-// Finds incidents for the API: in the index of the store, and in samples for the time before the record. Only those of
-// one page are read from the file.
+// Finds incidents for the API. Recorded ones are in the store, whose index is in memory, so that a list reads only one
+// page from the file. Sampled ones are from before recording began, and are rebuilt from the samples of ALERTS.
+//
+// An index entry's `series` has all incidents with its labels, and its `traits` are the fields for filtering.
 import type { IncidentRecord } from '../../protocols/bus/incident-records.ts'
 import type {
   Incident,
@@ -37,6 +39,7 @@ export type IncidentFilter = Readonly<{
 
 export type ReaderDependencies = Readonly<{
   store: IncidentStore
+  /** The series that the request's tenant may see; null for all. */
   scope: Scope | null
   /** Already restricted to the scope. */
   samples: Pick<SampleSource, 'select' | 'gapMs' | 'isLive'>
@@ -81,13 +84,14 @@ export class IncidentReader {
     this.#deps = deps
     this.#nowMs = options.clock.nowMs()
     this.warnings = [...deps.warnings]
+
     if (deps.hidesAlertmanager === true)
       this.warnings.push(
         'notifications, silences and alerts of other senders are not shown, because the Alertmanager has its own users',
       )
     if (problem !== null)
       this.warnings.push('the record of incidents cannot be written, so a restart loses the latest changes')
-    if (incompleteTenants.values().some((tenant) => tenant === null || this.#sees(tenant)))
+    if (incompleteTenants.values().some((tenant) => tenant === null || this.#maySeeTenant(tenant)))
       this.warnings.push('some incidents or events were not recorded, because too many were active or waiting')
     if (counts.damaged > 0) this.warnings.push('the record of incidents was damaged, so some may be missing')
   }
@@ -98,9 +102,11 @@ export class IncidentReader {
     const last = parseIncidentId(after)
     if (last === null && after !== '')
       throw new PromhiveError('BAD_REQUEST', `invalid parameter "after": ${quote(after)} is not an id`)
+
     const all = await this.#find(filter)
     const position = last && { startMs: last.startMs, series: { hash: last.labelsHash } }
     const rest = all.filter((one) => position === null || latestFirst(position, one) < 0)
+
     // Sorting numbers is many times quicker than sorting all incidents
     const oldestMs =
       Float64Array.from(rest, ({ startMs }) => startMs)
@@ -110,6 +116,7 @@ export class IncidentReader {
       .filter(({ startMs }) => startMs >= oldestMs)
       .sort(latestFirst)
       .slice(0, limit)
+
     const { incidents, count } = this.#readPage(page)
     return {
       incidents,
@@ -149,6 +156,7 @@ export class IncidentReader {
     const paged = (yield* this.#findRecorded(filter, labelTest(filter))).filter(
       ({ traits }) => this.#receiversOf(traits).length > 0,
     )
+
     const sent = new Set<string>()
     let lastMs: number | null = null
     let isComplete = paged.length <= countedIncidentsMax
@@ -165,6 +173,7 @@ export class IncidentReader {
         )
           continue
         if (filter.receiver !== '' && event.receiver !== filter.receiver) continue
+        // One notification appears in the incidents of all its alerts, and must count once
         sent.add(`${event.atMs} ${event.group} ${event.integration} ${event.receiver}`)
         lastMs = Math.max(lastMs ?? 0, event.atMs)
       }
@@ -177,17 +186,20 @@ export class IncidentReader {
     const parsed = parseIncidentId(id)
     const incident =
       parsed &&
-      (this.#recorded(parsed.labelsHash, parsed.startMs) ?? (await this.#sampled(parsed.labelsHash, parsed.startMs)))
+      (this.#getRecorded(parsed.labelsHash, parsed.startMs) ??
+        (await this.#getSampled(parsed.labelsHash, parsed.startMs)))
     if (incident === null)
       throw new PromhiveError('NOT_FOUND', `there is no incident ${quote(id)}, or it is no longer kept`)
     return incident
   }
 
-  #recorded(hash: string, startMs: number): Incident | null {
+  #getRecorded(hash: string, startMs: number): Incident | null {
     const { store, scope } = this.#deps
     let entry = store.index.find(hash, startMs)
+    // A duplicate leads to the incident that it repeats: its `endMs` is the start of that incident
     while (entry?.traits.endReason === 'duplicate')
       entry = entry.endMs! < entry.startMs ? store.index.find(hash, entry.endMs!) : undefined
+
     const record = entry === undefined || store.hasExpired(entry) ? null : this.#read(entry)
     return record === null || scope?.includes(record.labels) === false
       ? null
@@ -209,20 +221,20 @@ export class IncidentReader {
     return this.#deps.hidesAlertmanager === true ? [] : receivers
   }
 
-  async #sampled(hash: string, startMs: number): Promise<Incident | null> {
+  async #getSampled(hash: string, startMs: number): Promise<Incident | null> {
     const found = await incidentsFromSamples(
-      this.#source(),
+      this.#sampleSource(),
       { startMs, endMs: startMs },
       [],
       (labels) => hashOfTexts(labels) === hash,
     )
     if (found.length === 0) return null
     const recorded = this.#recordedInsteadOf(hash, found[0]!)
-    if (recorded !== undefined) return this.#recorded(hash, recorded.startMs)
+    if (recorded !== undefined) return this.#getRecorded(hash, recorded.startMs)
     return { ...wholeIncident(found[0]!, this.#deps.scope, this.#nowMs), source: 'samples' }
   }
 
-  /** An alert that was active when the record began is in both. */
+  /** The recorded incident that overlaps a sampled one. An alert that was active when recording began has both. */
   #recordedInsteadOf(hash: string, { startMs, status }: IncidentRecord): IndexEntry | undefined {
     for (const entry of this.#deps.store.index.withLabels(hash)) {
       if (entry.startMs > (status.end?.atMs ?? Infinity)) break
@@ -235,7 +247,7 @@ export class IncidentReader {
     return this.#deps.store.beganMs
   }
 
-  #source(): SampleSource {
+  #sampleSource(): SampleSource {
     const { store, samples } = this.#deps
     return {
       ...samples,
@@ -257,6 +269,7 @@ export class IncidentReader {
     const { endMs, selectors, receiver, states } = filter
     const startMs = Math.max(filter.startMs, this.#nowMs - store.options.retentionMs)
     const needsLabels = scope !== null || selectors.length > 0
+
     const found: IndexEntry[] = []
     let count = 0
     for (const series of store.index.allSeries()) {
@@ -269,6 +282,7 @@ export class IncidentReader {
         if (entry.startMs > endMs || (entry.endMs ?? Infinity) < startMs || endReason === 'duplicate') continue
         if (!states.includes(stateOf(entry)) || this.#isHidden(entry.traits)) continue
         if (receiver !== '' && !this.#receiversOf(entry.traits).includes(receiver)) continue
+
         if (needsLabels && tested?.added !== added) {
           labels ??= labelsOf(series)
           tested = {
@@ -287,7 +301,7 @@ export class IncidentReader {
     let records: IncidentRecord[]
     try {
       records = await incidentsFromSamples(
-        this.#source(),
+        this.#sampleSource(),
         filter,
         filter.selectors.length === 1 ? filter.selectors[0]! : [],
         matches,
@@ -299,6 +313,7 @@ export class IncidentReader {
       )
       return []
     }
+
     return records.flatMap((record) => {
       const { labels, startMs, firedMs, status } = record
       const series = { hash: hashOfTexts(labels), labelsJson: '', entries: [] }
@@ -312,19 +327,22 @@ export class IncidentReader {
   #warnOfEvictions({ startMs, states }: IncidentFilter): void {
     const { store } = this.#deps
     const names = new Set<string>()
+    // To save space, the store has removed a group's incidents that ended until its floor
     for (const [group, endMs] of store.floors) {
       const [tenant, name, hasFired] = parseFloorGroup(group)
       if (endMs < startMs || (hasFired !== undefined && !states.includes(hasFired ? 'resolved' : 'cleared'))) continue
-      if (this.#sees(tenant)) names.add(this.#deps.hidesAlertmanager === true ? 'some alerts' : (name ?? 'many rules'))
+      if (this.#maySeeTenant(tenant))
+        names.add(this.#deps.hidesAlertmanager === true ? 'some alerts' : (name ?? 'many rules'))
     }
     if (names.size === 0) return
+
     const shown = [...names].slice(0, namesShown).join(', ') + (names.size > namesShown ? ' and others' : '')
     this.warnings.push(
       `the oldest incidents of ${shown} were removed, because the record has reached its size (--incidents.max-size)`,
     )
   }
 
-  #sees(tenant: string): boolean {
+  #maySeeTenant(tenant: string): boolean {
     const { scope, tenantLabel } = this.#deps
     return scope === null || (tenant !== '' && scope.includes([tenantLabel, tenant]))
   }

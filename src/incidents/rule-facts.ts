@@ -1,5 +1,8 @@
 // Records the alerts of a rule. After each evaluation they are compared with the rule's incidents, so whatever a crash,
 // a partition or a restore has left behind is corrected by the next one.
+//
+// An incident is the record of one alert from its start to its end. A slot is the scheduled time of an evaluation. An
+// incident ends as `unknown` if its alert was lost without a resolution, and as `duplicate` if it repeats another.
 import { detailRanks, type IncidentEnd } from '../../protocols/bus/incident-records.ts'
 import type { Alert } from '../../protocols/bus/rule-records.ts'
 import type { Steps } from '../base/steps.ts'
@@ -13,7 +16,7 @@ import type { IncidentStore } from './store.ts'
 
 const exprCharactersMax = 16_384
 
-/** Stays the same when a rule is edited or moved, like its record. */
+/** Identifies a rule in its incidents. The key stays the same when the rule is edited or moved. */
 export const ruleKeyOf = ({ id, identity }: EvaluatedRule['record']): string => hashOfTexts([String(id), identity])
 
 export function* recordRule(store: IncidentStore, rule: EvaluatedRule, tenantLabel: string): Steps {
@@ -45,8 +48,9 @@ export function* recordRule(store: IncidentStore, rule: EvaluatedRule, tenantLab
 }
 
 /**
- * The incidents that began while this alert was active: another node has evaluated the rule without its record. One
- * that has fired and was resolved meanwhile is another outage, from before the clock was set back.
+ * The incidents with the same labels that began while this alert was active, because another node evaluated the rule
+ * without knowing of the alert. An incident that has fired and was resolved meanwhile is no duplicate, but another
+ * outage from before the clock was set back.
  */
 function duplicatesOf(entry: IndexEntry, { seenAtMs }: Alert, ruleKey: string): IndexEntry[] {
   const { entries } = entry.series
@@ -71,6 +75,7 @@ function recordAlert(
   const entry = store.index.find(hashOfLabels(labels), startMs)
   const end: IncidentEnd | null = resolvedAtMs === null ? null : { reason: 'resolved', atMs: resolvedAtMs }
 
+  // The details of a firing alert have the higher rank, and replace those from its pending time
   const rank = firedMs === null ? detailRanks.ofPendingAlert : detailRanks.ofFiringAlert
   const isOutdated = entry === undefined || hasOutdatedStatus(entry, alert, rule.slotMs, store.options.clock.nowMs())
   if (!isOutdated && entry.traits.detailRank >= rank) return entry
@@ -90,6 +95,7 @@ function recordAlert(
   return store.put({ labels, startMs, source: 'rule', tenant, firedMs, status, details, ...withoutEvents }, 'own')
 }
 
+/** Whether the incident's end, or its rule, must be corrected to match the alert. */
 function hasOutdatedStatus(
   { endMs, traits }: IndexEntry,
   { resolvedAtMs, seenAtMs }: Alert,
@@ -99,10 +105,10 @@ function hasOutdatedStatus(
   if (endMs === null) return resolvedAtMs !== null || traits.ruleKey === ''
   if (traits.endReason === 'duplicate') return false
 
-  // A rule that fails repeats its last slot, and its alerts expire. An end in the future is from before the clock was
-  // set back
+  // Only a slot after the end reopens the incident, because a failing rule repeats its last slot while its alerts
+  // expire. An end in the future is from before the clock was set back.
   if (traits.endReason === 'unknown') return resolvedAtMs !== null || slotMs > endMs || endMs > nowMs
 
-  // An alert that its rule has seen since has not ended then, whatever the Alertmanager or another node has concluded
+  // If the rule has seen the alert after the recorded end, that end is wrong, whoever has recorded it
   return seenAtMs > endMs && resolvedAtMs !== endMs
 }

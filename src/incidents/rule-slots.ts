@@ -1,5 +1,6 @@
-// Which rules are still evaluated, for the record of incidents. Every node has the records of all rules, and a rule
-// with alerts writes its record at least once per resend delay.
+// Tells the recorder of incidents which rules are still evaluated. A rule's record has its alerts and its slot: the
+// scheduled time of the evaluation that wrote it. Every node has the records of all rules. A rule with alerts writes
+// its record at least once per resend delay, so an outdated record means that the rule was removed or its node hangs.
 import { unpackRecord } from '../../protocols/bus/rule-records.ts'
 import type { RuleSlots } from './recorder.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -11,7 +12,7 @@ export function ruleSlots(store: RuleStore, clock: Clock): RuleSlots {
     store.records.published().map((record) => ({
       record,
       slotMs: record.version,
-      // Most rules are current, and their records need not be unpacked
+      // `refreshMs: 0` gives the strictest age limit. Most records pass it, and so need not be unpacked.
       isOutdated: () =>
         isOutdated({ slotMs: record.version, refreshMs: 0 }, store, clock.nowMs()) &&
         isOutdated(unpackRecord(record.body), store, clock.nowMs()),

@@ -4,6 +4,10 @@
 //   put ─▶ read, merge ─▶ index ─▶ unwritten ─▶ file          too large ─▶ floors (eviction.ts) ─▶ index; the file follows when rewritten
 //
 // Nothing waits for the disk. While it fails, changes stay in memory up to a limit, and writing is retried.
+//
+// A frame is an encoded incident with its checksum. A floor is a time for a group (a tenant or one of its rules): the
+// group's incidents that ended until then are evicted. The floors and `beganMs` are the store's bounds, which have a
+// frame of their own, and which nodes exchange.
 import {
   checksumOf,
   decodeFrame,
@@ -54,7 +58,7 @@ export class IncidentStore {
   /** Why the file cannot be read or written; null if it can. */
   problem: string | null = null
   readonly counts = { evicted: 0, dropped: 0, damaged: 0 }
-  /** Those whose updates this process has dropped; null stands for all. */
+  /** The tenants whose updates this process has dropped; null stands for all. */
   readonly incompleteTenants = new Set<string | null>()
   /** Gets the frames of the changes that this node makes. */
   onChange: (frame: Uint8Array) => void = () => {}
@@ -66,7 +70,7 @@ export class IncidentStore {
   #hasDamage = false
   /** On the monotonic clock. */
   #rewriteAfterMs = -Infinity
-  #working: Promise<void> | null = null
+  #writing: Promise<void> | null = null
   #retry: Timer | null = null
   #isClosed = false
 
@@ -84,7 +88,7 @@ export class IncidentStore {
     const { clock, logger, path } = this.options
     while (!this.#isClosed && !this.isLoaded) {
       try {
-        const steps = this.#file.load((frame, offset) => this.#take(frame, offset))
+        const steps = this.#file.load((frame, offset) => this.#loadFrame(frame, offset))
         const damaged = await takeSlices(steps, clock, () => !this.#isClosed)
         if (damaged === null) return
         if (damaged.value > 0) this.#noteDamage()
@@ -98,19 +102,21 @@ export class IncidentStore {
       }
     }
     this.#remove((entry) => isBelowFloor(entry, this.floors))
-    this.#changed()
+    this.#evictAndWrite()
   }
 
   /**
-   * A restored file has those of several nodes one after the other, so a later frame may lack facts of an earlier one.
+   * Adds a frame of the file to the index. Frames of the same incident are merged, because a restored file has the
+   * frames of several nodes, so that a later frame may lack facts of an earlier one.
    */
-  #take(frame: Uint8Array, offset: number): void {
+  #loadFrame(frame: Uint8Array, offset: number): void {
     const message = decodeFrame(frame)
     if (message.kind === 'bounds') {
-      this.#raise(message)
+      this.#applyBounds(message)
       this.#areBoundsWritten = true
     }
     if (message.kind !== 'incident') return
+
     const hash = hashOfTexts(message.record.labels)
     const known = this.index.find(hash, message.record.startMs)
     if (known?.checksum === checksumOf(frame)) return
@@ -118,6 +124,7 @@ export class IncidentStore {
     const record = before ? mergeIncidents(before, message.record) : message.record
     const merged = before ? encodeFrame({ kind: 'incident', record }) : frame
     if (before && known.checksum === checksumOf(merged)) return
+
     const entry = this.index.set(record, merged, hash)
     entry.offset = offset
     this.#setUnwritten(entry, checksumOf(merged) === checksumOf(frame) ? null : merged)
@@ -150,8 +157,10 @@ export class IncidentStore {
     const record = mergeIncidents(before ?? facts, facts)
     const frame = encodeFrame({ kind: 'incident', record })
     if (before && checksumOf(frame) === known.checksum) return known
+
     const incident = { traits: traitsOf(record), firedMs: record.firedMs, endMs: record.status.end?.atMs ?? null }
     if (!before && (this.hasExpired(incident) || this.#isEvicted(incident))) return undefined
+
     const isBacklogFull = this.problem !== null && this.#unwrittenBytes > unwrittenBytesMax
     const gainsDeployments = (record.deployments?.length ?? 0) > (before?.deployments?.length ?? 0)
     const needsRoom =
@@ -161,17 +170,19 @@ export class IncidentStore {
       this.noteDropped(1, record.tenant)
       return before ? known : undefined
     }
+
     const entry = this.index.set(record, frame, hash)
     this.#setUnwritten(entry, frame)
     if (origin === 'own') this.onChange(frame)
     if (this.#isEvicted(entry)) this.#remove((one) => one === entry, [entry])
-    this.#changed()
+    this.#evictAndWrite()
     return entry
   }
 
   /**
-   * Active incidents cannot be evicted, so they get half of the size, and those of one rule a quarter. Another quarter
-   * is for tenants that have few, or without tenants for such rules, so that no flood keeps them out.
+   * Active incidents cannot be evicted, so they are limited to half of `sizeMax`, and those of one rule to a quarter.
+   * Another quarter is reserved for tenants (or, without tenants, rules) that use less than 1%, so that a flood of
+   * other alerts cannot keep them out.
    */
   #hasRoomFor({ traits: { tenant, name }, endMs }: Evictable): boolean {
     const { sizeMax } = this.options
@@ -202,7 +213,7 @@ export class IncidentStore {
   removeExpired(): void {
     this.#remove((entry) => this.hasExpired(entry))
     for (const [group, endMs] of this.floors) if (this.hasExpired({ endMs })) this.floors.delete(group)
-    this.#changed()
+    this.#evictAndWrite()
   }
 
   boundsFrame(): Uint8Array {
@@ -214,10 +225,10 @@ export class IncidentStore {
   }
 
   mergeBounds(bounds: IncidentBounds): void {
-    if (!this.#raise(bounds)) return
+    if (!this.#applyBounds(bounds)) return
     this.#areBoundsWritten = false
     this.#evict(this.floors)
-    this.#write()
+    this.#startWriting()
   }
 
   #evict(floors: Floors): void {
@@ -238,8 +249,8 @@ export class IncidentStore {
     for (const [group, endMs] of this.floors) if (endMs > nowMs) this.floors.delete(group)
   }
 
-  /** Returns whether anything has changed. */
-  #raise({ beganMs, floors }: IncidentBounds): boolean {
+  /** Adopts higher floors and an earlier `beganMs`. Returns whether anything has changed. */
+  #applyBounds({ beganMs, floors }: IncidentBounds): boolean {
     this.#forgetFutureFloors()
     const nowMs = this.options.clock.nowMs()
     const higher = floors.filter(([group, endMs]) => endMs <= nowMs && endMs > (this.floors.get(group) ?? -Infinity))
@@ -249,16 +260,17 @@ export class IncidentStore {
     return hasChanged
   }
 
-  #changed(): void {
+  #evictAndWrite(): void {
     const { sizeMax } = this.options
+    // Eviction is pointless if active incidents take nearly all the space
     if (this.index.size > sizeMax && this.index.activeSize <= sizeMax * (1 - 2 * evictedShare)) {
       const floors = floorsToFree(this.index.entries(), this.index.size - sizeMax * (1 - evictedShare))
       this.#evict(floors)
-      this.#raise({ beganMs: this.beganMs, floors: [...floors] })
+      this.#applyBounds({ beganMs: this.beganMs, floors: [...floors] })
       this.#areBoundsWritten = false
       this.onChange(this.boundsFrame())
     }
-    this.#write()
+    this.#startWriting()
   }
 
   #remove(isGone: (entry: IndexEntry) => boolean, among = this.index.entries()): void {
@@ -282,23 +294,23 @@ export class IncidentStore {
 
   /** Resolves when all changes are durable, or the disk has failed. */
   async whenWritten(): Promise<void> {
-    await this.#working
+    await this.#writing
   }
 
   async close(): Promise<void> {
     this.#retry?.cancel()
     this.#retry = null
-    this.#write()
+    this.#startWriting()
     this.#isClosed = true
-    await this.#working
+    await this.#writing
     this.#file.close()
   }
 
-  #write(): void {
-    if (this.isLoaded && !this.#isClosed && this.#retry === null) this.#working ??= this.#work()
+  #startWriting(): void {
+    if (this.isLoaded && !this.#isClosed && this.#retry === null) this.#writing ??= this.#writeAll()
   }
 
-  async #work(): Promise<void> {
+  async #writeAll(): Promise<void> {
     const { clock, logger, path } = this.options
     // Changes of the same turn of the event loop share one write
     await Promise.resolve()
@@ -315,15 +327,16 @@ export class IncidentStore {
         'Cannot write the record of incidents: changes are kept in memory only, and a restart loses them. Retrying'
       if (this.problem === null) logger.error({ file: path, err: messageOf(thrown) }, message)
       this.problem = messageOf(thrown)
-      if (!this.#isClosed) this.#retry = clock.after(retryMs, () => ((this.#retry = null), this.#write()))
+      if (!this.#isClosed) this.#retry = clock.after(retryMs, () => ((this.#retry = null), this.#startWriting()))
     }
-    this.#working = null
+    this.#writing = null
   }
 
   async #append(): Promise<void> {
     const batch = [...this.#unwritten]
     const bounds = this.#areBoundsWritten ? [] : [this.boundsFrame()]
     this.#areBoundsWritten = true
+
     let offset: number
     try {
       offset = await this.#file.append([...batch.map(([, frame]) => frame), ...bounds])
@@ -331,6 +344,7 @@ export class IncidentStore {
       this.#areBoundsWritten = false
       throw thrown
     }
+
     for (const [entry, frame] of batch) {
       entry.offset = offset
       offset += frame.length

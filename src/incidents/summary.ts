@@ -48,12 +48,14 @@ export function* summarize(
   const total = noCounts()
   const byName = new Map<string, { counts: Counts; last: CountedIncident }>()
   const byReceiver = new Map<string, number>()
+
   for (const [i, incident] of incidents.entries()) {
     if (i % 1_024 === 0) yield
     const { startMs, firedMs, endMs, traits } = incident
     const rule = byName.get(traits.name) ?? { counts: noCounts(), last: incident }
     byName.set(traits.name, rule)
     if (startMs > rule.last.startMs) rule.last = incident
+
     const firingMs = firedMs === null ? 0 : Math.max(0, (endMs ?? nowMs) - firedMs)
     const receivers = receiversOf(traits)
     const paged = Number(receivers.length > 0)
@@ -70,6 +72,7 @@ export function* summarize(
     }
     for (const receiver of receivers) byReceiver.set(receiver, (byReceiver.get(receiver) ?? 0) + 1)
   }
+
   const rules = [...byName].sort(
     ([aName, { counts: a }], [bName, { counts: b }]) =>
       b.paged - a.paged || b.incidents - a.incidents || compareText(aName, bName),

@@ -1,6 +1,10 @@
 // rate, increase, delta, irate, idelta, resets and changes over windows.
 // The results are bit for bit those of prometheus promql/functions.go.
 // Overlapping windows cost no more than others, because counter resets are found once for each series.
+//
+// A kernel handles the windows k in [from, to) of one series (window.ts). Window k has the samples [a, b), with a =
+// lo[k] and b = hi[k]. Its result goes to out[base + k], and present[base + k] = 1 says that there is one. A sample's
+// start time is when its counter began at zero; 0 if that is unknown.
 import type { WindowFrame } from './window.ts'
 import { firstAfter } from './window.ts'
 
@@ -37,6 +41,7 @@ export function extrapolatedGrowth(
     const first = values[a]!
     let result = values[b - 1]! - first
     if (isCounter) {
+      // Add back the value before each reset in the window
       while (fall < fallCount && falls[fall]! <= a) fall++
       for (let f = fall; f < fallCount && falls[f]! < b; f++) result += values[falls[f]! - 1]!
     }
@@ -169,6 +174,7 @@ export function countEvents(frame: WindowFrame, from: number, to: number, resets
 
 /**
  * The factor that extrapolates a growth to the bounds of its window. For histograms, counts take the place of values.
+ * @param gaps the number of intervals between the window's samples.
  */
 export function growthFactor(
   growth: number,
@@ -186,6 +192,9 @@ export function growthFactor(
   let toEnd = (endMs - lastMs) / 1000
   const sampled = (lastMs - firstMs) / 1000
   const gap = sampled / gaps
+
+  // If a bound is further away than about one interval, the series begins or ends within the window, and is extended by
+  // only half an interval
   const near = gap * 1.1
   if (toStart >= near) toStart = gap / 2
   if (isCounter && growth > 0 && first >= 0) {
@@ -227,6 +236,7 @@ export function extendedGrowth(
     if (b === a) continue
     const end = rangeEndMs + k * stepMs
     const start = end - rangeMs
+
     let last = b - 1
     // Like Prometheus, does not search in the last sample
     let first = Math.max(a, firstAfter(times, a, last, start) - 1)
@@ -237,6 +247,7 @@ export function extendedGrowth(
     const beganInLookback = startedAfter(start - lookbackMs, firstStart, firstMs)
     if (smoothed && firstMs > end && (!beganInLookback || startedAfter(end, firstStart, firstMs))) continue
 
+    // The value and start time at the range's start, which lies between the points (t1, v1) and (t2, v2)
     let left = values[first]!
     let leftStart = firstStart > start && firstMs !== start ? 0 : firstStart
     if (firstMs > start) {
@@ -259,6 +270,7 @@ export function extendedGrowth(
       left = smoothed ? interpolated(t1, v1, t2, v2, start, isCounter) : v1
     }
 
+    // The same at the range's end
     const lastMs = times[last]!
     const lastStart = starts === null ? 0 : starts[last]!
     let right = values[last]!
@@ -286,6 +298,7 @@ export function extendedGrowth(
 
     let growth = right - left
     if (isCounter) {
+      // Add back the value before each reset between the bounds
       if (firstMs <= start) first++
       if (lastMs >= end) last--
       let correction = 0

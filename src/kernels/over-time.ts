@@ -2,6 +2,10 @@
 // Results are carried from window to window where possible: minima and maxima with a monotone queue, sums of whole
 // numbers with prefix sums (which are exact), and quantiles with a sorted window. Sums of fractions are computed anew
 // for each window, unless windows overlap so much that sums of blocks are faster.
+//
+// A kernel handles the windows k in [from, to) of one series (window.ts). Window k has the samples [a, b), with a =
+// lo[k] and b = hi[k]. Its result goes to out[base + k], and present[base + k] = 1 says that there is one. `x !== x`
+// tests for NaN. `rest` is the compensation of a Kahan–Neumaier sum: the rounding error so far.
 import { firstAtOrBeyond } from './counter.ts'
 import { selectNth, smallestFirst } from './select.ts'
 import type { WindowFrame } from './window.ts'
@@ -53,6 +57,7 @@ export function edgeTime(frame: WindowFrame, from: number, to: number, last: boo
 export function extremeOverTime(frame: WindowFrame, from: number, to: number, sign: 1 | -1, asTime: boolean): void {
   const { times, values, lo, hi, out, present, base, indexes: queue } = frame
   if (frame.steps === 1 || frame.rangeMs <= frame.stepMs) return separateExtremes(frame, from, to, sign, asTime)
+
   let head = 0 // queue[head, tail): candidates, best first
   let tail = 0
   let added = from < to ? lo[from]! : 0
@@ -66,6 +71,7 @@ export function extremeOverTime(frame: WindowFrame, from: number, to: number, si
       while (tail > head && replaces(value, values[queue[tail - 1]!]! * sign, asTime)) tail--
       queue[tail++] = added
     }
+
     while (head < tail && queue[head]! < a) head++
     if (head === tail) head = tail = 0
     if (a === b) continue
@@ -115,7 +121,7 @@ function wholePrefixSums(values: Float64Array, length: number, into: Float64Arra
     size += Math.abs(value)
     into[i + 1] = sum
   }
-  return size < 9007199254740992
+  return size < 9007199254740992 // 2⁵³
 }
 
 const blockLength = 32
@@ -139,6 +145,7 @@ export function sumOverTime(frame: WindowFrame, from: number, to: number, mean: 
     }
     return
   }
+
   let touched = 0
   for (let k = from; k < to; k++) touched += hi[k]! - lo[k]!
   const blocks = touched > overlapMax * length && allFinite(values, length) ? blockSums(values, length) : null
@@ -147,12 +154,8 @@ export function sumOverTime(frame: WindowFrame, from: number, to: number, mean: 
     const b = hi[k]!
     if (a === b) continue
     present[base + k] = 1
-    out[base + k] =
-      blocks !== null && b - a > 2 * blockLength
-        ? blockedSum(values, blocks, a, b, mean)
-        : mean
-          ? meanOf(values, a, b)
-          : sumOf(values, a, b)
+    if (blocks !== null && b - a > 2 * blockLength) out[base + k] = blockedSum(values, blocks, a, b, mean)
+    else out[base + k] = mean ? meanOf(values, a, b) : sumOf(values, a, b)
   }
 }
 
@@ -266,6 +269,7 @@ export function varianceOverTime(frame: WindowFrame, from: number, to: number, r
       else if (Math.abs(mean) >= Math.abs(part)) meanRest += mean - next + part
       else meanRest += part - next + mean
       mean = next
+
       part = delta * (value - (mean + meanRest))
       next = squares + part
       if (next === Infinity || next === -Infinity) squaresRest = 0
@@ -288,8 +292,9 @@ export function quantileOverTime(frame: WindowFrame, from: number, to: number): 
   const sorted = frame.numbers // numbers[0, size): the window's values in order, NaN left out
   let size = 0
   let nans = 0
-  let a = 0
+  let a = 0 // [a, b): the previous window
   let b = 0
+
   if (to - from === 1 && hi[from]! > lo[from]!) {
     // A single window needs no sorted values
     for (let i = lo[from]!; i < hi[from]!; i++) if (values[i]! === values[i]!) sorted[size++] = values[i]!
@@ -301,6 +306,8 @@ export function quantileOverTime(frame: WindowFrame, from: number, to: number): 
     const start = lo[k]!
     const end = hi[k]!
     if (start === end) continue
+
+    // Sort anew if much has changed since the previous window. Otherwise, remove the old samples and insert the new.
     const kept = start < b ? b - start : 0
     if (kept * 2 < end - start || start - a > kept || start - a + (end - b) > sortedChangesMax) {
       size = 0

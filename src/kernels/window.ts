@@ -1,4 +1,7 @@
-/** Memory for the kernels of all frames whose series are shorter. A kernel never pauses, and keeps nothing in it. */
+// Finds which samples of a series belong to each step of a query: the step's window. Kernels, the loops that compute
+// range functions such as `rate`, get their input and output in a `WindowFrame`.
+
+/** Scratch memory of all frames, unless a series is too long for it. A kernel never pauses, and keeps nothing in it. */
 const shared = { indexes: new Uint32Array(1 << 14), numbers: new Float64Array(1 << 14) }
 
 /**
@@ -14,7 +17,10 @@ export class WindowFrame {
   /** Start (created) times of the samples, 0 = unknown; null if start times are not used. */
   startTimes: Float64Array | null = null
   length = 0
-  /** See `SampleColumns`. Both are 0 unless there is only one window. */
+  /**
+   * The numbers of samples, and of changes of the value, that the storage has only counted instead of returning them.
+   * Both are 0 unless there is only one window.
+   */
   omitted = 0
   omittedChanges = 0
   steps = 0
@@ -49,6 +55,7 @@ export class WindowFrame {
       this.hi = new Uint32Array(steps)
     }
   }
+
   setSamples(times: Float64Array, values: Float64Array, length: number): void {
     this.times = times
     this.values = values

@@ -11,18 +11,19 @@ export interface PartSet extends SeriesSet {
   /** Returns a function that appends the ids of a series' names and values, sorted by name. */
   idReader(ids: LabelIds): (index: number, into: IdList) => void
   /**
-   * Like `read`, but follows the hint `summary`. Returns true if samples may be missing, so that overlaps cannot be
-   * merged.
+   * Like `read`, but may omit samples as `SelectHints.summary` allows. Returns true if it may have done so; the result
+   * then cannot be merged with overlapping samples of another part.
    */
   readSummary?(index: number, into: SampleColumns): boolean
 }
 
 /**
- * For this many series, looking up each text costs less than a table with an entry for each text of the whole index.
+ * An `idReader` may keep a table of ids with an entry for each text of its index. For as few series as this, looking up
+ * each text is cheaper.
  */
 export const fewSeries = 8
 
-/** An `idReader` without such a table. */
+/** An `idReader` that looks up each text. */
 export function labelIdReader(
   labelsOf: (index: number) => Labels,
   ids: LabelIds,

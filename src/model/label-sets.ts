@@ -31,18 +31,21 @@ export class LabelSets {
   add(list: IdList): number {
     const known = this.find(list)
     if (known !== -1) return known
+
     const { ids, length } = list
     const set = this.count++
     const start = this.#starts[set]!
     if (start + length > this.#column.length)
       this.#column = growTo(this.#column, Math.max(start + length, this.#column.length * 2))
     for (let i = 0; i < length; i++) this.#column[start + i] = ids[i]!
+
     if (set >= this.#hashes.length) {
       this.#hashes = growTo(this.#hashes, set * 2)
       this.#starts = growTo(this.#starts, set * 2 + 1)
     }
     this.#starts[set + 1] = start + length
     this.#hashes[set] = hashOf(list)
+
     if (this.count * 2 > this.#table.length) this.#rehash(this.#table.length * 2)
     else this.#place(set)
     return set

@@ -6,7 +6,7 @@ export function equals(name: string, value: string): Matcher {
   return { name, kind: '=', value }
 }
 
-/** A query asks for the key of the same list in each block. The same string is then also hashed only once. */
+/** Caches the last key, because a query needs it for each block. Reusing the string also saves hashing it again. */
 let last: Readonly<{ matchers: readonly Matcher[]; key: string }> | null = null
 
 /** Equal only for the same matchers in the same order. The list must never change. */

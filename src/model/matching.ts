@@ -1,5 +1,8 @@
 // Compiles label matchers. Plain patterns are tested with string operations, all others with RE2.
 // Also provides information for looking up values in an index.
+//
+// A plain pattern has a shape (regex-shape.ts): alternatives that are literals or globs. A glob is literals with a gap
+// before, between and after them, which is `any` (`.*`), `some` (`.+`) or `none`.
 
 import { keyPart } from './labels.ts'
 import { PromhiveError } from '../base/errors.ts'
@@ -43,10 +46,11 @@ export function compileMatcher(matcher: Matcher): CompiledMatcher {
   const { name, kind, value } = matcher
   if (kind === '=') return new ReadyMatcher(matcher, (text) => text === value, [value], value, false)
   if (kind === '!=') return new ReadyMatcher(matcher, (text) => text !== value, [value], value, false)
+
   const key = kind + keyPart(name) + '\xff' + value
-  const known = remembered.get(key)
+  const known = compiledCache.get(key)
   if (known !== undefined) return known
-  return threadCaches.compiled.keep(remembered, key, compilePattern(matcher), keptPatternBytes(matcher))
+  return threadCaches.compiled.keep(compiledCache, key, compilePattern(matcher), keptPatternBytes(matcher))
 }
 
 /** About the memory that compiling the pattern of a matcher takes; 0 if it has none. The pattern need not be valid. */
@@ -60,7 +64,7 @@ export const keptPatternBytes = (matcher: Matcher): number => patternBytes(match
 
 /**
  * Returns the memory of a request's patterns. Throws BAD_REQUEST if that is too much.
- * @param bytes that of its earlier ones.
+ * @param bytes the memory of the request's patterns that were checked before.
  */
 export function checkPatterns(matchers: readonly Matcher[], bytes = 0): number {
   for (const matcher of matchers) {
@@ -74,6 +78,7 @@ export function checkPatterns(matchers: readonly Matcher[], bytes = 0): number {
   return bytes
 }
 
+/** The numbers are rough sizes in bytes: of each text, each glob, and the matcher itself. */
 function measurePattern(source: string): number {
   const shape = regexShape(source)
   if (shape === null) return 2 * regexBytes(source)
@@ -94,9 +99,9 @@ export function compileMatchers(matchers: readonly Matcher[]): CompiledMatcher[]
  * Cached matchers with patterns, including their results for label values, because rules and dashboards repeat their
  * queries.
  */
-const remembered = new Map<string, CompiledMatcher>()
+const compiledCache = new Map<string, CompiledMatcher>()
 const patternSizes = new Map<string, number>()
-/** The rest of what compiling takes is garbage. */
+/** The share of the memory for compiling that a matcher keeps. The rest becomes garbage. */
 const keptShare = 0.25
 
 type Test = (text: string) => boolean
@@ -111,6 +116,7 @@ class ReadyMatcher implements CompiledMatcher {
   readonly isEmptyMatch: boolean
   readonly isAllMatch: boolean
   readonly isNegative: boolean
+
   constructor(
     matcher: Matcher,
     matches: Test,
@@ -142,6 +148,7 @@ function compilePattern(matcher: Matcher): CompiledMatcher {
     const prefix = regexPrefix(source)
     return ready(slowTest(compileRegex(source, { anchored: true }), prefix), null, prefix)
   }
+
   if (shape.foldCase) {
     const folded = anyOf(shape.literals, shape.globs)
     let exact: Test | null = null
@@ -156,12 +163,14 @@ function compilePattern(matcher: Matcher): CompiledMatcher {
       '',
     )
   }
+
   const literals = [...new Set(shape.literals)]
   if (hasManyGlobs(shape)) {
     const prefix = regexPrefix(source)
     return ready(slowTest(compileRegex(source, { anchored: true }), prefix), null, prefix)
   }
   if (shape.globs.length === 0) return ready(anyOf(literals, []), literals, commonPrefix(literals))
+
   const starts = [...literals, ...shape.globs.map((glob) => (glob.gaps[0] === 'none' ? (glob.literals[0] ?? '') : ''))]
   const all = shape.globs.some((glob) => glob.literals.length === 0 && glob.gaps[0] === 'any')
   return ready(all ? () => true : anyOf(literals, shape.globs), null, all ? '' : commonPrefix(starts), all)
@@ -170,6 +179,7 @@ function compilePattern(matcher: Matcher): CompiledMatcher {
 function anyOf(literals: readonly string[], globs: readonly Glob[]): Test {
   const inSet = oneOf(literals)
   if (globs.length === 0) return inSet
+
   const prefixes = globs.length > fewGlobs ? globs.filter(isPrefix) : []
   const tests = (prefixes.length === 0 ? globs : globs.filter((glob) => !isPrefix(glob))).map(globTest)
   if (prefixes.length > 0) tests.push(prefixTest(prefixes))
@@ -180,6 +190,8 @@ function anyOf(literals: readonly string[], globs: readonly Glob[]): Test {
     return false
   }
 }
+
+/** With more globs than this, those that are plain prefixes are tested together. */
 const fewGlobs = 8
 /**
  * If there are more alternatives, RE2 is used, because it reads a value only once and not once for each alternative.
@@ -197,6 +209,7 @@ function prefixTest(globs: readonly Glob[]): Test {
     if (gaps[1] === 'any') sets.any.add(prefix)
     else sets.some.add(prefix)
   }
+
   const lengths = [...byLength]
   return (text) => {
     for (const [length, { any, some }] of lengths) {

@@ -1,3 +1,4 @@
+// How queries read samples: a `SeriesSource` selects a `SeriesSet`, whose series are read into `SampleColumns`.
 import { growTo } from '../base/grow-column.ts'
 import type { ReusedBuckets } from './bucket-pool.ts'
 import type { Histogram } from './histogram.ts'
@@ -16,6 +17,7 @@ export class SampleColumns {
   length = 0
   times: Float64Array
   values: Float64Array
+  /** The memory of `values`, as two words for each sample. */
   bits: Uint32Array
   histograms: (Histogram | null)[] | null = null
   startTimes: Float64Array | null = null
@@ -35,11 +37,13 @@ export class SampleColumns {
    * for each.
    */
   #spareWeights: Float64Array | null = null
+
   constructor(capacity = 256) {
     this.times = new Float64Array(capacity)
     this.values = new Float64Array(capacity)
     this.bits = new Uint32Array(this.values.buffer)
   }
+
   clear(): void {
     this.length = 0
     this.histograms = null
@@ -47,10 +51,12 @@ export class SampleColumns {
     this.weights = null
     this.omitted = this.omittedChanges = 0
   }
+
   /** Whether the samples have nothing but times and float values. */
   get hasPlainFloats(): boolean {
     return this.histograms === null && this.startTimes === null && this.weights === null
   }
+
   reserve(more: number): void {
     const need = this.length + more
     if (need <= this.times.length) return
@@ -62,6 +68,7 @@ export class SampleColumns {
     if (this.startTimes !== null) this.startTimes = growTo(this.startTimes, capacity)
     if (this.weights !== null) this.weights = growTo(this.weights, capacity).fill(1, this.length)
   }
+
   push(time: number, value: number, histogram: Histogram | null = null, startTime = 0): void {
     if (this.length === this.times.length) this.reserve(1)
     const i = this.length++
@@ -72,6 +79,7 @@ export class SampleColumns {
     if (startTime !== 0 && this.startTimes === null) this.startTimes = new Float64Array(this.times.length)
     if (this.startTimes !== null) this.startTimes[i] = startTime
   }
+
   /** Sets how many samples the one at `index` stands for. */
   weigh(index: number, weight: number): void {
     if (this.weights === null && weight === 1) return
@@ -97,7 +105,7 @@ export function takeColumns(): SampleColumns {
   return spares.pop() ?? new SampleColumns()
 }
 
-/** Optional. Nothing may refer to the columns' arrays afterwards. */
+/** Offers columns for reuse, which is optional. Nothing may refer to their arrays afterwards. */
 export function returnColumns(columns: SampleColumns): void {
   if (spares.length === sparesMax || columns.times.length > spareCapacityMax) return
   columns.clear()

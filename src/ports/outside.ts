@@ -1,6 +1,6 @@
 // The ports through which a server can change something outside of its process. Servers get them as one set, so that a
-// trial can replace them all (src/trial/confinement.ts). A port that is added here does not compile until the trial has
-// decided on it.
+// trial, which runs beside a Prometheus only to compare results, can restrict them all (src/trial/confinement.ts). A
+// port that is added here causes a type error there until it is handled.
 import type { Disk } from './disk.ts'
 import type { Http } from './http.ts'
 import type { OpenKafkaProducer } from './kafka.ts'
@@ -11,7 +11,7 @@ import type { Sockets } from './sockets.ts'
 
 export type OutsidePorts = Readonly<{ http: Http; disk: Disk; sockets: Sockets; openLineFile: OpenLineFile }>
 
-/** What finds and scrapes targets. No other part may use these. */
+/** Separate ports for discovery and scrapes, which a trial still allows. No other part may use them. */
 export type TargetPorts = Readonly<{
   scrapeHttp: Http
   discoveryHttp: Http

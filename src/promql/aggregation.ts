@@ -1,6 +1,10 @@
 // sum, avg, count, group, min, max, stddev and stdvar, computed in columns for all groups and steps. All but stddev and
 // stdvar can be divided: each shard aggregates its own series, and the partial results are merged. Source of the
 // arithmetic: prometheus promql/engine.go.
+//
+// A cell is one group at one step, and K is the number of steps. A series comes as a row of K values from the index
+// `from`, with a `presence` of 0 at steps without a sample; `base` is the first cell of its group. `rest` is the
+// compensation of a Kahan–Neumaier sum: the rounding error so far. `x !== x` tests for NaN.
 import { addInPlace } from './functions/histogram-kernels.ts'
 import { keyBytes, labelSetBytes } from '../base/query-memory/estimate.ts'
 import { counterReset, type Histogram } from '../model/histogram.ts'
@@ -28,6 +32,7 @@ export class Grouping {
   readonly #groups = new Map<string, number>()
   /** Groups by the label sets that were seen; null if these are different objects for each series. */
   readonly #seen: Map<Labels, number> | null
+
   /** @param isShared whether series often have the same object as labels. */
   constructor(names: readonly string[], without: boolean, budget: Budget, isShared = false) {
     this.#budget = budget
@@ -36,6 +41,7 @@ export class Grouping {
     this.#nameSet = new Set(names)
     this.#without = without
   }
+
   /**
    * Labels that describe the metric itself (`__name__`, `__type__`, `__unit__`) belong to a group only if the query
    * names them.
@@ -48,14 +54,16 @@ export class Grouping {
     if (this.#seen.size < seenMax) this.#seen.set(labels, group)
     return group
   }
+
   /**
    * The group with exactly these labels, which come from a partial result. A grouping uses either this or `groupOf`.
    */
   groupWith(labels: Labels): number {
-    return this.#known(labelsKey(labels), labels)
+    return this.#findOrAdd(labelsKey(labels), labels)
   }
+
   #find(labels: Labels): number {
-    if (this.#without) return this.#known(labelsKey((labels = this.#kept(labels))), labels)
+    if (this.#without) return this.#findOrAdd(labelsKey((labels = this.#keptLabels(labels))), labels)
     const names = this.#names
     if (names.length === 0) {
       if (this.labels.length === 0) this.labels.push([])
@@ -63,9 +71,10 @@ export class Grouping {
     }
     const key = valuesKey(labels, names)
     const known = this.#groups.get(key)
-    return known === undefined ? this.#known(key, onlyLabels(labels, this.#nameSet)) : known
+    return known === undefined ? this.#findOrAdd(key, onlyLabels(labels, this.#nameSet)) : known
   }
-  #kept(labels: Labels): Labels {
+
+  #keptLabels(labels: Labels): Labels {
     const out: string[] = []
     for (let i = 0; i < labels.length; i += 2) {
       const name = labels[i]!
@@ -74,7 +83,8 @@ export class Grouping {
     }
     return trimmed(out)
   }
-  #known(key: string, labels: Labels): number {
+
+  #findOrAdd(key: string, labels: Labels): number {
     const known = this.#groups.get(key)
     if (known !== undefined) return known
     this.#budget.reserve(labelSetBytes(labels) + keyBytes(key))
@@ -90,11 +100,13 @@ export function groupsByMetadata(names: readonly string[], without: boolean): bo
   return !without && names.some(isMetadataLabel)
 }
 
-/** The state of a cell is the sum of these. */
+/** The bit flags of a cell's state, which is 0 while the cell is empty. */
 const seen = 1
 export const hasFloat = 2
 export const hasHistogram = 4
+/** The cell's histograms cannot be added, because they mix exponential and custom buckets. */
 export const incompatible = 8
+/** The sum of an `avg` would overflow, so the cell keeps a running mean instead. */
 export const incremental = 16
 
 /** Keeps the sum of up to 2³² finite values finite. */
@@ -141,10 +153,11 @@ export class Accumulator {
   #rest = new Float64Array(0)
   #count = new Float64Array(0)
   #mean = new Float64Array(0)
-  #drop = new Uint8Array(0)
+  #dropNames = new Uint8Array(0)
   #capacity = 0
   #createdUs: number[] | null = null
   #histograms: Map<number, HistogramCell> | null = null
+
   /** @param span position of the aggregated expression, for annotations. */
   constructor(
     op: AccumulatedOp,
@@ -161,27 +174,30 @@ export class Accumulator {
     this.#annotations = annotations
     this.#budget = budget
   }
+
   /** The groups so far, and the steps at which they have samples. */
   get rows(): Rows {
     return { length: this.#grouping.labels.length, steps: this.#steps, presence: this.#state }
   }
+
   #reserve(groups: number): void {
     if (groups <= this.#capacity) return
     const capacity = Math.max(groups, this.#capacity * 2, 4)
     const cells = capacity * this.#steps
-    const { avg, spread, sums } = {
-      avg: this.#op === 'avg',
-      spread: this.#op === 'stddev' || this.#op === 'stdvar',
-      sums: this.#op === 'sum',
-    }
+
+    const avg = this.#op === 'avg'
+    const spread = this.#op === 'stddev' || this.#op === 'stdvar'
+    const sums = this.#op === 'sum'
+    // One byte of state, and eight for each column of numbers that the operation needs
     const bytesPerCell = 1 + 8 * (avg ? 4 : spread ? 3 : sums ? 2 : 1)
     this.#budget.cells(cells, bytesPerCell)
+
     this.#state = grow(this.#state, cells)
     this.#sum = growNumbers(this.#sum, this.#op === 'count' ? 0 : cells)
     this.#rest = growNumbers(this.#rest, avg || sums ? cells : 0)
     this.#count = growNumbers(this.#count, avg || spread || this.#op === 'count' ? cells : 0)
     this.#mean = growNumbers(this.#mean, avg || spread ? cells : 0)
-    this.#drop = grow(this.#drop, capacity)
+    this.#dropNames = grow(this.#dropNames, capacity)
     this.#budget.release(this.#capacity * this.#steps * bytesPerCell)
     this.#capacity = capacity
   }
@@ -199,10 +215,11 @@ export class Accumulator {
     const group = this.#grouping.groupOf(labels)
     if (createdUs !== null) {
       const oldest = (this.#createdUs ??= [])
+      // Negated, so that it is also true for a group without a time yet
       if (!(oldest[group]! <= createdUs)) oldest[group] = createdUs
     }
     this.#reserve(group + 1)
-    if (dropName) this.#drop[group] = 1
+    if (dropName) this.#dropNames[group] = 1
     const base = group * this.#steps
     if (histograms !== null) this.#addMixed(base, labels, values, presence, from, histograms)
     else if (this.#op === 'sum') this.#addSums(base, values, presence, from)
@@ -317,6 +334,7 @@ export class Accumulator {
       state[base + k] = seen
     }
   }
+  /** For stddev and stdvar, by Welford's algorithm. */
   #addSpread(base: number, values: Float64Array, presence: Uint8Array, from: number, first: number, end: number): void {
     for (let k = first; k < end; k++) {
       if (presence[from + k] === 0) continue
@@ -348,21 +366,21 @@ export class Accumulator {
     const op = this.#op
     if (op === 'count') return this.#addCounts(base, presence, from)
     if (op === 'group') return this.#addGroup(base, presence, from)
-    const one = new Uint8Array(this.#steps)
+    const floatPresence = new Uint8Array(this.#steps)
     for (let k = 0; k < this.#steps; k++) {
       const kind = presence[from + k]!
       if (kind === histogramSample) {
         if (op === 'sum' || op === 'avg') this.#addHistogram(base + k, labels, histograms[k]!)
         else this.#annotations.ignoredInAggregation(op, this.#span)
-      } else if (kind === floatSample && (this.#state[base + k]! & incompatible) === 0) one[k] = floatSample
+      } else if (kind === floatSample && (this.#state[base + k]! & incompatible) === 0) floatPresence[k] = floatSample
     }
-    // The floats of the row, shifted so that `one` has the same indexes as `values`
+    // The floats of the row, shifted so that they have the same indexes as `floatPresence`
     const row = values.subarray(from, from + this.#steps)
-    if (op === 'sum') this.#addSums(base, row, one, 0)
-    else if (op === 'avg') this.#addMeans(base, row, one, 0, 0, this.#steps)
-    else if (op === 'min') this.#addMinima(base, row, one, 0)
-    else if (op === 'max') this.#addMaxima(base, row, one, 0)
-    else this.#addSpread(base, row, one, 0, 0, this.#steps)
+    if (op === 'sum') this.#addSums(base, row, floatPresence, 0)
+    else if (op === 'avg') this.#addMeans(base, row, floatPresence, 0, 0, this.#steps)
+    else if (op === 'min') this.#addMinima(base, row, floatPresence, 0)
+    else if (op === 'max') this.#addMaxima(base, row, floatPresence, 0)
+    else this.#addSpread(base, row, floatPresence, 0, 0, this.#steps)
   }
   #addHistogram(cell: number, labels: Labels, histogram: Histogram): void {
     this.#budget.tick(histogram.positiveBuckets.length + 16)
@@ -384,11 +402,13 @@ export class Accumulator {
       })
       return
     }
+
     state[cell]! |= hasHistogram
     if (this.#op === 'avg') this.#count[cell]!++
     if (known === undefined) return // the group already has floats at this step, so it has no result there
     if (histogram.counterReset === counterReset.reset) known.resetSeen = true
     if (histogram.counterReset === counterReset.notReset) known.notResetSeen = true
+
     if (this.#op === 'sum' && addInPlace(known.sum, histogram)) return
     if (known.mean === null) {
       const added = addToSum(known.sum, histogram)
@@ -436,7 +456,7 @@ export class Accumulator {
       count: fit(this.#count),
       mean: fit(this.#mean),
       histograms: this.#histograms === null ? null : Object.fromEntries(this.#histograms),
-      dropNames: this.#drop.slice(0, groups),
+      dropNames: this.#dropNames.slice(0, groups),
       createdUs: this.#createdUs,
     }
   }
@@ -450,7 +470,7 @@ export class Accumulator {
     this.#reserve(this.#grouping.labels.length)
     for (let g = 0; g < part.labels.length; g++) {
       const group = groups[g]!
-      if (part.dropNames[g] === 1) this.#drop[group] = 1
+      if (part.dropNames[g] === 1) this.#dropNames[group] = 1
       this.#budget.tick(steps)
       for (let k = 0; k < steps; k++) {
         const from = g * steps + k
@@ -478,6 +498,7 @@ export class Accumulator {
         this.#mean[cell] = part.mean[from]!
       }
     } else this.#mergeSums(cell, part, from)
+
     const theirs = part.histograms?.[from]
     if (theirs !== undefined) this.#mergeHistograms(cell, theirs, fresh, op === 'avg' ? part.count[from]! : 0)
     state[cell]! |= part.state[from]!
@@ -504,6 +525,7 @@ export class Accumulator {
         return
       }
     }
+
     // The sum overflows, so it is calculated at a smaller scale. Unlike weights for the two means, a power of two adds
     // no rounding error
     const ownScale = this.#state[cell]! & incremental ? own * sumScale : sumScale
@@ -524,6 +546,8 @@ export class Accumulator {
     if (known === undefined) return // this side has floats, so there is no result
     known.resetSeen ||= theirs.resetSeen
     known.notResetSeen ||= theirs.notResetSeen
+
+    // Null: the sums are incompatible. Undefined: one side already keeps a mean.
     const merged = known.mean === null && theirs.mean === null ? mergeSums(known.sum, theirs.sum) : undefined
     if (merged === null) return this.#markIncompatible(cell, theirs.name)
     if (merged !== undefined && (this.#op === 'sum' || !overflows(merged.result.value))) {
@@ -532,6 +556,7 @@ export class Accumulator {
       return
     }
     const count = this.#count[cell]!
+    // The sum overflows, so the two means are weighted by their counts
     const ownCount = count - otherCount
     const own = known.mean ?? scaled(known.sum, 1 / ownCount, ownCount)
     const other = theirs.mean ?? scaled(theirs.sum, 1 / otherCount, otherCount)

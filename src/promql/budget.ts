@@ -6,8 +6,8 @@ export type BudgetOptions = Readonly<{
   /** --query.max-samples: samples in memory at the same time. */
   samplesMax: number
   /**
-   * Limits of the feature query-cost: series, then samples, that all selectors of the query may read; 0 or undefined =
-   * no limit.
+   * Limits of the feature query-cost: how many series and samples all selectors of the query may read together. 0 or
+   * undefined means no limit.
    */
   seriesMax?: number
   samplesReadMax?: number
@@ -34,10 +34,11 @@ const workBetweenPolls = 1 << 17
  */
 const responseBytesPerSample = 40
 const responseBytesMin = 16 << 20
+/** `settle` does not measure a query that has reserved less than this. */
 const settledBytesMin = 256 << 10
 /**
- * Measuring takes time for each value, so a query with more values is measured only after it has reserved these bytes
- * for each.
+ * Measuring takes time for each intermediate result. A query with more of them is measured again only after it has
+ * reserved another `unsettledBytesPerValue` for each.
  */
 const settledValuesMax = 64
 const unsettledBytesPerValue = 4 << 10
@@ -51,26 +52,34 @@ export class Budget {
   #work = 0
   #current = 0
   #peak = 0
-  #pauses = false
+  #isPauseDue = false
   #settledBytes = 0
+
   constructor(options: BudgetOptions) {
     this.#options = options
   }
-  /** Number of samples that are held now; then the largest number so far. */
+
+  /** Number of samples that are held now. */
   get current(): number {
     return this.#current
   }
+
+  /** The largest number of samples that were held at once. */
   get peak(): number {
     return this.#peak
   }
+
+  /** Counts samples against --query.max-samples, until `give` returns them. */
   take(samples: number): void {
     this.#current += samples
     if (this.#current > this.#peak) this.#peak = this.#current
     if (this.#current > this.#options.samplesMax) throw tooManySamples()
   }
+
   give(samples: number): void {
     this.#current -= samples
   }
+
   /**
    * Limits the cells of a column, because series with few samples may take far more memory in dense columns than their
    * samples count for.
@@ -78,16 +87,19 @@ export class Budget {
   get cellsMax(): number {
     return Math.max(this.#options.samplesMax * 4, 1 << 20)
   }
+
   /** Whether the limits of a query allow it to hold this much at once. */
   allows(samples: number, bytes: number): boolean {
     const { samplesMax, memory } = this.#options
     return samples <= samplesMax && bytes <= (memory?.limitBytes ?? Infinity)
   }
+
   /** To be called before columns with this many cells are allocated. */
   cells(count: number, bytesPerCell = 1): void {
     if (count > this.cellsMax) throw tooManySamples()
     this.reserve(count * bytesPerCell)
   }
+
   /**
    * To be called before memory is allocated that grows with the data. Throws if the query has to wait for it, or cannot
    * get it.
@@ -95,19 +107,23 @@ export class Budget {
   reserve(bytes: number): void {
     this.#options.memory?.reserve(bytes)
   }
+
   /** Reserves and allocates a number for each step. A subquery may have millions of steps, even without any series. */
   stepColumn(steps: number): Float64Array {
     this.reserve(steps * Float64Array.BYTES_PER_ELEMENT)
     return new Float64Array(steps)
   }
+
   /** Like `reserve`, for an estimate of what the following calls of `reserve` add up to. */
   expect(bytes: number): void {
     this.#options.memory?.expect(bytes)
   }
+
   /** To be called when nothing refers to reserved memory any more. */
   release(bytes: number): void {
     this.#options.memory?.release(bytes)
   }
+
   /**
    * Corrects the reservation to the memory that the query still refers to. Small queries are not worth measuring.
    * @param values the number of values that `measure` visits, if measuring may be put off.
@@ -119,24 +135,29 @@ export class Budget {
     memory.settle(measure())
     this.#settledBytes = memory.usedBytes
   }
-  /** Checks the size of a response, which must not be larger than --query.max-samples long numbers. */
+
+  /** Limits the size of a response, in proportion to --query.max-samples. */
   answerBytes(count: number): void {
     if (count > Math.max(this.#options.samplesMax * responseBytesPerSample, responseBytesMin)) throw tooManySamples()
   }
+
   /** Records the largest number of samples that other threads held together, in addition to those held here. */
   notePeak(samples: number): void {
     if (samples > this.#peak) this.#peak = samples
     if (samples > this.#options.samplesMax) throw tooManySamples()
   }
+
   /** Checks the number of series that the query's selectors have found, together or alone. */
   checkSeries(count: number): void {
     const { seriesMax = 0 } = this.#options
     if (seriesMax > 0 && count > seriesMax) throw overCost('seriesLimit', 'load too many series into memory')
   }
+
   checkSamplesRead(count: number): void {
     const { samplesReadMax = 0 } = this.#options
     if (samplesReadMax > 0 && count > samplesReadMax) throw overCost('samplesLimit', 'read too many samples')
   }
+
   /**
    * To be called in every long loop, with about the number of samples read since the last call.
    * If it may pause, records and other queries can run within this call.
@@ -145,6 +166,7 @@ export class Budget {
     this.#work += work
     if (this.#work >= workBetweenPolls) this.poll(mayPause)
   }
+
   poll(mayPause = true): void {
     this.#work = 0
     const { isCanceled, deadlineMs, nowMs, pause } = this.#options
@@ -152,16 +174,18 @@ export class Budget {
       throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
     if (deadlineMs !== undefined && nowMs !== undefined && nowMs() >= deadlineMs)
       throw new PromhiveError('QUERY_TIMEOUT', 'query timed out in expression evaluation')
-    if (mayPause && pause !== undefined && pause()) this.#pauses = true
+    if (mayPause && pause !== undefined && pause()) this.#isPauseDue = true
   }
+
   /** Makes the next `takePause` return true. */
   pauseSoon(): void {
-    this.#pauses = true
+    this.#isPauseDue = true
   }
+
   /** Returns true once for each time slice that has ended: the work should pause here. */
   takePause(): boolean {
-    if (!this.#pauses) return false
-    this.#pauses = false
+    if (!this.#isPauseDue) return false
+    this.#isPauseDue = false
     return true
   }
 }

@@ -73,6 +73,9 @@ export function* leavesSteps(
     const leaf = evaluation.leaf(index)
     let result: LeafResult = yield* leafSteps(isSurveyed ? withoutStop(leaf) : leaf, source, budget, true)
 
+    // The leaf has stopped early, because its series are short-lived and would leave most cells empty. A survey reads
+    // some series of each leaf, to decide whether to divide the query's time into slices. If not, the leaf runs again,
+    // and no further leaf stops.
     if (result.sparsity !== undefined) {
       evaluation.settleMemory()
       const surveys: LeafResult[] = []

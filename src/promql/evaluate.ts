@@ -1,6 +1,10 @@
 // Evaluates the part of a plan that is not done next to the data: merges the results of leaves, and computes functions,
 // operators, and aggregations that cannot be divided. Each node is evaluated once for all its steps, and its value is
 // dropped after its last use.
+//
+// A node is an operation in the plan, and its grid is its evaluation times. A leaf is a selector with the work that
+// shards do for each series (engine.ts). Shards may also evaluate a chain of nodes above a leaf, which are then
+// "pushed". Short-lived series are evaluated in slices of the grid. Methods named `…Steps` yield to let other work run.
 import { PromhiveError } from '../base/errors.ts'
 import { compareLabels } from '../model/labels.ts'
 import { formatFloatG } from '../model/number-text.ts'
@@ -56,11 +60,13 @@ type Value =
   | Readonly<{ kind: 'sliced'; slices: readonly Slice[] }>
   | Readonly<{ kind: 'raw'; series: RawSeries[] }>
 
+/** For each step: the samples that it uses, and those that were read for it. */
 type StepStats = { samples: Float64Array; read: Float64Array }
 
+/** `samples`: how many the budget holds for the value. `uses`: how often the value is still needed. */
 type Evaluated = { value: Value; samples: number; stats: StepStats; uses: number }
 
-/** Which part of a leaf's result is the value of a node. */
+/** Which part of a leaf's result is the value of a node: the index of an aggregation, or −1 for the series. */
 type LeafPart = Readonly<{ leaf: number; part: number }>
 /** A node that the shards have evaluated. The last one of a chain has the result; the others have only annotations. */
 type Pushed = LeafPart | Readonly<{ annotations: readonly Annotation[] }>
@@ -81,8 +87,8 @@ export class Evaluation {
   readonly #budget: Budget
   #annotations = new Annotations()
   /**
-   * Annotations of operands that were evaluated early. They are added in their turn, because the last position of a
-   * text counts.
+   * Annotations of operands that `operandSteps` has evaluated early. They are added when the normal order reaches the
+   * operand, because of annotations with equal texts, the position of the last one is shown.
    */
   readonly #earlyAnnotations = new Map<Node, Annotations>()
   readonly #leafResults = new Map<number, Readonly<{ leaf: Leaf; result: LeafResult }>>()
@@ -96,12 +102,14 @@ export class Evaluation {
   readonly #uses = new Map<Node, number>()
   #seriesTouched = 0
   #samplesRead = 0
+
   constructor(plan: Plan, budget: Budget) {
     this.#plan = plan
     this.#budget = budget
     this.#countUses(plan.root)
     for (const { params } of plan.leaves) for (const param of params) this.#countUses(param)
   }
+
   #countUses(node: Node): void {
     const uses = this.#uses.get(node)
     this.#uses.set(node, (uses ?? 0) + 1)
@@ -124,6 +132,7 @@ export class Evaluation {
       const { base, links, top } = chain
       const nodes = [base, ...links.map(({ node }) => node)]
       if (top !== null) leaf = { ...leaf, wantsVector: false, aggregates: [top.aggregate] }
+      // The highest node gets the result: the aggregation at the top, or else the last link
       this.#pushed.set(top?.node ?? nodes.pop()!, { leaf: index, part: top === null ? -1 : 0 })
       nodes.forEach((node, i) =>
         this.#pushed.set(node, { annotations: results.flatMap(({ pushdown }) => pushdown!.annotations[i]!) }),
@@ -240,6 +249,7 @@ export class Evaluation {
     const { root, grid, isInstant, type, features } = this.#plan
     const evaluated = this.#evaluate(root)
     const { value } = evaluated
+
     let shown: QueryValue
     if (value.kind === 'string') shown = { kind: 'string', timeMs: grid.startMs, value: value.value }
     else if (value.kind === 'raw')
@@ -256,6 +266,7 @@ export class Evaluation {
       if (isInstant && type === 'vector') shown = { kind: 'vector', timeMs: grid.startMs, vector }
       else shown = { kind: 'matrix', grid, vector, order: sortedRows(vector, this.#budget) }
     }
+
     const { samples, read } = evaluated.stats
     return {
       value: shown,
@@ -325,11 +336,13 @@ export class Evaluation {
     }
     return evaluated.value
   }
+
   #vector(node: Node, stats: StepStats | null): Vector {
     const value = this.#use(node, stats)
     if (value.kind !== 'vector') throw new Error(`BUG: ${node.kind} gives a ${value.kind}, not a vector`)
     return value.vector
   }
+
   #scalar(node: Node, stats: StepStats | null = null): Float64Array {
     const value = this.#use(node, stats)
     if (value.kind !== 'scalar') throw new Error(`BUG: ${node.kind} gives a ${value.kind}, not a scalar`)
@@ -342,6 +355,7 @@ export class Evaluation {
     if (pushed !== undefined) return this.#pushedValue(node, pushed, stats)
     const operation = seriesOperationOf(node)
     if (operation !== null) return { kind: 'vector', vector: this.#applied(node, operation, stats) }
+
     switch (node.kind) {
       case 'number':
         return { kind: 'scalar', values: this.#budget.stepColumn(grid.steps).fill(node.value) }
@@ -393,6 +407,7 @@ export class Evaluation {
     addTo(stats.samples, result.stats.samples)
     addTo(stats.read, result.stats.read)
     for (const annotation of result.annotations) this.#annotations.add(annotation)
+
     if (result.raw !== null) return { kind: 'raw', series: result.raw }
     if (node.part < 0) return { kind: 'vector', vector: result.vector! }
     const aggregate = leaf.aggregates[node.part]!
@@ -486,6 +501,8 @@ export class Evaluation {
     const budget = this.#budget
     if (isAccumulated(op)) return aggregateVector(op, input, grouping, without, exprSpan, this.#annotations, budget)
     if (op === 'count_values') return countValues(input, aggregation, label, budget)
+
+    // The other aggregations have a parameter for each step, whose range is checked first
     const values = params!
     let max = -Number.MAX_VALUE
     let min = Number.MAX_VALUE
@@ -495,6 +512,7 @@ export class Evaluation {
       min = Math.min(min, value)
       hasNaN ||= value !== value
     }
+
     const paramSpan = spans.list[2]!
     if (op === 'topk' || op === 'bottomk' || op === 'limitk') {
       if (max < 1) return emptyVector(input.steps)
@@ -504,6 +522,7 @@ export class Evaluation {
       if (op === 'limitk') return keepFirst(input, aggregation, values, budget)
       return keepExtremes(input, aggregation, 0, this.#annotations, budget, values)
     }
+
     if (op === 'limit_ratio') {
       if (max === 0 && min === 0) return emptyVector(input.steps)
       if (hasNaN) throw executionError('Ratio value is NaN')
@@ -511,6 +530,7 @@ export class Evaluation {
       if (min < -1) this.#annotations.invalidRatio(min, -1, paramSpan)
       return keepRatio(input, values, budget)
     }
+
     if (hasNaN) this.#annotations.invalidQuantile(NaN, paramSpan)
     if (max > 1) this.#annotations.invalidQuantile(max, paramSpan)
     if (min < 0) this.#annotations.invalidQuantile(min, paramSpan)
@@ -547,6 +567,7 @@ export class Evaluation {
       const upper = scalarAt(1)
       return histogramFraction(lower, upper, this.#vector(args[2]!, stats), spans.list[3]!, this.#annotations, context)
     }
+
     const first = this.#use(args[0]!, stats)
     // A calendar function without an argument uses the evaluation time
     if (first.kind === 'scalar') return toVector(first.values.map(floatFunction(func)!), context)

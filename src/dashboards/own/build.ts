@@ -42,6 +42,7 @@ type Description = Readonly<{
   /** Adds the variable `filters`, whose matchers apply to all queries. */
   hasFilters?: boolean
   rows: readonly Row[]
+  /** Start of the default time range, such as `now-6h`. */
   from?: string
 }>
 
@@ -99,22 +100,27 @@ export function dashboard({
       collapsed: row.isCollapsed === true,
       gridPos: { x: 0, y: top++, w: columns, h: 1 },
     }
-    const own: Json[] = []
+
+    // Panels fill the grid from left to right, and wrap below the tallest one
+    const rowPanels: Json[] = []
     let x = 0
-    let lowest = top
+    let bottom = top
     for (const panel of row.panels) {
       const w = panel.width ?? 12
       const h = panel.height ?? 8
       if (x + w > columns) {
         x = 0
-        top = lowest
+        top = bottom
       }
-      own.push({ id: id++, gridPos: { x, y: top, w, h }, ...panelOf(panel) })
+      rowPanels.push({ id: id++, gridPos: { x, y: top, w, h }, ...panelOf(panel) })
       x += w
-      lowest = Math.max(lowest, top + h)
+      bottom = Math.max(bottom, top + h)
     }
-    top = lowest
-    appendAll(panels, row.isCollapsed === true ? [{ ...header, panels: own }] : [{ ...header, panels: [] }, ...own])
+    top = bottom
+    appendAll(
+      panels,
+      row.isCollapsed === true ? [{ ...header, panels: rowPanels }] : [{ ...header, panels: [] }, ...rowPanels],
+    )
   }
   return {
     uid,
@@ -123,7 +129,7 @@ export function dashboard({
     tags: ['promhive', ...tags],
     schemaVersion: 39,
     editable: true,
-    graphTooltip: 1,
+    graphTooltip: 1, // shared crosshair
     refresh: '30s',
     time: { from, to: 'now' },
     templating: {
@@ -146,8 +152,8 @@ const variableOf = ({ name, label, query, isMulti = false }: Variable): Json => 
   datasource: source,
   query: { query, refId: 'options' },
   definition: query,
-  refresh: 2,
-  sort: 7,
+  refresh: 2, // when the time range changes
+  sort: 7, // natural order, ascending
   multi: isMulti,
   includeAll: isMulti,
   ...(isMulti && { allValue: '.*', current: { text: 'All', value: ['$__all'] } }),
@@ -173,6 +179,7 @@ function panelOf(panel: Panel): Json {
     texts = {},
     nothing,
   } = panel
+
   const isGraph = kind === 'timeseries'
   const steps =
     panel.steps ??
@@ -183,6 +190,7 @@ function panelOf(panel: Panel): Json {
           { color: 'orange', value: worse[0] },
           { color: 'red', value: worse[1] },
         ])
+
   const custom = {
     fillOpacity: isStacked ? 35 : 10,
     lineWidth: 1,

@@ -1,4 +1,5 @@
-// Compares the options in a file with a description of those that are supported.
+// Finds the options in a Grafana file that Promhive does not apply, by comparing them with rules for the supported
+// values. Callers turn the findings into remarks, which tell the viewer what a panel does not show.
 import { reducerNamed } from '../../../protocols/http/dashboard-reducers.ts'
 import { isDateFormat } from '../../../protocols/http/dashboard-syntax.ts'
 import { recordOf, textOf } from '../json.ts'
@@ -33,6 +34,11 @@ const isUnset = (value: unknown): boolean =>
   value === '' ||
   (typeof value === 'object' && Object.keys(value).length === 0)
 
+/**
+ * Walks `given` and `rule` together, and returns a finding for each value that is set but not supported.
+ * @param rule undefined for an unknown option.
+ * @param path the keys that lead to `given`, such as `legend.calcs`.
+ */
 export function unsupported(given: unknown, rule: Rule | undefined, path = ''): readonly Finding[] {
   return [given].flat().flatMap((value: unknown): readonly Finding[] => {
     if (isUnset(value)) return []
@@ -40,6 +46,8 @@ export function unsupported(given: unknown, rule: Rule | undefined, path = ''): 
       return Object.entries(recordOf(value)).flatMap(([key, one]) =>
         unsupported(one, Object.hasOwn(rule, key) ? rule[key] : rule['*'], path === '' ? key : `${path}.${key}`),
       )
+
+    // An unknown option is harmless while it is off
     if (rule?.(value) ?? value === false) return []
     return [
       {

@@ -1,9 +1,11 @@
-// The options of each kind of panel, from Grafana's schema. Each one is applied, only cosmetic, or has a rule for the
-// values that need no remark. All others are named, so a new option of Grafana cannot go unnoticed.
+// The options of each kind of panel, from Grafana's schema. Each one is applied, only cosmetic, or has a rule for its
+// supported values (`off`: only false). For any other option or value, the panel shows a remark that it is not applied,
+// so a new option of Grafana cannot go unnoticed.
 import type { PanelKind } from '../../../protocols/http/dashboards.ts'
 import { numberOf } from '../json.ts'
 import { any, anything, off, oneOf, reducer, type Rules } from './options.ts'
 
+/** Accepts all values, like `cosmetic`. The two names only document why. */
 const applied = any
 /** Without these, a panel still shows the same values. */
 const cosmetic = any

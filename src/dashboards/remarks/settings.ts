@@ -1,5 +1,7 @@
-// The settings of a panel that would change its values, rows or times, but are not applied. Those that only change its
-// look are not named.
+// Finds the settings of a panel that would change its values, rows or times, but that Promhive does not apply. The
+// panel lists the returned phrases after "not shown:". Settings that only change its look are not reported.
+//
+// A rule says which values of a setting are supported (options.ts).
 import { dateMath, isDateFormat } from '../../../protocols/http/dashboard-syntax.ts'
 import type { PanelKind } from '../../../protocols/http/dashboards.ts'
 import { isSavedSelection, propertiesOf } from '../fields.ts'
@@ -7,10 +9,11 @@ import { listOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import { anything, off, oneOf, reducer, unsupported, type Rule, type Rules } from './options.ts'
 import { leftOverOptions, panelOptions } from './panel-options.ts'
 
-const among = (rules: Rules): Rules => ({ '*': anything, ...rules })
+/** Checks these members of an object, and accepts all others. */
+const checkOnly = (rules: Rules): Rules => ({ '*': anything, ...rules })
 
-/** A variable is only known in the browser. */
-const distance: Rule = (value) => {
+/** Accepts a duration (`1h30m`), date math (`now-1d/d`), or text with a variable, which only the browser can check. */
+const relativeTime: Rule = (value) => {
   const text = textOf(value).replace(/\s/g, '')
   return (
     /\$|\[\[|^(\d+(\.\d+)?(ms|[smhdwMy]|$))+$/.test(text) ||
@@ -18,29 +21,29 @@ const distance: Rule = (value) => {
   )
 }
 
-const ofPanels = among({
-  timeFrom: distance,
-  timeShift: distance,
+const panelRules = checkOnly({
+  timeFrom: relativeTime,
+  timeShift: relativeTime,
   timeTo: oneOf('now'),
   timeCompare: off,
   compareWith: off,
 })
 
-const ofFields = among({
+const fieldRules = checkOnly({
   unit: (unit) => !textOf(unit).startsWith('time:') || isDateFormat(textOf(unit).slice(5)),
-  mappings: among({ type: oneOf('value', 'range', 'regex', 'special', 1, 2, '1', '2') }),
-  thresholds: among({ mode: oneOf('absolute', 'percentage') }),
-  custom: among({
+  mappings: checkOnly({ type: oneOf('value', 'range', 'regex', 'special', 1, 2, '1', '2') }),
+  thresholds: checkOnly({ mode: oneOf('absolute', 'percentage') }),
+  custom: checkOnly({
     transform: oneOf('negative-Y', 'constant'),
-    stacking: among({ mode: oneOf('none', 'off', 'normal', 'percent') }),
-    scaleDistribution: among({ type: oneOf('linear', 'log') }),
-    footer: among({ reducers: reducer }),
+    stacking: checkOnly({ mode: oneOf('none', 'off', 'normal', 'percent') }),
+    scaleDistribution: checkOnly({ type: oneOf('linear', 'log') }),
+    footer: checkOnly({ reducers: reducer }),
   }),
 })
 
-const buckets = among({ value: off, scale: among({ type: oneOf('linear') }) })
+const buckets = checkOnly({ value: off, scale: checkOnly({ type: oneOf('linear') }) })
 
-/** For all panels, also those without queries. */
+/** Checks a panel's `options`. This applies to all panels, also those without queries. */
 export function unappliedOptions(kind: PanelKind, options: Json): readonly string[] {
   const rules = panelOptions[kind]
   return rules === undefined
@@ -48,20 +51,23 @@ export function unappliedOptions(kind: PanelKind, options: Json): readonly strin
     : unsupported(options, { ...leftOverOptions, ...rules }).map(({ text }) => `the option ${text}`)
 }
 
+/** Checks the time range, field settings and overrides of a panel with queries. */
 export function unappliedSettings(kind: PanelKind, panel: Json): readonly string[] {
   const options = recordOf(panel['options'])
   const config = recordOf(panel['fieldConfig'])
   const overrides = recordsOf(config['overrides'])
+
   const findings = [
-    ...unsupported(panel, ofPanels),
+    ...unsupported(panel, panelRules),
     ...unsupported(
       kind === 'heat' && options['calculate'] === true ? options['calculation'] : null,
       { '*': buckets },
       'calculation',
     ),
-    ...unsupported([config['defaults'], ...overrides.map(propertiesOf)], ofFields),
-    ...unsupported(overrides, among({ matcher: among({ options: among({ reducer }) }) })),
+    ...unsupported([config['defaults'], ...overrides.map(propertiesOf)], fieldRules),
+    ...unsupported(overrides, checkOnly({ matcher: checkOnly({ options: checkOnly({ reducer }) }) })),
   ]
+
   const hasBuckets = recordsOf(panel['targets']).some(({ format }) => format === 'heatmap')
   return [
     ...findings.map(({ text }) => `the option ${text}`),

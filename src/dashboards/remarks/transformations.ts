@@ -1,4 +1,7 @@
 // The transformations and options that src/ui/dashboard/transformations/ supports.
+//
+// Each option has a rule for its supported values (options.ts). Anything else gets a remark, which tells the viewer
+// what the panel does not show.
 import type { TransformationData } from '../../../protocols/http/dashboards.ts'
 import { recordOf, textOf, type Json } from '../json.ts'
 import { any, anything, dateFormat, off, oneOf, reducer, unsupported, type Rules } from './options.ts'
@@ -114,6 +117,7 @@ export function checkedTransformation(
   const options = recordOf(from['options'])
   const filter = recordOf(from['filter'])
   if (!Object.hasOwn(supportedTransformations, id)) return { applied: [], remarks: [`the transformation ${id}`] }
+
   const findings = [
     ...unsupported(options, supportedTransformations[id]),
     ...unsupported(from, {
@@ -122,8 +126,10 @@ export function checkedTransformation(
       filter: { id: oneOf('byRefId'), options: anything },
     }),
   ]
-  const modes = findings.filter(({ isKnown }) => isKnown).map(({ text }) => text)
-  if (modes.length > 0) return { applied: [], remarks: [`the transformation ${id} with ${modes.join(', ')}`] }
+
+  const unsupportedModes = findings.filter(({ isKnown }) => isKnown).map(({ text }) => text)
+  if (unsupportedModes.length > 0)
+    return { applied: [], remarks: [`the transformation ${id} with ${unsupportedModes.join(', ')}`] }
   return {
     applied: [{ id, options: { ...options, ...('options' in filter && { frames: filter['options'] }) } }],
     remarks: findings.map(({ text }) => `the option ${text} of ${id}`),

@@ -1,4 +1,5 @@
-// Variables and formats that do not get the values that Grafana would give them.
+// Finds references to variables that do not get the values that Grafana would give them. Each gets a remark: a phrase
+// that the panel lists after "not shown:".
 import { isDateFormat, variableFormats, variableReference } from '../../../protocols/http/dashboard-syntax.ts'
 import { recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import type { SourceOf } from '../sources.ts'
@@ -19,26 +20,33 @@ function formatRemarks(given: string): readonly string[] {
 
 /** Returns a function that names what is wrong with the variables in a text, and with those on which they depend. */
 export function variableRemarksOf(dashboard: Json, sourceOf: SourceOf): VariableRemarks {
+  // By name: the variable's JSON, and its converted form, which is null if the variable is not supported
   const declared = new Map(
     recordsOf(recordOf(dashboard['templating'])['list']).map((one) => [
       textOf(one['name']),
-      { one, read: variableOf(one, sourceOf) },
+      { json: one, converted: variableOf(one, sourceOf) },
     ]),
   )
+
   return (text) => {
     const remarks = new Set<string>()
     // The loop also visits the texts that it adds
     const texts = new Set([text])
     for (const next of texts) {
-      for (const [whole, a, b, format1, c, field, format2] of next.matchAll(variableReference)) {
-        const name = (a ?? b ?? c)!
+      // A reference is `$name`, `[[name:format]]` or `${name.field:format}`
+      const references = next.matchAll(variableReference)
+      for (const [whole, plain, bracketed, bracketedFormat, braced, field, bracedFormat] of references) {
+        const name = (plain ?? bracketed ?? braced)!
         const found = declared.get(name)
-        if (ofGrafana.includes(name) || (found !== undefined && (found.read === null || field !== undefined)))
-          remarks.add(`the variable ${whole}`)
-        else if (found !== undefined && keepsSavedValues(found.one, sourceOf))
-          remarks.add(`the values of $${name} from ${sourceOf(found.one['datasource']).name}`)
-        for (const remark of formatRemarks(format1 ?? format2 ?? '')) remarks.add(remark)
-        if (found?.read) texts.add(`${found.read.query} ${found.read.pattern} ${found.read.allValue}`)
+        const isUnsupported = found !== undefined && (found.converted === null || field !== undefined)
+        if (ofGrafana.includes(name) || isUnsupported) remarks.add(`the variable ${whole}`)
+        else if (found !== undefined && keepsSavedValues(found.json, sourceOf))
+          remarks.add(`the values of $${name} from ${sourceOf(found.json['datasource']).name}`)
+        for (const remark of formatRemarks(bracketedFormat ?? bracedFormat ?? '')) remarks.add(remark)
+
+        // The variable's definition may refer to further variables
+        const variable = found?.converted
+        if (variable) texts.add(`${variable.query} ${variable.pattern} ${variable.allValue}`)
       }
     }
     return [...remarks]

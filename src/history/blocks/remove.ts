@@ -1,6 +1,9 @@
 // The one function that destroys blocks: it marks them for deletion in the bucket, removes them from there, or expires
 // local ones. Callers must state their evidence, which is logged and counted. test/tidy/removals.test.ts checks that no
 // other code does this.
+//
+// A block leaves the bucket in two steps: it gets a deletion mark, and after the delete delay its objects are removed.
+// Its description is its meta.json; a block without one is partial.
 import { appendAll } from '../../base/append-all.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -65,11 +68,13 @@ export async function removeBlocks(
     from.logger.info(block, message)
     if (from.removals !== undefined) from.removals[block.reason]++
   }
+
   if ('drop' in from) {
     if (blocks.length > 0) await from.drop(blocks as readonly LocalRemoval[])
     for (const block of blocks) note(block, 'a local block has expired')
     return
   }
+
   if (blocks.length > 0) await from.requireClaim?.()
   for (const block of blocks as readonly BucketRemoval[])
     if (block.reason === 'marked' || block.reason === 'partial') {
@@ -93,6 +98,7 @@ async function removeObjects(bucket: Bucket, ulid: string): Promise<void> {
       keys,
       page.map(({ key }) => key),
     )
+
   const first = `${ulid}/meta.json`
   const last = `${ulid}/${marks.deletion}`
   for (const key of [first, ...keys.filter((one) => one !== first && one !== last), last]) await bucket.remove(key)

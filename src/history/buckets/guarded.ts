@@ -5,7 +5,7 @@ import type { Clock } from '../../ports/clock.ts'
 import { isRefusal, type Bucket, type BucketObject } from './bucket.ts'
 
 /** How long requests fail without being sent. */
-const restMs = 10_000
+const failFastMs = 10_000
 
 export const operationNames = ['list', 'get', 'put', 'remove'] as const
 export type OperationName = (typeof operationNames)[number]
@@ -45,34 +45,34 @@ export class GuardedBucket implements Bucket {
   async *list(...args: Parameters<Bucket['list']>): AsyncIterable<readonly BucketObject[]> {
     const pages = this.#bucket.list(...args)[Symbol.asyncIterator]()
     for (;;) {
-      const page = await this.#count('list', () => pages.next(), true)
+      const page = await this.#request('list', () => pages.next(), true)
       if (page.done === true) return
       yield page.value
     }
   }
 
   async get(...args: Parameters<Bucket['get']>): Promise<Uint8Array> {
-    const bytes = await this.#count('get', () => this.#bucket.get(...args))
+    const bytes = await this.#request('get', () => this.#bucket.get(...args))
     this.traffic.readBytes += bytes.length
     return bytes
   }
 
   async put(...args: Parameters<Bucket['put']>): Promise<void> {
-    await this.#count('put', () => this.#bucket.put(...args))
+    await this.#request('put', () => this.#bucket.put(...args))
     this.traffic.writtenBytes += args[1].sizeBytes
   }
 
   remove(key: string): Promise<void> {
-    return this.#count('remove', () => this.#bucket.remove(key))
+    return this.#request('remove', () => this.#bucket.remove(key))
   }
 
   close(): Promise<void> {
     return this.#bucket.close()
   }
 
-  async #count<T>(operation: OperationName, send: () => Promise<T>, always = false): Promise<T> {
+  async #request<T>(operation: OperationName, send: () => Promise<T>, isAlwaysSent = false): Promise<T> {
     const trouble = this.#trouble
-    if (!always && trouble !== null && this.#clock.monotonicMs() - trouble.atMs < restMs) throw trouble.thrown
+    if (!isAlwaysSent && trouble !== null && this.#clock.monotonicMs() - trouble.atMs < failFastMs) throw trouble.thrown
     this.traffic.requests[operation]++
     try {
       const response = await send()

@@ -2,7 +2,8 @@
 // are its own.
 import { labelsEqual } from '../../model/labels.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
-import { type Catalog, emptyCatalog } from '../catalog.ts'
+import type { DamagedBlock } from '../blocks/description.ts'
+import { type Catalog, type CatalogEntry, emptyCatalog } from '../catalog.ts'
 import { holdersOf } from './claims.ts'
 import type { HistoryIdentity } from '../sources.ts'
 import { deletionsBefore } from './own-deletions.ts'
@@ -22,8 +23,9 @@ export type CatalogView = Readonly<{
   confirmed: Catalog
   /** The list as this server reads it. */
   catalog: Catalog
+  /** Which former labels belong to which present ones. */
   lineage: Lineage
-  /** The pasts of other labels that this server reads as its own. */
+  /** Times at which this server reads the blocks of other labels as its own, as a copy does with its original's. */
   pasts: readonly SharedPast[]
 }>
 
@@ -49,10 +51,15 @@ export function viewOf(listed: Catalog, identity: HistoryIdentity, nowMs: number
 export function ownBlocksOf({ catalog }: CatalogView, identity: HistoryIdentity): BucketBlock[] {
   return [...catalog.entries, ...catalog.damaged].flatMap((entry) => {
     const { ulid, minTime, maxTime, resolutionMs, sources } = entry.block
-    const state = 'why' in entry ? 'damaged' : entry.markedForDeletionMs === null ? 'intact' : 'marked'
+    const state = stateOf(entry)
     const isOwn = labelsEqual(entry.block.labels, identity.externalLabels)
     return isOwn ? [{ ulid, minTime, maxTime, resolutionMs, sources, state }] : []
   })
+}
+
+function stateOf(entry: CatalogEntry | DamagedBlock): BucketBlock['state'] {
+  if ('why' in entry) return 'damaged'
+  return entry.markedForDeletionMs === null ? 'intact' : 'marked'
 }
 
 /** Time up to which these blocks have samples. Ignores blocks that a wrong clock has dated in the future. */
@@ -61,7 +68,12 @@ export function endOfBlocksMs(blocks: readonly BucketBlock[], nowMs: number): nu
   return blocks.reduce((end, { minTime, maxTime }) => (minTime > latestMs ? end : Math.max(end, maxTime)), -Infinity)
 }
 
-/** Sorts the bucket's deletions by whether they are meant for the samples in the local storage. */
+/**
+ * Sorts the bucket's deletions by whether they are meant for the samples in the local storage:
+ * - `deletions` are under this server's labels, or were made by its original before this copy started.
+ * - `unprovenDeletions` may be meant, depending on the claim on the labels or on the operator's decision.
+ * - `unrelatedDeletions` have this server's labels, but another storage made them.
+ */
 export function deletionsForStorage(
   { listed, catalog, pasts }: CatalogView,
   identity: HistoryIdentity,
@@ -70,6 +82,7 @@ export function deletionsForStorage(
   const { state, deletionsUntilMs } = standing
   const { deletions } = catalog
   const own = deletions.filter(({ owner }) => labelsEqual(owner, identity.externalLabels))
+  // Related: the owner of the past had this storage's id. Open: only the operator knows whether this one replaces it.
   const related = pasts.filter(({ isRelated }) => isRelated)
   const undecided = pasts.filter(({ isRelated, kind }) => !isRelated && kind === 'open')
 
@@ -80,6 +93,7 @@ export function deletionsForStorage(
   )
   if (state === 'refused') return { deletions: due, unprovenDeletions: [], unrelatedDeletions: own }
 
+  // When the labels last passed to an unrelated storage; 0 if they never did
   const reusedMs = holdersOf(identity.externalLabels, listed.claims)[0]?.reusedMs ?? 0
   const unrelatedDeletions = own.filter(({ id }) => ulidTimeMs(id) <= reusedMs)
   return { deletions: due, unprovenDeletions: [...later, ...unproven], unrelatedDeletions }

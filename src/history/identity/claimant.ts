@@ -11,6 +11,11 @@
 //   that of a related storage that has stopped             replaces that storage
 //   that of a related storage that may be running          waits until the claim expires
 //   renewed meanwhile, or that of an unrelated storage     writes nothing under these labels until `bucket release`
+//
+// A claim is an object in the bucket. Each renewal gives it a new random token, which the data directory stores first.
+// Storages are related if one was copied or restored from the other; an empty disk has the id ''. A probe asks the
+// holder to renew its claim, which expires if the holder does not. Each check ends in a standing, which says what this
+// server may write (standing.ts).
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { largest } from '../../base/extremes.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -53,11 +58,13 @@ export type ClaimantDependencies = Readonly<{
 type Holders = Readonly<{ all: readonly Claim[]; rivals: readonly Claim[] }>
 /** A change of labels. `isOwner`: this directory, or its hive, holds the claim on the old ones. */
 type Move = Readonly<{ from: Labels; old: Holders; isOwner: boolean }>
+/** Why the claim is checked. `write` and `stop` always renew a held claim, `timer` only if a renewal is due. */
 type Occasion = 'timer' | 'write' | 'stop'
 
-const replacedMax = 32
+const replacedTokensMax = 32
 /**
- * Until then, the original of a data directory that was copied while it was stopped may return, and keeps its blocks.
+ * A change of labels becomes final only after this time. The directory may be a copy of a stopped server, which keeps
+ * its blocks if it returns meanwhile.
  */
 const renameFinalAfterMs = 86_400_000
 /** A replacement with an empty disk may start before the old server stops, as in a Kubernetes Deployment. */
@@ -71,9 +78,9 @@ export class Claimant {
   /** The bucket that a release without claims has used last; '' if that is unknown. */
   readonly #olderBucket: string
   readonly #identity: DirectoryIdentity
-  #wanted: Labels
+  #configuredLabels: Labels
   /** The labels whose claim this process holds. */
-  #held: Labels | null = null
+  #heldLabels: Labels | null = null
   #standing: Standing
   /**
    * The last attempt at a renewal: its time on the monotonic clock, and the number of claims and renames in the bucket.
@@ -89,14 +96,14 @@ export class Claimant {
     const { disk, directory, clock } = deps
     this.#options = options
     this.#deps = deps
-    this.#wanted = labels
+    this.#configuredLabels = labels
     this.#startedMs = Math.ceil(clock.nowMs())
     this.#olderBucket = readServers(disk, `${directory}/servers.json`)?.bucket ?? ''
     this.#identity = new DirectoryIdentity(options.origin, deps)
 
     const last = this.#identity.hasLabels ? this.#identity.stored.labels : labels
     this.#standing = { ...holding(last), state: 'unchecked', deletionsUntilMs: -Infinity }
-    this.#stand(this.#standing)
+    this.#setStanding(this.#standing)
     this.#schedule()
   }
 
@@ -107,8 +114,8 @@ export class Claimant {
 
   /** Takes new external labels. The old ones stay in use until the bucket has the claim. */
   async relabel(labels: Labels): Promise<void> {
-    if (labelsEqual(labels, this.#wanted)) return
-    this.#wanted = labels
+    if (labelsEqual(labels, this.#configuredLabels)) return
+    this.#configuredLabels = labels
     await this.#check().catch(() => {})
   }
 
@@ -131,7 +138,7 @@ export class Claimant {
     if (state === 'unclaimed' && write === 'samples') return
     throw new PromhiveError(
       'UNAVAILABLE',
-      problem || `the claim on the labels ${printLabels(this.#wanted)} is being checked`,
+      problem || `the claim on the labels ${printLabels(this.#configuredLabels)} is being checked`,
     )
   }
 
@@ -139,7 +146,7 @@ export class Claimant {
   async close(): Promise<void> {
     this.#timer?.cancel()
     this.#timer = null
-    if (this.#held !== null) await this.#check('stop').catch(() => {})
+    if (this.#heldLabels !== null) await this.#check('stop').catch(() => {})
   }
 
   #schedule(): void {
@@ -156,15 +163,16 @@ export class Claimant {
       this.#failure = ''
       if (history.listed === null) await history.list()
 
+      // Release 0.4 may have left renames on the disk that the bucket lacks
       const listed = new Set(history.listed!.renames.map(renameKey))
       for (const rename of this.#identity.stored.renames)
         if (!listed.has(renameKey(rename))) await this.#putRename(rename)
 
       const previous = this.#previousLabels()
-      const taking = labelsEqual(previous, this.#wanted)
+      const taking = labelsEqual(previous, this.#configuredLabels)
         ? this.#take(previous, occasion)
-        : this.#move(previous, occasion)
-      this.#stand(await taking)
+        : this.#changeLabels(previous, occasion)
+      this.#setStanding(await taking)
     })
   }
 
@@ -172,10 +180,10 @@ export class Claimant {
   #previousLabels(): Labels {
     const { labels, id, renewedMs } = this.#identity.stored
     if (this.#identity.hasLabels) return labels
-    return (renewedMs === 0 ? undefined : lastLabelsOf(id, this.#deps.history.listed!.claims)) ?? this.#wanted
+    return (renewedMs === 0 ? undefined : lastLabelsOf(id, this.#deps.history.listed!.claims)) ?? this.#configuredLabels
   }
 
-  #stand(standing: Standing): void {
+  #setStanding(standing: Standing): void {
     const { history, logger } = this.#deps
     if (standing.problem !== '' && standing.problem !== this.#standing.problem)
       logger.warn(
@@ -187,9 +195,9 @@ export class Claimant {
   }
 
   /** Changes the labels. If the new ones are not free, the owner of the old ones continues with those. */
-  async #move(from: Labels, occasion: Occasion): Promise<Standing> {
-    const to = this.#wanted
-    const old = await this.#holders(from)
+  async #changeLabels(from: Labels, occasion: Occasion): Promise<Standing> {
+    const to = this.#configuredLabels
+    const old = await this.#readHolders(from)
     const isOwner = old.all.length > 0 && old.rivals.length === 0
     const standing = await this.#take(to, occasion, { from, old, isOwner })
     if (standing.state === 'held' || standing.state === 'unclaimed' || !isOwner) return standing
@@ -200,8 +208,8 @@ export class Claimant {
 
   /** Takes or renews the claim on some labels, if this server may. */
   async #take(labels: Labels, occasion: Occasion, move?: Move): Promise<Standing> {
-    const holders = await this.#holders(labels)
-    const isRenewal = this.#held !== null && labelsEqual(this.#held, labels) && holders.rivals.length === 0
+    const holders = await this.#readHolders(labels)
+    const isRenewal = this.#heldLabels !== null && labelsEqual(this.#heldLabels, labels) && holders.rivals.length === 0
     if (isRenewal && occasion === 'timer' && !(await this.#isRenewalDue(holders))) {
       this.#identity.update({ renewedMs: Math.ceil(this.#deps.clock.nowMs()) })
       return holding(labels)
@@ -211,12 +219,12 @@ export class Claimant {
     const rivals = [...holders.rivals, ...successors]
     const obstacle = isRenewal ? null : await this.#obstacle(labels, holders, rivals, move)
     if (obstacle !== null) {
-      if (move?.isOwner !== true) this.#held = null
+      if (move?.isOwner !== true) this.#heldLabels = null
       return obstacle
     }
 
-    await this.#claim({ labels, isStopped: occasion === 'stop' }, holders, rivals, move)
-    if (successors.length > 0) await this.#putRename({ ...this.#rename(successors[0]!.labels, labels), finalMs: 0 })
+    await this.#writeClaim({ labels, isStopped: occasion === 'stop' }, holders, rivals, move)
+    if (successors.length > 0) await this.#putRename({ ...this.#newRename(successors[0]!.labels, labels), finalMs: 0 })
 
     const problem = `this server deletes nothing in the bucket until it can renew its claim: ${this.#failure}`
     if (this.#failure !== '')
@@ -227,8 +235,8 @@ export class Claimant {
   }
 
   /**
-   * New servers, copies, and nodes of this hive with other labels all tell by a renewal that these labels are in use
-   * (lineage.ts).
+   * An idle holder renews its claim only to repair it, or to show that the labels are in use: after a new claim or
+   * rename in the bucket, while a node of its hive runs with other labels, and after a probe (lineage.ts).
    */
   async #isRenewalDue({ all }: Holders): Promise<boolean> {
     const { claims, renames } = this.#deps.history.listed!
@@ -247,7 +255,7 @@ export class Claimant {
    * Writes the claim, then the change of labels, and last the data directory, so that a start after a crash repeats the
    * missing steps.
    */
-  async #claim(
+  async #writeClaim(
     { labels, isStopped }: Pick<Claim, 'labels' | 'isStopped'>,
     holders: Holders,
     rivals: readonly Claim[],
@@ -266,7 +274,7 @@ export class Claimant {
     const allies = holders.all.filter((claim) => claim.hive === hive && (hive !== '' || holders.rivals.length === 0))
     const term = allies[0]?.term ?? (holders.all[0]?.term ?? 0) + 1
     const earlier = [...holders.all, ...rivals].flatMap((claim) => claim.replaced)
-    const replaced = [...new Set([...earlier, ...rivals.map(({ token }) => token)])].slice(-replacedMax)
+    const replaced = [...new Set([...earlier, ...rivals.map(({ token }) => token)])].slice(-replacedTokensMax)
     const renewedMs = largest([Math.ceil(clock.nowMs()), ...holders.all.map((claim) => claim.renewedMs + 1)])
 
     const rename = move && this.#renameOf(move, labels, rivals)
@@ -298,13 +306,13 @@ export class Claimant {
       id,
       startedMs: 0,
       renames: [],
-      ...(labelsEqual(labels, this.#wanted) && { rivalRenewals: 0 }),
+      ...(labelsEqual(labels, this.#configuredLabels) && { rivalRenewals: 0 }),
     })
   }
 
   /**
-   * The claims on the labels to which the last holder has changed. It also holds the old ones, unless only those were
-   * released.
+   * If the last holder of `labels` has changed to other labels, returns its claims on the new ones. That server still
+   * holds the old labels too, unless the operator has released only the old ones.
    */
   async #successorsOf(labels: Labels, { all }: Holders): Promise<readonly Claim[]> {
     const { history, clock } = this.#deps
@@ -312,7 +320,7 @@ export class Claimant {
     // a copy
     const isOriginal = all.some((claim) => this.#identity.hasWritten(claim) || this.#identity.wasReplacedBy(claim))
     const present = lineageOf(history.listed!, isOriginal ? clock.nowMs() : Infinity).presentOf(labels)
-    const successors = labelsEqual(present, labels) ? [] : (await this.#holders(present)).rivals
+    const successors = labelsEqual(present, labels) ? [] : (await this.#readHolders(present)).rivals
     return all[0]?.isReleased && !successors.every(({ isReleased }) => isReleased) ? [] : successors
   }
 
@@ -337,7 +345,8 @@ export class Claimant {
     if (rivals.length === 0) {
       // After a crash, the last token is here. It also is in a copy of a running server's directory, until that server
       // renews its claim.
-      const mayBeRunning = this.#options.hive === '' && this.#held === null && move === undefined && !all[0]!.isStopped
+      const mayBeRunning =
+        this.#options.hive === '' && this.#heldLabels === null && move === undefined && !all[0]!.isStopped
       return mayBeRunning && !(await this.#haveExpired(labels, all))
         ? { ...holding(labels), state: 'recovering' }
         : null
@@ -375,13 +384,17 @@ export class Claimant {
     const hasRunBeside = rivalRenewals > (isEmpty ? overlappingRenewalsMax : 0)
     if (!rivals.some((rival) => this.#identity.wasReplacedBy(rival))) return !hasRunBeside
 
-    // This is the original. The other one may have had its labels by mistake, and have got its own since.
+    // This server is the original, and a rival has replaced it. The rival may have used these labels by mistake, and
+    // have changed to its own since.
     const hasMoved = !labelsEqual(lineageOf(history.listed!, Infinity).presentOf(labels), labels)
     const haveLeft = hasMoved && rivals.every((rival) => labelsEqual(rival.labels, labels))
     return (haveLeft || !hasRunBeside) && history.unappliedDeletions(rivals.map((rival) => rival.labels)).length === 0
   }
 
-  /** Expiry is measured here, because the clocks of two servers may differ. */
+  /**
+   * Probes the claims, and returns whether they have stayed unchanged for long enough. The time is measured on this
+   * server's clock, because the clocks of two servers may differ.
+   */
   async #haveExpired(labels: Labels, claims: readonly Claim[]): Promise<boolean> {
     const { clock, bucket } = this.#deps
     const versions = JSON.stringify(claims.map(({ token, renewedMs }) => [token, renewedMs]))
@@ -402,7 +415,7 @@ export class Claimant {
   /** Null if the blocks with the old labels have nothing to do with this storage, as in another bucket. */
   #renameOf({ from, old, isOwner }: Move, to: Labels, rivals: readonly Claim[]): Rename | null {
     const { id, renewedMs, startedMs, tokens } = this.#identity.stored
-    const rename = this.#rename(from, to)
+    const rename = this.#newRename(from, to)
 
     // A data directory was copied before its original's next renewal, and a backup says when it was made
     const copiedMs = renewedMs === 0 ? Infinity : renewedMs + (tokens.length === 0 ? 0 : this.#options.renewEveryMs)
@@ -420,11 +433,11 @@ export class Claimant {
     return hasBlocks(from, this.#deps.history.listed!) && mayBeSameBucket ? shared : null
   }
 
-  #rename(from: Labels, to: Labels): Rename {
+  #newRename(from: Labels, to: Labels): Rename {
     return newRename({ from, to, kind: 'unconfirmed' }, this.#deps.history.listed!, this.#deps.clock.nowMs())
   }
 
-  async #holders(labels: Labels): Promise<Holders> {
+  async #readHolders(labels: Labels): Promise<Holders> {
     const { hive, node } = this.#options
     const { bucket, history } = this.#deps
     const listed = holdersOf(labels, history.listed!.claims)
@@ -434,9 +447,10 @@ export class Claimant {
       return listed
     })
 
-    // A node that joins may bring a rename. And only a whole list tells a bucket without claims from a disk that is not
-    // mounted.
-    const hasNewNode = this.#held !== null && holdersOf(labels, claims).length > listed.length && listed.length > 0
+    // List the whole bucket if a node has joined, because it may bring a rename. Do so too if all claims have vanished,
+    // because only a whole list detects a disk that is not mounted.
+    const hasNewNode =
+      this.#heldLabels !== null && holdersOf(labels, claims).length > listed.length && listed.length > 0
     if (hasNewNode || (claims.length === 0 && listed.length > 0)) await history.list()
     history.note({ claims })
 
@@ -447,7 +461,7 @@ export class Claimant {
 
   async #putClaim(claim: Claim): Promise<void> {
     await putClaim(this.#deps.bucket, claim)
-    this.#held = claim.labels
+    this.#heldLabels = claim.labels
     this.#watched.delete(labelsKey(claim.labels))
     this.#deps.history.note({ claims: [claim] })
   }

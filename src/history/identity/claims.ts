@@ -1,8 +1,8 @@
 // Records which storage uses a set of external labels in a bucket. Thanos knows a server only by its labels, so blocks
 // and deletions are filed under them. Only the storage that holds their claim may write there (claimant.ts).
 //
-//   promhive/claims/‹hash of the labels›/‹node›.json     ‹node›.probe: a token. If its server is running, it renews the
-//                                                        claim
+//   promhive/claims/‹hash of the labels›/‹node›.json     the claim
+//   promhive/claims/‹hash of the labels›/‹node›.probe    the claim's token, written by others to request a renewal
 //
 // Each node of a hive has its own object, so no two processes of one storage write the same key, and no conditional
 // write is needed.
@@ -63,7 +63,10 @@ export const decodeClaim = recordDecoder<Claim>(
   }),
 )
 
-/** The id of a fork begins with that of its first original, so that relatives know each other in any bucket. */
+/**
+ * The id of a new storage (`original` is ''), or of a fork: a copy that runs with its own labels. A fork's id begins
+ * with that of its first original, the family, so that related storages recognize each other in any bucket.
+ */
 export function derivedId(original: string, random: string): string {
   return original === '' ? random : `${familyOf(original)}/${random}`
 }
@@ -73,6 +76,7 @@ export function familyOf(id: string): string {
 }
 
 function prefixOf(labels: Labels): string {
+  // Without the ten characters of its time, the ULID is a hash of the text
   return `${claimsPrefix}${ulidFrom(0, JSON.stringify(labels)).slice(10)}/`
 }
 

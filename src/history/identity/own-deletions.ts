@@ -1,5 +1,9 @@
 // Relates the deletions of a storage to those in the bucket. A storage writes its deletions under the labels whose
 // claim it holds (claims.ts).
+//
+// A deletion's `owner` is the external labels of the server that made it, and its id is a ULID with the time of the
+// request. Labels can change: `presentOf` maps former labels to the present ones of the same storage. The ledger is the
+// storage's own list of applied deletions.
 import { labelsEqual, type Labels } from '../../model/labels.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
 import type { Catalog } from '../catalog.ts'
@@ -20,8 +24,8 @@ export function withPresentOwner(deletion: Deletion, own: Labels, { presentOf }:
 }
 
 /**
- * The deletions of the storage from which some blocks come. Without an id, as in backups of release 0.4, only equal
- * labels show that.
+ * The bucket's deletions that were made by the origin: the storage from which a backup's blocks come. Backups of
+ * release 0.4 have no id, so their origin is recognized only if it has this server's labels.
  */
 export function deletionsOfOrigin({ labels, id }: Origin, own: Labels, catalog: Catalog): Deletion[] {
   const { presentOf } = lineageOf(catalog, Infinity)
@@ -42,7 +46,7 @@ export function deletionsSinceReuse(deletions: readonly Deletion[], catalog: Cat
   return deletions.filter(({ id, owner }) => ulidTimeMs(id) > Math.max(reusedMsOf(owner), reusedMsOf(presentOf(owner))))
 }
 
-/** The deletions that the owners of these pasts had made when their copies first started. */
+/** The deletions that an original (`from`) had made before its copy first started (`forkedMs`). */
 export function deletionsBefore(pasts: readonly SharedPast[], deletions: readonly Deletion[]): Deletion[] {
   return deletions.filter(({ id, owner }) =>
     pasts.some(({ from, forkedMs }) => labelsEqual(from, owner) && ulidTimeMs(id) <= forkedMs),

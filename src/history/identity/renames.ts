@@ -13,8 +13,8 @@ import type { Bucket } from '../buckets/bucket.ts'
 import { putRecord, recordDecoder } from '../buckets/records.ts'
 
 /**
- * Servers record `unconfirmed`, and the operator `same` or `copy`. Release 0.4 recorded `occupied` for labels that were
- * in use.
+ * Servers record `unconfirmed`. The operator decides on `same` (both sets of labels are one server's) or `copy` (two
+ * servers with a common past). Release 0.4 recorded `occupied` for labels that were in use.
  */
 const kinds = ['same', 'copy', 'unconfirmed', 'occupied'] as const
 export type Rename = Readonly<{
@@ -25,15 +25,15 @@ export type Rename = Readonly<{
   /** The server has uploaded no later samples with the old labels. */
   untilMs: number
   /**
-   * If it is a copy, it has the samples of its original up to this time. Release 0.4 ignores this field and those
-   * below.
+   * If the server is a copy, it has the samples of its original up to this time. Release 0.4 ignores this field and
+   * those below.
    */
   sharedUntilMs?: number | undefined
-  /** If it is a copy, it has run by itself since this time. */
+  /** If the server is a copy, it has run by itself since this time. */
   forkedMs?: number | undefined
-  /** Whether it had the id of the storage that held the old labels. */
+  /** Whether the server had the id of the storage that held the old labels. */
   isRelated?: boolean | undefined
-  /** Only if it held the old labels itself: when the change becomes final. */
+  /** Only if the server held the old labels itself: when the change becomes final. */
   finalMs?: number | undefined
 }>
 

@@ -1,14 +1,16 @@
-// What a server may do in its bucket, as claimant.ts has found out.
+// What a server may do in its bucket. That depends on the claim: the object in the bucket that says which storage uses
+// a set of external labels. claimant.ts checks the claim, and renews it with a token that the data directory keeps.
 import { printLabels, type Labels } from '../../model/labels.ts'
 import { deletionsPrefix } from '../deletions.ts'
 import { labelFlags } from './renames.ts'
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 
 export type Standing = Readonly<{
-  /** The external labels that it has in the bucket. They follow the configured ones once these are claimed. */
+  /** The external labels that the server has in the bucket. They follow the configured ones once these are claimed. */
   labels: Labels
   /**
    * - `unchecked`: the bucket has not been read yet.
+   * - `held`: the server holds the claim, and may upload and delete.
    * - `recovering`: it has the last token, but may be a copy of a running server. It uploads samples, but stores no
    *   deletions.
    * - `unclaimed`: no rival is visible, but the claim cannot be read or written. It uploads samples, but destroys
@@ -18,8 +20,8 @@ export type Standing = Readonly<{
    */
   state: 'unchecked' | 'held' | 'recovering' | 'unclaimed' | 'waiting' | 'refused'
   /**
-   * The bucket's deletions under these labels are meant for its local samples if they were made by this time; null: all
-   * are.
+   * The bucket's deletions under these labels apply to the local samples if they were made by this time. Null: all
+   * apply. −Infinity: none do.
    */
   deletionsUntilMs: number | null
   /** Whether the configured labels are another server's, even if it still holds its old ones. */

@@ -1,5 +1,8 @@
 // Decides when the bucket's blocks are checked (src/history/blocks/check.ts): before the local samples of their time
 // expire, when they are marked for deletion while the storage still has those samples, and for `cluster verify`.
+//
+// A check downloads a block and compares its checksums. `coverage.expected` lists the blocks that the bucket should
+// have for the time of the local samples.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { CheckRequest, CheckResult } from '../blocks/check.ts'
@@ -21,11 +24,11 @@ export type BlockChecksDependencies = Readonly<{
 
 const hourMs = 3_600_000
 /** How long a block is not downloaded again after its check has failed although the bucket works. */
-const restMs = hourMs
+const retryDelayMs = hourMs
 
 /**
- * The local blocks of a merged block expire one by one, over its whole length. This limits their checks to two, or five
- * for two weeks.
+ * How long a passed check counts. A large block in the bucket covers many local blocks, which expire one by one. With
+ * this validity it is downloaded about twice meanwhile, or five times if it spans two weeks.
  */
 function validMs({ minTime, maxTime }: BucketBlock): number {
   return Math.min(Math.max(2 * hourMs, (maxTime - minTime) / 2), 72 * hourMs)
@@ -35,8 +38,8 @@ export class BlockChecks {
   readonly #deps: BlockChecksDependencies
   /** By block: the wall time of the last check that it has passed. */
   readonly #checkedMs = new Map<string, number>()
-  /** By block, on the monotonic clock. */
-  readonly #restsUntilMs = new Map<string, number>()
+  /** By block: when a failed check may be repeated, on the monotonic clock. */
+  readonly #retryAtMs = new Map<string, number>()
   /** The blocks for which retention waits. The first one is being checked. */
   readonly #queue = new Map<string, BucketBlock>()
   /** The blocks whose last check could not be completed. */
@@ -57,13 +60,16 @@ export class BlockChecks {
   copiesOf(range: TimeRange): BucketCopy[] | null {
     const { clock, state, status } = this.#deps
     const { ownBlocks } = status()
-    const isMeant = (block: BucketBlock): boolean => touches([range], rangeOf(block))
-    if (markedAmong(state.coverage.expected ?? [], ownBlocks).some(isMeant)) return null
-    const blocks = finestBlocks(ownBlocks).filter(isMeant)
+    const isInRange = (block: BucketBlock): boolean => touches([range], rangeOf(block))
+    // A block that is marked for deletion is no safe copy
+    if (markedAmong(state.coverage.expected ?? [], ownBlocks).some(isInRange)) return null
+
+    const blocks = finestBlocks(ownBlocks).filter(isInRange)
     const unchecked = blocks.filter(
       (block) => Math.abs(clock.nowMs() - (this.#checkedMs.get(block.ulid) ?? Infinity)) >= validMs(block),
     )
     if (unchecked.length === 0) return blocks.map(({ ulid }) => ({ ulid, checkedMs: this.#checkedMs.get(ulid)! }))
+
     const isIdle = this.#queue.size === 0
     for (const block of unchecked) this.#queue.set(block.ulid, block)
     if (isIdle) void this.#checkQueued()
@@ -102,11 +108,15 @@ export class BlockChecks {
   async #attempt(request: CheckRequest): Promise<CheckResult> {
     const { clock, logger, status, check } = this.#deps
     const { ulid } = request
+
+    // Forget the blocks that have left the bucket
     const listed = new Set(status().ownBlocks.map((block) => block.ulid))
-    for (const map of [this.#checkedMs, this.#restsUntilMs, this.#failed])
+    for (const map of [this.#checkedMs, this.#retryAtMs, this.#failed])
       for (const name of map.keys()) if (!listed.has(name)) map.delete(name)
-    if (status().trouble !== null || clock.monotonicMs() < (this.#restsUntilMs.get(ulid) ?? -Infinity))
+
+    if (status().trouble !== null || clock.monotonicMs() < (this.#retryAtMs.get(ulid) ?? -Infinity))
       return { kind: 'unknown' }
+
     try {
       const result = await check(request)
       this.#failed.delete(ulid)
@@ -114,7 +124,7 @@ export class BlockChecks {
       return result
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'))
-        this.#restsUntilMs.set(ulid, clock.monotonicMs() + restMs)
+        this.#retryAtMs.set(ulid, clock.monotonicMs() + retryDelayMs)
       this.#failed.add(ulid)
       logger.warn(
         { ulid, err: messageOf(thrown) },

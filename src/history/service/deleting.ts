@@ -4,6 +4,10 @@
 //
 // A deletion that the storage has missed enters its ledger, but deletes only in the blocks that `restore-backup` has
 // recorded.
+//
+// The ledger is the local storage's list of applied deletions. `state` has the deletions that this node applies to
+// reads of the bucket and to uploads. The standing says whether this server holds the claim on its external labels,
+// without which it stores no deletions in the bucket (../identity/standing.ts).
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { doubted } from '../coverage.ts'
@@ -61,9 +65,10 @@ const pollsPerRenewal = 10
 
 export class Deleting {
   readonly #deps: DeletingDependencies
-  /** The last status in which no deletion was missed. Every query asks. */
-  #applied: HistoryStatus | null = null
+  /** The last status in which no deletion was missed. It is cached, because every query calls `lacksDeletions`. */
+  #lastCompleteStatus: HistoryStatus | null = null
   #unknownOrigin: UnknownOrigin | null
+  /** Whether `skipUnrelated` has run before, so that the list of the bucket may be outdated. */
   #hasWaited = false
 
   constructor(deps: DeletingDependencies) {
@@ -105,6 +110,7 @@ export class Deleting {
     const { announce, upload, clock, renewEveryMs, status } = this.#deps
     await this.#adopt(requestsOf(deletions))
     await announce()
+
     // After a crash or a restore, it takes some minutes to rule out that this is a copy of a running server
     for (
       let i = 0;
@@ -112,6 +118,7 @@ export class Deleting {
       i++
     )
       await clock.sleep(renewEveryMs / pollsPerRenewal)
+
     await upload().catch((thrown: unknown) => {
       const when = ['refused', 'unclaimed'].includes(status().standing.state)
         ? 'this server holds its labels'
@@ -124,32 +131,38 @@ export class Deleting {
   /** Whether the storage may have samples that are deleted in the bucket, as after a restore. */
   lacksDeletions(): boolean {
     const status = this.#deps.status()
-    if (status !== this.#applied && this.#missed([...status.deletions, ...status.unprovenDeletions]).length === 0)
-      this.#applied = status
-    return status !== this.#applied
+    if (
+      status !== this.#lastCompleteStatus &&
+      this.#missed([...status.deletions, ...status.unprovenDeletions]).length === 0
+    )
+      this.#lastCompleteStatus = status
+    return status !== this.#lastCompleteStatus
   }
 
   #missed(deletions: readonly Deletion[]): Deletion[] {
     return missingFrom(this.#deps.state.deletions, deletions)
   }
 
-  /** Keeps the deletions of earlier servers from a storage of unknown origin. */
+  /** Protects a storage of unknown origin from the deletions of earlier servers, by recording them as done. */
   async skipUnrelated(): Promise<void> {
     if (this.#unknownOrigin === null) return
     const { status, list, state } = this.#deps
     const { isInHive, settle } = this.#unknownOrigin
+
     // Until the labels are this server's, the earlier one may store more deletions
     const isFinal = ['held', 'unclaimed'].includes(status().standing.state)
     if (isFinal && this.#hasWaited) await list()
     this.#hasWaited = true
+
     const { deletions, unprovenDeletions, unrelatedDeletions, partnerDeletions } = status()
-    // While this node is refused, an empty one may take the claim for the hive. Releases up to 0.6 would then repeat
-    // the deletions
+    // In a hive, unrelated deletions are recorded too. While this node is refused, an empty node may take the claim for
+    // the hive, and releases up to 0.6 would then apply those deletions.
     const own = this.#missed([
       ...new Set([...deletions, ...unprovenDeletions, ...(isInHive ? unrelatedDeletions : [])]),
     ])
-    await this.#report(own)
-    await this.#skip([...own, ...state.unapplied(partnerDeletions)])
+    await this.#reportKeptSamples(own)
+    await this.#recordWithoutApplying([...own, ...state.unapplied(partnerDeletions)])
+
     if (!isFinal) return
     settle()
     this.#unknownOrigin = null
@@ -159,14 +172,14 @@ export class Deleting {
    * Enters deletions in the ledger without applying them. Local samples then count as written later, and are exempt in
    * the bucket.
    */
-  async #skip(deletions: readonly Deletion[]): Promise<void> {
+  async #recordWithoutApplying(deletions: readonly Deletion[]): Promise<void> {
     const skipped = deletions.map((one) => ({ ...one, isInherited: true }))
     for (const deletion of skipped) await this.#deps.append(recordOnly(deletion))
     await this.#adopt(skipped)
   }
 
   /** To be called before the deletions enter the ledger, so that a crash cannot lose the warning. */
-  async #report(deletions: readonly Deletion[]): Promise<void> {
+  async #reportKeptSamples(deletions: readonly Deletion[]): Promise<void> {
     if (deletions.length === 0) return
     const { logger, matchingSamples, kept } = this.#deps
 
@@ -183,10 +196,12 @@ export class Deleting {
     await this.#adopt(requestsOf(await ledger()))
     await recordOlderDeletions(state, append)
     await this.skipUnrelated()
+
+    // Deletions of an unrelated storage that had these labels must not touch the local samples
     const { deletions, unrelatedDeletions } = status()
     const unrelated = this.#missed(deletions).filter(({ id }) => unrelatedDeletions.some((one) => one.id === id))
-    await this.#report(unrelated)
-    await this.#skip(unrelated)
+    await this.#reportKeptSamples(unrelated)
+    await this.#recordWithoutApplying(unrelated)
 
     const missed = this.#missed(deletions)
     // The ledger drops implied deletions, but uploads need exemptions from them too
@@ -198,7 +213,7 @@ export class Deleting {
       state.record(state.target, doubted(state.coverage, missed))
       await deleteInRestored(missed)
     }
-    await this.#report(missed)
+    await this.#reportKeptSamples(missed)
     for (const deletion of missed) await append(recordOnly(deletion))
     await this.#adopt(missed)
     await announce()

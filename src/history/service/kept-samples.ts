@@ -47,7 +47,9 @@ export class KeptSamples {
   update(ledger: readonly Deletion[]): void {
     if (this.#deletions.length === 0) return
 
-    const open = missingFrom(missingFrom(this.#deletions, ledger), this.#deletions)
+    // `missingFrom(a, b)` returns the deletions of b that a neither has nor covers
+    const unreported = missingFrom(this.#deletions, ledger)
+    const open = missingFrom(unreported, this.#deletions)
     if (open.length < this.#deletions.length) this.#show(open)
   }
 

@@ -10,6 +10,10 @@
 // Each step of this server's series is evaluated on one side. Steps that read a time which the storage may lack, or a
 // gap that a partner may fill, are evaluated here, with the local samples of their windows. Series of other servers are
 // evaluated here at all steps.
+//
+// A leaf is a selector with the work that is done for each of its series. A source is a server with blocks in the
+// bucket: this one, a partner (a replica that scrapes the same targets), or another. Sets of steps are arrays with 1 or
+// 0 for each step.
 import { appendAll } from '../../base/append-all.ts'
 import type { TimeRange } from '../cover.ts'
 import { timesRead, type HistorySelector, type MissingPart, type Reading } from '../reading.ts'
@@ -68,26 +72,32 @@ const batchesToMerge = 8
 
 /** Throws the errors of the budget, and PROMQL_EXECUTION. Samples that cannot be read are listed in `missing`. */
 export async function runHistoryLeaf(request: HistoryLeaf, deps: LeafDependencies): Promise<LeafResponse> {
-  // A query that was planned before its blocks were listed lets leaves stop at sparse series, but restarts only for the
-  // storage's leaves
+  // In the storage, a leaf may stop early at sparse series, so that the query restarts in slices. Results from the
+  // bucket cause no restart, so that option is dropped.
   const { sparse: _, isSurvey = false, ...plain } = request.leaf
   const leaf = isSurvey ? { ...plain, wantsVector: false, aggregates: [] } : plain
   const { reading } = deps
+
   const selector = selectorOf(leaf, deps.resolution)
+  // Native histograms that are shown as classic ones need a second selector
   const native = leaf.features.nativeAsClassic === true ? nativeMatchers(leaf.matchers) : null
   const selectors = native === null ? [selector] : [selector, { ...selector, matchers: native }]
+
   let steps = ownSteps(request, reading)
   let passes = (await Promise.all(selectors.map((one) => separatePasses(leaf, one, steps, deps)))).flat()
   if (await haveCommonSeries(passes, deps.storage)) {
+    // Read all sources together at all steps, so that equal series are merged
     steps = steps.map(() => 1)
     passes = await Promise.all(selectors.map((one) => passOf(one, reading.sources, new Uint8Array(steps.length), deps)))
   }
+
   const results: LeafResult[] = []
   const missing: MissingPart[] = reading.unlisted(selector)
   for (const pass of passes) {
     appendAll(results, await runPass(leaf, pass, request.isSkippedLocally, deps))
     appendAll(missing, reading.missing(pass.selector, pass.selection.parts, pass.sources))
   }
+
   const tooCoarse = reading.tooCoarse(selector).map(({ startMs, endMs }) => ({ startMs, endMs }))
   const downsampled = passes.flatMap(({ selection, isForCost }) =>
     selection.parts
@@ -133,6 +143,7 @@ function separatePasses(
   ])
 }
 
+/** Selects the series of a pass. Prefers raw samples to downsampled points, if there are few enough. */
 async function passOf(
   selector: Pass['selector'],
   sources: readonly Source[],
@@ -148,11 +159,12 @@ async function passOf(
   ])
   const pass = { selector, sources, selection, local, omitted, isForCost: false }
   if (rawSamplesMax <= 0 || !reading.hasFiner(selector, sources)) return pass
+
   // The estimate comes from the coarse blocks, whose indexes are much smaller
   if (finestSamples(selection.parts) > rawSamplesMax) return { ...pass, isForCost: true }
   const finest = { ...selector, resolutionMaxMs: 0 }
   const raw = await select(finest)
-  // Their indexes may not fit into the cache
+  // The indexes of the raw blocks may not fit into the cache
   return raw.parts.some(({ failure }) => failure?.code === 'STORAGE_FULL')
     ? pass
     : { ...pass, selector: finest, selection: raw }
@@ -162,7 +174,9 @@ async function passOf(
 function stepRanges(leaf: Leaf, steps: Uint8Array): (readonly [number, number])[] {
   const marked = Array.from(steps.keys()).filter((k) => steps[k] === 1)
   if (marked.length === 0) return []
+
   const timeOf = (k: number): TimeRange => rangeOfSteps(leaf, k, k + 1)
+  // Split at the widest gaps. A break is the index in `marked` at which a new range begins.
   const breaks = Array.from(marked.keys())
     .filter(
       (i) => i > 0 && marked[i]! > marked[i - 1]! + 1 && timeOf(marked[i]!).startMs > timeOf(marked[i - 1]!).endMs,
@@ -179,6 +193,7 @@ function stepRanges(leaf: Leaf, steps: Uint8Array): (readonly [number, number])[
 async function haveCommonSeries(passes: readonly Pass[], storage: LocalStorage): Promise<boolean> {
   for (const { selector, selection, local } of passes) {
     if (local !== null || selection.length === 0) continue
+
     const groups = new Map(selection.parts.map(({ source }) => [labelsKey(source.added), source.added]))
     const matchers = Array.from(groups.values(), (added) => [
       ...selector.matchers,
@@ -199,8 +214,9 @@ async function runPass(
 ): Promise<LeafResult[]> {
   const { selector, selection, local, omitted } = pass
   const isMerged = !leaf.wantsVector && leaf.work.kind !== 'raw'
-  const held = budget.current
+  const samplesBefore = budget.current
   let results: LeafResult[] = []
+
   budget.checkSeries(selection.length)
   const inputBytes = selection.sizeBytes + (local === null ? 0 : localBytes(local))
   budget.reserve(inputBytes)
@@ -211,10 +227,12 @@ async function runPass(
     expect: (bytes) => budget.expect(bytes),
     pause,
   })
+
   for await (const batch of selection.batches(new SeriesSamples(selector, order), local)) {
     const work = leafSteps(leaf, sourceOf(leaf, batch, selector.matchers !== leaf.matchers), budget)
     let step = work.next()
     for (; step.done !== true; step = work.next()) await pause()
+
     const result = step.value
     if (omitted.includes(1)) clearSteps(result, omitted)
     // Unlike in the storage, only the samples that stay in memory count against --query.max-samples
@@ -222,13 +240,16 @@ async function runPass(
     budget.take(result.stats.peak)
     results.push(result)
     if (!isMerged || results.length < batchesToMerge) continue
+
+    // Merge the partial aggregates, and give the freed samples and memory back to the budget
     results = [mergeLeafResults(leaf, results, budget)]
     results[0]!.stats.peak = samplesIn(results[0]!)
-    budget.give(budget.current - held - results[0]!.stats.peak)
+    budget.give(budget.current - samplesBefore - results[0]!.stats.peak)
     const merged = new LiveMemory()
     merged.addLeaf(results[0]!)
     budget.settle(() => kept.bytes + merged.bytes + inputBytes)
   }
+
   for (const result of results) kept.addLeaf(result)
   budget.settle(() => kept.bytes)
   // The storage has also run this leaf and counted the local series, which must not count twice

@@ -1,8 +1,9 @@
+// The `promhive_history_*` metrics, which describe the bucket and this server's work on it.
 import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
 import { operationNames } from '../buckets/guarded.ts'
 import type { HistoryStatus } from '../status.ts'
 
-/** @param failing the tasks of the main thread, as in the status. */
+/** @param failing for each task of the main thread, whether its last attempt has failed. */
 export function historyMetrics(
   status: HistoryStatus,
   waitingWindows: number,

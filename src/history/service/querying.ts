@@ -3,6 +3,9 @@
 // omitted if samples cannot be read.
 //
 //   leaves ─▶ storage ─▶ results, and steps with gaps ─▶ history thread (leaves.ts) ─▶ results that replace some steps, missing parts
+//
+// "The storage" is the local data. A partner is a replica that scrapes the same targets, so its blocks can fill gaps in
+// this server's series. A stage is a set of leaves that run together.
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { largest, smallest } from '../../base/extremes.ts'
@@ -76,7 +79,9 @@ const scrapedAgainMs = 60_000
 type BucketTimes = Readonly<{
   /** Those at which this server's series are evaluated in the history thread. */
   own: readonly TimeRange[]
-  /** Those, and the times of other servers and of blocks that could not be listed. */
+  /**
+   * Times that are read even without a gap: `own`, and those of other servers and of blocks that could not be listed.
+   */
   always: readonly TimeRange[]
   /** Those at which a partner can fill gaps. */
   fillable: readonly TimeRange[]
@@ -84,25 +89,31 @@ type BucketTimes = Readonly<{
 
 export class HistoryQueries {
   readonly #deps: HistoryQueriesDependencies
-  #kept: Readonly<{ scope: ReadScope; status: HistoryStatus; times: BucketTimes }> | null = null
+  #cachedTimes: Readonly<{ scope: ReadScope; status: HistoryStatus; times: BucketTimes }> | null = null
 
   constructor(deps: HistoryQueriesDependencies) {
     this.#deps = deps
   }
 
+  /** Divides the work of a stage between the storage and the history thread. */
   async stage(leaves: readonly Leaf[], query: QueryRequest): Promise<HistoryStage> {
     const scope = await this.#scope(query.bucket, query.form)
     const isRule = query.bucket?.isRule === true && !this.#deps.rulesReadOthers
     const { own, always, fillable } = this.#times(scope, query.form)
     const readsBucket = (leaf: Leaf): boolean =>
       touches(always, leaf) && (!isRule || touches(timesOfRule(leaf, this.#deps.client.status!, scope), leaf))
+
+    // The storage skips a leaf if the history thread evaluates all its steps
     const isSkipped = leaves.map(
       (leaf) => touches(own, leaf) && readsBucket(leaf) && !stepsWithin(leaf, own).includes(0),
     )
     const localLeaves = leaves.map((leaf, i): Leaf => {
+      // This start selects nothing
       if (isSkipped[i]) return { ...leaf, startMs: Infinity }
+      // The storage reports the steps with gaps if a partner could fill them
       return touches(fillable, leaf) ? { ...leaf, notesCoverage: true } : leaf
     })
+
     const isNeeded = ({ leaf, incomplete }: HistoryLeaf): boolean =>
       readsBucket(leaf) ||
       (incomplete !== null && stepsWithin(leaf, fillable).some((isFillable, k) => isFillable & incomplete[k]!))
@@ -115,6 +126,7 @@ export class HistoryQueries {
           const incomplete = coverages.length === 0 ? null : incompleteSteps(coverages, leaf.grid.steps)
           return { leaf, isSkippedLocally: isSkipped[i]!, incomplete }
         })
+
         const unread = leaves.map((leaf) => (isRule ? this.#unreadByRule(leaf, scope) : []))
         if (!wanted.some(isNeeded) && unread.every(({ length }) => length === 0)) return null
         return this.#read(wanted, unread, { ...scope, isRule }, query, storage, signal)
@@ -131,6 +143,7 @@ export class HistoryQueries {
       ({ labels }) => !isReadByRule(labels, compileMatchers(leaf.matchers), identity),
     )
     if (skipped.length === 0) return []
+
     const notLocal = [
       ...timesRead('own', leaf, scope),
       ...intersection([leaf], before(scope.allShardsFromMs ?? scope.ownUntilMs)),
@@ -150,7 +163,7 @@ export class HistoryQueries {
     return largest([...always, ...fillable].map(({ endMs }) => endMs + 1))
   }
 
-  /** Those that apply to every response. */
+  /** The warnings that apply to every response. */
   warnings(): string[] {
     const { lacksDeletions, sharesLabels } = this.#deps
     return [
@@ -184,6 +197,7 @@ export class HistoryQueries {
     return { texts: found?.texts ?? [], lacks: lacksOf(found?.missing ?? []) }
   }
 
+  /** Runs the leaves in the history thread, and turns the missing samples into hidden steps and warnings. */
   async #read(
     leaves: readonly HistoryLeaf[],
     unread: readonly (readonly MissingPart[])[],
@@ -201,12 +215,14 @@ export class HistoryQueries {
     const request = { ...scope, leaves, resolution, rawSamplesMax, limits, reservation: reservation?.slot ?? 0 }
     const release = reservation?.retain()
     const responses = await client.call('leaves', request, signal, storage).finally(release)
+
     const missing = responses.map((response, i) => [...response.missing, ...unread[i]!])
     const tooCoarse = responses.flatMap((response) => response.tooCoarse)
     const { costly, coarse } = Object.groupBy(
       responses.flatMap(({ downsampled }) => downsampled),
       ({ isForCost }) => (isForCost ? 'costly' : 'coarse'),
     )
+
     const about = (ranges: readonly TimeRange[] = [], what: string): string[] =>
       ranges.length === 0 ? [] : [`samples ${timesText(ranges)} ${what}`]
     const doubled =
@@ -244,10 +260,12 @@ export class HistoryQueries {
     const reservation = reservationOf(signal)
     const request = { ...scope, matchers, startMs, endMs, ...more, reservation: reservation?.slot ?? 0 }
     const release = reservation?.retain()
+
     const stop = new Cancel()
     const cancel = (): void => stop.cancel()
     const timer = clock.after(timeoutMs, cancel)
     signal?.addEventListener('abort', cancel, { once: true })
+
     try {
       return await client.call(name, request as HistoryCalls[Name][0], stop)
     } catch (thrown) {
@@ -269,10 +287,10 @@ export class HistoryQueries {
 
   #times(scope: ReadScope, form?: QueryRequest['form']): BucketTimes {
     const status = this.#deps.client.status!
-    if (this.#kept?.scope !== scope || this.#kept.status !== status)
-      this.#kept = { scope, status, times: timesOf(status, scope) }
+    if (this.#cachedTimes?.scope !== scope || this.#cachedTimes.status !== status)
+      this.#cachedTimes = { scope, status, times: timesOf(status, scope) }
     // Rules do not wait for the bucket while the storage covers their time
-    return form === 'vector' ? { ...this.#kept.times, fillable: [] } : this.#kept.times
+    return form === 'vector' ? { ...this.#cachedTimes.times, fillable: [] } : this.#cachedTimes.times
   }
 }
 
@@ -323,9 +341,7 @@ function timesText(ranges: readonly TimeRange[]): string {
 }
 
 function timeText(ms: number): string {
-  return Number.isFinite(ms) && Math.abs(ms) < 8.64e15
-    ? new Date(ms).toISOString()
-    : ms < 0
-      ? 'the beginning'
-      : 'the end'
+  const fitsDate = Number.isFinite(ms) && Math.abs(ms) < 8.64e15
+  if (fitsDate) return new Date(ms).toISOString()
+  return ms < 0 ? 'the beginning' : 'the end'
 }

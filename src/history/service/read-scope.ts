@@ -1,5 +1,9 @@
 // Works out for which times queries need this server's blocks in the bucket, by checking the recorded coverage against
 // the present blocks.
+//
+// The coverage (../coverage.ts) records at which times the local storage has all samples of those blocks. The result is
+// a `ReadScope`: the blocks are read before `ownUntilMs`, except at the `covered` times. A `listedMs` of null means
+// that the bucket has not been listed since the start.
 import type { HistoryState } from './state.ts'
 import { Gaps } from '../../storage/shared/gaps.ts'
 import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
@@ -27,23 +31,23 @@ export type ReadScopeDependencies = Readonly<{
 /** `promhive` is missing in blocks of other programs. */
 type ListedBlock = LocalBlock & Readonly<{ promhive?: unknown; compaction: Readonly<{ hints?: readonly string[] }> }>
 
-/** Retention announces a removal for longer than this. */
-const keptMs = 10_000
+/** How long a scope is cached. This is safe, because retention announces a removal further ahead. */
+const cacheMs = 10_000
 
 /**
  * Returns a function that caches the scope for some seconds, unless the record, the bucket's list or the known damage
  * changes.
  */
 export function readScopes(deps: ReadScopeDependencies): () => Promise<ReadScope> {
-  let kept: Readonly<{ scope: ReadScope; sinceMs: number; inputs: readonly unknown[] }> | null = null
+  let cached: Readonly<{ scope: ReadScope; sinceMs: number; inputs: readonly unknown[] }> | null = null
   return async () => {
     const sinceMs = deps.clock.monotonicMs()
     const { coverage } = deps.state
     const status = deps.status()
     const inputs = [coverage, status, deps.storage.workers.losses.all]
-    if (kept === null || sinceMs - kept.sinceMs > keptMs || kept.inputs.some((input, i) => input !== inputs[i]))
-      kept = { scope: await scopeOf(coverage, status, deps), sinceMs, inputs }
-    return kept.scope
+    if (cached === null || sinceMs - cached.sinceMs > cacheMs || cached.inputs.some((input, i) => input !== inputs[i]))
+      cached = { scope: await scopeOf(coverage, status, deps), sinceMs, inputs }
+    return cached.scope
   }
 }
 
@@ -56,6 +60,7 @@ export function scopeOfRule(scope: ReadScope, { listedMs, trouble, lastSources, 
   if (listedMs !== null) return scope
   const { isUnrecorded = false, localFromMs = scope.ownUntilMs, covered = [], downtime = [] } = scope
   if (!isUnrecorded) return { ...scope, covered: union([...covered, ...downtime]) }
+
   const ownUntilMs = Math.min(scope.ownUntilMs, localFromMs)
   // The first list is worth waiting for, because an empty disk may have replaced one with a long history
   if (lastSources === null && trouble === null) return { ...scope, ownUntilMs }
@@ -63,7 +68,7 @@ export function scopeOfRule(scope: ReadScope, { listedMs, trouble, lastSources, 
   return { ...scope, ownUntilMs, covered: difference(before(ownUntilMs), uploaded) }
 }
 
-/** −∞ if there is none. */
+/** The time of the newest local sample; −∞ if there is none. */
 export async function newestSampleMs({ workers }: Readonly<{ workers: StorageWorkers }>): Promise<number> {
   const [blocks, heads] = await Promise.all([
     workers.requestAll(operations.blocks, null),
@@ -90,7 +95,9 @@ export function downtimeOf(newestMs: number, chunkRangeMs: number, nowMs: number
 
 async function scopeOf(coverage: Coverage, status: HistoryStatus, deps: ReadScopeDependencies): Promise<ReadScope> {
   const { storage, clock } = deps
+  // Retention is about to remove the local blocks before this time
   const leavingMs = storage.leavingUntilMs()
+
   // Shards that cannot be read list no blocks, so the bucket stands in for them
   const gaps = (): Gaps => new Gaps({ startMs: -Infinity })
   const [metas, heads] = await Promise.all([
@@ -101,16 +108,22 @@ async function scopeOf(coverage: Coverage, status: HistoryStatus, deps: ReadScop
   const startOf = (some: readonly ListedBlock[]): number =>
     Math.min(clock.nowMs(), smallest([...some, ...heads].map(({ minTime }) => minTime)))
   const localFromMs = startOf(blocks)
+
+  // With neither a coverage nor a list, the bucket may have any sample that is old enough for an upload
   if (coverage.revision === 0 && status.listedMs === null)
     return { ownUntilMs: Math.max(leavingMs, clock.nowMs() - uploadDelayMs), localFromMs, isUnrecorded: true }
+
+  // Collect the times at which the bucket may have samples that the storage lacks
   const damaged = intersection(storage.workers.losses.uncovered, before(status.uploadedUntilMs))
   const downtime = status.listedMs === null ? difference(deps.downtime, before(coverage.uploadedUntilMs)) : []
   const uncovered = [...before(leavingMs), ...downtime, ...uncoveredBy(coverage, blocks, status.ownBlocks), ...damaged]
+
   // A partner may have any series of the time before this server's first scrape, whatever was backfilled there
   const scraped = blocks.filter(
     ({ promhive, compaction }) => promhive !== undefined && !compaction.hints?.includes(blockHints.outOfOrder),
   )
   const ownUntilMs = Math.max(startOf(scraped), largest(uncovered.map(({ endMs }) => endMs + 1)))
+
   const shards = Map.groupBy(blocks, ({ promhive }) => promhive?.shard)
   const allShardsFromMs = largest([
     localFromMs,

@@ -2,6 +2,10 @@
 // windows, late samples and backfilled blocks all take this route, on a single server and in a hive.
 //
 //   observe both sides ─▶ a pending window ─▶ blocks of all shards ─▶ what the bucket lacks of them ─▶ bucket ─▶ record
+//
+// A window is the time range of one uploaded block, usually two hours. It is pending if the storage may have samples
+// that the bucket lacks, due once it is complete, and new if it reaches beyond the bucket's newest block. The record of
+// the pending times is the coverage.
 import type { TimeRange } from '../cover.ts'
 import { compared, neverMs, observed, type Comparison, type Observation } from '../coverage.ts'
 import type { HistoryStatus } from '../status.ts'
@@ -46,12 +50,12 @@ export type ShippingDependencies = Readonly<{
 /** A run begins no further window after this time, so that a long backfill does not hold up new windows. */
 const runMs = 60_000
 /** How long an earlier window is skipped after it has failed. */
-const restMs = 5 * 60_000
+const retryDelayMs = 5 * 60_000
 /**
  * How long a new window that fails holds up later ones. A damaged block may wait for an operator, while the disk fills
  * up.
  */
-const patienceMs = 3_600_000
+const stallMsMax = 3_600_000
 const listedWindowsMax = 10_000
 
 export class Shipping {
@@ -67,11 +71,14 @@ export class Shipping {
     this.#deps = deps
   }
 
-  /** Records the changes of the storage and of the bucket's last list. */
+  /**
+   * Records the changes of the storage and of the bucket's last list.
+   * @param released intact blocks with a deletion mark. They are removed on purpose, and so do not count as lost.
+   */
   async observe(released?: ReadonlySet<string>): Promise<Coverage> {
     const { state } = this.#deps
     const { target } = state
-    const coverage = await this.#observed(released)
+    const coverage = await this.#currentCoverage(released)
     state.record(target, coverage)
     return coverage
   }
@@ -92,22 +99,27 @@ export class Shipping {
   async run(): Promise<boolean> {
     const { clock, directory, state, storage, status, list, ship, discard } = this.#deps
     const startedMs = clock.monotonicMs()
+
     this.#failed = this.#failed.filter((range) => touches(state.coverage.pending, range))
     if (!this.#failed.some((range) => this.#isNew(range))) this.#stalledSinceMs = Infinity
+
     if (status().listedMs === null) await list()
     let coverage = await this.#checkAndObserve()
-    if (this.#next(coverage) === null && this.#replaced(coverage).length === 0) return false
+    if (this.#nextWindow(coverage) === null && this.#replacedBlocks(coverage).length === 0) return false
+
     // Another node may have uploaded since the bucket was listed
     await list()
     // Restored samples must not be uploaded before their deletions have been repeated
     if (state.unapplied(status().deletions).length > 0) return true
     const { target } = state
     coverage = await this.#checkAndObserve()
-    for (let range = this.#next(coverage); range !== null; range = this.#next(coverage)) {
+
+    for (let range = this.#nextWindow(coverage); range !== null; range = this.#nextWindow(coverage)) {
       const window = { startMs: range.startMs, endMs: range.endMs + 1 }
       assert(touches(coverage.pending, range), `the window at ${range.startMs} is uploaded, but not pending`)
       const { deletions } = state
       const isLost = touches(coverage.lost ?? [], range)
+
       try {
         const comparison = await ship({
           ...window,
@@ -124,8 +136,9 @@ export class Shipping {
       }
       if (clock.monotonicMs() - startedMs > runMs) return true
     }
-    if (this.#replaced(coverage).length > 0)
-      for (const ulid of this.#replaced(await this.#checkAndObserve())) await discard(ulid)
+
+    if (this.#replacedBlocks(coverage).length > 0)
+      for (const ulid of this.#replacedBlocks(await this.#checkAndObserve())) await discard(ulid)
     return false
   }
 
@@ -133,7 +146,7 @@ export class Shipping {
    * The damaged blocks of which the storage had all samples, and has uploaded them again.
    * @param coverage observed with the last list.
    */
-  #replaced({ uncovered, pending }: Coverage): string[] {
+  #replacedBlocks({ uncovered, pending }: Coverage): string[] {
     const damaged = this.#deps
       .status()
       .ownBlocks.filter(({ state, resolutionMs }) => state === 'damaged' && resolutionMs === 0)
@@ -148,7 +161,7 @@ export class Shipping {
       endMs: Math.floor((storage.dueUntilMs() - byMs) / rangeMs) * rangeMs - 1,
     }
     if (status().listedMs === null || overdue.startMs > overdue.endMs) return false
-    return intersection((await this.#observed()).pending, [overdue]).length > 0
+    return intersection((await this.#currentCoverage()).pending, [overdue]).length > 0
   }
 
   /** The windows that are due and may have samples that the bucket lacks, oldest first. */
@@ -157,14 +170,15 @@ export class Shipping {
     const { pending, headsUntilMs } = state.coverage
     const unobservedMs = Math.max(headsUntilMs, status().uploadedUntilMs)
     const unobserved = unobservedMs === neverMs ? [] : [{ startMs: unobservedMs, endMs: Infinity }]
+
     const starts = new Set<number>()
-    for (const { startMs, endMs } of this.#due([...pending, ...unobserved]))
+    for (const { startMs, endMs } of this.#dueParts([...pending, ...unobserved]))
       for (let at = this.#windowAt(startMs).startMs; at <= endMs && starts.size < listedWindowsMax; at += rangeMs)
         starts.add(at)
     return Array.from(starts, (startMs) => ({ startMs, endMs: startMs + rangeMs }))
   }
 
-  async #observed(released: ReadonlySet<string> = new Set()): Promise<Coverage> {
+  async #currentCoverage(released: ReadonlySet<string> = new Set()): Promise<Coverage> {
     const { clock, state, storage, status } = this.#deps
     const times = { nowMs: clock.nowMs(), dueUntilMs: this.#windowAt(storage.dueUntilMs()).startMs }
     const survey = await storage.survey()
@@ -191,23 +205,24 @@ export class Shipping {
    * New windows come first, and in order, so that they leave no gaps. Of earlier ones, the newest matters most to
    * queries, and those that have failed come last.
    */
-  #next({ pending }: Coverage): TimeRange | null {
-    const due = this.#due(pending)
+  #nextWindow({ pending }: Coverage): TimeRange | null {
+    const due = this.#dueParts(pending)
     const fresh = difference(due, before(this.#deps.status().uploadedUntilMs))
     const nowMs = this.#deps.clock.monotonicMs()
-    const skipped = nowMs - this.#stalledSinceMs < patienceMs ? [] : this.#failed
+    const skipped = nowMs - this.#stalledSinceMs < stallMsMax ? [] : this.#failed
+
     const timeMs =
       (difference(fresh, skipped)[0] ?? fresh[0])?.startMs ??
       difference(due, this.#failed).at(-1)?.endMs ??
-      this.#failed.find((range) => nowMs - range.atMs >= restMs && touches(due, range))?.startMs
-    return timeMs === undefined ? null : (this.#due([this.#windowAt(timeMs)])[0] ?? null)
+      this.#failed.find((range) => nowMs - range.atMs >= retryDelayMs && touches(due, range))?.startMs
+    return timeMs === undefined ? null : (this.#dueParts([this.#windowAt(timeMs)])[0] ?? null)
   }
 
   /**
-   * After `bucket upload`, the bucket may end inside the present window. That part is due at once, because rules depend
-   * on the bucket until it is compared.
+   * The parts of these ranges that are due. After `bucket upload`, the bucket may end inside the present window. That
+   * part is due at once, because rules depend on the bucket until it is compared.
    */
-  #due(ranges: readonly TimeRange[]): TimeRange[] {
+  #dueParts(ranges: readonly TimeRange[]): TimeRange[] {
     const { storage, status } = this.#deps
     return intersection(
       ranges,

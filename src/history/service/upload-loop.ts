@@ -1,4 +1,7 @@
 // Uploads new blocks to the bucket and compacts it, at regular intervals.
+//
+// In a hive, one node does this for all. What a server may write depends on its standing: whether it holds the claim on
+// its external labels in the bucket (../identity/standing.ts).
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
@@ -81,7 +84,8 @@ export function startUploadLoop({
       await (isAtWork ? deleting.repeatMissed() : deleting.skipUnrelated())
 
       if (!mayWrite()) {
-        // Queries and retention need the record, and the history itself reports the reason
+        // Queries and retention still need to know which samples the bucket has. The history thread reports why this
+        // server may not write.
         if (isAtWork) await shipping.observe()
         setTrouble('upload')
         setTrouble('deletion')
@@ -125,6 +129,7 @@ export function startUploadLoop({
     if (!isClosed) timer = clock.after(delayMs, () => void run())
   }
 
+  // `check` returns true for a while after the wall clock has jumped ahead, and the work is then skipped
   const uploadJump = new ClockJump(clock, trustAfterMs.uploads)
   const retentionJump = new ClockJump(clock, trustAfterMs.retention)
   const run = async (): Promise<void> => {
@@ -142,6 +147,7 @@ export function startUploadLoop({
   }
 
   uploadAfter(firstUploadMs)
+  // When the hive reassigns work, uploads may have passed to this node, so the next run is brought forward
   const unwatch = hive?.membership.work.onChange(() => {
     if (isRunning || isAtWork || dueMs <= clock.monotonicMs() + firstUploadMs) return
     timer.cancel()

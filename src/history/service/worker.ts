@@ -38,6 +38,7 @@ export function startHistory(
   const readConfig = (): string => (config === '' ? decodeText(ports.disk.read(configFile)) : config)
   const logger = forwardingLogger(post)
   const bucket = new ConfiguredBucket(readConfig, configFile || '--objstore.config', { ...ports, userAgent, logger })
+
   const requireClaim = (): Promise<void> => claimant.require('removals')
   const history = new History(options, {
     ...ports,
@@ -47,6 +48,8 @@ export function startHistory(
     listed: (status) => post({ kind: 'status', status }),
   })
   history.hide(setup.deletions ?? [])
+
+  // Holds the claim on this server's external labels, which writes to the bucket require
   const claimant = new Claimant(setup.claim, options.identity.externalLabels, {
     ...ports,
     ...options,
@@ -54,8 +57,10 @@ export function startHistory(
     logger,
     history,
   })
-  const briefly = (work: Promise<void>): Promise<void> => Promise.race([work, ports.clock.sleep(claimWaitMs)])
+  const waitBriefly = (work: Promise<void>): Promise<void> => Promise.race([work, ports.clock.sleep(claimWaitMs)])
+
   const memory = new ThreadMemory(new MemoryPool(setup.queryPool), collectGarbage)
+  // Calls without a result respond with null
   const handlers: Handlers = {
     list: async () => (await history.listAgain(), await claimant.start(), null),
     leaves: (request, cancel, storage) => readLeaves(history, request, { storage, clock: ports.clock, memory }, cancel),
@@ -66,7 +71,7 @@ export function startHistory(
         .finally(() => account.close())
     },
     labelTexts: (request, cancel) => history.read(request, cancel, (reading) => reading.labelTexts(request)),
-    identify: async ({ externalLabels }) => (await briefly(claimant.relabel(externalLabels)), null),
+    identify: async ({ externalLabels }) => (await waitBriefly(claimant.relabel(externalLabels)), null),
     async upload() {
       if (history.hasWaitingBlocks) await claimant.require('samples')
       return (await history.upload(), null)
@@ -86,10 +91,12 @@ export function startHistory(
     emptyCache: () => (history.emptyCache(), null),
     status: () => history.status(),
     overview: () => history.overview(),
-    close: async () => (await briefly(claimant.close()), await history.close(), null),
+    close: async () => (await waitBriefly(claimant.close()), await history.close(), null),
   }
+
   const running = new Map<number, Cancel>()
   const localCalls = new PendingCalls()
+  // A call that needs local samples requests them from the main thread
   const storageFor = (call: number): LocalStorage => {
     const request = <T>(name: keyof LocalStorage, body: unknown): Promise<T> => {
       const { id, response } = localCalls.open()
@@ -98,10 +105,12 @@ export function startHistory(
     }
     return { series: (body) => request('series', body), samples: (body) => request('samples', body) }
   }
+
   port.onMessage((received) => {
     const message = received as ToHistory
     if (message.kind === 'cancel') return running.get(message.id)?.cancel()
     if (message.kind !== 'call') return localCalls.settle(message)
+
     const { id, name, body } = message
     const cancel = new Cancel()
     running.set(id, cancel)

@@ -1,3 +1,4 @@
+// Triggers V8's garbage collection, without the process having been started with --expose-gc.
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 

@@ -42,7 +42,8 @@ export function nodeMail({ connectMs, greetingMs, replyMs } = smtpTimeouts): Mai
       const to = addressesOf(mail.to, 'to', loaded)
       if (from.length !== 1)
         throw new PromhiveError('BAD_REQUEST', `must be exactly one 'from' address (got: ${from.length})`)
-      const message = await write(mail, loaded)
+      const message = await formatMail(mail, loaded)
+
       // Reads certificate files and reports their errors before connecting
       const { options: tls } = new TlsSource(server.tls, files, rootsOf(process.env)).current()
       const address = { host: fromLegacyIpv4(server.host || 'localhost'), port: server.port }
@@ -50,6 +51,7 @@ export function nodeMail({ connectMs, greetingMs, replyMs } = smtpTimeouts): Mai
       const socket = await openSocket(address, connectMs, signal).catch((thrown: unknown) =>
         Promise.reject(failure(thrown, server, signal)),
       )
+
       const connection = new loaded.SmtpConnection({
         connection: socket,
         host: server.host,
@@ -83,7 +85,7 @@ function addressesOf(list: string, what: string, { parseAddresses }: Library): s
 }
 
 /** Formats a mail: headers, and the text and HTML forms. The preferred form comes last. */
-async function write(mail: OutgoingMail, library: Library): Promise<Buffer> {
+async function formatMail(mail: OutgoingMail, library: Library): Promise<Buffer> {
   const root = new library.MimeNode('multipart/alternative')
   for (const [name, value] of mail.headers) {
     const prepared = preparedHeader(name, value, library)
@@ -129,6 +131,7 @@ async function deliver(
   const ended = once(connection, 'end').then(() => Promise.reject(new Error('the server closed the connection')))
   broken.catch(() => {})
   ended.catch(() => {})
+
   /** A step of the conversation. Rejects if the connection ends. */
   const step = <T>(start: (done: (error?: Error | null, value?: T) => void) => void): Promise<T> =>
     Promise.race([
@@ -136,6 +139,7 @@ async function deliver(
       broken,
       ended,
     ])
+
   if (signal.aborted) throw canceledError()
   signal.addEventListener('abort', abort)
   try {

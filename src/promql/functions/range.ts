@@ -1,5 +1,9 @@
 // Range functions, which make one row from one series. Kernels compute the floats of all windows of a series at once.
 // A series with histograms has its floats computed in the same way, and then each window with histograms by itself.
+//
+// A row has a value for each step k, at the index base + k. The window of step k has the floats [lo[k], hi[k]) of the
+// `WindowFrame`, and the histograms [histogramLo[k], histogramHi[k]). `a` and `b` are the bounds of one window. With
+// the modifiers `anchored` and `smoothed`, windows also include the lookback before the range, or on both sides.
 import { weightedOverTime, type WeightedResult } from '../../kernels/weighted.ts'
 import {
   countEvents,
@@ -125,17 +129,18 @@ export class RangeRunner {
   readonly #frame = new WindowFrame()
   readonly #isCounter: boolean
   readonly #perSecond: boolean
+  /** Whether the kernel reads each window anew, which may take so long that it needs pauses. */
   readonly #readsAgain: boolean
   readonly #floatsOnly: boolean
-  #hLo = new Uint32Array(0)
-  #hHi = new Uint32Array(0)
+  #histogramLo = new Uint32Array(0)
+  #histogramHi = new Uint32Array(0)
+  /** Prefix sums of the sizes of the series' histograms. */
   #sizes = new Float64Array(0)
-  /**
-   * For each step, the number of samples in its windows; then the number that the previous step did not have.
-   * Histograms count by their size.
-   */
+  /** For each step, the number of samples in its windows. Histograms count by their size. */
   readonly samples: Float64Array
+  /** Like `samples`, without those that the previous step had too. */
   readonly read: Float64Array
+
   constructor(
     call: RangeCall,
     times: WindowTimes,
@@ -149,6 +154,7 @@ export class RangeRunner {
       throw executionError(`anchored modifier can only be used with: ${functionsWith('anchored')} - not with ${func}`)
     if (call.smoothed && traits.smoothed !== true)
       throw executionError(`smoothed modifier can only be used with: ${functionsWith('smoothed')} - not with ${func}`)
+
     this.#call = call
     this.#times = times
     this.#annotations = annotations
@@ -170,11 +176,12 @@ export class RangeRunner {
     frame.params = call.params
     this.samples = budget.stepColumn(times.steps)
     this.read = budget.stepColumn(times.steps)
-    if (func === 'quantile_over_time') this.#badParams = call.params[0]!.some((phi) => !(phi >= 0 && phi <= 1))
+    if (func === 'quantile_over_time') this.#hasInvalidParams = call.params[0]!.some((phi) => !(phi >= 0 && phi <= 1))
     else if (func === 'integral' && call.params.length > 0)
-      this.#badParams = call.params[0]!.some((rule) => !isIntegralRule(rule))
+      this.#hasInvalidParams = call.params[0]!.some((rule) => !isIntegralRule(rule))
   }
-  #badParams = false
+
+  #hasInvalidParams = false
   /** How many samples each point of the series stands for; null if each stands for itself. */
   #weights: Float64Array | null = null
 
@@ -194,6 +201,7 @@ export class RangeRunner {
     frame.out = values
     frame.present = presence
     frame.base = base
+
     const histograms = columns.histograms === null ? null : splitHistograms(columns)
     const length = removeStale(columns)
     frame.setSamples(columns.times, columns.values, length)
@@ -201,14 +209,14 @@ export class RangeRunner {
     frame.omitted = columns.omitted
     frame.omittedChanges = columns.omittedChanges
     this.#weights = columns.weights
-    this.#bounds(frame.times, length, frame.lo, frame.hi)
+    this.#findWindows(frame.times, length, frame.lo, frame.hi)
     this.#budget.tick(length + this.#times.steps)
-    const row = histograms === null ? this.#floats(labels) : this.#mixed(histograms, labels)
+    const row = histograms === null ? this.#runFloats(labels) : this.#runMixed(histograms, labels)
     this.#noteNonCounter(labels, presence, base)
     return row
   }
 
-  #bounds(times: Float64Array, length: number, lo: Uint32Array, hi: Uint32Array): void {
+  #findWindows(times: Float64Array, length: number, lo: Uint32Array, hi: Uint32Array): void {
     const { anchored, smoothed, lookbackMs, rangeMs } = this.#call
     const { firstEndMs, stepMs, steps } = this.#times
     const after = smoothed ? lookbackMs : 0
@@ -223,9 +231,9 @@ export class RangeRunner {
   }
 
   /** Evaluates a series that has only floats. */
-  #floats(labels: Labels): null {
+  #runFloats(labels: Labels): null {
     const { steps, lo, hi, omitted } = this.#frame
-    let most = 0
+    let largestWindow = 0
     let touched = 0
     let end = 0
     for (let k = 0; k < steps; k++) {
@@ -236,24 +244,27 @@ export class RangeRunner {
       this.read[k]! += b - Math.max(a, end) + omitted
       end = b
       touched += count
-      if (count > most) most = count
+      if (count > largestWindow) largestWindow = count
     }
-    if (most === 0) return null
+
+    if (largestWindow === 0) return null
     if (this.#call.func === 'double_exponential_smoothing') checkFactors(this.#call.params, (k) => hi[k]! > lo[k]!)
-    this.#budget.take(most)
+    this.#budget.take(largestWindow)
     this.#runKernels(touched, labels)
-    this.#budget.give(most)
+    this.#budget.give(largestWindow)
     return null
   }
 
+  /** @param touched the sum of the numbers of samples in all windows. */
   #runKernels(touched: number, labels: Labels): void {
     const { steps } = this.#frame
-    if (this.#badParams) this.#noteParams()
+    if (this.#hasInvalidParams) this.#noteParams()
     if (!this.#readsAgain || touched < partWork) {
       this.#kernel(0, steps, labels)
       this.#budget.tick(touched)
       return
     }
+
     const parts = Math.ceil(touched / partWork)
     const stepsPerPart = Math.max(1, Math.floor(steps / parts))
     for (let from = 0; from < steps; from += stepsPerPart) {
@@ -326,35 +337,37 @@ export class RangeRunner {
   }
 
   /** Evaluates a series with histograms. */
-  #mixed(series: HistogramSeries, labels: Labels): HistogramRow | null {
+  #runMixed(series: HistogramSeries, labels: Labels): HistogramRow | null {
     const { func, span, rangeMs, anchored, smoothed } = this.#call
     const { firstEndMs, stepMs, steps } = this.#times
     const frame = this.#frame
     const { lo, hi, present, base, out } = frame
-    if (this.#hLo.length < steps) {
-      this.#hLo = new Uint32Array(steps)
-      this.#hHi = new Uint32Array(steps)
+    if (this.#histogramLo.length < steps) {
+      this.#histogramLo = new Uint32Array(steps)
+      this.#histogramHi = new Uint32Array(steps)
     }
     if (!this.#useStarts) series.starts = null
-    const hLo = this.#hLo
-    const hHi = this.#hHi
-    this.#bounds(series.times, series.length, hLo, hHi)
+    const histogramLo = this.#histogramLo
+    const histogramHi = this.#histogramHi
+    this.#findWindows(series.times, series.length, histogramLo, histogramHi)
     this.#countMixed(series)
     if (func === 'double_exponential_smoothing')
-      checkFactors(this.#call.params, (k) => hi[k]! > lo[k]! || hHi[k]! > hLo[k]!)
+      checkFactors(this.#call.params, (k) => hi[k]! > lo[k]! || histogramHi[k]! > histogramLo[k]!)
+
     const noting: Noting = { annotations: this.#annotations, name: metricName(labels), span }
     let row: HistogramRow | null = null
-    const ignores = this.#floatsOnly
+    const ignoresHistograms = this.#floatsOnly
     for (let k = 0; k < steps; k++) {
-      const a = hLo[k]!
-      const b = hHi[k]!
+      const a = histogramLo[k]!
+      const b = histogramHi[k]!
       if (a === b) continue
       const floats = hi[k]! - lo[k]!
       this.#budget.tick((b - a) * 16)
-      if (ignores) {
+      if (ignoresHistograms) {
         if (floats > 0) this.#annotations.ignoredInMixedRange(noting.name, span)
         continue
       }
+
       const end = firstEndMs + k * stepMs
       let result: Histogram | null = null
       switch (func) {
@@ -428,24 +441,29 @@ export class RangeRunner {
     } else throw new Error(`BUG: no function ${func} for ranges with histograms`)
   }
 
+  /** Adds a series with histograms to the statistics, and checks its largest window against the limit of samples. */
   #countMixed(series: HistogramSeries): void {
     const { lo, hi, steps } = this.#frame
     if (this.#sizes.length <= series.length) this.#sizes = new Float64Array(series.length * 2 + 2)
     const sizes = this.#sizes
     for (let i = 0; i < series.length; i++) sizes[i + 1] = sizes[i]! + histogramSize(series.histograms[i]!)
-    let most = 0
-    let fEnd = 0
-    let hEnd = 0
+    let largestWindow = 0
+    let floatEnd = 0
+    let histogramEnd = 0
     for (let k = 0; k < steps; k++) {
-      const count = hi[k]! - lo[k]! + sizes[this.#hHi[k]!]! - sizes[this.#hLo[k]!]!
+      const count = hi[k]! - lo[k]! + sizes[this.#histogramHi[k]!]! - sizes[this.#histogramLo[k]!]!
       this.samples[k]! += count
-      this.read[k]! += hi[k]! - Math.max(lo[k]!, fEnd) + sizes[this.#hHi[k]!]! - sizes[Math.max(this.#hLo[k]!, hEnd)]!
-      fEnd = hi[k]!
-      hEnd = this.#hHi[k]!
-      if (count > most) most = count
+      this.read[k]! +=
+        hi[k]! -
+        Math.max(lo[k]!, floatEnd) +
+        sizes[this.#histogramHi[k]!]! -
+        sizes[Math.max(this.#histogramLo[k]!, histogramEnd)]!
+      floatEnd = hi[k]!
+      histogramEnd = this.#histogramHi[k]!
+      if (count > largestWindow) largestWindow = count
     }
-    this.#budget.take(most)
-    this.#budget.give(most)
+    this.#budget.take(largestWindow)
+    this.#budget.give(largestWindow)
   }
 
   /** Adds an info if rate or increase is used for a metric whose name does not look like a counter's. */
@@ -453,18 +471,20 @@ export class RangeRunner {
     const { func, span } = this.#call
     if (func !== 'rate' && func !== 'increase') return
     const name = metricName(labels)
-    if (name === this.#knownCounter || name === '') return
+    if (name === this.#checkedName || name === '') return
     if (this.#typeLabels) {
       const type = labelValue(labels, '__type__')
       if (type === 'counter' || type === 'histogram' || !hasFloat(presence, base, this.#times.steps)) return
       this.#annotations.possibleNonCounterType(name, type, span)
-    } else if (/_(?:total|sum|count|bucket)$/.test(name)) this.#knownCounter = name
+    } else if (/_(?:total|sum|count|bucket)$/.test(name)) this.#checkedName = name
     else if (hasFloat(presence, base, this.#times.steps)) {
       this.#annotations.possibleNonCounter(name, span)
-      this.#knownCounter = name // one info for each name is enough
+      this.#checkedName = name // one info for each name is enough
     }
   }
-  #knownCounter = ''
+
+  /** The last metric name that `#noteNonCounter` need not check again. */
+  #checkedName = ''
 }
 
 function hasFloat(presence: Uint8Array, base: number, steps: number): boolean {

@@ -1,12 +1,16 @@
 // Estimates the size of a large leaf's result from a few of its series. The query can then reserve all of its memory at
 // once, and wait or fail before it has done the work. The number of selected series alone says little, because many may
 // have no samples in the range.
+//
+// A leaf is a selector with the work that is done for each of its series. A probe is a series that is read for the
+// estimate, and a hit is a probe that gives a row of the result.
 import type { SeriesSet } from '../../model/samples.ts'
 import { LiveMemory } from '../memory.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { LeafResult } from './leaf-result.ts'
 import { sparsityOf } from './sparsity.ts'
 
+/** `bytes` is 0 if it is unknown. `sparsity` is null unless the rows are mostly empty (sparsity.ts). */
 export type LeafEstimate = Readonly<{ rows: number; bytes: number; sparsity: number | null }>
 
 /** Fewer series are read without an estimate. */
@@ -39,14 +43,18 @@ export function probesOf(set: SeriesSet, length: number): SeriesSet {
 /** Returns null for few series. */
 export function* estimateSteps(set: SeriesSet, run: ProbeRunner): Steps<LeafEstimate | null> {
   if (set.length < seriesMin) return null
+
   const length = Math.min(probesMax, set.length >> 4)
   const result = yield* run(probesOf(set, length))
   if (result.sparsity !== undefined) return { rows: 0, bytes: 0, sparsity: result.sparsity }
+
   const hits = (result.raw ?? result.vector!).length
   if (hits < hitsMin) return { rows: hitsMin, bytes: 0, sparsity: null }
+
   const memory = new LiveMemory()
   const { vector } = result
   memory.addLeaf({ ...result, vector: vector && { ...vector, values: vector.values.subarray(0, hits * vector.steps) } })
+
   // A margin, because a vector that turns out too small has to be copied
   const rows = Math.min(set.length, Math.ceil((set.length * hits * 1.125) / length))
   return { rows, bytes: (memory.bytes * rows) / hits, sparsity: vector && sparsityOf(vector) }

@@ -1,4 +1,5 @@
-// What a leaf returns: plain data, which may be sent to other threads and nodes.
+// What a leaf returns: plain data, which may be sent to other threads and nodes. A leaf is a selector with the work
+// that a shard does for each of its series. The result has a row for each series, with a cell for each step.
 import type { Histogram } from '../../model/histogram.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { PartialAggregate } from '../aggregation.ts'
@@ -15,8 +16,11 @@ export type RawSeries = {
 }
 
 export type LeafStats = {
+  /** For each step, the number of samples that it uses. */
   samples: Float64Array
+  /** For each step, the number of samples that were read for it. Overlapping windows read a sample only once. */
   read: Float64Array
+  /** The largest number of samples that were in memory at once. */
   peak: number
   /** Number of series that the selector found. */
   series: number
@@ -31,18 +35,20 @@ export type LeafResult = {
   /** For each aggregation of the leaf, a partial result of sum, avg, … or the series that topk and bottomk keep. */
   parts: (PartialAggregate | null)[]
   kept: (Vector | null)[]
+  /** The samples themselves, if the leaf is a range selector without a function. */
   raw: RawSeries[] | null
   annotations: readonly Annotation[]
   stats: LeafStats
-  /** Set if the leaf has stopped because its series are sparse (sparsity.ts). The result then has none. */
+  /** Set if the leaf has stopped because its rows are mostly empty (sparsity.ts). The result then has no series. */
   sparsity?: number
-  /** The result of a survey (survey.ts). Nodes before 0.7 omit it. */
+  /** Set if the leaf was run only to estimate its size (survey.ts). Nodes before 0.7 omit it. */
   cells?: CellCounts
   /** For each step, how far the samples cover its window (windows.ts). */
   coverage?: Uint8Array
   /**
-   * Set if the leaf's pushdown was applied: fingerprints for each checked operation, and the annotations of the leaf
-   * and of each operation. Those of the very last step are the result's own.
+   * Set if the shard has also applied operations above the leaf (pushdown.ts). `fingerprints` has hashes for each
+   * operation at which series of different shards may get equal labels. `annotations` has a list for the leaf and for
+   * each operation, except that those of the last operation are in the result's own `annotations`.
    */
   pushdown?: Readonly<{ fingerprints: readonly Float64Array[]; annotations: readonly (readonly Annotation[])[] }>
 }

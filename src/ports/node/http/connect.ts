@@ -71,7 +71,9 @@ export function connect(
 ): () => void {
   const { endpoint, layers } = route
   if (layers === null) return dial(endpoint, onread, dueMs, done)
+
   let cancelled = false
+  // Cancels the dialing at first, and the handshakes once there is a socket
   let cancel = dial(endpoint, undefined, dueMs, (failed, socket) => {
     if (failed !== null) return done(layers.proxy === null ? failed : new ProxyConnectError(failed), null)
     socket!.on('error', () => {}) // prevents an unhandled error between two steps
@@ -80,6 +82,8 @@ export function connect(
       if (!cancelled) done(thrown as Error, null)
       cancelled = true
     }
+
+    // `setTimeout` would fire at once for a longer delay
     const timer =
       handshakeMs < 2 ** 31
         ? setTimeout(() => fail(new Error('net/http: TLS handshake timeout')), handshakeMs)
@@ -88,7 +92,8 @@ export function connect(
       clearTimeout(timer)
       socket!.destroy()
     }
-    build(socket!, layers).then((ready) => {
+
+    addLayers(socket!, layers).then((ready) => {
       clearTimeout(timer)
       transports.set(ready, socket!)
       return cancelled ? ready.destroy() : done(null, ready)
@@ -100,7 +105,7 @@ export function connect(
   }
 }
 
-async function build(first: net.Socket, { target, tls, http2, proxy }: Layers): Promise<net.Socket> {
+async function addLayers(first: net.Socket, { target, tls, http2, proxy }: Layers): Promise<net.Socket> {
   let socket = first
   if (proxy !== null) {
     if (proxy.tls !== null) {
@@ -127,6 +132,7 @@ async function connectTunnel(
   const authorization = proxyAuthorization(proxy)
   if (authorization !== null && !Object.keys(headers).some((name) => name.toLowerCase() === 'proxy-authorization'))
     head += `Proxy-Authorization: ${authorization}\r\n`
+
   socket.write(head + '\r\n', 'latin1')
   const response = await readUntil(socket, (bytes) => {
     const end = bytes.indexOf('\r\n\r\n')
@@ -144,6 +150,8 @@ async function socksTunnel(socket: net.Socket, proxy: URL, { host, port }: Addre
   const password = Buffer.from(unescaped(proxy.password), 'latin1')
   const withPassword = user.length > 0
   if (user.length > 255 || password.length > 255) throw new Error('socks: name or password too long')
+
+  // Version 5, the number of methods, and the methods: 0 is no authentication, 2 is name and password
   socket.write(Buffer.from(withPassword ? [5, 2, 0, 2] : [5, 1, 0]))
   const [version, method] = await readUntil(socket, (bytes) => (bytes.length < 2 ? -1 : 2))
   if (version !== 5) throw new Error(`socks: unexpected protocol version ${version}`)
@@ -152,11 +160,15 @@ async function socksTunnel(socket: net.Socket, proxy: URL, { host, port }: Addre
     const response = await readUntil(socket, (bytes) => (bytes.length < 2 ? -1 : 2))
     if (response[1] !== 0) throw new Error('socks: username/password authentication failed')
   } else if (method !== 0) throw new Error('socks: no acceptable authentication methods')
+
   const name = Buffer.from(host)
   if (name.length > 255) throw new Error('socks: host name too long')
+  // Version 5, the command CONNECT, a reserved byte, and address type 3, which is a host name
   socket.write(Buffer.concat([Buffer.from([5, 1, 0, 3, name.length]), name, Buffer.from([port >> 8, port & 255])]))
+
   const reply = await readUntil(socket, (bytes) => {
     if (bytes.length < 5) return -1
+    // Four bytes, an address and a port. Address type 1 is IPv4, and 4 is IPv6; a name begins with its length.
     const addressBytes = bytes[3] === 1 ? 4 : bytes[3] === 4 ? 16 : 1 + bytes[4]!
     return bytes.length < 6 + addressBytes ? -1 : 6 + addressBytes
   })

@@ -3,6 +3,9 @@
 // All plain sockets of the process read into the same buffer, and the data is processed before the next read.
 // So a scrape allocates neither buffers nor streams, and its body is written directly into the memory that the caller
 // provides.
+//
+// An exchange is a request with its deadline and the callbacks for its result. `deadline.over` is the error that has
+// ended the wait, or null. A reader is `touched` once any byte of the response has arrived.
 import type * as net from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import type { ConnectionLimits } from '../../../model/http-options.ts'
@@ -95,10 +98,13 @@ export class Connection {
     this.#socket?.destroy()
   }
 
+  /** Closes the connection, and rejects or retries its request. */
   fail(why: Error): void {
     const exchange = this.#exchange
     this.#exchange = null
-    // When the network returns, an abandoned page could arrive after its resolution, and stay open at the pager
+
+    // Discard the unsent bytes of a request that was given up. Otherwise, when the network returns, a firing alert
+    // could reach a pager after its resolution, and stay open there.
     const isAbandoned = exchange?.request.body !== undefined && exchange.deadline.over === why && !this.#reader!.touched
     if (isAbandoned && this.#socket !== null) reset(this.#socket)
     this.destroy()
@@ -106,10 +112,13 @@ export class Connection {
     exchange.connection = null
     const { deadline } = exchange
     const reader = this.#reader!
+
+    // The server may have closed the idle connection just as it was reused
     if (this.#used && !reader.touched && deadline.over === null && exchange.repeatable && isConnectionClosed(why)) {
       this.#pool.release(this, false)
       return this.#pool.retry(exchange)
     }
+
     deadline.onOver = null
     reader.body.clear()
     if (reader.hasHead) reader.packed.free()
@@ -126,6 +135,7 @@ export class Connection {
       this.#exchange = null
       return this.#pool.share(this, socket as TLSSocket, exchange)
     }
+
     this.#socket = socket
     socket.on('error', (error) => this.fail(error))
     socket.on('end', () => this.#ended())
@@ -167,6 +177,8 @@ export class Connection {
       this.fail(thrown as Error)
       return false
     }
+
+    // The connection is reusable only without surplus bytes of the response and without unsent bytes of the request
     if (reader.done)
       this.#complete(exchange, reader, reader.keepAlive && taken === length && this.#socket!.writableLength === 0)
     return true
