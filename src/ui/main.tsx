@@ -42,24 +42,28 @@ function App() {
   const [problem, setProblem] = useState('')
   const [dialog, setDialog] = useState<Dialog | null>(null)
   const fail = (): void => setProblem('This page cannot be loaded: the server may have been updated.')
+
   useEffect(() => {
     document.title = `${pages[name]!.title} – ${serverTitle}`
     setProblem('')
     // The user may go to another page before this one has been loaded
-    let isGone = false
+    let hasLeft = false
     loadPage(name).then(
-      (Body) => isGone || setShown({ name, Body }),
-      () => isGone || fail(),
+      (Body) => hasLeft || setShown({ name, Body }),
+      () => hasLeft || fail(),
     )
+
     return () => {
-      isGone = true
+      hasLeft = true
     }
   }, [name])
+
   const loadedFlags = useApiState<Flags>(serves === 'prometheus' ? 'api/v1/status/flags' : '')
   const flags = loadedFlags.answer?.data ?? null
   const account = useLoadState(caller && 'account', () => import('./shell/account.tsx'))
   const Account = account.answer?.Account ?? null
-  const openHelp = (): void =>
+
+  const openPreferences = (): void =>
     void import('./shell/preferences.tsx').then(({ Preferences: Body }) => setDialog({ Body }), fail)
   const openPalette = (): void =>
     void import('./shell/palette.tsx').then(({ Palette }) => {
@@ -68,13 +72,17 @@ function App() {
         .map(([link, { title: text }]) => ({ kind: 'Page', text, link }))
       setDialog({ Body: ({ close }) => <Palette pages={commands} close={close} /> })
     }, fail)
-  useKeyboard({ palette: openPalette, help: openHelp })
-  const wantsHelp = parameters.has('preferences')
+  useKeyboard({ palette: openPalette, help: openPreferences })
+
+  // A link with `?preferences` opens that dialog once
+  const wantsPreferences = parameters.has('preferences')
   useEffect(() => {
-    if (!wantsHelp) return
-    openHelp()
+    if (!wantsPreferences) return
+    openPreferences()
     go(page, new URLSearchParams([...parameters].filter(([one]) => one !== 'preferences')), true)
-  }, [wantsHelp])
+  }, [wantsPreferences])
+
+  /** The features of this server. The navigation leaves out pages that need a missing one. */
   const has: Readonly<Record<NonNullable<Page['needs']>, boolean>> = {
     samples: flags?.['agent'] !== 'true',
     alertmanager: hasAlertmanager(flags),
@@ -84,7 +92,7 @@ function App() {
     monitors: flags?.['kubernetes.monitors'] === 'true',
   }
   const links = allowedPages.filter(([path, { needs }]) => needs === undefined || has[needs] || name === path)
-  const isElsewhere = pages[name]!.needs === 'alertmanager' && has.alertmanager && !showsAlertmanager(flags)
+  const needsOtherLogin = pages[name]!.needs === 'alertmanager' && has.alertmanager && !showsAlertmanager(flags)
   return (
     <FlagsContext.Provider value={flags}>
       <a class={styles.skip} href="#content">
@@ -94,7 +102,7 @@ function App() {
         links={links.filter(([, { group }]) => group !== undefined)}
         here={pages[name]!.of ?? name}
         openPalette={openPalette}
-        openPreferences={openHelp}
+        openPreferences={openPreferences}
         account={Account !== null && <Account />}
       />
       <div class={styles.page}>
@@ -113,7 +121,7 @@ function App() {
                 Reload
               </Button>
             </Notice>
-          ) : isElsewhere ? (
+          ) : needsOtherLogin ? (
             <Notice kind="info">
               The embedded Alertmanager has its own users.{' '}
               <a href={`${ownAlertmanager(flags!)}/${name}${location.search}`}>Open {pages[name]!.title} there</a>.

@@ -1,4 +1,5 @@
-// Formats numbers, times and labels for users.
+// Formats numbers, times and labels for users, and builds links to pages. It also decides in which time zone times are
+// shown.
 import type { CalendarData } from '../../protocols/http/dashboards.ts'
 import { nowMs } from './server/clock.ts'
 import { remember, remembered } from './browser/remembered.ts'
@@ -48,7 +49,7 @@ export function commonLabels(all: readonly LabelSet[]): Record<string, string> {
   )
 }
 
-const steps: readonly (readonly [ms: number, unit: string])[] = [
+const durationUnits: readonly (readonly [ms: number, unit: string])[] = [
   [86_400_000, 'd'],
   [3_600_000, 'h'],
   [60_000, 'min'],
@@ -59,10 +60,11 @@ const steps: readonly (readonly [ms: number, unit: string])[] = [
 export function durationText(exactMs: number): string {
   const ms = exactMs < 10 ? Math.round(exactMs * 10) / 10 : Math.round(exactMs)
   if (ms < 1_000) return `${ms} ms`
-  const at = steps.findIndex(([step]) => ms >= step)
-  const [step, unit] = steps[at]!
+
+  const at = durationUnits.findIndex(([step]) => ms >= step)
+  const [step, unit] = durationUnits[at]!
   const whole = Math.floor(ms / step)
-  const next = steps[at + 1]
+  const next = durationUnits[at + 1]
   const rest = next === undefined ? 0 : Math.floor((ms - whole * step) / next[0])
   return rest > 0 && next !== undefined ? `${whole} ${unit} ${rest} ${next[1]}` : `${whole} ${unit}`
 }
@@ -126,28 +128,35 @@ export function chosenZone(): string | null {
 }
 export const chooseZone = (name: string): void => remember('zone', name === '' ? null : name)
 
+/** `search` is the query string of the URL for which the calendar was determined. */
 type PageCalendar = CalendarData & Readonly<{ search: string; isOfDashboard: boolean }>
 
 const usualCalendar: CalendarData = { zone: '', weekStart: 1, fiscalMonth: 0 }
 let ofDashboard = { uid: '', calendar: usualCalendar }
 /** Cached, because every formatted time needs it. */
-let current: PageCalendar | null = null
+let cachedCalendar: PageCalendar | null = null
 
 /** The calendar applies while the URL names this dashboard, so that other pages never inherit it. */
 export function setDashboardCalendar(uid: string, calendar: CalendarData): void {
   ofDashboard = { uid, calendar }
-  current = null
+  cachedCalendar = null
 }
 
+/** The time zone, first day of the week and first fiscal month of the open page. */
 export function pageCalendar(): PageCalendar {
   const search = globalThis.location?.search ?? ''
-  if (current?.search !== search) {
+  if (cachedCalendar?.search !== search) {
     const parameters = new URLSearchParams(search)
     const isOfDashboard = parameters.get('uid') === ofDashboard.uid
     const calendar = isOfDashboard ? ofDashboard.calendar : usualCalendar
-    current = { ...calendar, search, isOfDashboard, zone: zoneNamed(parameters.get('timezone') || calendar.zone) ?? '' }
+    cachedCalendar = {
+      ...calendar,
+      search,
+      isOfDashboard,
+      zone: zoneNamed(parameters.get('timezone') || calendar.zone) ?? '',
+    }
   }
-  return current
+  return cachedCalendar
 }
 
 /** Null if there is no such zone. */
@@ -164,7 +173,7 @@ export function zoneNamed(name: string): string | null {
  * Created only if a time zone was chosen, because the first use of `Intl` takes a browser as long as loading a small
  * page.
  */
-let format: Readonly<{ timeZone: string; of: Intl.DateTimeFormat }> | null = null
+let zoneFormat: Readonly<{ timeZone: string; of: Intl.DateTimeFormat }> | null = null
 
 /** `UTC+1` for the browser's time zone, otherwise a name such as `Berlin`. */
 export function zoneText(): string {
@@ -173,21 +182,26 @@ export function zoneText(): string {
   const minutes = -new Date(nowMs()).getTimezoneOffset()
   const hours = Math.floor(Math.abs(minutes) / 60)
   const rest = Math.abs(minutes) % 60
-  return minutes === 0 ? 'UTC' : `UTC${minutes < 0 ? '-' : '+'}${hours}${rest === 0 ? '' : `:${two(rest)}`}`
+  return minutes === 0 ? 'UTC' : `UTC${minutes < 0 ? '-' : '+'}${hours}${rest === 0 ? '' : `:${pad(rest)}`}`
 }
 
-const two = (value: number): string => String(value).padStart(2, '0')
+const pad = (value: number): string => String(value).padStart(2, '0')
 
 /** `2026-12-21 03:02:15`. */
 export function timeText(ms: number): string {
   const timeZone = chosenZone()
   if (timeZone === null) {
     const at = new Date(ms)
-    return `${at.getFullYear()}-${two(at.getMonth() + 1)}-${two(at.getDate())} ${two(at.getHours())}:${two(at.getMinutes())}:${two(at.getSeconds())}`
+    return `${at.getFullYear()}-${pad(at.getMonth() + 1)}-${pad(at.getDate())} ${pad(at.getHours())}:${pad(at.getMinutes())}:${pad(at.getSeconds())}`
   }
-  if (format?.timeZone !== timeZone)
-    format = { timeZone, of: new Intl.DateTimeFormat('sv-SE', { dateStyle: 'short', timeStyle: 'medium', timeZone }) }
-  return format.of.format(ms)
+
+  // The Swedish locale writes dates in this form
+  if (zoneFormat?.timeZone !== timeZone)
+    zoneFormat = {
+      timeZone,
+      of: new Intl.DateTimeFormat('sv-SE', { dateStyle: 'short', timeStyle: 'medium', timeZone }),
+    }
+  return zoneFormat.of.format(ms)
 }
 
 /** `12,345`. */

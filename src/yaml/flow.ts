@@ -1,4 +1,4 @@
-// Prints a tree on one line, so that parsing the text gives the same values.
+// Prints a YAML tree in flow style on one line, so that parsing the text gives the same values.
 // Scalars keep their spelling: only a schema knows whether `yes` or `1.10` is text.
 import { unicodeEscape } from '../base/escapes.ts'
 import { expandedTag, resolveScalar } from './scalar.ts'
@@ -8,6 +8,8 @@ export function printFlow(node: YamlNode): string {
   if (node.kind === 'list') return `[${node.items.map(printFlow).join(', ')}]`
   if (node.kind === 'map')
     return `{${node.pairs.map(({ key, value }) => `${printFlow(key)}: ${printFlow(value)}`).join(', ')}}`
+
+  // Text from an environment variable keeps the tag that marks it as such
   if (node.tag === expandedTag) return `${expandedTag} ${printJson(node.text)}`
   const { tag } = resolveScalar(node)
   if (tag === '!!null') return 'null'

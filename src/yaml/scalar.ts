@@ -1,7 +1,7 @@
-// Interprets plain scalars as YAML 1.1, like go-yaml.
+// Interprets plain (unquoted) scalars as YAML 1.1, like go-yaml, which Prometheus uses.
 import type { YamlNode, YamlScalar } from './tree.ts'
 
-/** The value of a scalar. Numbers beyond 2^53 are also kept as text in `int`. */
+/** The value of a scalar. Integers are bigints, so that those beyond 2^53 stay exact. */
 export type Resolved =
   | Readonly<{ tag: '!!null' }>
   | Readonly<{ tag: '!!bool'; value: boolean }>

@@ -1,6 +1,8 @@
 // Parses YAML into a small tree. Each node has its position, aliases are shared nodes,
 // and scalars are texts until a schema interprets them.
 // The dialect is that of Prometheus' parser (YAML 1.1 as in go-yaml): only the first document is read, and `<<` merges.
+//
+// Functions that return `Steps` are generators, which yield so that a large file does not block the thread.
 import { isAlias, isCollection, isMap, isScalar } from 'yaml'
 import type { Node, Scalar, YAMLMap, YAMLSeq } from 'yaml'
 import { limits } from '../base/limits.ts'
@@ -11,6 +13,9 @@ import { firstDocument, type FirstDocument } from './documents.ts'
 import { strictYaml } from './go-dialect.ts'
 import { withoutKnownItems, type KnownItems } from './list-items.ts'
 
+/**
+ * `plain`: neither quoted nor a block. In all nodes, `at` is the offset in the file, and `tag` is '' if there is none.
+ */
 export type YamlScalar = Readonly<{ kind: 'scalar'; text: string; plain: boolean; tag: string; at: number }>
 export type YamlPair = Readonly<{ key: YamlScalar; value: YamlNode }>
 export type YamlMap = Readonly<{ kind: 'map'; pairs: readonly YamlPair[]; tag: string; at: number }>
@@ -29,13 +34,13 @@ export type YamlTree = Readonly<{
   /** Number of documents in the file. Only the first one is read. */
   documents: number
   problems: readonly YamlProblem[]
-  /** See `withoutKnownItems`. */
+  /** The digests of the items of the list that `KnownItems` names, including the items that were left out. */
   itemDigests: readonly string[]
   /** Line and column of an offset, which both begin at 1. */
   place(at: number): { line: number; column: number }
 }>
 
-/** Limits: nesting of maps and lists, and the number of nodes, in which every use of an alias counts. */
+/** Limits the nesting of maps and lists. */
 const depthMax = 100
 const syntaxProblemsMax = 20
 const nodesPerStep = 1_000
@@ -50,7 +55,10 @@ export function parseYaml(text: string, file: string, version: 2 | 3 = 2): YamlT
   return finishSteps(parseYamlSteps(text, file, version))
 }
 
-/** @param known items that the tree is to lack. If it lacks any, its positions are wrong. */
+/**
+ * @param known items of a top-level list that the caller already has, and that are not parsed again. If any are left
+ * out, the positions in the tree are wrong.
+ */
 export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, known?: KnownItems): Steps<YamlTree> {
   const problems: YamlProblem[] = []
   const place = placesIn(text)
@@ -67,6 +75,7 @@ export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, 
     })
     return empty(0)
   }
+
   const control = notAllowed.exec(text)
   if (control !== null) {
     report(
@@ -75,6 +84,8 @@ export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, 
     )
     return empty(1)
   }
+
+  // Rewrites go-yaml's dialect into YAML that the library accepts
   const strict = yield* strictYaml(text)
   const remaining = known === undefined ? { text: strict.text, digests: [] } : yield* withoutKnownItems(strict, known)
   let document: FirstDocument | null
@@ -86,15 +97,19 @@ export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, 
     return empty(0)
   }
   if (document === null) return empty(0)
-  const first = document.errors[0]
-  if (first !== undefined) {
-    const { line } = place(strict.originalAt(first.pos[0]))
+
+  // The rewriting has noted suspicious places (doubts). One that is a certain error, or is within a line of the
+  // library's first error, is reported instead of the library's errors
+  const firstError = document.errors[0]
+  if (firstError !== undefined) {
+    const { line } = place(strict.originalAt(firstError.pos[0]))
     const cause = strict.doubts.find((doubt) => doubt.certain || Math.abs(place(doubt.at).line - line) <= 1)
     if (cause !== undefined) {
       report(cause.at, `yaml: ${cause.message}`)
       return empty(document.count)
     }
   }
+
   for (const error of document.errors) {
     const at = strict.originalAt(error.pos[0])
     const { line } = place(at)
@@ -105,6 +120,7 @@ export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, 
     report(at, `yaml: ${error.message.startsWith('Maximum call stack') ? 'exceeded max depth' : error.message}${hint}`)
   }
   if (problems.length > 0) return empty(document.count)
+
   const root = yield* convertDocument(document, strict.originalAt, version, report)
   return root === null || problems.length > 0
     ? empty(document.count)
@@ -135,14 +151,17 @@ function* convertDocument(
 ): Steps<YamlNode | null> {
   /** `converted` is null while the anchor's node is being converted. */
   const anchors = new Map<string, { converted: Converted | null }>()
+  /** The nodes that are spelled out in the file, without those that aliases repeat. */
   let written = 0
   let visited = 0
+  /** Thrown to end the conversion after a problem has been reported. */
   const stop = new Error('stop')
   const fail = (at: number, message: string): never => {
     report(at, message)
     throw stop
   }
 
+  /** The node's offset in the file, or `at` if it has none. Also enforces the limit of depth. */
   const offsetOf = (node: Node, at: number, depth: number): number => {
     const start = node.range?.[0]
     const offset = start === undefined ? at : originalAt(start)
@@ -169,6 +188,8 @@ function* convertDocument(
     if (node.anchor !== undefined) anchors.set(node.anchor, anchor)
     written++
     const tag = shortTag(node.tag)
+
+    // The children of a map are its keys and values in turn
     const children = (
       isMap(node) ? node.items.flatMap(({ key, value }) => [key, value]) : itemsOf(node)
     ) as readonly (Node | null)[]
@@ -191,6 +212,7 @@ function* convertDocument(
       }
       if (++visited % nodesPerStep === 0) yield
     }
+
     const made: YamlNode = isMap(node)
       ? { kind: 'map', pairs: merged(pairs, version, report), tag: tag === '!!map' ? '' : tag, at: offset }
       : { kind: 'list', items, tag: tag === '!!seq' ? '' : tag, at: offset }
@@ -222,7 +244,9 @@ function scalarOf(node: Scalar, at: number, report: Report): YamlScalar {
 /** Replaces `<<` by the pairs that it refers to. Equal keys are resolved like in go-yaml. */
 function merged(pairs: YamlPair[], version: 2 | 3, report: Report): YamlPair[] {
   if (!pairs.some(({ key }) => isMerge(key))) return pairs
+
   const out: YamlPair[] = []
+  /** The index in `out` of each key that a merge has added. Any later pair replaces such a key. */
   const mergedKeys = new Map<string, number>()
   const add = (pair: YamlPair, fromMerge: boolean): void => {
     const index = mergedKeys.get(pair.key.text)
@@ -231,19 +255,22 @@ function merged(pairs: YamlPair[], version: 2 | 3, report: Report): YamlPair[] {
       if (!fromMerge) mergedKeys.delete(pair.key.text)
       return
     }
-    const written = fromMerge ? out.findIndex(({ key }) => key.text === pair.key.text) : -1
-    if (written >= 0) {
-      if (version === 2) out[written] = pair
+
+    const explicitIndex = fromMerge ? out.findIndex(({ key }) => key.text === pair.key.text) : -1
+    if (explicitIndex >= 0) {
+      if (version === 2) out[explicitIndex] = pair
     } else {
       if (fromMerge) mergedKeys.set(pair.key.text, out.length)
       out.push(pair)
     }
   }
+
   for (const pair of pairs) {
     if (!isMerge(pair.key)) {
       add(pair, false)
       continue
     }
+    // The first map of a list wins, so it is added last
     const sources = pair.value.kind === 'list' ? pair.value.items.toReversed() : [pair.value]
     for (const source of sources) {
       if (source.kind === 'map') for (const inner of source.pairs) add(inner, true)

@@ -5,18 +5,19 @@ import { digits, type Format } from './units/digits.ts'
 import { fixedSymbols, leadingCurrencies, rateSymbols, siSymbols, trailingCurrencies } from './units/symbols.ts'
 import { timeFormats } from './units/times.ts'
 
-/** @param own the index of the suffix that unscaled values have. */
-function scaled(base: number, suffixes: readonly string[], own = 0): Format {
+/** Divides by a power of `base`, and appends that power's suffix. @param inputIndex the suffix of unscaled values. */
+function scaled(base: number, suffixes: readonly string[], inputIndex = 0): Format {
   return (value, decimals) => {
     const power = value === 0 ? 0 : Math.floor(Math.log10(Math.abs(value)) / Math.log10(base))
-    const at = Math.max(0, Math.min(suffixes.length - 1, own + power))
-    return digits(value / base ** (at - own), decimals) + suffixes[at]!
+    const at = Math.max(0, Math.min(suffixes.length - 1, inputIndex + power))
+    return digits(value / base ** (at - inputIndex), decimals) + suffixes[at]!
   }
 }
 
 const largePrefixes = ['', 'k', 'M', 'G', 'T', 'P', 'E', 'Z', 'Y']
 const siPrefixes = ['f', 'p', 'n', 'µ', 'm', ...largePrefixes]
 
+/** @param prefix that of the input values, such as `k` for kilowatts. */
 const si = (symbol: string, prefix = ''): Format =>
   scaled(
     1000,
@@ -47,6 +48,7 @@ const words =
 const money: Format = (value, decimals) => (value < 0 ? '-' : '') + counted(Math.abs(value), decimals)
 const hex: Format = (value, decimals) => Number(digits(value, decimals)).toString(16).toUpperCase()
 
+/** By the id of the unit. `withUnit` also caches here the formats that it derives for other ids. */
 const formats = new Map<string, Format>(
   Object.entries<Format>({
     ...timeFormats,
@@ -68,6 +70,7 @@ const formats = new Map<string, Format>(
   }),
 )
 
+/** Converts a letter in an id to its SI prefix: `m` means mega there. */
 const prefixOf = (letter: string): string => letter.toUpperCase().replace('K', 'k')
 
 function financial(symbol: string, position: string): Format {
@@ -80,7 +83,7 @@ function financial(symbol: string, position: string): Format {
   }
 }
 
-/** The first pattern that matches an id passes its groups on. */
+/** Families of ids, such as `deckbytes` or `KiBs`. The first matching pattern's groups are passed to its function. */
 const rules: readonly (readonly [RegExp, (first: string, second: string, third: string) => Format])[] = [
   [
     /^(dec)?([kmgtp]?)b(yte|it)s$/,
@@ -112,6 +115,7 @@ function formatOf(unit: string): Format {
   const [symbol, prefix] = siSymbols.get(unit)?.split(' ').reverse() ?? []
   if (symbol !== undefined) return si(symbol, prefix)
   if (rateSymbols.has(unit)) return suffixed(` ${rateSymbols.get(unit)!}`, counted)
+
   for (const [pattern, make] of rules) {
     const [whole, first = '', second = '', third = ''] = pattern.exec(unit) ?? []
     if (whole !== undefined) return make(first, second, third)

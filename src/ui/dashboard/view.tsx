@@ -1,5 +1,8 @@
 // An open dashboard: its controls and panels. The URL contains the time range, variables and a maximized panel, with
 // Grafana's names.
+//
+// "The file" is the dashboard's JSON. The display mode is '' for the normal page, `tv` or `kiosk` for wall displays,
+// and `solo` for one embedded panel. Marks are the events that graphs draw: alerts, restarts and annotations.
 import { ExternalLink, LayoutDashboard, Minimize, SlidersHorizontal } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
@@ -38,7 +41,7 @@ type Props = Readonly<{
 }>
 
 /** Sets parameters of the address. With null, the value of the file applies again. */
-function set(values: Readonly<Record<string, string | readonly string[] | null>>): void {
+function setParameters(values: Readonly<Record<string, string | readonly string[] | null>>): void {
   const next = new URLSearchParams(location.search)
   for (const [name, value] of Object.entries(values)) {
     next.delete(name)
@@ -49,19 +52,23 @@ function set(values: Readonly<Record<string, string | readonly string[] | null>>
 
 export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   useMemo(() => setDashboardCalendar(parameters.get('uid') ?? '', dashboard.calendar), [dashboard])
-  const leaveKiosk = (): void => set({ kiosk: null })
+  const leaveKiosk = (): void => setParameters({ kiosk: null })
   const mode = useDisplayMode(parameters, leaveKiosk)
+
   // Wall displays and embedded panels show what their address says
   const [range, setRange] = useTimeRange(dashboard, mode === '')
   const { from, to } = range
   const refresh = parameters.get('refresh') ?? dashboard.refresh
   const { shown, loadedAtMs, again } = useShownTime(range, refresh, dashboard)
+
   useEffect(() => loadFirstBodies(dashboard.panels), [dashboard])
   useEffect(() => {
     const before = document.title
     document.title = `${dashboard.title} – ${before.split(' – ').at(-1)!}`
     return () => void (document.title = before)
   }, [dashboard.title])
+
+  /** The variables that depend on the one that the user changed last. */
   const changed = useRef<ReadonlySet<string>>(new Set())
   const state = useVariables(dashboard, parameters, shown, `${from} ${to}`, changed)
   // Loads while the options are requested
@@ -71,23 +78,32 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   )
   const choose = (name: string, values: readonly string[]): void => {
     changed.current = dependentsOf(name, dashboard.variables)
-    set({ [`var-${name}`]: values.length === 0 ? '' : values })
+    setParameters({ [`var-${name}`]: values.length === 0 ? '' : values })
   }
+
   const time = new URLSearchParams({ from, to }).toString()
-  const held = state?.held.filter(({ variable }) => !variable.isHidden && variable.kind !== 'source') ?? []
-  const { choices, values } = summaryOf(held)
+  const visibleVariables = state?.held.filter(({ variable }) => !variable.isHidden && variable.kind !== 'source') ?? []
+  const { choices, values } = summaryOf(visibleVariables)
+
   // the URL takes precedence over the file
   const isMarked = ({ name, isOn }: AnnotationData): boolean =>
     (parameters.get(`mark-${name}`) ?? String(isOn)) === 'true'
-  const marked = dashboard.annotations.filter(({ isHidden }) => !isHidden)
+  const annotations = dashboard.annotations.filter(({ isHidden }) => !isHidden)
   const hasMarks = parameters.get('marks') !== 'false'
+
   const [showsVariables, setShowsVariables] = useState(false)
   const hasControls = mode === '' || mode === 'tv'
-  const hasVariables = held.length + marked.length + dashboard.links.length > 0
+  const hasVariables = visibleVariables.length + annotations.length + dashboard.links.length > 0
   const outage = useOutage()
   const link = (panel?: string): string => sharedLink(shown, state?.held ?? [], panel)
-  const menu = { dashboard, link, hasMarks, setMarks: (isOn: boolean) => set({ marks: isOn ? null : 'false' }) }
+  const menu = {
+    dashboard,
+    link,
+    hasMarks,
+    setMarks: (isOn: boolean) => setParameters({ marks: isOn ? null : 'false' }),
+  }
   const viewed = (mode === 'solo' ? parameters.get('panelId') : null) ?? parameters.get('viewPanel') ?? ''
+
   const zone = parameters.get('timezone') ?? ''
   // The viewer has not chosen the zone of the file, and would take the times for local ones
   const aside = [mode === 'kiosk' && choices, dashboard.calendar.zone && `Times are in ${zoneText()}`]
@@ -123,13 +139,13 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
                   </Button>
                 )}
                 <TimePicker range={range} set={setRange} />
-                <RefreshControl refresh={refresh} choose={(every) => set({ refresh: every })} again={again} />
+                <RefreshControl refresh={refresh} choose={(every) => setParameters({ refresh: every })} again={again} />
               </div>
             )}
             <div class={styles.actions}>
               {mode === '' && action}
               {mode === '' && editor === undefined && (
-                <DashboardMenu {...menu} enterKiosk={() => set({ kiosk: 'true' })} />
+                <DashboardMenu {...menu} enterKiosk={() => setParameters({ kiosk: 'true' })} />
               )}
               {mode !== '' && <Button kind="plain" icon={Minimize} label="Exit kiosk mode" onClick={leaveKiosk} />}
             </div>
@@ -144,18 +160,18 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
       </div>
       {hasControls && hasVariables && (
         <div class={styles.variables} role="group" aria-label="Variables" data-open={showsVariables || undefined}>
-          {held.map(
+          {visibleVariables.map(
             (one) =>
               Control && <Control key={one.variable.name} held={one} choose={(to) => choose(one.variable.name, to)} />,
           )}
           <div class={styles.options}>
             {state !== null && <Links dashboard={dashboard} scope={state.scope} time={time} />}
-            {marked.map((one) => (
+            {annotations.map((one) => (
               <MarksControl
                 key={one.name}
                 name={one.name}
                 isOn={isMarked(one)}
-                set={(isOn) => set({ [`mark-${one.name}`]: String(isOn) })}
+                set={(isOn) => setParameters({ [`mark-${one.name}`]: String(isOn) })}
               />
             ))}
           </div>
@@ -186,7 +202,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
           isOffline={outage !== ''}
           link={link}
           setRange={setRange}
-          view={(key) => set({ viewPanel: key === '' ? null : key })}
+          view={(key) => setParameters({ viewPanel: key === '' ? null : key })}
         />
       )}
       {mode === '' && <SwitchedOff feature="Editing dashboards" />}
@@ -221,7 +237,7 @@ function useShownTime({ from, to }: TimeRange, refresh: string, { nowDelay, cale
   return { shown, loadedAtMs, again }
 }
 
-/** A dashboard that does not refresh still says "now" in its time range. */
+/** Warns of old data after five minutes, because a dashboard that does not refresh still says "now" in its range. */
 function Age({ sinceMs }: { sinceMs: number }) {
   return (
     useNow(60_000) - sinceMs > 5 * 60_000 && <Notice>Data of {clockText(sinceMs)}: automatic refresh is off.</Notice>
@@ -232,6 +248,7 @@ function Links({ dashboard, scope, time }: { dashboard: DashboardData; scope: Sc
   return (
     <>
       {dashboard.links.map((link, i) => {
+        // A link with tags instead of a URL leads to the list of dashboards with these tags
         const found =
           link.url === '' && link.tags.length > 0
             ? {

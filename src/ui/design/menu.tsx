@@ -15,18 +15,20 @@ export function MenuItems({ children }: { children: ComponentChildren }) {
   const list = useRef<HTMLDivElement>(null)
   // The popover around the list is shown after this effect, and nothing hidden can take the focus
   useLayoutEffect(() => queueMicrotask(() => list.current?.focus({ preventScroll: true })), [])
-  const move = (event: KeyboardEvent): void => {
+
+  const moveFocus = (event: KeyboardEvent): void => {
     const items = [
       ...(event.currentTarget as HTMLElement).querySelectorAll<HTMLElement>('a, input, button:not(:disabled)'),
     ]
     const at = items.indexOf(document.activeElement as HTMLElement)
+    // The arrows wrap around: -1 is the last item
     const next = { ArrowDown: (at + 1) % items.length, ArrowUp: Math.max(at, 0) - 1, Home: 0, End: -1 }[event.key]
     if (next === undefined) return
     event.preventDefault()
     items.at(next)?.focus()
   }
   return (
-    <div ref={list} class={styles.items} tabIndex={-1} data-menu onKeyDown={move}>
+    <div ref={list} class={styles.items} tabIndex={-1} data-menu onKeyDown={moveFocus}>
       {children}
     </div>
   )

@@ -15,23 +15,26 @@ export function Exemplars({ answer: { expr, startMs, endMs } }: { answer: Answer
     start: String(startMs / 1000),
     end: String(endMs / 1000),
   })
-  const keeps = storesExemplars(useFlags())
+  const isStorageOn = storesExemplars(useFlags())
   const rows = (answer?.data ?? [])
     .flatMap(({ seriesLabels, exemplars }) => exemplars.map((one) => ({ ...one, seriesLabels })))
     .sort((a, b) => Number(b.value) - Number(a.value))
+
+  // Labels that all series share are shown once, above the table
   const { __name__: _, ...common } = commonLabels(rows.map(({ seriesLabels }) => seriesLabels))
   const hidden = new Set(Object.keys(common))
   const format = columnFormat(
     rows.map(({ value }) => Number(value)),
     '',
   )
+
   return (
     <>
       <h2>Exemplars</h2>
       {answer !== null && rows.length === 0 && (
         <p class="hint">
           These series have no exemplars.{' '}
-          {!keeps && 'Start the server with --enable-feature=exemplar-storage to store them.'}
+          {!isStorageOn && 'Start the server with --enable-feature=exemplar-storage to store them.'}
         </p>
       )}
       <CommonLabels labels={common} />

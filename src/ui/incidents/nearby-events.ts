@@ -1,4 +1,7 @@
 // Loads what else happened around an incident: events of targets, and other alerts.
+//
+// The subject is that incident. An event is related to it if it concerns the same machine or pod; if the alert names
+// neither, the same namespace or job.
 import type { IncidentList, ListedIncident } from '../../../protocols/http/incidents.ts'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import { escapedRegex } from '../alerts/matchers.ts'
@@ -46,6 +49,8 @@ export function useNearby(subject: Subject, ranges: readonly Range[], now: numbe
       gaps: parts.flatMap(({ gaps }) => gaps),
     }
   }
+
+  // A change of the tick loads again. It stops changing a minute after the ranges end
   const tick = JSON.stringify(ranges.map(({ endMs }) => Math.min(now, endMs + minuteMs)))
   const loaded = useLoad(JSON.stringify(subject), load, { tick })
   useGaps(loaded.answer?.gaps)
@@ -53,8 +58,9 @@ export function useNearby(subject: Subject, ranges: readonly Range[], now: numbe
 }
 
 async function loadRange(subject: Subject, whole: Range, signal: AbortSignal) {
-  // Series would seem to have ended in the future
+  // Cuts off the future, in which all series would seem to have ended
   const range = { startMs: whole.startMs, endMs: Math.max(whole.startMs + 1_000, Math.min(whole.endMs, nowMs())) }
+
   const warnings: string[] = []
   const request = async <T>(path: string, parameters: Parameters): Promise<T> => {
     const response = await callApi<T>(path, parameters, signal)
@@ -63,20 +69,24 @@ async function loadRange(subject: Subject, whole: Range, signal: AbortSignal) {
   }
   const query = async (text: string) =>
     (await request<SeriesData>('api/v1/query', { query: text, time: inSeconds(range).end })).result
+
   const [changed, list] = await Promise.all([
     query(changedTargetsQuery(range)),
     request<IncidentList>(incidentsApi, { ...inSeconds(range), limit: String(alertsMax) }),
   ])
+
+  // Reads the samples of the closest targets only: related ones first, then those of the same job
   const rank = (labels: LabelSet): number =>
     isRelated(labels, subject.labels) ? 0 : labels['job'] === subject.labels['job'] ? 1 : 2
   const targets = changed.map(({ metric }) => metric).sort((a, b) => rank(a) - rank(b))
-  const anyOf = (name: string): string =>
+  const matcherFor = (name: string): string =>
     `${name}=~${JSON.stringify([...new Set(targets.slice(0, targetsMax).map((labels) => escapedRegex(labels[name] ?? '')))].join('|'))}`
   const span = `${Math.ceil((range.endMs - range.startMs) / 1000)}s`
   const series =
     targets.length === 0
       ? []
-      : await query(`{__name__=~"${eventMetrics}", ${anyOf('job')}, ${anyOf('instance')}}[${span}]`)
+      : await query(`{__name__=~"${eventMetrics}", ${matcherFor('job')}, ${matcherFor('instance')}}[${span}]`)
+
   const oldestListedMs = list.next === null ? -Infinity : list.incidents.at(-1)!.startMs
   return {
     events: [...targetEvents(series, range), ...alertEvents(list.incidents, subject, range)],
@@ -94,18 +104,20 @@ async function loadRange(subject: Subject, whole: Range, signal: AbortSignal) {
 
 const verbs = { pending: 'became pending', fired: 'started firing', ended: 'was resolved' }
 
+/** The beginnings and resolutions of other alerts in the range. Many alerts of one name become a single event. */
 function alertEvents(incidents: readonly ListedIncident[], subject: Subject, range: Range): NearbyEvent[] {
   const isInRange = (ms: number | null): ms is number => ms !== null && ms >= range.startMs && ms <= range.endMs
   // An alert that became pending within the range belongs to it, even if it fired only afterwards
   const beginOf = ({ firedMs, startMs }: ListedIncident): number => (isInRange(firedMs) ? firedMs : startMs)
+
   const others = incidents.filter(({ id }) => id !== subject.id)
   const groups = Map.groupBy(others, ({ labels }) =>
     JSON.stringify([labels['alertname'], isRelated(labels, subject.labels)]),
   )
-  return [...groups.values()].flatMap((some): NearbyEvent[] => {
-    const { labels } = some[0]!
+  return [...groups.values()].flatMap((namesakes): NearbyEvent[] => {
+    const { labels } = namesakes[0]!
     const name = labels['alertname'] ?? ''
-    const begun = some.filter((one) => isInRange(beginOf(one)))
+    const begun = namesakes.filter((one) => isInRange(beginOf(one)))
     if (begun.length > namesakesMax) {
       const link = listLink({ search: `alertname=${JSON.stringify(name)}`, ...rangeParameters(range) })
       return [
@@ -119,15 +131,16 @@ function alertEvents(incidents: readonly ListedIncident[], subject: Subject, ran
         },
       ]
     }
-    const ended = some.filter(({ endMs, endReason }) => isInRange(endMs) && endReason === 'resolved')
+
+    const ended = namesakes.filter(({ endMs, endReason }) => isInRange(endMs) && endReason === 'resolved')
     const event = (one: ListedIncident, atMs: number, kind: keyof typeof verbs): NearbyEvent => {
       // The severity is only needed to distinguish another alert of the same name
       const hidden = name === subject.labels['alertname'] ? ['alertname'] : ['alertname', 'severity']
-      const shared = new Set([
+      const omittedLabels = new Set([
         ...hidden,
         ...Object.keys(one.labels).filter((label) => one.labels[label] === subject.labels[label]),
       ])
-      const text = `${name} ${seriesText(one.labels, shared).replace(/^\{\}$/, '')}`.trim()
+      const text = `${name} ${seriesText(one.labels, omittedLabels).replace(/^\{\}$/, '')}`.trim()
       return {
         atMs,
         text: `${text} ${verbs[kind]}`,

@@ -9,10 +9,13 @@ import styles from './incident-timeline.module.css'
 export function ShortlyBefore({ incident: { id, labels, startMs }, now }: { incident: ListedIncident; now: number }) {
   const { state, answer } = useNearby({ id, labels }, [rangeBefore(startMs)], now)
   if (answer === null) return null
+
+  // Of the events after the incident's start, only failures and alerts are kept
   const latestFirst = (events: readonly NearbyEvent[]) =>
     events.filter(({ atMs, level }) => atMs <= startMs || level === 'bad').reverse()
   const related = latestFirst(answer.related)
   const elsewhere = latestFirst(answer.elsewhere)
+
   return (
     <>
       {related.length + elsewhere.length === 0 && state === 'current' && answer.gaps.length === 0 && (

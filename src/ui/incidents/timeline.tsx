@@ -1,5 +1,6 @@
-// The timeline of an incident: its record and the events of its machine, in the order of their times, and then events
-// elsewhere.
+// The timeline of an incident, which is one occurrence of an alert. It merges the events that the server has recorded
+// for the incident with related ones, such as restarts on the same machine. Unrelated events of that time are listed
+// last.
 import { markdownOf, shortenedTimelineNote } from '../../../protocols/http/incident-text.ts'
 import type { Incident } from '../../../protocols/http/incidents.ts'
 import { isSameEvent, rangesAround } from '../../../protocols/http/target-events.ts'
@@ -41,7 +42,7 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
   const flags = useFlags()
   const ranges = rangesAround(incident)
   const nearby = useNearby({ id, labels }, ranges, now)
-  const { notes: limits = [], gaps = [] } = nearby.answer ?? {}
+  const { notes: limitNotes = [], gaps = [] } = nearby.answer ?? {}
 
   const related = withDeployments(nearby.answer?.related ?? [], incident, { isRelated: true })
   const elsewhere = withDeployments(nearby.answer?.elsewhere ?? [], incident, { isRelated: false })
@@ -50,7 +51,7 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
   const before = events.filter(({ atMs }) => atMs < startMs)
   const after = endMs === null ? [] : events.filter(({ atMs }) => atMs > recorded.at(-1)!.atMs)
 
-  const notes = [...limits, ...skippedTimeNotes(incident, now)]
+  const notes = [...limitNotes, ...skippedTimeNotes(incident, now)]
   if (source === 'samples')
     notes.push('This incident began before incidents were recorded, so only its labels and times are known.')
   if (source === 'rule' && flags !== null && !hasAlertmanager(flags))

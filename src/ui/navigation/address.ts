@@ -2,6 +2,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import { newAddress, newPrometheusAddress, type Serves } from './old-links.ts'
 
+/** The kind of server that has delivered this page, which it writes into the HTML. */
 export const serves: Serves =
   document.documentElement.dataset['serves'] === 'alertmanager' ? 'alertmanager' : 'prometheus'
 export const isTrial = 'trial' in document.documentElement.dataset
@@ -15,13 +16,16 @@ export function readAddress(): Address {
   return { page: page === '' ? home : page, parameters: new URLSearchParams(location.search) }
 }
 
+/** Announces changes that the application makes, for which the browser sends no `popstate`. */
 const changed = new EventTarget()
 
 let isTraversed = false
 /** Whether the browser's back or forward button has led to the present address. */
 export const isFromHistory = (): boolean => isTraversed
 
-/** Opens the page that an old link stands for, also if the link is entered while a page is open. */
+/**
+ * Redirects a link in the format of Prometheus' or Alertmanager's own UI, also if it is entered while a page is open.
+ */
 export function followOldLink(): void {
   const { hash, search } = location
   const url =

@@ -78,6 +78,11 @@ export default function AlertPage() {
   )
 }
 
+/**
+ * Combines three sources, each of which may lack the alert: its rule (`alert`), the recorded incidents (`latest`), and
+ * the Alertmanager (`sent`). `labels` are those of the URL. `stored` are the same without external labels, and null
+ * while they load.
+ */
 function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }) {
   const name = labels['alertname']!
   const rules = useApi<RulesData>('api/v1/rules', { type: 'alert', 'rule_name[]': name }, 10_000)
@@ -94,6 +99,7 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
   }, [hasExtraLabels])
 
   const now = useNow(30_000)
+  // In seconds, rounded to the hour so that the request rarely changes
   const start = String(Math.floor(now / hourMs) * 3_600 - occurrenceDays * 86_400)
   const filter = { 'match[]': selectorOf(stored ?? {}), limit: '200' }
   const list = useApiState<IncidentList>(stored === null ? '' : incidentsApi, filter, 10_000, { start })
@@ -110,6 +116,7 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
     alertingRules[0]
   const annotations = alert?.annotations ?? latest?.annotations ?? {}
   const state = alert?.state ?? (latest?.endMs === null ? latest.state : null)
+  /** The period that the graph is to include. */
   const around = latest ?? (alert && { startMs: Date.parse(alert.activeAt), endMs: null })
   const unit = useUnit(rule === undefined ? [] : [rule.query])
   const { known, hasAlerts, isAcknowledged, reload } = useKnown()

@@ -1,5 +1,8 @@
 // /alerts: current alerts, since when they exist, and whether somebody was notified. Sorted by severity; each one links
 // to its page.
+//
+// The alerts come from the rules. `known` has the alerts and silences of the embedded Alertmanager, and `history` its
+// notifications.
 import { BellPlus, CircleCheck, CircleDashed, SearchX } from 'lucide'
 import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
 import { useMemo } from 'preact/hooks'
@@ -27,37 +30,53 @@ const byReceiver = '→'
 export default function AlertsPage() {
   const loaded = useApi<RulesData>('api/v1/rules', { type: 'alert' }, 10_000)
   const { answer } = loaded
-  const isShown = showsAlertmanager(useFlags())
+  const hasAlertmanager = showsAlertmanager(useFlags())
   const { known, isAcknowledged, reload } = useKnown()
-  const history = useApi<HistoryResponse>(isShown ? 'alertmanager/api/promhive/history' : '', deliveries, 10_000).answer
-  const [state, chooseState] = useChoices('state')
+  const history = useApi<HistoryResponse>(
+    hasAlertmanager ? 'alertmanager/api/promhive/history' : '',
+    deliveries,
+    10_000,
+  ).answer
+
+  const [chosenStates, chooseState] = useChoices('state')
   const [search, setSearch] = useParameter('search')
-  const [by, setBy] = useParameter('by', byName)
+  const [groupBy, setGroupBy] = useParameter('by', byName)
+
   const lost = useMemo(() => lostMessages(history?.data), [history])
   const notifiedMs = useMemo(() => notificationTimes(history?.data), [history])
   const rules = answer?.data.groups.flatMap((group) => group.rules) ?? []
   const incidents = useActiveIncidents()
   const all = useMemo(() => rowsOf(rules, known.alerts, incidents, isAcknowledged), [answer, known, incidents])
+
   const found = search === '' ? all : all.filter((row) => matches(search, searchedText(row)))
   const count = (of: string): number => found.filter((row) => statesOf(row).includes(of)).length
-  const shown = found.filter((row) => state.length === 0 || statesOf(row).some((one) => state.includes(one)))
-  const names = [...new Set(all.flatMap(({ alert }) => Object.keys(alert.labels)))].sort()
-  const groups = Map.groupBy(shown, ({ alert, sent: own }) =>
-    by === byName || by === '' ? '' : by === byReceiver ? receiversOf(own) : (alert.labels[by] ?? `No ${by}`),
+  const shown = found.filter(
+    (row) => chosenStates.length === 0 || statesOf(row).some((one) => chosenStates.includes(one)),
   )
+
+  // Grouping by name needs no headings, because `AlertLines` folds such alerts itself. The key '' has no heading
+  const labelNames = [...new Set(all.flatMap(({ alert }) => Object.keys(alert.labels)))].sort()
+  const groups = Map.groupBy(shown, ({ alert, sent: own }) =>
+    groupBy === byName || groupBy === ''
+      ? ''
+      : groupBy === byReceiver
+        ? receiversOf(own)
+        : (alert.labels[groupBy] ?? `No ${groupBy}`),
+  )
+
   return (
     <>
       <PageHeader title="Alerts">
         <label>
           <span class="quiet">Group by</span>{' '}
           <Choice
-            value={by}
-            choose={setBy}
+            value={groupBy}
+            choose={setGroupBy}
             options={[
               [byName, 'name'],
               ['', 'nothing'],
-              ...(isShown ? [[byReceiver, 'receiver'] as const] : []),
-              ...names.filter((name) => name !== byName),
+              ...(hasAlertmanager ? [[byReceiver, 'receiver'] as const] : []),
+              ...labelNames.filter((name) => name !== byName),
             ]}
           />
         </label>
@@ -70,9 +89,9 @@ export default function AlertsPage() {
             { value: 'pending', name: 'Pending', count: count('pending') },
             ...(['acknowledged', 'silenced', 'inhibited', 'muted'] as const)
               .map((value) => ({ value, name: capitalized(value), count: count(value) }))
-              .filter((chip) => chip.count > 0 || state.includes(chip.value)),
+              .filter((chip) => chip.count > 0 || chosenStates.includes(chip.value)),
           ]}
-          chosen={state}
+          chosen={chosenStates}
           choose={chooseState}
           waits={answer === null}
         />
@@ -92,7 +111,7 @@ export default function AlertsPage() {
               {value} <span class="quiet">{some.length}</span>
             </h2>
           )}
-          <AlertLines rows={some} {...{ lost, notifiedMs, known, reload }} isGrouped={by !== ''} />
+          <AlertLines rows={some} {...{ lost, notifiedMs, known, reload }} isGrouped={groupBy !== ''} />
         </section>
       ))}
     </>

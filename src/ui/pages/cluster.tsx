@@ -1,5 +1,8 @@
 // /cluster: the members of a hive with their data and work, shards that are being copied, and how far replicas are
 // behind the log.
+//
+// The API calls the replication factor `copies`, and a partitioned node `cutOff`. A shard is `lost` here if it has no
+// live in-sync replica, and `short` if it has too few.
 import { Hexagon } from 'lucide'
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'

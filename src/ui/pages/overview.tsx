@@ -30,13 +30,16 @@ export default function OverviewPage() {
   const { startMs, endMs } = resolveRange(chosen, nowMs())
   // The graphs of a long range cost more, and change more slowly
   const range = useSampledRange(chosen, choose, useNow(endMs - startMs > 6 * 3_600_000 ? 120_000 : 30_000))
+
   const alerts = useAlerts()
   const targets = useApiState<TargetsOverview>('api/v1/targets/overview', { health: 'down' }, 10_000)
   const sites = useSites()
   const machines = useMachines(alerts.firing)
+
   // The first load has only what the headline needs
   const Changes = useLater(true, async () => (await import('./overview/changes.tsx')).Changes)
   const Services = useLater(true, async () => (await import('./overview/services.tsx')).Services)
+
   const counts = targets.answer?.data.counts
   return (
     <>

@@ -21,9 +21,10 @@ import { countText, durationText, matches } from '../text.ts'
 import { GroupCard, isBroken, isInState, type Group, type Rule } from './rules/group-card.tsx'
 import { groupLink, savesRules } from './rules/requests.ts'
 
+/** The rule's health for the filter: `err`, `ok`, `unknown`, or `empty` if it works but a selector finds no series. */
 const stateOf = (rule: Rule): string =>
   isBroken(rule) ? 'err' : rule.health === 'ok' && rule.emptySelectors !== undefined ? 'empty' : rule.health
-/** A rule that fires is also found by its health. */
+/** All filter values that match a rule: its health, and `firing` if it fires. */
 const statesOf = (rule: Rule): readonly string[] => [stateOf(rule), ...(isInState(rule, 'firing') ? ['firing'] : [])]
 /** The share of its interval that a group's evaluation takes. */
 const loadOf = (group: Group): number => group.evaluationTime / group.interval
@@ -33,6 +34,7 @@ export default function RulesPage() {
   const { answer, again } = useApi<RulesData>('api/v1/rules', {}, 15_000)
   const [health, chooseHealth] = useChoices('health')
   const [search, setSearch] = useParameter('search')
+
   const groups = answer?.data.groups ?? []
   const rules = groups.flatMap((group) => group.rules)
   const found = groups
@@ -49,6 +51,7 @@ export default function RulesPage() {
       (a, b) => Number(b.rules.some(isBroken)) - Number(a.rules.some(isBroken)) || loadOf(b.group) - loadOf(a.group),
     )
   const [shown, more] = useFirst(found, shownMax(), shownMax())
+
   return (
     <>
       <PageHeader title="Rules">

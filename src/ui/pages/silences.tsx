@@ -1,5 +1,7 @@
 // /silences of an Alertmanager: silences with their author, reason and duration, and the number of alerts that they
 // currently affect.
+//
+// In the URL, `new` opens the form, `id` selects one silence, and `filter` has matchers for the list or the form.
 import { BellOff, Plus } from 'lucide'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { go, useAddress, useChoices, useParameter } from '../navigation/address.ts'
@@ -33,19 +35,21 @@ export default function SilencesPage() {
   const silences = useApi<readonly Silence[]>(alertmanagerPath('api/v2/silences'), {}, 10_000)
   const { answer } = silences
   const silenced = useApi<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), { active: 'false' }, 10_000)
-  const muted = useMemo(() => {
+  const alertCountBySilence = useMemo(() => {
     const counts = new Map<string, number>()
     for (const { status } of silenced.answer?.data ?? [])
       for (const one of status.silencedBy) counts.set(one, (counts.get(one) ?? 0) + 1)
     return counts
   }, [silenced.answer])
-  const again = (): void => {
+  const reload = (): void => {
     silences.again()
     silenced.again()
   }
+
   const [state, chooseState] = useChoices('state')
   const [search, setSearch] = useParameter('search')
   const [id, setId] = useParameter('id')
+
   const [undo, setUndo] = useState<Undo | null>(null)
   const [failure, setFailure] = useState('')
   useEffect(() => {
@@ -53,34 +57,40 @@ export default function SilencesPage() {
     const timer = window.setTimeout(() => setUndo(null), undoMs)
     return () => window.clearTimeout(timer)
   }, [undo])
+
   const all = answer?.data ?? []
-  const run = (what: () => Promise<unknown>, next: Undo | null): void => {
+  /** Sends a change. On success, reloads the list and offers `nextUndo`. */
+  const run = (send: () => Promise<unknown>, nextUndo: Undo | null): void => {
     setFailure('')
-    what().then(
-      () => (setUndo(next), again()),
+    send().then(
+      () => (setUndo(nextUndo), reload()),
       (thrown: unknown) => setFailure(messageOf(thrown)),
     )
   }
+  /** An expired silence cannot be revived, so the undo creates an equal one. */
   const expire = (silence: Silence): void =>
     run(() => sendChange('DELETE', alertmanagerPath(`api/v2/silence/${silence.id}`)), {
       text: 'The silence has expired.',
       run: () =>
         sendChange('POST', alertmanagerPath('api/v2/silences'), {
           ...draftOf(silence),
-          startsAt: laterOf(silence.startsAt),
+          startsAt: notBeforeNow(silence.startsAt),
         }),
     })
+
   const isEditing = parameters.has('new') && may('silence')
-  const closeForm = (made: string): void => {
+  /** @param createdId '' if the form has created no silence. */
+  const closeForm = (createdId: string): void => {
     // The back button must not offer to set the same silence again
     go('silences', new URLSearchParams(), true)
-    again()
-    if (made !== '')
+    reload()
+    if (createdId !== '')
       setUndo({
         text: 'The silence is set.',
-        run: () => sendChange('DELETE', alertmanagerPath(`api/v2/silence/${made}`)),
+        run: () => sendChange('DELETE', alertmanagerPath(`api/v2/silence/${createdId}`)),
       })
   }
+
   // expired silences are only displayed on request
   const wanted = state.length > 0 ? state : id === '' ? ['active', 'pending'] : ['active', 'pending', 'expired']
   const filter = parameters.get('filter') ?? ''
@@ -145,7 +155,7 @@ export default function SilencesPage() {
               <SilenceRow
                 key={silence.id}
                 silence={silence}
-                silenced={silenced.answer === null ? undefined : (muted.get(silence.id) ?? 0)}
+                silenced={silenced.answer === null ? undefined : (alertCountBySilence.get(silence.id) ?? 0)}
                 expire={() => expire(silence)}
               />
             ))}
@@ -160,6 +170,7 @@ export default function SilencesPage() {
 type FormProps = Readonly<{ silence: Silence | undefined; parameters: URLSearchParams; done: (id: string) => void }>
 
 function FormDialog({ silence, parameters, done }: FormProps) {
+  // An expired silence is only the template for a new one, which the empty id stands for
   const edited =
     silence === undefined ? null : { id: silence.status.state === 'expired' ? '' : silence.id, ...draftOf(silence) }
   return (
@@ -175,7 +186,7 @@ function FormDialog({ silence, parameters, done }: FormProps) {
 }
 
 /** The given time, or the current time if it is in the past. */
-const laterOf = (time: string): string => new Date(Math.max(Date.parse(time), nowMs())).toISOString()
+const notBeforeNow = (time: string): string => new Date(Math.max(Date.parse(time), nowMs())).toISOString()
 
 const draftOf = ({ matchers, startsAt, endsAt, createdBy, comment, annotations = {} }: Silence): Draft => ({
   matchers: matchers.map(({ name, value, isRegex, isEqual }) => ({ name, value, isRegex, isEqual })),

@@ -1,4 +1,5 @@
-// /trial: the report of `promhive try`.
+// /trial: the report of `promhive try`, which runs Promhive beside a Prometheus and compares the two. Each comparison
+// has a verdict. The verdict `version` is a difference that an upgrade of that Prometheus would also bring.
 import { manualLink } from '../../../protocols/http/manual.ts'
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import {
@@ -25,6 +26,7 @@ import { countText } from '../text.ts'
 import { RemarkCard } from './trial/remark-card.tsx'
 import styles from './trial/trial.module.css'
 
+/** Resolves a path relative to the page, so that it works behind a prefix. */
 const addressOf = (path: string): string => new URL(path.slice(1), location.href).href
 
 export default function TrialPage() {
@@ -124,6 +126,7 @@ function Comparisons(report: TrialReport) {
   )
 }
 
+/** A table with a name and numbers in each row. A title that begins with `#` marks a column of numbers. */
 const Numbers = ({ columns, rows }: Readonly<{ columns: readonly string[]; rows: readonly (readonly string[])[] }>) =>
   rows.length === 0 ? null : (
     <Table columns={columns}>

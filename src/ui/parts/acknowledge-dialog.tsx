@@ -1,4 +1,4 @@
-// The dialog that takes the name and the note of an acknowledgement.
+// The dialog in which a user acknowledges an alert, with a name and a note. This stops its repeated notifications.
 import { useState } from 'preact/hooks'
 import {
   acknowledgementLimits,

@@ -1,3 +1,5 @@
+// Decides when the query editor preselects a suggestion.
+//
 // Enter both runs a query and accepts the selected suggestion. So a suggestion is selected only while a name is
 // incomplete, or by the arrow keys: after `up` or `sum(up)`, Enter must run the query, however long the user has
 // paused.

@@ -28,7 +28,9 @@ function withoutVariables(query: string): Readonly<{ text: string; isGuess: bool
   let isGuess = false
   const text = query.replace(variables, (token, variable: string | undefined, at: number) => {
     if (variable === undefined) return token
+    // In a range or after `offset`: a duration such as `111s`
     if (/(\[[^[\]"]*|\boffset[\s-]+)$/i.test(query.slice(0, at))) return 's'.padStart(token.length, '1')
+    // A built-in variable such as `$__range_s`: a number
     if (/^\$\{?__/.test(token)) return '1'.repeat(token.length)
     isGuess = true
     return 'z'.repeat(token.length)
@@ -36,7 +38,10 @@ function withoutVariables(query: string): Readonly<{ text: string; isGuess: bool
   return { text, isGuess }
 }
 
-/** All characters keep their positions, so that positions in the tree are valid in the original text. */
+/**
+ * Rewrites a query for the older grammar. All characters keep their positions, so that positions in the tree are valid
+ * in the original text.
+ */
 export function inOlderWords(text: string): string {
   return withoutVariables(text).text.replace(tokens, (token) => {
     if (/^["'`#]/.test(token)) return token
@@ -50,14 +55,16 @@ export function inOlderWords(text: string): string {
   })
 }
 
+/** Lezer's hook that decides whether a name is a keyword, and returns its token. */
 type Specializer = (name: string, stack: Readonly<{ canShift(term: number): boolean }>) => number
 const bitwise = new Set(['bitand', 'bitor', 'bitxor'])
 const { specializerSpecs } = parser as unknown as Readonly<{
   specializerSpecs: readonly Readonly<{ external?: Specializer; extend?: boolean }>[]
 }>
+/** The grammar's specializer for words that are keywords only in some positions. */
 const contextual = specializerSpecs.find(({ extend }) => extend)!.external!
 
-/** Gives the new word operators the grammar of the old ones. */
+/** Parses the bitwise operators like `atan2`, a binary operator that the grammar knows. */
 const withBitwise: Specializer = (name, stack) =>
   bitwise.has(name.toLowerCase()) && stack.canShift(Atan2) ? Atan2 : contextual(name, stack)
 
@@ -90,7 +97,10 @@ class PromqlParser extends Parser {
 
 export const promqlLanguage = new Language(older.data, new PromqlParser(), [], 'promql')
 
-/** Adds functions and keywords that the published completion lacks. */
+/**
+ * Adjusts the published completion: escapes line breaks in inserted text, offers the bitwise operators wherever `atan2`
+ * fits, and allows dots and all letters in names.
+ */
 export function newerCompletion(found: CompletionResult): CompletionResult {
   const options = found.options.map((option) =>
     typeof option.apply === 'string'

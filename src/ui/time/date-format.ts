@@ -6,9 +6,11 @@ const padded = (value: number, length: number): string => String(value).padStart
 
 /** A number that is too large for a date stays a number. */
 export function dateText(ms: number, format: string): string {
+  // Roughly the years 1020 to 8300
   if (!(ms > -3e13 && ms < 2e14)) return String(ms)
 
   const offsetMs = zoneOffsetMs(ms)
+  // The UTC fields of this date are those of the chosen zone
   const at = new Date(ms + offsetMs)
   const month = at.getUTCMonth() + 1
   const day = at.getUTCDate()

@@ -54,9 +54,12 @@ export function timeOf(text: string, nowMs: number, isEnd: boolean): number | nu
   return ms >= timeMsMin && ms <= timeMsMax ? ms : null
 }
 
+/** NaN if the text is not a time. A date such as `2026-01-31 12:00` is in UTC. */
 function parseTime(text: string, nowMs: number, isEnd: boolean): number {
   const trimmed = text.trim()
   if (/^-?\d{9,}$/.test(trimmed)) return Number(trimmed)
+
+  // In `2026-01-31||-1d`, the date takes the place of `now`
   const [date, steps] = trimmed.split('||')
   if (steps !== undefined) return parseTime(`now${steps}`, parseTime(date!, nowMs, isEnd), isEnd)
   if (!trimmed.startsWith('now')) {
@@ -66,17 +69,20 @@ function parseTime(text: string, nowMs: number, isEnd: boolean): number {
         : trimmed,
     )
   }
+
   const math = trimmed.slice(3).replace(/\s/g, '')
   if (!dateMath.test(math)) return NaN
+
   let ms = nowMs
-  // A day has 24 hours in Prometheus, but not always in Grafana. And after a change of the clocks, 24 hours ago may not
-  // be yesterday
-  const countsDays = pageCalendar().isOfDashboard || math.includes('/')
+  // Dashboards count calendar days, as Grafana does; other pages count 24 hours, as Prometheus does. Rounding always
+  // needs calendar days, because after a change of the clocks, 24 hours ago may not be yesterday
+  const usesCalendarDays = pageCalendar().isOfDashboard || math.includes('/')
+  // Each step moves the time (`-6h`) or rounds it (`/d`, or `/fy` for the fiscal year)
   for (const [, sign, count, fiscal, unit] of math.matchAll(/([-+/])(\d*)(f?)(\w)/g))
     ms =
       sign === '/'
         ? edgeOf(ms, unit!, isEnd, fiscal !== '')
-        : moved(ms, Number(sign! + (count || '1')), unit!, countsDays)
+        : moved(ms, Number(sign! + (count || '1')), unit!, usesCalendarDays)
   return ms
 }
 
@@ -91,8 +97,9 @@ function onCalendar(ms: number, change: (at: Date) => void): number {
   change(at)
   const localMs = at.getTime()
   if (!(localMs >= timeMsMin && localMs <= timeMsMax)) return NaN
-  // A time that a change of the clocks repeats keeps its offset. One that is skipped has the offset from before the
-  // change
+
+  // Converts back with the first offset that is valid then: the original one, that of the day before, or that of the
+  // day after. A time that a change of the clocks skips has none, and gets the offset of the day before
   const offsets = [-1, 1].map((days) => zoneOffsetMs(localMs + days * unitMs['d']!))
   return (
     localMs -
@@ -102,10 +109,11 @@ function onCalendar(ms: number, change: (at: Date) => void): number {
 
 const monthsOf: Readonly<Record<string, number>> = { M: 1, Q: 3, y: 12 }
 
-/** @param countsDays whether days and weeks are those of the calendar, and not multiples of 24 hours. */
-function moved(ms: number, count: number, unit: string, countsDays: boolean): number {
-  if (countsDays && (unit === 'd' || unit === 'w'))
+/** @param usesCalendarDays whether days and weeks are those of the calendar, and not multiples of 24 hours. */
+function moved(ms: number, count: number, unit: string, usesCalendarDays: boolean): number {
+  if (usesCalendarDays && (unit === 'd' || unit === 'w'))
     return onCalendar(ms, (at) => at.setTime(at.getTime() + count * unitMs[unit]!))
+
   const months = monthsOf[unit]
   if (months === undefined) return ms + count * unitMs[unit]!
   return onCalendar(ms, (at) => {
@@ -123,12 +131,14 @@ function edgeOf(ms: number, unit: string, isEnd: boolean, isFiscal: boolean): nu
     const start = ms - ((ms + zoneOffsetMs(ms)) % unitMs[unit]!)
     return isEnd ? start + unitMs[unit]! - 1 : start
   }
+
   const { weekStart, fiscalMonth } = pageCalendar()
   const edge = onCalendar(ms, (at) => {
     at.setUTCHours(0, 0, 0, 0)
     if (unit === 'w') at.setUTCDate(at.getUTCDate() - ((at.getUTCDay() + 7 - weekStart) % 7))
     if (unit in monthsOf)
       at.setUTCMonth(at.getUTCMonth() - ((at.getUTCMonth() + 12 - (isFiscal ? fiscalMonth : 0)) % monthsOf[unit]!), 1)
+    // The end is 1 ms before the next period begins
     if (isEnd && unit in monthsOf) at.setUTCMonth(at.getUTCMonth() + monthsOf[unit]!)
     else if (isEnd) at.setTime(at.getTime() + unitMs[unit]!)
   })

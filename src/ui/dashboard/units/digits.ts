@@ -1,4 +1,4 @@
-// The number in a formatted value.
+// Rounds and prints the numeric part of a dashboard's value, to which the formats of units add their symbols.
 
 export type Format = (value: number, decimals: number | undefined) => string
 

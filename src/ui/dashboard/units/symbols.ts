@@ -32,6 +32,7 @@ export const siSymbols = table({
   rothz: 'Hz', rotkhz: 'k Hz', rotmhz: 'M Hz', rotghz: 'G Hz',
 }) // prettier-ignore
 
+/** Rates, whose numbers are shortened like counts: `1.5K req/s`. */
 export const rateSymbols = table({
   cps: 'c/s', ops: 'ops/s', reqps: 'req/s', rps: 'rd/s', wps: 'wr/s', iops: 'io/s', eps: 'evt/s', mps: 'msg/s',
   recps: 'rec/s', rowsps: 'rows/s', cpm: 'c/m', opm: 'ops/m', reqpm: 'req/m', rpm: 'rd/m', wpm: 'wr/m', epm: 'evts/m',

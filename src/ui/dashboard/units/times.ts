@@ -4,6 +4,7 @@ import { chosenZone } from '../../text.ts'
 import { dateText } from '../../time/date-format.ts'
 import { digits, type Format } from './digits.ts'
 
+/** Lengths in seconds. */
 const minute = 60
 const hour = 3_600
 const day = 86_400
@@ -14,24 +15,29 @@ type Span = keyof typeof secondsOf
 
 /**
  * Chooses the largest of `spans` that the value reaches: 90 s are 1.5 min.
- * @param yearSeconds Grafana counts leap days for some units only.
+ * @param inputUnit the unit of the values.
+ * @param yearSeconds the length of a year. Grafana counts leap days for some units only.
+ * @param yearsFromSeconds the shortest duration that is shown in years.
  */
-function duration(own: Span, spans: readonly Span[], yearSeconds = year, yearsFromSeconds = year): Format {
+function duration(inputUnit: Span, spans: readonly Span[], yearSeconds = year, yearsFromSeconds = year): Format {
   return (value, decimals) => {
-    const inOwn = (seconds: number): number => Number((seconds / secondsOf[own]).toPrecision(12))
+    // The rounding removes the float error of divisions by 1e-9 and the like
+    const inInputUnit = (seconds: number): number => Number((seconds / secondsOf[inputUnit]).toPrecision(12))
     const isReached = (one: Span): boolean =>
-      Math.abs(value) >= inOwn(one === 'year' ? yearsFromSeconds : secondsOf[one])
-    const span = value === 0 ? own : (spans.findLast(isReached) ?? spans[0]!)
-    const size = inOwn(span === 'year' ? yearSeconds : secondsOf[span])
+      Math.abs(value) >= inInputUnit(one === 'year' ? yearsFromSeconds : secondsOf[one])
+    const span = value === 0 ? inputUnit : (spans.findLast(isReached) ?? spans[0]!)
+
+    const size = inInputUnit(span === 'year' ? yearSeconds : secondsOf[span])
     const text = digits(
       size < 1 ? value * Math.round(1 / size) : value / size,
-      value === 0 && own === 's' ? 0 : decimals,
+      value === 0 && inputUnit === 's' ? 0 : decimals,
     )
     return `${text} ${span}${secondsOf[span] >= hour && text !== '1' ? 's' : ''}`
   }
 }
 const seconds = duration('s', Object.keys(secondsOf) as Span[], 31_556_900)
 
+/** Writes a negative duration as `… ago`. */
 const signed =
   (format: Format): Format =>
   (value, decimals) =>
@@ -51,13 +57,13 @@ function partsOf(ms: number, sizes: Readonly<Record<string, number>>): (readonly
 const spelledSizes = { year, month: 30 * day, week, day, hour, minute, second: 1, millisecond: 1e-3 }
 
 /** `1 day, 2 hours`: each decimal adds a unit. */
-const spelled = (own: 'second' | 'millisecond'): Format =>
+const spelled = (inputUnit: 'second' | 'millisecond'): Format =>
   signed(
     (value, decimals = 0) =>
-      partsOf(value * (spelledSizes[own] * 1000), spelledSizes)
+      partsOf(value * (spelledSizes[inputUnit] * 1000), spelledSizes)
         .slice(0, decimals + 1)
         .map(([count, unit]) => `${count} ${unit}${count === 1 ? '' : 's'}`)
-        .join(', ') || `0 ${own}s`,
+        .join(', ') || `0 ${inputUnit}s`,
   )
 
 /** `1h:02m:03s:004ms`: each decimal adds a unit. */
@@ -82,6 +88,7 @@ const roughUnits = [
   ['year', 31_556_952, Infinity],
 ] as const
 
+/** Such as `3 hours ago` or `in a day`. */
 function fromNow(ms: number): string {
   const distance = Math.abs(ms - nowMs()) / 1000
   const [unit, size] = roughUnits.find(([, one, limit]) => Math.round(distance / one) < limit)!

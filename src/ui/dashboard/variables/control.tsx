@@ -1,4 +1,6 @@
 // The control of a variable: its name and its value, which a popover changes.
+//
+// `held` is a variable with its options and chosen values.
 import { ChevronDown, ListFilterPlus, X } from 'lucide'
 import { useLayoutEffect, useState } from 'preact/hooks'
 import { Button } from '../../design/button.tsx'
@@ -50,6 +52,7 @@ function Values({ held, label, choose }: LabelledProps) {
     if (pending !== null && pending.join('\0') !== chosen.join('\0'))
       choose(pending.length === 0 && variable.hasAll ? [allValue] : pending)
   }
+
   const text = isAuto ? `auto (${chosen[0]})` : shownText(held).slice(0, 200) || 'None'
   return (
     <Dropdown

@@ -10,8 +10,8 @@ import { useForm } from '../../browser/drafts.ts'
 
 const offeredMax = 500
 
-/** Suggestions for label names, or for the values of a label. */
-function useOffers(path: string, isWanted: boolean, { fixed = [] }: VariableData): readonly string[] {
+/** Suggestions for label names, or for the values of a label. The variable's `fixed` filters narrow them. */
+function useSuggestions(path: string, isWanted: boolean, { fixed = [] }: VariableData): readonly string[] {
   return (
     useApi<readonly string[]>(isWanted ? path : '', {
       limit: String(offeredMax),
@@ -27,15 +27,18 @@ export function FilterForm({ variable, add }: Readonly<{ variable: VariableData;
     operator: '=',
     value: '',
   })
-  const labels = useOffers('api/v1/labels', true, variable)
-  const values = useOffers(
+
+  const labels = useSuggestions('api/v1/labels', true, variable)
+  const values = useSuggestions(
     `api/v1/label/${encodeURIComponent(wanted.label)}/values`,
     labels.includes(wanted.label),
     variable,
   )
-  const first = variable.options.map(({ value }) => value)
+  const preferredLabels = variable.options.map(({ value }) => value)
+
   const labelField = useRef<HTMLInputElement>(null)
   useEffect(() => labelField.current?.focus({ preventScroll: true }), [])
+
   const submit = (event: Event): void => {
     event.preventDefault()
     if (wanted.label.trim() === '') return
@@ -69,7 +72,7 @@ export function FilterForm({ variable, add }: Readonly<{ variable: VariableData;
         Add
       </Button>
       <datalist id={`${id}l`}>
-        {[...new Set([...first, ...labels])].map((name) => (
+        {[...new Set([...preferredLabels, ...labels])].map((name) => (
           <option key={name} value={name} />
         ))}
       </datalist>

@@ -5,6 +5,7 @@ import { allFilters, type Scope } from './variables.ts'
 export const operators = ['=', '!=', '=~', '!~'] as const
 export type Filter = Readonly<{ label: string; operator: (typeof operators)[number]; value: string }>
 
+/** Grafana's escapes for the separators of a filter in a URL. */
 const escapes = { __gfp__: '|', __gfc__: ',', __gfh__: '#' } as const
 const decoded = (text: string): string =>
   text.replace(/__gf[pch]__/g, (escape) => escapes[escape as keyof typeof escapes])
@@ -12,16 +13,22 @@ const decoded = (text: string): string =>
 const part = (text: string): string => decoded(text.split(',')[0]!)
 
 /**
- * Reads `label|=|value` from an address of Grafana; `label|=\||one|other` has several values. Null for any other text.
+ * Reads `label|operator|value` from a URL of Grafana. The operators `=|` (one of) and `!=|` (none of) take several
+ * values, which become a regular expression. Null for any other text.
  */
 export function readFilter(text: string): Filter | null {
   const [label = '', given = '', ...values] = text.split('|').map(part)
   if (label === '' || values.length === 0) return null
-  const several = { '=|': '=~', '!=|': '!~' } as const
+
+  const multiValueOperators = { '=|': '=~', '!=|': '!~' } as const
   const operator = operators.find((one) => one === given)
   if (operator !== undefined) return { label, operator, value: values[0]! }
-  return given in several
-    ? { label, operator: several[given as keyof typeof several], value: values.map(escapedRegex).join('|') }
+  return given in multiValueOperators
+    ? {
+        label,
+        operator: multiValueOperators[given as keyof typeof multiValueOperators],
+        value: values.map(escapedRegex).join('|'),
+      }
     : null
 }
 
@@ -40,10 +47,12 @@ export const matchersOf = (filters: readonly string[]): string =>
     .map(matcherOf)
     .join(', ')
 
+/** A PromQL string in any of the three kinds of quotes. */
 const quoted = `"(?:[^"\\\\]|\\\\.)*"|'(?:[^'\\\\]|\\\\.)*'|\`[^\`]*\``
-/** The parts of an expression that matter here. Everything between them stays unchanged. */
+/** Finds selectors, in the named groups. The other alternatives consume text that could be mistaken for a selector. */
 const pieces = new RegExp(
   [
+    // comments and strings
     `#.*|${quoted}`,
     // ranges and numbers
     `\\[(?:${quoted}|[^\\]"'\`])*\\]|\\b\\d[\\w.]*`,
@@ -57,13 +66,17 @@ const pieces = new RegExp(
 )
 const keywords = /^(and|or|unless|atan2|bool|offset|inf|nan|group_left|group_right|anchored|smoothed)$/i
 
-/** @param matchers result of `matchersOf`. */
+/** Adds matchers to each selector: `up` becomes `up{job="a"}`. @param matchers result of `matchersOf`. */
 export function withMatchers(expr: string, matchers: string): string {
   if (matchers === '') return expr
   return expr.replace(pieces, (whole: string, ...rest: unknown[]) => {
-    const { matchers: own, name, next } = rest.at(-1) as Readonly<Partial<Record<'matchers' | 'name' | 'next', string>>>
-    if (own !== undefined) {
-      const inside = own.slice(1, -1).trimEnd()
+    const {
+      matchers: existing,
+      name,
+      next,
+    } = rest.at(-1) as Readonly<Partial<Record<'matchers' | 'name' | 'next', string>>>
+    if (existing !== undefined) {
+      const inside = existing.slice(1, -1).trimEnd()
       return `{${inside}${inside === '' || inside.endsWith(',') ? '' : ', '}${matchers}}`
     }
     return name === undefined || next !== undefined || keywords.test(name) ? whole : `${whole}{${matchers}}`

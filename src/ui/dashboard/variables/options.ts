@@ -1,4 +1,7 @@
 // Finds the options of a variable: the request to the API, and the parts of its answer that match a pattern.
+//
+// The pattern is the variable's regular expression. If it may be slow, it runs in a worker and finds nothing until
+// `settlePatterns` has waited for its results.
 import type { VariableData } from '../../../../protocols/http/dashboards.ts'
 import { findsOf, settlePatterns, wholePattern, type Finds } from '../patterns/patterns.ts'
 import type { Option } from './variables.ts'
@@ -18,11 +21,16 @@ const labelValuesQuery = /^label_values\((?:(.+),)?\s*([a-zA-Z_$]\w*)\s*\)$/s
 
 const texts = (data: unknown): readonly string[] => data as readonly string[]
 
-/** @param query text with all variables replaced. Null if no request is needed. */
+/**
+ * Translates Grafana's `label_values(…)`, `label_names(…)`, `metrics(…)` and `query_result(…)`. Any other text is a
+ * selector of series. Null for an empty query.
+ * @param query has all variables replaced.
+ */
 export function optionsRequestOf(query: string, startMs: number, endMs: number): OptionsRequest | null {
   const text = query.trim()
   if (text === '') return null
   const range = { start: String(startMs / 1000), end: String(endMs / 1000) }
+
   const values = labelValuesQuery.exec(text)
   if (values !== null) {
     const selector = values[1]?.trim() ?? ''
@@ -32,6 +40,7 @@ export function optionsRequestOf(query: string, startMs: number, endMs: number):
       read: texts,
     }
   }
+
   const names = /^label_names\((.*)\)$/s.exec(text)
   if (names !== null)
     return {
@@ -39,11 +48,13 @@ export function optionsRequestOf(query: string, startMs: number, endMs: number):
       parameters: { ...range, ...(names[1]!.trim() !== '' && { 'match[]': names[1]! }) },
       read: texts,
     }
+
   const metrics = /^metrics\((.*)\)$/s.exec(text)
   if (metrics !== null) {
     const selector = `{__name__=~${JSON.stringify(`.*(?:${metrics[1]!}).*`)}}`
     return { path: 'api/v1/label/__name__/values', parameters: { ...range, 'match[]': selector }, read: texts }
   }
+
   const result = /^query_result\((.*)\)$/s.exec(text)
   if (result !== null)
     return { path: 'api/v1/query', parameters: { query: result[1]!, time: range.end }, read: readResult }
@@ -66,6 +77,7 @@ function readResult(data: unknown): readonly string[] {
   const { result } = data as Vector
   const line = (labels: string, [seconds, value]: readonly [number, string]): string =>
     `${labels} ${value} ${Math.round(seconds * 1000)}`
+  // A scalar is a bare `[time, value]`
   if (typeof result[0] === 'number') return [line('', result as readonly [number, string]).trim()]
   return (result as Exclude<Vector['result'], readonly [number, string]>).map(({ metric, value }) =>
     line(seriesOf(metric), value ?? [0, '']),
@@ -81,6 +93,7 @@ function optionsIn(finds: Finds, text: string): readonly Option[] {
   const value = finds.find(({ groups }) => groups['value'] !== undefined)?.groups['value']
   const shown = finds.find(({ groups }) => groups['text'] !== undefined)?.groups['text']
   if (value !== undefined || shown !== undefined) return [{ value: (value ?? shown)!, text: (shown ?? value)! }]
+
   const withGroup = finds.filter(({ parts }) => parts.length > 1)
   if (withGroup.length === 0) return [{ text, value: text }]
   return withGroup.map(({ parts: [, first = ''] }) => ({ text: first, value: first }))
@@ -113,6 +126,10 @@ export function withFixedOptions(
 
 const numberIn = (text: string): number => Number(/\d+/.exec(text)?.[0] ?? -1)
 
+/**
+ * @param sort Grafana's number: 0 unsorted, 1 alphabetical, 3 by the first number, 5 ignoring case, 7 natural. The even
+ * number after each is its descending order.
+ */
 function sorted(options: readonly Option[], sort: number): readonly Option[] {
   if (sort === 0) return options
   const kind = Math.ceil(sort / 2)
@@ -122,8 +139,8 @@ function sorted(options: readonly Option[], sort: number): readonly Option[] {
     if (kind === 4) return a.localeCompare(b, 'en', { numeric: true })
     return a < b ? -1 : Number(a > b)
   }
-  const up = options.toSorted((a, b) => compare(a.text, b.text))
-  return sort % 2 === 0 ? up.toReversed() : up
+  const ascending = options.toSorted((a, b) => compare(a.text, b.text))
+  return sort % 2 === 0 ? ascending.toReversed() : ascending
 }
 
 /** The options that a variable's pattern finds in these texts. @param pattern '' accepts all. */
@@ -133,6 +150,8 @@ export async function matchingOptions(
   sort: number,
 ): Promise<readonly Option[]> {
   if (pattern === '') return optionsOf(values, null, sort)
+
+  // Repeats until no result from the worker was missing
   for (;;) {
     const finds = values.map((text) => findsOf(wholePattern(pattern), text))
     if (!(await settlePatterns())) return optionsOf(values, finds, sort)
@@ -156,6 +175,7 @@ export async function valuesForLabels(
     const metric = /^\s*([\w:]+)\s*(?:\{|$)/.exec(selector)?.[1] ?? ''
     return { name, metric, label: label ?? name, pattern: label === undefined ? '' : pattern }
   })
+
   const lookUp = async (metric: string, wanted: string): Promise<string | undefined> => {
     const known = sources.filter((one) => one.metric === metric && one.label in labels)
     if (metric === '' || known.length === 0) return undefined
@@ -165,6 +185,7 @@ export async function valuesForLabels(
     )
     return values.length === 1 ? values[0] : undefined
   }
+
   const found = sources.map(async ({ name, metric, label, pattern }) => {
     const value = labels[label] ?? (await lookUp(metric, label))
     if (value === undefined) return []

@@ -1,5 +1,8 @@
 // The variables of the open page. Their options are requested in the order in which they depend on each other,
 // and their values are in the address.
+//
+// `held` is a variable with its options and chosen values. The scope has these by name, and also built-in variables
+// such as `__from`. Gaps are the server's warnings that data is missing.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { DashboardData, VariableData } from '../../../../protocols/http/dashboards.ts'
 import { callApi, gapsIn, isTransient, messageOf } from '../../server/api.ts'
@@ -44,6 +47,8 @@ type OptionCache = Readonly<{
 
 /**
  * Null until all variables have their options.
+ * @param shown the time range in ms, which moves with each refresh.
+ * @param range the time range as the user chose it, which does not.
  * @param changed names of variables that depend on one that the user has just changed.
  */
 export function useVariables(
@@ -55,14 +60,20 @@ export function useVariables(
 ): (VariableState & Readonly<{ isPrevious: boolean }>) | null {
   const [state, setState] = useState<VariableState | null>(null)
   const cache = useRef<OptionCache['responses']>(new Map())
+  /** The inputs of the last completed load. */
   const loaded = useRef<Readonly<{ dashboard: DashboardData; given: string; range: string }> | null>(null)
+
+  // The version changes with the chosen range, and each time that refreshes have moved it by `reloadEveryMs`
   const openedMs = useMemo(() => shown.endMs, [range])
   const version = `${range} ${Math.floor((shown.endMs - openedMs) / reloadEveryMs)}`
+  /** The values in the address, as one text for comparisons. */
   const given = dashboard.variables.map(({ name }) => address.getAll(`var-${name}`).join('\0')).join('\0\0')
+
   useEffect(() => {
-    const own = new AbortController()
+    const controller = new AbortController()
     const isReload =
       loaded.current?.dashboard === dashboard && loaded.current.given === given && loaded.current.range === range
+
     const load = async (): Promise<void> => {
       const rangeMs = shown.endMs - shown.startMs
       const scope: Record<string, Held | string> = {
@@ -72,6 +83,8 @@ export function useVariables(
       }
       const intervals = intervalsOf(dashboard, rangeMs)
       const problems: string[] = []
+
+      // The variables of a wave depend only on earlier waves, so they load in parallel
       for (const wave of inOrder(dashboard.variables)) {
         const found = await Promise.all(
           wave.map(async (variable) => {
@@ -82,18 +95,20 @@ export function useVariables(
                 { ...intervals, ...scope },
                 shown,
                 { version, responses: cache.current },
-                own.signal,
+                controller.signal,
               )
             } catch (thrown) {
-              if (own.signal.aborted) throw thrown
+              if (controller.signal.aborted) throw thrown
               problems.push(`${variable.label || variable.name}: ${messageOf(thrown)}`)
             }
+
             const values = address.getAll(`var-${variable.name}`)
             // A refresh must not switch to another machine because one has appeared or is down
             const before =
               isReload && variable.kind === 'query' ? state?.held.find((one) => one.variable === variable) : undefined
             if (before !== undefined && before.chosen.length > 0 && state?.problems.length === 0)
               return { ...before, options }
+
             const chosen = chosenOf(
               variable,
               options,
@@ -105,17 +120,20 @@ export function useVariables(
         )
         for (const held of found) scope[held.variable.name] = held
       }
-      if (own.signal.aborted) return
+
+      if (controller.signal.aborted) return
       loaded.current = { dashboard, given, range }
       const gaps = dashboard.variables
         .flatMap(({ name }) => cache.current.get(name)?.gaps ?? [])
         .map((text) => `variables may lack values: ${text}`)
       setState({ scope, held: dashboard.variables.map(({ name }) => scope[name] as Held), problems, gaps })
     }
+
     load().catch(() => {})
-    return () => own.abort()
+    return () => controller.abort()
   }, [dashboard, given, version])
   useGaps(state?.gaps)
+
   // After a choice, the previous values stay until the variables that depend on it have their options
   const isPrevious = loaded.current?.given !== given
   return useMemo(
@@ -149,10 +167,12 @@ async function optionsFor(
 ): Promise<readonly Option[]> {
   if (variable.kind === 'source') return ownSource
   if (variable.kind !== 'query') return inSettings(variable.options, scope)
+
   const { matchingOptions, optionsRequestOf, withFixedOptions } = await import('./options.ts')
   const query = inExpression(variable.query, scope)
   const request = optionsRequestOf(query, startMs, endMs)
   if (request === null) return variable.options
+
   let response = responses.get(variable.name)
   if (response?.query !== query || response.version !== version || response.gaps.length > 0) {
     try {
@@ -164,6 +184,7 @@ async function optionsFor(
       if (!isTransient(thrown) || response?.query !== query) throw thrown
     }
   }
+
   return withFixedOptions(
     await matchingOptions(response.values, inPattern(variable.pattern, scope), variable.sort),
     variable,

@@ -1,5 +1,7 @@
 // The values of a variable, in a popover. In a long list, a typed text may also be used as a value or pattern, such as
 // `web-.*`.
+//
+// `held` is a variable with its options and chosen values.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { Button } from '../../design/button.tsx'
 import { MenuItem, MenuItems } from '../../design/menu.tsx'
@@ -24,34 +26,41 @@ export function ValueList({ held, label, selected, select, close }: Props) {
   const [typed, setTyped] = useState('')
   const search = useRef<HTMLInputElement>(null)
   useEffect(() => search.current?.focus({ preventScroll: true }), [])
+
   const isSelected = (value: string): boolean => (isAuto ? value === autoValue : selected.includes(value))
   const toggle = (value: string): void => {
     if (!variable.isMulti) return select([value])
+    // "All" excludes other choices. Switching it off leaves the first value selected
     if (value === allValue) return select(isSelected(value) ? valuesOf(held).slice(0, 1) : [allValue])
     const others = selected.filter((one) => one !== value && one !== allValue)
     select(isSelected(value) ? others : [...others, value])
   }
+
   const matching = options.filter(({ text }) => text.toLowerCase().includes(typed.trim().toLowerCase()))
-  const typedBefore = isAuto
+  /** Selected values that are not among the options. */
+  const customValues = isAuto
     ? []
     : selected.filter((value) => value !== allValue && value !== '' && !options.some((one) => one.value === value))
   const entries = [
     ...(variable.auto !== null && typed === '' ? [{ text: 'auto', value: autoValue }] : []),
     ...(variable.hasAll && typed === '' ? [{ text: 'All', value: allValue }] : []),
-    ...typedBefore.map((value) => ({ text: value, value })),
+    ...customValues.map((value) => ({ text: value, value })),
     ...matching.slice(0, shownMax),
   ]
+
   const onKeyDown = (event: KeyboardEvent): void => {
-    // These keys move the caret here, and the focus in the list
+    // These keys must move the caret. The menu around the field would use them to move the focus
     if (event.key === 'Home' || event.key === 'End') event.stopPropagation()
     if (event.key !== 'Enter' || typed.trim() === '') return
     // The key would also press the button that gets the focus
     event.preventDefault()
+    // Takes the only match, or else the exact match, or else the text itself
     toggle(
       (matching.length === 1 ? matching[0] : matching.find(({ text }) => text === typed.trim()))?.value ?? typed.trim(),
     )
     setTyped('')
   }
+
   return (
     <MenuItems>
       {(variable.isMulti || options.length > listedMax) && (

@@ -18,7 +18,7 @@ export type Held = Readonly<{
   /** Whether it is an interval that follows the time range. */
   isAuto?: boolean
 }>
-/** Values of variables by name. Variables for the time range and for repeated panels are plain texts. */
+/** Values of variables by name. Built-in ones, such as those for the time range, are plain texts. */
 export type Scope = Readonly<Record<string, Held | string>>
 
 /**
@@ -154,6 +154,7 @@ function escapedText(value: string, quote: string): string {
 /** Whether a variable may have several values, so that expressions use it with `=~`. */
 const isForRegex = (held: Held): boolean => held.variable.isMulti || held.variable.hasAll
 
+/** The chosen values as a regular expression, `(a|b)`, or the variable's own expression for *All*. */
 function forRegex(held: Held, scope: Scope, quote: string): string {
   const { variable, chosen } = held
   if (chosen[0] === allValue && variable.allValue !== '')
@@ -185,7 +186,8 @@ export function inExpression(text: string, scope: Scope): string {
     const held = operator !== '' && onlyVariable.test(content) ? scope[namesIn(content)[0]!] : undefined
     if (typeof held !== 'object' || !isForRegex(held)) return printed(operator, interpolated(content, scope, quote))
 
-    // Grafana escapes even a single value as a pattern, so it would find nothing if the value has a dot
+    // Here, `label="$name"` has a variable that allows several values. One value is compared as plain text (Grafana
+    // would escape its dots and find nothing). For several, the operator becomes `=~` or `!~`
     if (held.chosen[0] !== allValue && held.chosen.length === 1)
       return printed(operator, escapedText(held.chosen[0]!, quote))
     return printed(operator === '=' ? '=~' : '!~', forRegex(held, scope, quote))
@@ -201,7 +203,7 @@ const interpolated = (text: string, scope: Scope, quote: string): string =>
 /** Replaces variables in a regular expression, in which backslashes are not doubled, as in a raw string. */
 export const inPattern = (text: string, scope: Scope): string => interpolated(text, scope, '`')
 
-/** An unknown format is `glob` in Grafana, and public dashboards rely on that. Its panel names it. */
+/** An unknown format is `glob` in Grafana, and public dashboards rely on that. The panel reports such a format. */
 function formatted(name: string, format: string, scope: Scope): string {
   const held = scope[name]!
   const [id = '', ...parameters] = format.split(':')
@@ -236,5 +238,6 @@ export function inOrder(variables: readonly VariableData[]): readonly (readonly 
   return waves
 }
 
+/** The names of the variables on which a variable depends. */
 export const needsOf = ({ query, pattern, allValue: all }: VariableData): readonly string[] =>
   namesIn(`${query} ${pattern} ${all}`)

@@ -1,14 +1,14 @@
-// The active incidents, which have the exact times of alerts: the API of rules lacks the time of firing, and a restart
-// shifts its others.
+// Loads the incidents (recorded occurrences of alerts) that are still active, because they have the exact times. The
+// rules API does not say when an alert began to fire, and its `activeAt` may shift after a restart.
 import type { IncidentList, ListedIncident } from '../../../../protocols/http/incidents.ts'
 import { incidentsApi } from '../../incidents/incident-text.ts'
 import { callApi } from '../../server/api.ts'
 import { nowMs } from '../../server/clock.ts'
 import { useLoad } from '../../server/load.ts'
 
-/** Warnings of the record are not shown, because the alerts are complete without their incidents. */
+/** Undefined until loaded. Warnings in the response are not shown, because the list of alerts is complete anyway. */
 export function useActiveIncidents(): readonly ListedIncident[] | undefined {
-  // Without a start, the server would also search samples from before the record
+  // Without `start`, the server would also search old samples for alerts from before incidents were recorded
   const load = (signal: AbortSignal) =>
     callApi<IncidentList>(
       incidentsApi,

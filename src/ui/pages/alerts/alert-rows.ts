@@ -1,4 +1,6 @@
 // Combines the alerts of /alerts with an Alertmanager's decisions about them, sorts them, and groups them to lines.
+//
+// A row is one alert. A line is one entry of the list: a single row, or many similar rows folded together.
 import type { ListedIncident } from '../../../../protocols/http/incidents.ts'
 import type { AlertData, RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { fateOf, finderOf, type Fate, summaryTextOf, type SentAlert } from '../../alerts/alerts-of-alertmanager.ts'
@@ -10,6 +12,7 @@ export type Row = Readonly<{
   alert: AlertData
   /** Its rule's expression. */
   expr: string
+  /** The same alert in the Alertmanager, if it has arrived there. */
   sent: SentAlert | undefined
   fate: Fate | 'acknowledged'
   /** When it entered its state: for a firing alert, without the time for which it was pending. */
@@ -31,23 +34,24 @@ export function rowsOf(
   return rules
     .flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []).map((alert) => ({ alert, rule })) : []))
     .map(({ alert, rule }) => {
-      const own = find(alert.labels)
+      const sentAlert = find(alert.labels)
       let fate: Row['fate'] = 'active'
-      if (own !== undefined) fate = isAcknowledged(own) ? 'acknowledged' : fateOf(own)
+      if (sentAlert !== undefined) fate = isAcknowledged(sentAlert) ? 'acknowledged' : fateOf(sentAlert)
 
       // Incidents are loaded separately, so that of a new alert may still be missing
       const incident = incidentOf(alert.labels)
       const activeMs = incident?.state === 'pending' ? incident.startMs : Date.parse(alert.activeAt)
       const firedMs =
-        incident?.firedMs ?? (own === undefined ? activeMs + rule.duration * 1000 : Date.parse(own.startsAt))
+        incident?.firedMs ??
+        (sentAlert === undefined ? activeMs + rule.duration * 1000 : Date.parse(sentAlert.startsAt))
 
       const quotesValue = /\$value|\.Value/.test(summaryTextOf(rule.annotations))
       return {
         alert,
         expr: rule.query,
-        sent: own,
+        sent: sentAlert,
         fate,
-        place: placeOf(alert, fate),
+        place: sortKeyOf(alert, fate),
         sinceMs: alert.state === 'firing' ? firedMs : activeMs,
         quotesValue,
       }
@@ -58,7 +62,7 @@ export function rowsOf(
 const harmlessRank = 5
 
 /** The key by which rows are sorted. Each term outweighs all later ones. */
-function placeOf(alert: AlertData, fate: Row['fate']): number {
+function sortKeyOf(alert: AlertData, fate: Row['fate']): number {
   const rank = rankOf(alert.labels)
   const suppressed = fate === 'active' ? 0 : 40
   const harmless = rank === harmlessRank ? 20 : 0

@@ -1,4 +1,5 @@
-// The labels that an alert has in its rule.
+// Reduces the labels in a link to those with which the alert is stored. A link from an Alertmanager also has external
+// labels, with which queries would find nothing.
 import { useMemo } from 'preact/hooks'
 import { selectorOf } from '../../alerts/alerts-of-alertmanager.ts'
 import { nowMs } from '../../server/clock.ts'
@@ -6,14 +7,15 @@ import { useApi } from '../../server/load.ts'
 import type { LabelSet } from '../../text.ts'
 
 /**
- * Removes the labels that ALERTS has for no alert of this name, such as the external labels in a link from an
- * Alertmanager. Null while they are loaded.
+ * Keeps the labels whose names occurred in the ALERTS series of this alert name in the last 30 days, or all labels if
+ * there is no such series. Null while the names are loaded.
  */
 export function useStoredLabels(labels: LabelSet): LabelSet | null {
   const match = `ALERTS${selectorOf({ alertname: labels['alertname'] ?? '' })}`
   const start = useMemo(() => String(Math.floor(nowMs() / 1000) - 30 * 86_400), [])
   const { state, answer } = useApi<readonly string[]>('api/v1/labels', { 'match[]': match, start })
   if (state === 'loading') return null
+
   const names = answer?.data ?? []
   return names.length === 0
     ? labels

@@ -26,6 +26,9 @@ type Fields = DraftRule & Readonly<{ query: string; operator: string; threshold:
 
 type Props = Readonly<{
   rule: DraftRule
+  /**
+   * The expression as the server has divided it into query, operator and threshold; null if it is no such comparison.
+   */
   comparison: QueryParts['comparison']
   /** Whether the expression is a whole condition, even if it has no comparison. */
   isCondition: boolean
@@ -37,29 +40,36 @@ type Props = Readonly<{
 }>
 
 export function DraftForm({ rule: initial, comparison, isCondition, submit, setEdited, children }: Props) {
-  const [opened] = useState<Fields>({
+  const [initialFields] = useState<Fields>({
     ...initial,
     query: comparison?.text ?? initial.expr,
     operator: comparison?.operator ?? (isCondition ? anyResult : '>'),
     threshold: comparison === null ? '' : String(comparison.threshold),
   })
+
   // Joining the parts again may spell them differently, so an untouched comparison keeps its text
   const ruleOf = ({ query, operator, threshold, ...rest }: Fields): DraftRule => {
     const isUntouched =
-      threshold !== '' && query === opened.query && operator === opened.operator && threshold === opened.threshold
+      threshold !== '' &&
+      query === initialFields.query &&
+      operator === initialFields.operator &&
+      threshold === initialFields.threshold
     return {
       ...rest,
-      expr: isUntouched ? opened.expr : operator === anyResult ? query : compared(query, operator, threshold),
+      expr: isUntouched ? initialFields.expr : operator === anyResult ? query : compared(query, operator, threshold),
     }
   }
-  const [submitted, setSubmitted] = useState(opened)
+
+  const [submitted, setSubmitted] = useState(initialFields)
   // All fields are stored together, because after a reload the server may divide the expression differently
   const [rule, keep, discard] = useForm(`rule ${JSON.stringify(initial)}`, submitted)
   const change = (changes: Partial<Fields>): void => keep({ ...rule, ...changes })
   const { query, operator, threshold } = rule
+
   const isEdited = JSON.stringify(ruleOf(rule)) !== JSON.stringify(ruleOf(submitted))
   useLayoutEffect(() => setEdited(isEdited), [isEdited])
-  const duration = (field: 'for' | 'keepFiringFor', text: string) => (
+
+  const durationField = (field: 'for' | 'keepFiringFor', text: string) => (
     <label>
       {text}
       <input
@@ -71,6 +81,7 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
       />
     </label>
   )
+
   return (
     <section class="box">
       <form
@@ -115,8 +126,8 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
               />
             </label>
           )}
-          {duration('for', 'For')}
-          {duration('keepFiringFor', 'Keep firing for')}
+          {durationField('for', 'For')}
+          {durationField('keepFiringFor', 'Keep firing for')}
           <label class={styles.wide}>
             Name
             <input value={rule.name} required onInput={(event) => change(renamed(rule, event.currentTarget.value))} />

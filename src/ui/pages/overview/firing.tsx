@@ -1,4 +1,4 @@
-// The alerts on the overview.
+// The overview's section with the most important firing alerts, and links to the others.
 import { useMemo } from 'preact/hooks'
 import type { HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
 import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
@@ -18,7 +18,10 @@ import { NoRows, OverviewSection } from './section.tsx'
 
 const linesMax = 6
 
-/** The alerts of the rules, with what the Alertmanager knows of them. */
+/**
+ * Loads the alerts of all rules. `known` has the Alertmanager's alerts and silences, and `sources` the states of the
+ * requests for them.
+ */
 export function useAlerts() {
   const loaded = useApiState<RulesData>('api/v1/rules', { type: 'alert' }, 10_000)
   const { known, sources, isAcknowledged, reload } = useKnown(useApiState)
@@ -59,8 +62,12 @@ export function Firing(alerts: Alerts) {
 }
 
 function Lines({ shown, loaded, rules, known, reload, firing }: Alerts & Readonly<{ shown: readonly Row[] }>) {
-  const isShown = showsAlertmanager(useFlags())
-  const history = useApi<HistoryResponse>(isShown ? 'alertmanager/api/promhive/history' : '', deliveries, 10_000).answer
+  const hasAlertmanager = showsAlertmanager(useFlags())
+  const history = useApi<HistoryResponse>(
+    hasAlertmanager ? 'alertmanager/api/promhive/history' : '',
+    deliveries,
+    10_000,
+  ).answer
   const lost = useMemo(() => lostMessages(history?.data), [history])
   // Loaded while the server responds
   const AlertLines = useLater(true, async () => (await import('../alerts/alert-lines.tsx')).AlertLines)

@@ -1,4 +1,7 @@
 // One panel of /query: its expressions, time range and results.
+//
+// The panel's state is in the URL. `exprs` are the expressions there, whose results are shown. `typed` are those in the
+// editors, which running writes into the URL.
 import { ChartLine, CircleStop, ListTree, Play, Table2, X } from 'lucide'
 import type { ComponentProps } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
@@ -40,7 +43,9 @@ const letterOf = (index: number): string => String.fromCharCode(65 + (index % 26
 
 type PanelProps = {
   parameters: URLSearchParams
+  /** The beginning of this panel's URL parameters, such as `g0.`. */
   prefix: string
+  /** Writes parameters of this panel. With `replace`, the browser's history gets no new entry. */
   set: (values: PanelValues, replace?: boolean) => void
   remove: (() => void) | null
 }
@@ -58,10 +63,12 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
   const isEmpty = exprs.every((expr) => expr.trim() === '')
   const tab = tabOf(read('tab'), isEmpty)
   const { typed, version, write, replace, submit } = useTypedExpressions(prefix, exprs)
+
   const [chosenRange, setRange] = useCarriedRange(readRange(read), (next, isReplaced) =>
     set(rangeValues(next, nowMs()), isReplaced),
   )
   const range = chosenRange ?? defaultRange
+  /** Counts repeated runs of the same expressions, so that each moves a relative range to the present. */
   const [runs, setRuns] = useState(0)
   // A range such as Today grows with the clock, which must not start a query at each rendering
   const { rangeMs, endMs } = useMemo(
@@ -69,6 +76,7 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
     [range.from, range.to, tab, exprs.join(), runs, useClockOffset()],
   )
   const stepMs = stepOf(readResolution(read), rangeMs)
+
   const asked: Asked = {
     exprs,
     isRange: tab === 'graph',
@@ -79,6 +87,7 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
   }
   const queries = useQueries(asked, tab === 'explain')
   const isAnswered = queries.answers.length > 0 || queries.problems.length > 0
+
   const run = (): void => {
     const { wanted, isChanged } = submit()
     if (isOn('history')) for (const expr of wanted) noteQuery(expr)
@@ -86,16 +95,18 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
     setRuns(runs + 1)
     queries.again()
   }
-  const [remark, setRemark] = useState('')
+
+  const [formatError, setFormatError] = useState('')
   const showsTree = read('show_tree') === '1'
   const format = (): void => {
-    setRemark('')
+    setFormatError('')
     Promise.all(
       typed.map(async (query) =>
         query.trim() === '' ? '' : (await callApi<string>('api/v1/format_query', { query })).data,
       ),
-    ).then(replace, (thrown: unknown) => setRemark(messageOf(thrown)))
+    ).then(replace, (thrown: unknown) => setFormatError(messageOf(thrown)))
   }
+
   return (
     <section class={classes('box', styles.panel)}>
       <form class={styles.form}>
@@ -148,7 +159,7 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
         </span>
         {tab === 'graph' && <GraphOptions read={read} set={set} />}
       </div>
-      <Problem text={remark} />
+      <Problem text={formatError} />
       {queries.problems.length > 0 && <Variables {...asked} set={(expr) => set({ expr, tab })} />}
       {queries.problems.map((text) => (
         <Problem key={text} text={text.replace(/^invalid parameter "query": /, '')} />
@@ -184,41 +195,46 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
  * @param exprs those in the URL.
  */
 function useTypedExpressions(prefix: string, exprs: readonly string[]) {
-  const shown = exprs.join('\0')
+  const inUrl = exprs.join('\0')
   /** The key of the draft that belongs to these expressions in this panel. */
-  const draftKey = `${prefix}${shown}`
+  const draftKey = `${prefix}${inUrl}`
   const [typed, setTyped] = useState<readonly string[]>(() => draft(draftKey)?.split('\0') ?? exprs)
+  /** An increase makes the editors take over `typed`. */
   const [version, setVersion] = useState(0)
   /**
    * The last expressions that this panel wrote into the URL. The URL changes after this, when the user may already have
    * typed more.
    */
-  const known = useRef(shown)
+  const lastWritten = useRef(inUrl)
   const latest = useRef(typed)
   latest.current = typed
+
   const write = (at: number, text: string): void => {
     latest.current = latest.current.with(at, text)
     setTyped(latest.current)
     const all = latest.current.join('\0')
-    keepDraft(draftKey, all === shown ? null : all)
+    keepDraft(draftKey, all === inUrl ? null : all)
   }
+
   /** Also replaces the text in the editors. */
   const replace = (texts: readonly string[]): void => {
     setTyped(texts)
     setVersion((count) => count + 1)
   }
+
   useEffect(() => {
-    if (known.current === shown) return
-    known.current = shown
+    if (lastWritten.current === inUrl) return
+    lastWritten.current = inUrl
     const unsent = isFromHistory() ? draft(draftKey) : null
     replace(unsent?.split('\0') ?? exprs)
-  }, [shown])
+  }, [inUrl])
+
   /** Ends the draft. If the expressions have changed, the caller must write them into the URL. */
   const submit = (): Readonly<{ wanted: readonly string[]; isChanged: boolean }> => {
     const wanted = latest.current
-    const isChanged = wanted.join('\0') !== shown
+    const isChanged = wanted.join('\0') !== inUrl
     if (isChanged) {
-      known.current = wanted.join('\0')
+      lastWritten.current = wanted.join('\0')
       keepDraft(draftKey, null)
     }
     return { wanted, isChanged }

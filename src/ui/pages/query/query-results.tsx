@@ -1,4 +1,7 @@
 // Displays results as a graph, a heat map, a table or a large number, or explains why there are none.
+//
+// Each expression has an answer. A comparison with an earlier time adds answers whose `agoMs` is above 0, which appear
+// only in the graph.
 import { SearchX } from 'lucide'
 import { useMemo } from 'preact/hooks'
 import { useLater } from '../../navigation/later.ts'
@@ -28,17 +31,19 @@ export function Results(props: {
 }) {
   const { isRange, answers, isStacked, lowest = null, showsExemplars, zoom } = props
   const lines = useMemo(() => linesOf(answers), [answers])
+
   // loaded while the server evaluates the query
   const Graph = useLater(isRange, async () => (await import('../../graphs/graph.tsx')).Graph)
   const Table = useLater(!isRange, async () => (await import('./query-table.tsx')).ResultTable)
   const Exemplars = useLater(showsExemplars, async () => (await import('../../graphs/exemplars.tsx')).Exemplars)
+
   const unit = useUnit(isRange ? [...new Set(answers.map(({ expr }) => expr))] : [])
   const first = answers[0]
-  const now = answers.filter(({ agoMs }) => agoMs === 0)
+  const unshifted = answers.filter(({ agoMs }) => agoMs === 0)
   if (first === undefined) return null
   return (
     <>
-      {now.map((answer) => (
+      {unshifted.map((answer) => (
         <Remarks key={answer.expr} answer={answer} />
       ))}
       {lines.length > 0 && Graph !== null && (
@@ -54,13 +59,13 @@ export function Results(props: {
           unit={unit}
         />
       )}
-      {now.map((answer) => (
-        <Rest key={answer.expr} answer={answer} zoom={zoom} isNamed={now.length > 1} Table={Table} />
+      {unshifted.map((answer) => (
+        <Rest key={answer.expr} answer={answer} zoom={zoom} isNamed={unshifted.length > 1} Table={Table} />
       ))}
       {showsExemplars &&
         first.isRange &&
         Exemplars !== null &&
-        now.map((answer) => <Exemplars key={answer.expr} answer={answer} />)}
+        unshifted.map((answer) => <Exemplars key={answer.expr} answer={answer} />)}
       {!first.isRange && <p class="hint small">Evaluated at {timeText(first.endMs)}</p>}
     </>
   )
@@ -86,8 +91,10 @@ function Remarks({ answer: { expr, series, scalar, warnings, infos, isCut, endMs
   )
 }
 
+/** Says that the result was truncated, and requests the full number of series. */
 function Cut({ expr, timeMs, shown }: { expr: string; timeMs: number; shown: number }) {
   const { answer } = useApi<{ result: readonly WireSeries[] }>('api/v1/query', {
+    // The line break ends a comment that the expression may have
     query: `count(${expr}\n)`,
     time: String(timeMs / 1000),
   })

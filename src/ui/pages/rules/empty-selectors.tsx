@@ -3,6 +3,7 @@ import type { EmptySelectorData } from '../../../../protocols/http/prometheus-re
 import { Notice } from '../../design/notice.tsx'
 import { diagnosisText } from '../../queries/why-empty.ts'
 
+/** Whether a rule needs a metric that a target no longer has, although the target is up. */
 export function hasVanished({
   emptySelectors = [],
 }: Readonly<{ emptySelectors?: readonly EmptySelectorData[] }>): boolean {

@@ -1,4 +1,5 @@
-// A rule group with its rules.
+// The card of a rule group on /rules, with its rules. An order is a request to evaluate or pause the group. A saved
+// group was created through the UI or API, and can be edited.
 import { ChartLine, Ellipsis, FlaskConical, MessageSquareText, Pencil, Sigma } from 'lucide'
 import { Fragment } from 'preact'
 import { useState } from 'preact/hooks'
@@ -34,6 +35,7 @@ type Props = Readonly<{
   group: Group
   /** Those of the group's rules that match the filter. */
   rules: readonly Rule[]
+  /** Whether the card is unfolded by default. */
   opens: boolean
   /** Called after an evaluation or pause that the user requested. */
   ordered: () => void
@@ -44,9 +46,11 @@ export function GroupCard({ group, rules, opens, ordered }: Props) {
   const flags = useFlags()
   const { isUnderWay, problem, send } = useOrder(ordered)
   const [shown, more] = useFirst(rules, 100, 500)
+
   const address = { group: name, file }
   const broken = rules.filter(isBroken).length
   const firing = rules.filter((rule) => isInState(rule, 'firing')).length
+
   const isEditable = saved !== undefined && savesRules(flags, saved.tenant)
   const actions = (isEditable || takesOrders(flags)) && (
     <>
@@ -78,6 +82,7 @@ export function GroupCard({ group, rules, opens, ordered }: Props) {
       )}
     </>
   )
+
   return (
     <>
       <Problem text={problem} />

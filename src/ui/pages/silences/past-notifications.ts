@@ -21,12 +21,16 @@ async function recordedNotifications(matchers: readonly Matcher[], signal: Abort
   const filter = { 'match[]': selectorText(matchers), start: String((nowMs() - weekMs) / 1000) }
   const { data, warnings } = await callApi<NotificationCount>(`${incidentsApi}/notifications`, filter, signal)
   if (data.lastMs === null) return ''
+
   const bound = data.isComplete && warnings.length === 0 ? '' : 'At least '
   const counted = data.count === 1 ? '1 notification was' : `${countText(data.count)} notifications were`
   return `${bound}${counted} sent for such alerts in the last week, the last at ${clockText(data.lastMs)}.`
 }
 
-/** For the pages of an Alertmanager, which may have no record. It keeps too few decisions to count them. */
+/**
+ * An Alertmanager may have no record of incidents. Its own history is too short for a count, so this names only the
+ * last notification.
+ */
 async function lastNotification(filter: readonly string[], signal: AbortSignal): Promise<string> {
   const { data } = await callApi<DecisionsResponse>('api/promhive/decisions', { filter }, signal)
   const sent = data.groups.flatMap(({ decisions }) => decisions).filter(({ decision }) => decision === 'sent')

@@ -38,38 +38,47 @@ export function SilenceForm({
   comment,
   done,
 }: {
-  /** The changed silence, which keeps its id; '' creates a new one from it. */
+  /** The silence to change; null for a new one. With the id '', it is only the template for a new one. */
   edited: (Draft & Readonly<{ id: string }>) | null
+  /** The initial matchers of a new silence. */
   filter: string
   comment: string
   /** @param id of the new silence, '' if the change can't be undone. */
   done: (id: string) => void
 }) {
-  const given = edited === null ? matchersText(readMatchers(filter) ?? []) || filter : matchersText(edited.matchers)
-  const [fields, change, discard] = useForm(`silence ${edited?.id ?? ''} ${given}`, {
-    text: given,
+  const initialMatchers =
+    edited === null ? matchersText(readMatchers(filter) ?? []) || filter : matchersText(edited.matchers)
+  const [fields, change, discard] = useForm(`silence ${edited?.id ?? ''} ${initialMatchers}`, {
+    text: initialMatchers,
     timeChanges: {} as Partial<TimeFields>,
     author: edited?.createdBy ?? remembered('author') ?? '',
     why: edited?.comment ?? comment,
   })
   const { text, timeChanges, why } = fields
+
   const stored = edited?.id === '' ? null : edited
   const { start, duration: span } = { ...timeFieldsOf(stored, nowMs()), ...timeChanges }
+  /** Start and end, or the name of the field that is invalid. */
   const times = silenceTimes(stored, timeChanges, nowMs())
+  // A user who is signed in cannot choose another name
   const author = caller === null ? fields.author : caller.name || 'anonymous'
-  const leave = (made: string): void => {
+  const leave = (createdId: string): void => {
     discard()
-    done(made)
+    done(createdId)
   }
+
   const [problem, setProblem] = useState('')
   const [isSending, setSending] = useState(false)
   const matchers = readMatchers(text)
   const spanMs = readDuration(span)
   const matches = useMatches(text)
   const { found } = matches
+
   const send = async (): Promise<void> => {
+    // Time has passed since the last rendering
     const current = silenceTimes(stored, timeChanges, nowMs())
     if (typeof current === 'string') return setProblem('The start has passed. Leave it empty to start now.')
+
     setSending(true)
     try {
       remember('author', author)
@@ -93,6 +102,7 @@ export function SilenceForm({
       setSending(false)
     }
   }
+
   const missing = [
     (matchers === null || matchers.length === 0) && 'matchers',
     times === 'start' && `a start in the future, such as ${timeText(nowMs() + 86_400_000).slice(0, 16)}`,
@@ -102,6 +112,7 @@ export function SilenceForm({
   ].filter((what) => what !== false)
   const isReady = missing.length === 0
   const critical = found?.filter(({ labels }) => rankOf(labels) === 0).length ?? 0
+
   return (
     <form
       class="form"
@@ -110,7 +121,7 @@ export function SilenceForm({
         if (isReady && !isSending) void send()
       }}
     >
-      <MatchersInput text={text} startsAsText={text !== given} set={(next) => change({ text: next })} />
+      <MatchersInput text={text} startsAsText={text !== initialMatchers} set={(next) => change({ text: next })} />
       <TimeInputs
         start={start}
         span={span}
@@ -123,7 +134,7 @@ export function SilenceForm({
           <input
             value={author}
             readOnly={caller !== null}
-            autofocus={given !== '' && author === ''}
+            autofocus={initialMatchers !== '' && author === ''}
             autocomplete="username"
             onInput={(event) => change({ author: event.currentTarget.value })}
           />
@@ -132,7 +143,7 @@ export function SilenceForm({
           Comment
           <input
             value={why}
-            autofocus={given !== '' && author !== ''}
+            autofocus={initialMatchers !== '' && author !== ''}
             placeholder="Ticket, or what is being done"
             onInput={(event) => change({ why: event.currentTarget.value })}
           />
@@ -158,7 +169,9 @@ export function SilenceForm({
 
 type MatchersProps = Readonly<{ text: string; startsAsText: boolean; set: (text: string) => void }>
 
-/** Given matchers are chips, since the usual change is to remove some. Others are typed. */
+/**
+ * Shows initial matchers as removable chips, since the usual change is to remove some. Otherwise it is a text field.
+ */
 function MatchersInput({ text, startsAsText, set }: MatchersProps) {
   const matchers = readMatchers(text)
   const [isText, setIsText] = useState(startsAsText || matchers === null || matchers.length === 0)
@@ -259,6 +272,7 @@ function useMatches(text: string) {
     const timer = window.setTimeout(() => setSettled(text), 250)
     return () => window.clearTimeout(timer)
   }, [text])
+
   const matchers = settled === text ? (readMatchers(text) ?? []) : []
   const filter = matchers.map(matcherText)
   const pathOf = (path: string): string => (filter.length === 0 ? '' : alertmanagerPath(path))

@@ -1,4 +1,5 @@
-// One list of the trial's report.
+// A foldable list of findings or comparisons in the report of `promhive try`, which compares Promhive with a
+// Prometheus.
 import { useState } from 'preact/hooks'
 import { basisText, subjects, type Comparison, type Remark } from '../../../../protocols/http/trial.ts'
 import { Button } from '../../design/button.tsx'
@@ -10,7 +11,9 @@ import styles from './trial.module.css'
 type Props = Readonly<{
   title: string
   all: readonly (Remark & Partial<Comparison>)[]
+  /** The URL of that Prometheus. */
   theirUrl?: string
+  /** Whether the card is unfolded by default. */
   opens?: boolean
 }>
 
