@@ -1,10 +1,11 @@
-// Patterns skip directories without read permission, as in Prometheus. That is worth only a warning, unless files in
-// such a directory are in use: a reload would then drop their rules, jobs or templates.
+// Tracks the directories that the globs of a configuration skip for lack of read permission, as they do in Prometheus.
+// A skipped directory causes only a warning, unless files in it are in use: a reload would then drop their rules, jobs
+// or templates, and is refused.
 import { resolve, sep } from 'node:path'
 import { PromhiveError } from '../base/errors.ts'
 import type { ConfigFiles } from '../config/config-files.ts'
 
-/** Follows the patterns of one load. */
+/** Records the skipped directories of one load of a configuration. */
 export class SkippedDirectories {
   /** The load must use these instead of their source. */
   readonly files: ConfigFiles

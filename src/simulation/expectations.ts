@@ -1,5 +1,5 @@
-// The statements of a script that check something at one moment. They see only what users see: responses, acks, pages
-// and the status.
+// The `expect` and `query` statements of a simulator script (script.ts), each of which checks something at one moment.
+// They see only what users see: responses, acks of writes, calls of the pager, and the hive's status.
 import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
 import { messageOf } from '../base/errors.ts'
 import { Cancel } from '../base/cancel.ts'
@@ -98,9 +98,7 @@ export function expectationOf(statement: string, atMs: number): Expectation | nu
   return null
 }
 
-/**
- * Schedules the checks. Returns the problems, which grow as time passes; a check counts as one until it has finished.
- */
+/** Schedules the checks. Returns a live map of problems. A check is listed as 'no response' until it has finished. */
 export function scheduleExpectations(
   world: HiveWorld,
   workload: Workload,

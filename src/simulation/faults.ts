@@ -19,6 +19,7 @@ export type Fault = Readonly<{
 }>
 
 export const nodeNames = ['a', 'b', 'c'] as const
+/** The node that may join during a run. */
 export const joiner = 'd'
 const electionMsMax = 15_000
 
@@ -64,7 +65,7 @@ const slowDown =
     return () => apply(0)
   }
 
-/** machine-faults.ts adds the faults of the machine's programs to the plan. */
+/** Does nothing itself: machine-faults.ts adds the faults of the machine's programs to the plan. */
 const ofMachine: Begin = () => () => {}
 
 const kinds = {
@@ -258,6 +259,7 @@ const calmNats = { lostReply: 0, lostRequest: 0, delayMs: [1, 5] as const }
 const calmBus = { lost: 0, duplicated: 0, lostReply: 0, delayMs: [1, 5] as const }
 const calmNetwork = { refused: 0, resetBeforeHandler: 0, lostAnswer: 0, latencyMs: [1, 5] as const }
 
+/** Sets NATS and the networks to their normal state: short delays and no losses. */
 export function calm(world: HiveWorld): void {
   Object.assign(world.nats.faults, calmNats)
   Object.assign(world.nats.busFaults, calmBus)
@@ -302,7 +304,7 @@ export const slowKinds: readonly FaultKind[] = [
 ]
 /** Kinds that hit a node together with its NATS server and Alertmanager. They have seeds of their own. */
 export const machineKinds: readonly FaultKind[] = ['a machine dies', 'a machine is cut off']
-const kindNames = (Object.keys(kinds) as FaultKind[]).filter(
+const basicKinds = (Object.keys(kinds) as FaultKind[]).filter(
   (kind) => ![...laterKinds, ...fencingKinds, ...maintenanceKinds, ...slowKinds, ...machineKinds].includes(kind),
 )
 export const aboutAlertmanagers: readonly FaultKind[] = [
@@ -311,8 +313,8 @@ export const aboutAlertmanagers: readonly FaultKind[] = [
 ]
 
 /**
- * Draws faults between two moments. All faults are over at the end. Some last up to `longMs`; most do if kinds are
- * given.
+ * Draws faults that begin and end between two moments. A fault lasts up to 15 s or, by chance, up to `longMs`. That
+ * chance is higher if `among` is given.
  */
 export function drawFaults(
   rng: Rng,
@@ -320,7 +322,7 @@ export function drawFaults(
   fromMs: number,
   untilMs: number,
   shards: number,
-  among: readonly FaultKind[] = kindNames,
+  among: readonly FaultKind[] = basicKinds,
   longMs = 60_000,
 ): Fault[] {
   const faults = Array.from({ length: count }, (): Fault => {
@@ -328,7 +330,7 @@ export function drawFaults(
     const machines: readonly string[] = aboutAlertmanagers.includes(kind) ? alertmanagers : nodeNames
     const at = rng.below(machines.length)
     const atMs = Math.round(fromMs + rng.next() * (untilMs - fromMs) * 0.9)
-    const mostMs = Math.min(untilMs - atMs, rng.chance(among === kindNames ? 0.2 : 0.7) ? longMs : 15_000)
+    const mostMs = Math.min(untilMs - atMs, rng.chance(among === basicKinds ? 0.2 : 0.7) ? longMs : 15_000)
     return {
       kind,
       atMs,
@@ -351,6 +353,7 @@ export function scheduleFaults(world: HiveWorld, faults: readonly Fault[]): void
     const { kind, atMs, forMs, who } = fault
     const concernsOther = kind === 'more nodes crash than there are copies' || kind === 'node does not reach another'
     const place = `${kind} ${who} ${concernsOther ? fault.other : fault.shard}`
+
     world.clock.after(atMs, () => {
       world.say(`---- ${printFault(fault)}`)
       const known = open.get(place) ?? { count: 0, end: () => {} }

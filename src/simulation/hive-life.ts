@@ -1,5 +1,6 @@
-// Simulates a hive for a while, with everything drawn from a seed.
-// Faults happen, then all of them end, and the promises are checked from outside.
+// Runs one simulation of a hive by a plan (plan.ts). Faults happen, then all of them end, and the promises are checked
+// from outside. A promise is a guarantee to users, such as that no acknowledged sample is lost. A mistake is a bug that
+// is planted on purpose, to show that the checks find it.
 //
 //   0 s ─ nodes and Alertmanagers start ─ 15 s ─ faults ─ 65 s ─ healed, hosts are scraped, clients write and read ─ 105 s: judged
 import { appendAll } from '../base/append-all.ts'
@@ -27,11 +28,11 @@ export type HiveLife = Readonly<{
   /** Number of samples that clients know to be acknowledged. */
   written: number
   reads: number
-  /** Number of results that the bulk client has checked; 0 in runs without sizes. */
+  /** Number of results checked by the bulk client, which writes many series; 0 if the plan has no such client. */
   bulkReads: number
 }>
 
-/** Removes one fault after the other, as long as a promise is still broken. */
+/** Minimizes a failing plan: removes each fault without which a promise is still broken. */
 export async function shrink(plan: HivePlan, mistake?: Mistake): Promise<HivePlan> {
   let small = plan
   for (let i = 0; i < small.faults.length;) {
@@ -50,6 +51,7 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
   calm(world)
   for (const fault of plan.faults)
     world.log.push(`${(fault.atMs / 1000).toFixed(3).padStart(9)} planned: ${printFault(fault)}`)
+
   const { nodes = nodeNames, work = 'alerts', expectations } = plan
   const readsAll = plan.snapshotEveryMs !== undefined || expectations !== undefined
   const workload = new Workload(
@@ -61,31 +63,39 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
   )
   const bulk = plan.sizes === undefined ? null : new BulkClient(world, rng.fork(), plan.sizes)
   if (plan.sizes !== undefined) world.say(`planned: sizes ${JSON.stringify(plan.sizes)}`)
+
   const receiver = plan.isSending === true ? new Receiver(() => world.clock.nowMs()) : null
   // The receiver is down while the first host is
   if (receiver !== null)
     world.network.serve('receiver', async ({ body, from }) => ({
       status: workload.isDown(hosts[0], world.clock.monotonicMs()) ? 503 : await receiver.take(body!, from),
     }))
+
   const broken: Broken[] = []
   try {
     nodes.forEach((name, i) => world.clock.after(i * 1_500, () => world.startNode(name)))
     if (work === 'alerts' && plan.isEmbedded !== true)
       alertmanagers.forEach((host, i) => world.clock.after(i * 100, () => world.startAlertmanager(host)))
+
     scheduleFaults(world, plan.faults)
+    // Queries the affected node more often when such a fault begins and ends
     for (const { kind, who, atMs, forMs } of plan.faults)
       if (kind.includes('cut off') || (expectations !== undefined && absenceKinds.includes(kind)))
         workload.watch(who, atMs, atMs + forMs)
+
+    // These three collect problems while the clock advances
     const unmet = scheduleExpectations(world, workload, expectations ?? [])
-    const shared = work === 'writes' ? [] : watchOwners(world, plan)
-    const ofSurvivors = watchSurvivors(world, workload, given)
+    const brokenByOwners = work === 'writes' ? [] : watchOwners(world, plan)
+    const brokenBySurvivors = watchSurvivors(world, workload, given)
+
     await world.clock.advance(plan.healedMs)
     world.say('---- everything has healed')
     await world.clock.advance(plan.endMs - plan.healedMs)
     workload.stop()
     bulk?.stop()
-    appendAll(broken, shared)
-    appendAll(broken, ofSurvivors)
+
+    appendAll(broken, brokenByOwners)
+    appendAll(broken, brokenBySurvivors)
     for (const [{ statement, atMs }, problem] of unmet)
       broken.push({ promise: `${statement}, at ${atMs / 1000}: ${problem}`, atMs })
     appendAll(broken, [
@@ -99,6 +109,7 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
       atMs: world.clock.monotonicMs(),
     })
   }
+
   appendAll(broken, bulk?.broken ?? [])
   world.end()
   const written = [...workload.written.values()].flat().filter(({ ackedMs }) => ackedMs < Infinity).length

@@ -59,10 +59,14 @@ export type LoneServer = Omit<HiveNode, 'membership' | 'member'> & Readonly<{ me
 /** A machine on which a program should run. When the program ends, it is started again. */
 type Place<T> = {
   readonly name: string
-  readonly whole: SimulatedDisk
+  /** Survives crashes, unlike `machine`, which each start replaces. */
+  readonly disk: SimulatedDisk
   machine: Machine
+  /** Null while the program is starting or down. */
   running: T | null
+  /** Disconnects the program from the network. */
   end: () => void
+  /** Whether the program is starting or running. */
   isWanted: boolean
 }
 
@@ -73,13 +77,16 @@ export type HiveWorldOptions = Readonly<{
   chunkRangeMs: number
   /** By the name of the node. Default: no zones. */
   zones?: Readonly<Record<string, string | null>>
+  /** Whether nodes have `remote_write` to a receiver. */
   isSending?: boolean
   work?: Work
+  /** Whether each node has an Alertmanager of its own. */
   isEmbedded?: boolean
   /** Whether `startNode` starts a server without a hive. */
   isLone?: boolean
   /** Default: one with short timers, in which a team has saved routes. */
   alertmanagerConfiguration?: typeof alertmanagerConfiguration
+  /** A bug that is planted on purpose, to show that the checks find it. */
   mistake?: Mistake
   /** Logs are trimmed after snapshots. Default: as in a server. */
   snapshotEveryMs?: number
@@ -178,31 +185,39 @@ export class HiveWorld {
   get nodes(): HiveNode[] {
     return this.servers.filter((node) => this.isMember(node))
   }
+
   /** All running nodes, including those of a second hive. */
   get servers(): HiveNode[] {
     return this.names.map((name) => this.node(name)).filter((node) => node !== null)
   }
+
   /** False for a node that has founded a second hive, and has not joined the first one yet. */
   isMember({ membership }: HiveNode): boolean {
     return membership.table.hive === this.#hive
   }
+
   /** Names of all machines for nodes, whether a node is running or not. */
   get names(): string[] {
     return [...this.#nodes.keys()]
   }
+
   node(name: string): HiveNode | null {
     const server = this.server(name)
     return server?.membership === null ? null : server
   }
+
   server(name: string): HiveNode | LoneServer | null {
     return this.#nodes.get(name)?.running ?? null
   }
+
   machine(name: string): Machine | null {
     return (this.#nodes.get(name) ?? this.#alertmanagers.get(name))?.machine ?? null
   }
+
   disk(name: string): SimulatedDisk | null {
-    return this.#nodes.get(name)?.whole ?? null
+    return this.#nodes.get(name)?.disk ?? null
   }
+
   alertmanager(host: string): OpenAlertmanager | null {
     return this.#alertmanagers.get(host)?.running ?? null
   }
@@ -237,6 +252,7 @@ export class HiveWorld {
       this.#options.isLone === true ? this.#openLoneServer(place) : this.#openNode(place),
     )
   }
+
   startAlertmanager(host: string): void {
     this.#start(this.#alertmanagers, host, (place) => this.#serveAlertmanager(place))
   }
@@ -257,8 +273,9 @@ export class HiveWorld {
     const place = this.#nodes.get(name)
     const running = place?.running ?? null
     if (running === null || this.#cloned.has(name)) return false
+
     const { machine } = place!
-    const lines = this.log.length
+    const linesBefore = this.log.length
     // The node gets no more requests
     place!.running = null
     const ending = running.roles
@@ -266,21 +283,22 @@ export class HiveWorld {
       .then(() => running.alertmanager?.close())
       .then(() => running.incidents.close())
       .then(() => running.storage.close())
-    const isOver = await Promise.race([
+    const hasStopped = await Promise.race([
       ending.then(() => true).catch(() => false),
       this.clock.sleep(endMsMax).then(() => false),
     ])
+
     // It may have crashed and restarted meanwhile
     if (place!.machine !== machine || machine.isDead) return false
     running.membership?.stop()
-    if (isOver && !this.log.slice(lines).some((line) => line.includes(`${name} error cannot write`))) ended()
+    if (hasStopped && !this.log.slice(linesBefore).some((line) => line.includes(`${name} error cannot write`))) ended()
     this.crash(name)
     return true
   }
 
   /** Gives the machine of a stopped node another disk. */
-  replaceDisk(name: string, whole: SimulatedDisk): void {
-    this.#nodes.set(name, { ...this.#nodes.get(name)!, whole })
+  replaceDisk(name: string, disk: SimulatedDisk): void {
+    this.#nodes.set(name, { ...this.#nodes.get(name)!, disk })
   }
 
   /** Puts a version of the configuration on a machine, unless it has a newer one. A running node loads it. */
@@ -326,8 +344,10 @@ export class HiveWorld {
     this.#cloned.add(name)
     this.#copyDisk(original, clone)
     this.startNode(clone)
+
     const end = async (): Promise<void> => {
       original.machine.resume()
+      // A clone that has started supersedes the original, which then exits. Otherwise the clone is discarded
       const isKept = this.node(clone) !== null
       while (isKept && original.isWanted) await this.clock.sleep(100)
       this.crash(clone)
@@ -340,12 +360,12 @@ export class HiveWorld {
   }
 
   #copyDisk(from: Place<unknown>, name: string): void {
-    const whole = from.whole.copy(this.#rng.fork())
-    whole.setFree(2 ** 40)
+    const disk = from.disk.copy(this.#rng.fork())
+    disk.setFree(2 ** 40)
     this.#nodes.set(name, {
       name,
-      whole,
-      machine: new Machine(this.clock, whole),
+      disk,
+      machine: new Machine(this.clock, disk),
       running: null,
       end: () => {},
       isWanted: false,
@@ -363,18 +383,20 @@ export class HiveWorld {
     place.end()
     place.end = () => {}
     place.running = null
-    place.whole.crash()
+    place.disk.crash()
   }
 
   #start<T>(places: Map<string, Place<T>>, name: string, open: (place: Place<T>) => Promise<T>): void {
     let place = places.get(name)
     if (place?.isWanted === true) return
-    const whole = place?.whole ?? simulatedDisk(this.#rng.fork())
+
+    const disk = place?.disk ?? simulatedDisk(this.#rng.fork())
     const { skewMs, syncMs, distanceMs } = place?.machine ?? { skewMs: 0, syncMs: 0, distanceMs: 0 }
-    const machine = Object.assign(new Machine(this.clock, whole), { skewMs, syncMs, distanceMs })
+    const machine = Object.assign(new Machine(this.clock, disk), { skewMs, syncMs, distanceMs })
     if (place === undefined)
-      places.set(name, (place = { name, whole, machine, running: null, end: () => {}, isWanted: true }))
+      places.set(name, (place = { name, disk, machine, running: null, end: () => {}, isWanted: true }))
     else Object.assign(place, { machine, isWanted: true })
+
     const begun = place
     open(begun).then(
       (running) => {
@@ -420,6 +442,7 @@ export class HiveWorld {
     }
     const wire = (streams: Partial<Connection>): Connection =>
       this.#mistake.connection(machine.connection({ ...connection, ...streams }), name)
+
     startOver(ports.disk, '/data')
     const { shards, openHistory } = this.#options
     const membership = await NodeMembership.open(
@@ -438,6 +461,7 @@ export class HiveWorld {
       { ...wire({}), ...ports },
     )
     this.#hive ??= membership.table.hive
+
     const wired = { ...wire(connection.streamsOf(scopeOf(membership.table))), bus: membership.bus }
     const deps = { ...wired, ...ports }
     const member = new MemberStorage({
@@ -452,6 +476,7 @@ export class HiveWorld {
         member.respond(headers[peerSecretHeader] ?? '', body!, closed).finally(() => closed.cancel())
       return machine.exchange(() => new Promise((resolve) => machine.pass(() => resolve(respond()))))
     })
+
     const incidents = new Incidents(this.#configuration(this.newestVersion).settings, {
       ...ports,
       hive: member.incidentGossip,
@@ -463,6 +488,7 @@ export class HiveWorld {
     const storage = await this.#openStorage(ports, member)
     incidents.open()
     const history = await openHistory?.({ machine, logger, storage, member, membership, bus: wired.bus })
+
     const version = this.#versions.get(name) ?? this.newestVersion
     this.#versions.set(name, version)
     const { settings, loaded } = this.#configuration(version)
@@ -478,6 +504,7 @@ export class HiveWorld {
     membership.configure(`version ${version}`)
     roles.start()
     keepMaintained(storage, ports)
+
     void member.fenced.then((fence) => {
       if (machine.isDead) return
       this.say(`${name} exits: ${fence}`)

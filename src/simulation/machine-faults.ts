@@ -1,5 +1,5 @@
-// Faults of whole machines, as the faults of the programs on them. Those who have two or three machines install a hive
-// like this:
+// Expands each simulated fault of a whole machine into faults of the programs on it. It assumes the usual installation
+// on two or three machines:
 //
 //   two machines     a: node, Alertmanager, NATS     b: node, Alertmanager
 //   three machines   a: node, Alertmanager, NATS     b: node, Alertmanager, NATS     c: node, NATS
@@ -35,6 +35,7 @@ function ofNats({ nodes = nodeNames, shards }: HivePlan, fault: Fault, earlier: 
   if (server < 0) return []
   if (servers.length === 1) return fault.kind === 'a machine dies' ? [{ ...fault, kind: 'NATS is away' }] : []
 
+  // Leadership is spread evenly over the servers, and the first one also leads the table
   const forMs = electionMs(fault.degree)
   const ledShards = Array.from({ length: shards }, (_, shard) => shard).filter(
     (shard) => shard % servers.length === server,
@@ -56,6 +57,7 @@ function ofAlertmanagers({ nodes = nodeNames, work = 'alerts', isEmbedded = fals
   if (fault.kind === 'a machine dies')
     return own === undefined ? [] : [{ ...fault, kind: 'an Alertmanager crashes', who: own }]
 
+  // The machine is cut off: each node loses the Alertmanagers on the other side of the cut
   const faults = nodes.flatMap((who) => {
     const acrossTheCut = alertmanagers.filter((host) => (host === own) !== (who === fault.who))
     return acrossTheCut.map((host): Fault => ({
@@ -65,6 +67,7 @@ function ofAlertmanagers({ nodes = nodeNames, work = 'alerts', isEmbedded = fals
       other: `${host}:9093`,
     }))
   })
+  // A degree of 0 cuts both directions
   const [who, other] = alertmanagers
   if (own !== undefined) faults.push({ ...fault, kind: 'Alertmanagers do not hear each other', who, other, degree: 0 })
   return faults

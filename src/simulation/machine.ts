@@ -1,5 +1,5 @@
-// A machine of a simulated hive, with its clock, disk and network. It can stand still, be slow, have a wrong clock, and
-// crash.
+// A machine of a simulated hive. It wraps the clock, disk and network of its programs, so that it can stand still (be
+// suspended), be slow, have a wrong clock, and crash.
 import type { BusReply } from '../../cluster/ports.ts'
 import type { SimulatedConnection } from '../../cluster/simulated/nats.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -23,14 +23,14 @@ export class Machine {
   distanceMs = 0
   /** When the last delayed message arrives. Later ones must not overtake it. */
   #arrivalMs = -Infinity
-  readonly #world: Clock
+  readonly #worldClock: Clock
   #isDead = false
   #isPaused = false
   /** Events that wait, in order, while the machine stands still. */
-  #held: (() => void)[] = []
+  #waitingTasks: (() => void)[] = []
 
   constructor(world: Clock, disk: SimulatedDisk) {
-    this.#world = world
+    this.#worldClock = world
     const after: Clock['after'] = (delayMs, task) => {
       let isCancelled = false
       const timer = world.after(delayMs, () => this.pass(() => isCancelled || task()))
@@ -57,7 +57,7 @@ export class Machine {
   /** Runs a task on this machine: now, when it continues after standing still, or, if it has crashed, never. */
   readonly pass = (task: () => void): void => {
     if (this.#isDead) return
-    if (this.#isPaused || this.#held.length > 0) this.#held.push(task)
+    if (this.#isPaused || this.#waitingTasks.length > 0) this.#waitingTasks.push(task)
     else task()
   }
 
@@ -73,7 +73,7 @@ export class Machine {
 
   /** Like `pass`, for a message to or from this machine. */
   #travel(task: () => void): void {
-    const nowMs = this.#world.monotonicMs()
+    const nowMs = this.#worldClock.monotonicMs()
     if (this.distanceMs === 0 && nowMs > this.#arrivalMs) return this.pass(task)
     this.#arrivalMs = Math.max(this.#arrivalMs + 0.001, nowMs + this.distanceMs)
     this.clock.after(this.#arrivalMs - nowMs, task)
@@ -95,8 +95,8 @@ export class Machine {
     this.#isPaused = false
     const next = (): void => {
       if (this.#isPaused || this.#isDead) return
-      this.#held.shift()?.()
-      if (this.#held.length > 0) this.#world.after(0, next)
+      this.#waitingTasks.shift()?.()
+      if (this.#waitingTasks.length > 0) this.#worldClock.after(0, next)
     }
     next()
   }
@@ -104,7 +104,7 @@ export class Machine {
   /** Crashes the machine. Its unfinished work has no effect any more. */
   die(): void {
     this.#isDead = true
-    this.#held = []
+    this.#waitingTasks = []
   }
 
   /** The network for programs on this machine. */

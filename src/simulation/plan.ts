@@ -1,4 +1,5 @@
-// Plans a simulated run from a seed: when hosts fail, and which faults the hive has.
+// Plans a simulated run from a seed: the outages of scraped hosts, which should page, and the faults of the hive
+// itself.
 import { seededRng } from '../base/rng.ts'
 import type { Sizes } from './bulk-client.ts'
 import { hosts, type Work } from './configuration.ts'
@@ -22,6 +23,7 @@ export type HivePlan = Readonly<{
   chunkRangeMs: number
   faults: readonly Fault[]
   outages: readonly Outage[]
+  /** When all faults have ended. The run continues without faults until `endMs`. */
   healedMs: number
   endMs: number
   /** Whether nodes have `remote_write` to a receiver. */
@@ -51,6 +53,9 @@ const quietMs = 40_000
  * How long the run continues without faults, so that the Alertmanagers can time out alerts whose end was not reported.
  */
 const longQuietMs = 100_000
+
+// Each variation of a plan adds its own `…Seed` to the run's seed, so that it does not change the random numbers of the
+// others. `…Share` is the share of seeds that get a variation, and `…Every` gives one to every n-th seed.
 const laterSeed = 0x1a7e * 2 ** 32
 const fencingSeed = 0xfe9c * 2 ** 32
 const fencingShare = 0.2
@@ -81,6 +86,7 @@ const machineLostMs = 150_000
 export function planOf(seed: number, hours = 0): HivePlan {
   if (hours > 0) return planOfLength(seed, hours * 3_600_000)
   if (seed % machinesEvery === 0) return machinesPlan(seed)
+
   const usual = seededRng(seed + absencesSeed).chance(absencesShare) ? absencesPlan(seed) : planOfLength(seed)
   const base = seededRng(seed + slowSeed).chance(slowShare) ? withSlowPart(usual) : usual
   const replicas = seed % threeReplicasEvery === 0 ? 3 : 2
@@ -107,8 +113,8 @@ export function withSlowPart(plan: HivePlan): HivePlan {
 }
 
 /**
- * Adds a split. It usually begins just before another fault, because it takes only seconds and waits while a node is
- * down.
+ * Adds a split of shards. It usually begins just before another fault, so that the two overlap: a split takes only
+ * seconds, and does not begin while a node is down.
  */
 export function withSplit(plan: HivePlan): HivePlan {
   const { seed, shards, faults, healedMs, endMs } = plan
@@ -124,14 +130,15 @@ export function withSplit(plan: HivePlan): HivePlan {
 }
 
 /**
- * Adds a rollout amid the faults to some plans. To a few, it adds more replacements than a hive may have nodes, after
- * their end.
+ * Adds a rollout of a configuration amid the faults of some plans. Extends a few plans by a phase in which more nodes
+ * are replaced than a hive may have at once.
  */
 function withMaintenance(plan: HivePlan): HivePlan {
   const { seed, shards, healedMs, endMs } = plan
   const rng = seededRng(seed + maintenanceSeed)
   const [rollout] = drawFaults(rng, 1, firstFaultMs, healedMs, shards, ['a configuration is rolled out'])
   const faults = [...plan.faults, ...(rng.chance(rolloutShare) ? [rollout!] : [])].sort((a, b) => a.atMs - b.atMs)
+
   if (!rng.chance(replacementsShare)) return { ...plan, faults }
   faults.push({ ...rollout!, kind: 'nodes are replaced', atMs: endMs, forMs: replacementsForMs })
   return { ...plan, faults, healedMs: endMs + replacementsForMs, endMs: endMs + replacementsForMs + longQuietMs }
@@ -164,17 +171,21 @@ export function planOfLength(seed: number, forMs = faultsForMs): HivePlan {
   const between = (from: number, to: number): number => Math.round(from + rng.next() * (to - from))
   const fromMs = between(15_000, 30_000)
   const chunkRangeMs = rng.chance(0.3) ? 40_000 : 240_000
+
+  // The kinds of faults that were added later, and those that fence a process, have random numbers of their own
   const later = seededRng(seed + laterSeed)
   const laterCount = later.chance(0.3) ? Math.max(1, Math.round(forMs / faultsForMs / 10)) : 0
   const faults = [
     ...drawFaults(rng, count, firstFaultMs, healedMs, shards),
     ...drawFaults(later, laterCount, firstFaultMs, healedMs, shards, laterKinds),
   ]
+
   const fencing = seededRng(seed + fencingSeed)
   // A clone or a second hive on other servers would never meet the original.
   const isFencing =
     fencing.chance(fencingShare) && !faults.some(({ kind }) => kind === 'nodes move to other NATS servers')
   if (isFencing) faults.push(drawFaults(fencing, 1, firstFaultMs, healedMs, shards, fencingKinds)[0]!)
+
   return {
     seed,
     shards,

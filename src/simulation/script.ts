@@ -6,8 +6,8 @@
 //   expect a answers in full
 //   start b; advance 20s
 //
-// Only `start` at the beginning and `advance` take time. A script becomes a plan, so its run is checked for all
-// promises, as a seed's is.
+// Only `start` at the beginning and `advance` take time. A script becomes a plan (plan.ts), so its run is checked for
+// the same guarantees as a run that is drawn from a seed.
 import { parseDuration } from '../model/duration.ts'
 import { alertmanagers, hosts } from './configuration.ts'
 import { expectationOf, type Expectation } from './expectations.ts'
@@ -103,7 +103,7 @@ function durationOf(text: string): number {
 }
 
 /** Converts each option by the function of its name, and merges the results. */
-function read<T>(options: Options, readers: Readonly<Record<string, (text: string) => Partial<T>>>): Partial<T> {
+function readOptions<T>(options: Options, readers: Readonly<Record<string, (text: string) => Partial<T>>>): Partial<T> {
   const values: Partial<T> = {}
   for (const [name, text] of options) {
     if (!Object.hasOwn(readers, name)) throw new Error(`unknown option "${name}"`)
@@ -112,6 +112,7 @@ function read<T>(options: Options, readers: Readonly<Record<string, (text: strin
   return values
 }
 
+/** Builds a plan from statements, one at a time. The constructor takes the first one, `start …`. */
 class Script {
   readonly #start: Partial<HivePlan> & Pick<Required<HivePlan>, 'nodes' | 'shards' | 'chunkRangeMs'>
   readonly #faults: Fault[] = []
@@ -125,10 +126,12 @@ class Script {
     const { words, options } = split(first)
     const [, names, parts] = /^start ([a-z](?: [a-z])*)(?: with (.+))?$/.exec(words) ?? []
     if (names === undefined) throw new Error('a script begins like "start a b c"')
+
     const wanted = parts?.split(' and ') ?? []
     const unknown = wanted.find((part) => !['rules', 'alerts', 'embedded alerts', 'remote write'].includes(part))
     if (unknown !== undefined)
       throw new Error(`a hive starts with rules, alerts, embedded alerts or remote write, not with "${unknown}"`)
+
     const isEmbedded = wanted.includes('embedded alerts')
     this.#start = {
       nodes: names.split(' '),
@@ -137,13 +140,14 @@ class Script {
       ...(isEmbedded && { isEmbedded }),
       work: isEmbedded || wanted.includes('alerts') ? 'alerts' : wanted.includes('rules') ? 'rules' : 'writes',
       isSending: wanted.includes('remote write'),
-      ...read<HivePlan>(options, {
+      ...readOptions<HivePlan>(options, {
         shards: (text) => ({ shards: numberOf(text) }),
         replicas: (text) => ({ replicas: numberOf(text) }),
         blocks: (text) => ({ chunkRangeMs: durationOf(text) }),
         snapshots: (text) => ({ snapshotEveryMs: durationOf(text) }),
       }),
     }
+
     const { shards, chunkRangeMs, snapshotEveryMs, replicas = 2 } = this.#start
     if (![1, 2, 3].includes(replicas)) throw new Error('replicas must be 1, 2 or 3')
     if (shards < 1 || shards > 256 || !Number.isInteger(Math.log2(shards)))
@@ -183,6 +187,7 @@ class Script {
     this.#outages[at] = { ...this.#outages[at]!, toMs: this.#nowMs }
   }
 
+  /** Returns false if the statement ends no open fault. */
   #endFault(statement: string): boolean {
     const fault = [...this.#open].find((one) => fill(phrases[one.kind][1]!, one) === statement)
     if (fault === undefined) return false
@@ -195,17 +200,20 @@ class Script {
     const { words, options } = split(statement)
     const kind = kinds.find((one) => match(phrases[one][0], words) !== null)
     if (kind === undefined) throw new Error('it neither begins a fault nor ends one that has begun')
+
     const [begin, end] = phrases[kind]
-    const given = read<Fault>(options, {
+    const given = readOptions<Fault>(options, {
       shard: (text) => ({ shard: numberOf(text) }),
       severity: (text) => ({ degree: numberOf(text) }),
       ...(end === undefined && { for: (text: string) => ({ forMs: durationOf(text) }) }),
     })
     const fault: Fault = { kind, atMs: this.#nowMs, ...defaults, ...match(begin, words), ...given }
+
     const machines = ['', ...this.#start.nodes, joiner, ...alertmanagers]
     for (const name of [fault.who, fault.other])
       if (!machines.includes(name)) throw new Error(`there is no node ${name}`)
     if (fault.shard >= this.#start.shards) throw new Error(`there is no shard ${fault.shard}`)
+
     this.#faults.push(fault)
     if (end !== undefined) this.#open.add(fault)
   }
@@ -240,6 +248,7 @@ export function parseScripts(text: string): Readonly<{ title: string; plan: Hive
   const lines = text.split('\n')
   const titles = [...lines.keys()].filter((at) => lines[at]!.startsWith('==='))
   if (titles.length === 0) return [{ title: 'script', plan: parseScript(text) }]
+
   const untitled = lines.slice(0, titles[0]).findIndex((line) => !/^\s*(#|$)/.test(line))
   if (untitled >= 0)
     throw new Error(`line ${untitled + 1}: a script must follow a line "=== title" if the file has several`)
@@ -266,6 +275,7 @@ export function printScript(plan: HivePlan): string {
     events.push({ atMs, text: fill(begin, fault) + options.join('') })
     if (end !== undefined) events.push({ atMs: atMs + forMs, text: fill(end, fault) })
   }
+
   const {
     nodes = nodeNames,
     work = 'alerts',
@@ -284,6 +294,7 @@ export function printScript(plan: HivePlan): string {
   let text = `start ${nodes.join(' ')}${parts.length > 0 ? ` with ${parts.join(' and ')}` : ''}`
   text += ` shards=${shards} blocks=${chunkRangeMs / 1000}s${snapshots}`
   if (replicas !== 2) text += ` replicas=${replicas}`
+
   let nowMs = firstFaultMs
   for (const event of [
     ...events.filter(({ atMs }) => atMs <= endMs).sort((a, b) => a.atMs - b.atMs),

@@ -1,6 +1,6 @@
-// Checks that the machines that survive others scrape, record, page and resolve, as the survivor of an HA pair does.
-// The general checks excuse much while nodes and NATS fail together. These excuse nothing, so they apply where only
-// machines fail.
+// Checks in a simulation that, while machines are lost, the remaining ones scrape, evaluate rules, page and resolve, as
+// the survivor of an HA pair of Prometheus servers does. The general checks (guarantees.ts) tolerate gaps while nodes
+// and NATS fail together. These checks do not, so they apply only to plans in which nothing but whole machines fail.
 import { appendAll } from '../base/append-all.ts'
 import { Cancel } from '../base/cancel.ts'
 import { alertmanagers, evaluationMs, hosts, intervalMs, ruleSeries } from './configuration.ts'
@@ -12,17 +12,21 @@ import type { Broken, Call, Workload } from './workload.ts'
 /** A time in which the same machines are lost, and the others have a replica of every shard. */
 type Survival = Readonly<{ fromMs: number; toMs: number; survivors: readonly string[] }>
 
+/** How long the survivors may take to assume the work of a lost machine. */
 const takeoverMs = 12_000
 const groupIntervalMs = 5_000
 /** How much later than a pair a hive may notify. */
 const laterMs = 30_000
-/** A pair needs a scrape, an evaluation, for a page another one because of `for`, and a flush of the group. */
+/**
+ * The deadlines for notifications. A pair needs a scrape, an evaluation, and a flush of the alert's group. A firing
+ * alert takes a second evaluation because of `for`.
+ */
 const notifiedMs = {
   firing: intervalMs + 2 * evaluationMs + groupIntervalMs + laterMs,
   resolved: intervalMs + evaluationMs + groupIntervalMs + laterMs,
 }
 
-/** Returns the broken promises, which grow as time passes. */
+/** Returns the list of violated guarantees, which the first failing check fills as the clock advances. */
 export function watchSurvivors(world: HiveWorld, workload: Workload, plan: HivePlan): readonly Broken[] {
   const broken: Broken[] = []
   const check = async (survival: Survival, atMs: number): Promise<void> => {

@@ -1,6 +1,10 @@
-// The storage of a node in a hive: all nodes share the log, this node has replicas of some shards,
-// and answers the other nodes' queries for these. This is what the rest of the server sees of it; member-parts.ts does
-// the work.
+// The storage of a node in a hive: all nodes share the log, this node has replicas of some shards, and answers the
+// other nodes' queries for these. This class is the facade for the rest of the server; member-parts.ts does the work.
+// The storage calls `openLog`, recovers its replicas, and then calls `opened`, which starts those parts.
+//
+// The hive's table has a row for each shard, whose `ready` lists the nodes with an in-sync replica, the leader first. A
+// log is identified by its first offset. A split divides a parent shard, and the new shard is its child. Most methods
+// are documented in the interface HivePart (../storage/hive-part.ts).
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { orderOthers } from '../../replication/peers/admin-orders.ts'
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
@@ -42,7 +46,7 @@ import { placeSealed } from '../../replication/replicas/sealed-blocks.ts'
 import { isAlone, openMemberLog, type LocalRecords } from './member-log.ts'
 import { startMemberParts, type MemberParts, type MemberStorageDependencies } from './member-parts.ts'
 
-/** The kinds of requests that exchange the state of embedded Alertmanagers, and that of rules. */
+/** The kinds of requests that exchange the state of embedded Alertmanagers ('gossip'), of rules and of incidents. */
 type GossipKind = 'gossip' | 'rules' | 'incidents'
 
 export class MemberStorage implements HivePart {
@@ -50,7 +54,7 @@ export class MemberStorage implements HivePart {
   readonly held: readonly ShardId[]
   readonly horizon: RetentionHorizon
   readonly #opened = Promise.withResolvers<MemberParts>()
-  /** Resolves if this process is fenced, once its samples are safe and it should exit. */
+  /** Resolves if this process may no longer act as a member, once its samples are safe and it should exit. */
   readonly fenced = this.#opened.promise.then(({ fenced }) => fenced)
   readonly #deps: MemberStorageDependencies
   readonly #logStatus: LogStatus
@@ -60,14 +64,12 @@ export class MemberStorage implements HivePart {
   readonly #origins: BlockOrigins
   /** Null until the storage is open. */
   #parts: MemberParts | null = null
-  readonly #changes: LogChanges
+  readonly #logChanges: LogChanges
   #workers: StorageWorkers | null = null
-  /**
-   * For each replica at the start, the offset of its snapshot; and whether the last run ended cleanly, with snapshots
-   * of all replicas.
-   */
-  readonly #found: ReadonlyMap<number, number>
-  #hasEnded = true
+  /** The offset of each replica's snapshot at the start, by shard. */
+  readonly #snapshotOffsets: ReadonlyMap<number, number>
+  #lastRunEndedCleanly = true
+  /** Null until `openLog` has resolved. */
   #records: LocalRecords | null = null
   /** Replicas that were too old at the start. */
   readonly #outdated = new Set<number>()
@@ -93,12 +95,12 @@ export class MemberStorage implements HivePart {
     this.#logStatus.onAppend = (shard, durationMs) => this.#slowServers.note(shard, durationMs)
     this.#acks = new RecordAcks(deps.bus, membership, deps.clock, this.#logStatus)
     this.#peers = new Peers(deps.http, membership, deps.clock)
-    this.#changes = new LogChanges({
+    this.#logChanges = new LogChanges({
       ...deps,
       request: this.requestPeer,
       renew: (shard) => this.#renew(shard),
       save: (shard) => this.#workers?.requestOwner(shard, operations.save, { shard }) ?? Promise.resolve(false),
-      begins: (...log) => this.#begins(...log),
+      begins: (...log) => this.#onLogBegins(...log),
       parentOf: (child) => this.#parts?.replicas.parentOf(child) ?? 'waiting',
       joined: () => this.#parts?.replicas.joined(),
       discardedTo: (shard) => this.#records?.log.writer(shard).discardedTo ?? 0,
@@ -107,17 +109,19 @@ export class MemberStorage implements HivePart {
         (await this.#workers?.requestOwner(shard, operations.since, { shard, offset: 0 }))?.toMs ?? -Infinity,
       isTorn: (...replica) => this.#isTorn(...replica),
     })
+
     const { rows, split } = membership.table
     rows.forEach((row, shard) => deps.log.expect(shard, logOf(row)))
     if (split !== undefined) this.#split.resolve()
-    // a replica that is no longer in the table may have samples that others lack
-    // the replica of a child has files from its start, and is created before its row
+
+    // Every replica on disk is opened, even if the table does not list it: a dropped replica may have samples that
+    // others lack, and that of a child is created before its row. Only a founder's shards are opened without files
     const isFirstOwner = (shard: ShardId): boolean =>
       shard < this.firstShards && isAlone(rows[shard]!, membership.number)
     this.held = Array.from({ length: Math.max(rows.length, hiveShardsMax) }, (_, shard) => shard).filter(
       (shard) => isFirstOwner(shard) || disk.exists(shardDirectory(dataDirectory, shard)),
     )
-    this.#found = new Map(this.held.map((shard) => [shard, newestSnapshotOffset(disk, dataDirectory, shard)]))
+    this.#snapshotOffsets = new Map(this.held.map((shard) => [shard, newestSnapshotOffset(disk, dataDirectory, shard)]))
   }
 
   prepareBlocks: HivePart['prepareBlocks'] = (previous) => {
@@ -134,9 +138,10 @@ export class MemberStorage implements HivePart {
   }
 
   /**
-   * Remote write needs a base at the start of a new shard's log, so such a replica waits until this node has started.
+   * Called when a replica begins a new log, after a split or in place of a lost log. Remote write must note the series
+   * that are known at the start of a child's log, so such a replica waits until remote write has started.
    */
-  async #begins(shard: ShardId, first: Offset): Promise<void> {
+  async #onLogBegins(shard: ShardId, first: Offset): Promise<void> {
     const { membership, clock } = this.#deps
     if (membership.table.rows[shard]!.logs?.at(-1)?.splitMs !== undefined)
       while (this.#remoteWrite === null) await clock.sleep(busyPollMs)
@@ -144,8 +149,16 @@ export class MemberStorage implements HivePart {
     await this.#remoteWrite?.begins(shard, first)
   }
 
+  /**
+   * Whether a replica that ends at this offset may lack records that it had applied before a crash: it has not advanced
+   * beyond its snapshot, and the disk has no received records to replay.
+   */
   #isTorn(shard: ShardId, offset: Offset): boolean {
-    return !this.#hasEnded && this.#records?.received.isNew !== false && offset <= (this.#found.get(shard) ?? -1)
+    return (
+      !this.#lastRunEndedCleanly &&
+      this.#records?.received.isNew !== false &&
+      offset <= (this.#snapshotOffsets.get(shard) ?? -1)
+    )
   }
 
   /** Available once `openLog` has resolved. */
@@ -153,12 +166,13 @@ export class MemberStorage implements HivePart {
     return this.#records!.log
   }
 
-  #useLogs(): void {
+  #followLogsOfTable(): void {
     const { rows, split } = this.#deps.membership.table
     rows.forEach((row, shard) => this.#log.writer(shard).setLogStart(logOf(row)))
     if (split !== undefined) this.#split.resolve()
   }
 
+  /** Has an outdated replica rebuilt, now or once the storage is open. */
   #renew(shard: ShardId): void {
     if (this.#parts === null) this.#outdated.add(shard)
     else this.#parts.replicas.renew(shard)
@@ -176,6 +190,7 @@ export class MemberStorage implements HivePart {
     return this.#log
   }
 
+  /** The offset up to which this node's replica has applied the log; null unless it has one that follows the log. */
   #appliedHere(shard: ShardId): Offset | null {
     const workers = this.#workers
     if (workers === null || !workers.holds(shard) || !workers.isFollowing(shard)) return null
@@ -189,9 +204,17 @@ export class MemberStorage implements HivePart {
     return membership.number * publisherEpochs + membership.incarnate(newest, hasEnded)
   }
 
-  applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, ofReplica: number): void {
+  applied(
+    shard: ShardId,
+    offset: Offset,
+    refusals: Uint32Array | null,
+    publisher: number,
+    replicaModulus: number,
+  ): void {
     if (!this.isListed(shard)) return
-    const modulus = Math.max(ofReplica, modulusOf(shard, this.shards))
+    // A shard has the series whose hash, modulo this number, is the shard's number. Acks say 1 for a shard that never
+    // split
+    const modulus = Math.max(replicaModulus, modulusOf(shard, this.shards))
     const isOwn = Math.floor(publisher / publisherEpochs) === this.#deps.membership.number
     // If this node failed now, only NATS might have the record, so it is written to disk before it is acknowledged.
     const written =
@@ -256,6 +279,7 @@ export class MemberStorage implements HivePart {
     this.#records!.received.saved(shard, offset)
   }
 
+  /** Whether the replica may defer records and apply them in a batch, because this node sends no acks for the shard. */
   mayWait(shard: ShardId): boolean {
     return this.#parts !== null && !this.#acks.acknowledges(shard)
   }
@@ -294,21 +318,23 @@ export class MemberStorage implements HivePart {
   }
 
   continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null> {
-    return this.#changes.continueLog(shard, replica, isOver)
+    return this.#logChanges.continueLog(shard, replica, isOver)
   }
 
   opened(workers: StorageWorkers, appender: LogAppender, hasEnded: boolean, limitBytes: () => number): SeriesHolders {
     const { membership } = this.#deps
-    this.#hasEnded = hasEnded
+    this.#lastRunEndedCleanly = hasEnded
     this.#workers = workers
     this.#log.attachAppender(appender)
-    this.#useLogs()
+    this.#followLogsOfTable()
+
     const writer = new SplitWriter({ membership, appender, hiveLog: this.#log })
     this.#acks.onAck(writer.onAck)
     membership.onChange(() => {
       writer.followTable()
-      this.#useLogs()
+      this.#followLogsOfTable()
     })
+
     this.#parts = startMemberParts({
       ...this.#deps,
       workers,
@@ -328,6 +354,7 @@ export class MemberStorage implements HivePart {
       baseOf: (shard, before) => this.#remoteWrite?.baseOf(shard, before) ?? null,
       sentOf: (shard) => this.#remoteWrite?.sentOf(shard) ?? null,
     })
+
     // a node that becomes the leader of a shard acknowledges records for which writers are still waiting
     membership.onChange(() =>
       workers.sendDeferred(membership.table.rows.flatMap((_, shard) => (this.mayWait(shard) ? [] : [shard]))),
@@ -404,7 +431,10 @@ export class MemberStorage implements HivePart {
     return this.#parts?.replicas.status() ?? []
   }
 
-  /** See orderOthers. */
+  /**
+   * Sends an admin order to the other nodes, or `only` to the one with that name.
+   * @param own this node's execution of the same order.
+   */
   order<Order extends AdminOrder>(
     order: Order,
     only?: string,
@@ -418,6 +448,7 @@ export class MemberStorage implements HivePart {
     return this.#applyTo(async () => 0)
   }
 
+  /** Waits until the in-sync replicas have reached these offsets, by sending them a read whose result is ignored. */
   async #applyTo(offsetOf: (shard: ShardId) => Promise<Offset>): Promise<void> {
     const { table, number } = this.#deps.membership
     const shards = table.rows.flatMap(({ ready }, shard) => (ready.includes(number) ? [shard] : []))
@@ -520,7 +551,7 @@ export class MemberStorage implements HivePart {
   }
 
   stop(): void {
-    this.#changes.stop()
+    this.#logChanges.stop()
     this.#parts?.stop()
     this.#acks.stop()
     this.#slowServers.stop()

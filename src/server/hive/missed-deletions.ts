@@ -1,5 +1,8 @@
-// A hive divides the blocks of a new node into shards, and copies them to other nodes. Restored samples cannot be told
-// from others after that, so the node applies the deletions since its backup before it founds or joins the hive.
+// Finds the deletions that a restored node has missed: those that the original storage (its origin) has recorded in the
+// bucket since the backup.
+//
+// They must be applied before the node founds or joins a hive. The hive divides the node's blocks into shards and
+// copies them to other nodes, and restored samples cannot be told from others after that.
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -58,8 +61,8 @@ export async function deleteInRestoredBlocks(
 }
 
 /**
- * The deletions that a storage's original may have made since they parted; none during an outage of the bucket.
- * Throws if the bucket refuses the credentials, like any first start with it.
+ * The deletions in the bucket that the origin may have made and this storage has not applied; none during an outage of
+ * the bucket. Throws if the bucket refuses the credentials, like any first start with it.
  */
 export async function missedDeletions(
   origin: StorageOrigin,
@@ -77,6 +80,7 @@ function readCatalog({ flags }: Settings, deps: Dependencies): Promise<Catalog> 
   const ports = { ...deps, environment, userAgent, http: nodeHttp({ environment, userAgent }), keys: nodeKeys() }
   const readConfig = (): string => (file === '' ? flags['objstore.config'] : decodeText(deps.disk.read(file)))
   const bucket = new ConfiguredBucket(readConfig, file || '--objstore.config', ports)
+
   return new CatalogReader(bucket, deps.clock)
     .read()
     .catch((thrown: unknown) => {

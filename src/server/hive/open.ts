@@ -1,5 +1,8 @@
 // Opens a node of a hive: its membership, and the storage functions that differ from those of a single node.
 // Only loaded for a node of a hive.
+//
+// A node that brings samples into an existing hive first seals them: it writes them all as blocks that the hive can
+// import. `startOver` then resets the data directory to these blocks, and does nothing if it is not sealed.
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 import { matchingSamples } from '../../history/service/kept-samples.ts'
@@ -59,28 +62,33 @@ export async function openHiveNode(
   const web = webConfig === '' ? null : new WebConfigFile(webConfig, webFiles)
   checkHiveFlags(flags)
   startOver(deps.disk, dataDirectory)
+
   const managed =
     flags['cluster.nats'] === ''
       ? await (await import('./managed/managed-node.ts')).ManagedNode.open(settings, deps)
       : null
+
+  // Null unless a storage has run in this directory
   const shards = shardsOf(deps.disk, dataDirectory)
-  const isNew = !deps.disk.exists(`${dataDirectory}/promhive/member.json`)
-  // What a failed --cluster.init or --cluster.join has left would mark this member as one with managed NATS
-  if (isNew && managed === null) deps.disk.remove(`${dataDirectory}/cluster/roster.json`)
-  // until now, the node had its own log, whose records must be added to the shards
-  if (isNew && shards !== null) {
+  const isNewMember = !deps.disk.exists(`${dataDirectory}/promhive/member.json`)
+  // A roster left by a failed --cluster.init or --cluster.join would mark this member as one with managed NATS
+  if (isNewMember && managed === null) deps.disk.remove(`${dataDirectory}/cluster/roster.json`)
+  // A former single server has a log of its own. Apply that to the shards, and send the backlog of remote write
+  if (isNewMember && shards !== null) {
     const alone = await openAlone()
     await sendRest(settings, loaded, alone, logger)
     await alone.close()
   }
+
   const isRestored =
     blockNames(deps.disk, dataDirectory).length > 0 || deps.disk.exists(`${dataDirectory}/${originFile}`)
-  const hasData = isNew && (shards !== null || isRestored)
+  const hasData = isNewMember && (shards !== null || isRestored)
 
   const { externalLabels } = loaded.config.global
-  const bucket = hasData && settings.hasHistory ? await import('./missed-deletions.ts') : null
-  await bucket?.deleteInRestoredBlocks(externalLabels, settings, deps)
+  const bucketDeletions = hasData && settings.hasHistory ? await import('./missed-deletions.ts') : null
+  await bucketDeletions?.deleteInRestoredBlocks(externalLabels, settings, deps)
 
+  // `joinHive` calls `setDataAside` if the hive exists already
   let missedDeletions: readonly Deletion[] = []
   const setDataAside = async (): Promise<void> => {
     const alone = await openAlone()
@@ -88,12 +96,16 @@ export async function openHiveNode(
       void (await alone.workers.requestAll(operations.snapshotTo, { directory, skipHead: false }))
     const origin = (): ReturnType<typeof originOf> => originOf({ ...deps, dataDirectory }, alone.workers)
     try {
-      const found = await origin()
+      const storageOrigin = await origin()
       // A data directory of release 0.3 has no record of the deletions that it has applied
-      if (bucket !== null && found !== null && (found.id || readOrigin(deps.disk, dataDirectory, logger) !== null)) {
+      if (
+        bucketDeletions !== null &&
+        storageOrigin !== null &&
+        (storageOrigin.id || readOrigin(deps.disk, dataDirectory, logger) !== null)
+      ) {
         missedDeletions = await matchingSamples(
           alone.workers,
-          await bucket.missedDeletions(found, externalLabels, settings, deps),
+          await bucketDeletions.missedDeletions(storageOrigin, externalLabels, settings, deps),
         )
       }
       await seal({ ...deps, dataDirectory, origin }, write)
@@ -102,6 +114,7 @@ export async function openHiveNode(
     }
     startOver(deps.disk, dataDirectory)
   }
+
   const http = nodeHttp({ environment: {}, userAgent: 'promhive' })
   const statefulSet = flags['cluster.stateful-set']
   const kubeconfig = flags['kubernetes.monitors.kubeconfig-file']
@@ -120,6 +133,7 @@ export async function openHiveNode(
     },
     deps,
   )
+
   const storage = new MemberStorage({
     ...deps,
     ...hive,
@@ -129,6 +143,7 @@ export async function openHiveNode(
   })
   hive.membership.isLogUnresponsive = () => storage.isLogUnresponsive
   managed?.attach(hive.membership, storage)
+
   const leave = async (): Promise<void> => {
     if (statefulSet === '' || !(await isScaledAway(statefulSet, flags['cluster.name'], kubeconfig, ports))) return
     logger.info(
@@ -137,6 +152,7 @@ export async function openHiveNode(
     )
     await hive.membership.leave()
   }
+
   const backend: HiveNode['backend'] = (request, setupWarnings) => {
     const common = clusterBackend(flags['cluster.hive'], hive.membership, () => request(channels.shardReplicas, null), {
       recordsSpooled: () => storage.recordsSpooled,
@@ -148,6 +164,7 @@ export async function openHiveNode(
     })
     return managed?.extend(common) ?? common
   }
+
   const { clocks, table } = hive.membership
   const clockChecked = clocks.whenCompared(currentNodes(table).length - 1)
   return { hive, storage, managed, backend, missedDeletions, clockChecked, leave }

@@ -4,7 +4,7 @@
 import { messageOf } from '../../base/errors.ts'
 import { readObject, type PodDependencies } from './kubernetes-object.ts'
 
-/** Returns '' if there is no zone, and null if Kubernetes does not tell. */
+/** Returns '' if there is no zone, and null if the request to Kubernetes fails. */
 export async function podZone(kubeconfigFile: string, deps: PodDependencies): Promise<string | null> {
   const { PROMHIVE_POD_ZONE: zone = '', PROMHIVE_KUBERNETES_NODE: machine = '' } = deps.environment
   if (zone !== '' || machine === '') return zone

@@ -19,7 +19,7 @@ export async function isScaledAway(
   if (Number.isNaN(number)) return false
   try {
     const [name = '', namespace] = statefulSet.split('/').reverse()
-    const pathIn = (its: string): string => `/apis/apps/v1/namespaces/${its}/statefulsets/${name}`
+    const pathIn = (inNamespace: string): string => `/apis/apps/v1/namespaces/${inNamespace}/statefulsets/${name}`
     const { metadata, spec } = await readObject(
       namespace === undefined ? pathIn : pathIn(namespace),
       kubeconfigFile,

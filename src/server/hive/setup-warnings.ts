@@ -1,5 +1,6 @@
-// Warns of setups in which results depend on the node that does the work: in the log, and in the status of the hive.
-// Some show in this node's settings. For the others, nodes publish checksums of what must be equal, and compare them.
+// Warns, in the log and in the hive's status, of setups in which results depend on the node that does the work. Some
+// are evident from this node's own settings, such as loopback addresses. To find the others, each node publishes a
+// summary with checksums of its flags and of each job's targets, and compares it with those of the other nodes.
 import { currentNodes, otherNodes } from '../../../protocols/http/node-states.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { hashOf } from '../../../cluster/placement/plan-work.ts'
@@ -50,15 +51,17 @@ const equalFlags = [
 
 export class SetupWarnings {
   readonly #deps: SetupDependencies
+  /** The latest summary of each node, by its number. */
   readonly #summaries = new Map<number, SetupSummary>()
-  readonly #endings: readonly (() => void)[]
+  readonly #cleanups: readonly (() => void)[]
+  /** When each current difference was first seen, by its key. */
   #differingSinceMs = new Map<string, number>()
   #list: readonly string[] = []
 
   constructor(deps: SetupDependencies) {
     this.#deps = deps
     const afterDiscovery = deps.clock.after(firstDiscoveryMs, () => this.#check())
-    this.#endings = [
+    this.#cleanups = [
       () => afterDiscovery.cancel(),
       subscribe(deps.bus, subjects.setup, (summary) => void this.#summaries.set(summary.node, summary)),
       every(deps.clock, checkEveryMs, () => this.#check()),
@@ -71,7 +74,7 @@ export class SetupWarnings {
   }
 
   stop(): void {
-    for (const end of this.#endings) end()
+    for (const end of this.#cleanups) end()
   }
 
   #check(): void {
@@ -83,10 +86,12 @@ export class SetupWarnings {
     } catch (thrown) {
       logger.debug({ err: messageOf(thrown) }, 'Cannot publish the checksums of flags and targets')
     }
+
     const nowMs = clock.monotonicMs()
     const differences = [...this.#differences(own)]
     this.#differingSinceMs = new Map(differences.map(({ key }) => [key, this.#differingSinceMs.get(key) ?? nowMs]))
     const lasting = differences.filter(({ key }) => nowMs - this.#differingSinceMs.get(key)! >= graceMs)
+
     const list = [...ownWarnings(this.#deps, discovered)]
     for (const [warning, same] of Map.groupBy(lasting, (one) => one.warning))
       list.push(`${warning} (this node differs from ${same.map(({ node }) => node).join(', ')})`)
@@ -94,11 +99,13 @@ export class SetupWarnings {
     this.#list = list
   }
 
+  /** The flags and jobs whose checksums differ on other live nodes. A key changes whenever either checksum does. */
   *#differences(own: SetupSummary): Iterable<Readonly<{ key: string; node: string; warning: string }>> {
     const { membership } = this.#deps
     for (const { number, name: node } of otherNodes(membership.table, own.node)) {
       const other = this.#summaries.get(number)
       if (other === undefined || !membership.isAlive(number)) continue
+
       // Nodes with different configurations tell each other their targets, so none is left out (inventories.ts)
       const isConfiguredAlike = membership.configurationOf(number) === membership.configurationOf(own.node)
       for (const kind of isConfiguredAlike ? (['flags', 'jobs'] as const) : (['flags'] as const)) {
@@ -131,15 +138,17 @@ const differenceTexts = {
 }
 
 /** Whether a loopback target is named after a node, which alone scrapes it (cluster/placement/work-owner.ts). */
-const isOfOneNode = ({ machine }: WorkItem, { nats, nodes }: Membership['table']): boolean =>
+const isPinnedToNode = ({ machine }: WorkItem, { nats, nodes }: Membership['table']): boolean =>
   nats !== undefined && machine !== undefined && nodes.some(({ name }) => name === machine)
 
 function summaryOf({ settings, config, membership }: SetupDependencies, { targets }: Discovered): SetupSummary {
+  // A job's checksum is the sum of its targets' hashes, so their order does not matter
   const jobs = new Map(config().scrapeJobs.map(({ options }) => [options.jobName, 0]))
-  for (const { job, fullKeyHash = 0 } of targets.filter((target) => !isOfOneNode(target, membership.table)))
+  for (const { job, fullKeyHash = 0 } of targets.filter((target) => !isPinnedToNode(target, membership.table)))
     jobs.set(job, ((jobs.get(job) ?? 0) + fullKeyHash) >>> 0)
+
   const flags = equalFlags.map((name) => [name, hashOf(String(settings.flags[name]).split(',').sort().join())] as const)
-  // The paths of these files may differ
+  // The paths of these files may differ, so only their presence is compared
   const given = [
     ['objstore.config-file', Number(settings.hasHistory)],
     ['web.access.file', Number(settings.flags['web.access.file'] !== '')],
@@ -156,17 +165,20 @@ function* ownWarnings(
     yield 'Each node adds up only the OTLP deltas that it receives. Send all deltas of a series to one node, or send cumulative metrics'
   if (isBucketDirectory)
     yield 'A FILESYSTEM bucket must be the same directory on all nodes. Mount a shared file system, or use object storage'
-  // Nodes that reach each other on loopback, like those of `npm run hive`, run on one machine
+
+  // The rest concerns loopback addresses. They are harmless if all nodes run on one machine, as with `npm run hive`
   if (currentNodes(membership.table).every(({ address }) => isLoopbackUrl(address))) return
-  // The embedded Pushgateways have the same groups
+
+  // Probers and embedded Pushgateways give the same results on every node
   const gatewayPorts = flags['pushgateway.web.listen-address'].map((address) => /:(\d+)$/.exec(address)?.[1])
   const isSameEverywhere = (url: string): boolean =>
     isProbeUrl(url) || gatewayPorts.includes(/:(\d+)\//.exec(url)?.[1] ?? '')
-  const isNamed = (job: string): boolean =>
+  const hasPinnedTargets = (job: string): boolean =>
     membership.table.nats !== undefined &&
     discovered.targets.every(
-      (target) => target.job !== job || target.machine === undefined || isOfOneNode(target, membership.table),
+      (target) => target.job !== job || target.machine === undefined || isPinnedToNode(target, membership.table),
     )
+
   // With the example configuration, each node scrapes only itself
   const targets =
     settings.example === undefined ? discovered.loopbackTargets.filter(({ url }) => !isSameEverywhere(url)) : []
@@ -175,12 +187,15 @@ function* ownWarnings(
     remote_read: config().remoteRead,
     alerting: discovered.alertmanagers,
   }
-  const users = [
-    ...[...new Set(targets.map(({ job }) => job))].filter((job) => !isNamed(job)).map((job) => `job ${quote(job)}`),
+
+  const loopbackUsers = [
+    ...[...new Set(targets.map(({ job }) => job))]
+      .filter((job) => !hasPinnedTargets(job))
+      .map((job) => `job ${quote(job)}`),
     ...Object.entries(receivers).flatMap(([section, all]) =>
       all.some(({ url }) => isLoopbackUrl(url)) ? [section] : [],
     ),
   ]
-  if (users.length > 0)
-    yield `A loopback address means whichever node does the work at the moment. Unless all nodes run on one machine, use host names in ${users.join(', ')}`
+  if (loopbackUsers.length > 0)
+    yield `A loopback address means whichever node does the work at the moment. Unless all nodes run on one machine, use host names in ${loopbackUsers.join(', ')}`
 }

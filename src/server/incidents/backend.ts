@@ -1,4 +1,5 @@
-// Serves the routes of incidents from the record, and from the samples of ALERTS for the time before it.
+// Serves the API of incidents. They are read from the record, in which the server stores the history of its alerts. For
+// the time before the record begins, they are derived from the samples of ALERTS.
 import type { LifeBackend } from '../../api/prometheus/backend.ts'
 import type { IncidentRequest, IncidentsBackend, WithWarnings } from '../../api/prometheus/rules/incident-routes.ts'
 import type { SeriesBackend } from '../../api/prometheus/series-routes.ts'
@@ -36,13 +37,18 @@ type Series = Pick<SeriesBackend, 'reserving' | 'samples' | 'labelValues'>
  */
 const samplesMax = 20_000_000
 
-/** Also gives the record its access to samples. */
+/** Also sets `incidents.deploymentSource`, through which the record finds deployments in the samples. */
 export function incidentsBackend(deps: IncidentDependencies, series: Series): IncidentsBackend {
   if (!deps.settings.isAgent)
     deps.incidents.deploymentSource = () => (deps.state() === 'ready' ? deploymentSource(deps.storage(), series) : null)
+
+  // The server and its embedded Alertmanager both serve incidents, and may have different users. A client of one port
+  // must not see the other's data if the other port would refuse its login
   const { 'web.config.file': ofServer, 'alertmanager.web.config.file': ofAlertmanager } = deps.settings.flags
   const serverExcludes = exclusionCheck(ofServer, ofAlertmanager, deps.incidents.store.options)
   const alertmanagerExcludes = exclusionCheck(ofAlertmanager, ofServer, deps.incidents.store.options)
+
+  // With a filter, this also warns if matching alerts are only in the bucket
   const read = async <T>(
     request: IncidentRequest,
     work: (reader: IncidentReader) => Promise<T>,
@@ -55,6 +61,7 @@ export function incidentsBackend(deps: IncidentDependencies, series: Series): In
         'the server has its own users (--web.config.file): request incidents at its address',
       )
     const hidesAlertmanager = request.port === 'server' && (await alertmanagerExcludes(login))
+
     const samples = {
       select: sampleReader(series, request),
       gapMs: gapMsOf(deps),
@@ -62,10 +69,12 @@ export function incidentsBackend(deps: IncidentDependencies, series: Series): In
     }
     const reader = await deps.incidents.reader({ scope: request.scope, samples, hidesAlertmanager })
     const data = await work(reader)
+
     const ofBucket =
       filter === undefined ? [] : await bucketWarnings(deps, series, request, filter, reader.recordedSinceMs)
     return { data, warnings: [...reader.warnings, ...ofBucket] }
   }
+
   return {
     list: (request, filter, { limit, after }) => read(request, (reader) => reader.list(filter, limit, after), filter),
     summary: (request, filter, zone) => read(request, (reader) => reader.summary(filter, zone), filter),
@@ -73,7 +82,7 @@ export function incidentsBackend(deps: IncidentDependencies, series: Series): In
     get: (request, id) => read(request, (reader) => reader.get(id)),
     markdown: (request, id, zone) =>
       read(request, async (reader) => {
-        // A post-mortem may be exported before the next round
+        // A post-mortem may be exported before the next periodic search for deployments
         await deps.incidents.recordDeployments()
         const incident = await reader.get(id)
         return incidentMarkdown(incident, zone, `${deps.settings.externalUrl}/incident?id=${incident.id}`)
@@ -103,9 +112,11 @@ async function bucketWarnings(
 ): Promise<readonly string[]> {
   const hasBucket = flags['objstore.config'] !== '' || flags['objstore.config-file'] !== ''
   if (!hasBucket || filter.receiver !== '' || filter.startMs >= recordedSinceMs) return []
+
   try {
     const endMs = Math.min(filter.endMs, recordedSinceMs, (await queries().queryable.statistics()).oldestMs - 1)
     if (filter.startMs > endMs) return []
+
     const matchers = (filter.selectors.length === 0 ? [[]] : filter.selectors).map((ofUser) => [
       equals(metricNameLabel, 'ALERTS'),
       ...ofUser,
@@ -132,19 +143,23 @@ function sampleReader(
   { scope, cancellation }: Pick<IncidentRequest, 'scope' | 'cancellation'>,
 ): SampleSource['select'] {
   const advice = 'shorten the range, or add matchers'
-  let left = samplesMax
+  let samplesLeft = samplesMax
   return async (matchers, startMs, endMs) => {
-    if (left <= 0) throw new PromhiveError('TOO_LARGE', `there are more than ${samplesMax}: ${advice}`)
-    const query = { matchers, startMs, endMs, samplesMax: left, ...(scope !== null && { scope: scope.matchers }) }
+    if (samplesLeft <= 0) throw new PromhiveError('TOO_LARGE', `there are more than ${samplesMax}: ${advice}`)
+    const query = {
+      matchers,
+      startMs,
+      endMs,
+      samplesMax: samplesLeft,
+      ...(scope !== null && { scope: scope.matchers }),
+    }
     const found = await series.reserving(cancellation, advice, (reservation) => series.samples(query, reservation))
-    for (const { times } of found) left -= times.length
+    for (const { times } of found) samplesLeft -= times.length
     return found
   }
 }
 
-/**
- * As in queries, a series ends after the lookback. But that must not split the alerts of a group with a long interval.
- */
+/** The gap between samples that ends an alert: the lookback, or more if a rule group has a long interval. */
 function gapMsOf({ settings, loaded }: IncidentDependencies): number {
   const { config, groups } = loaded()
   const intervalMs = groups.reduce(

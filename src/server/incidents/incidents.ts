@@ -1,5 +1,6 @@
-// The record of incidents of a server: its store, the recorder that rules and the embedded Alertmanager call, and the
-// exchange with other nodes. It outlives both of these, so that it gets their first and last facts.
+// Owns a server's record of incidents, which is the history of its alerts: the store, the recorder to which rules and
+// the embedded Alertmanager report, and the exchange with other nodes. It is created before the rules and the
+// Alertmanager and closed after them, so that it misses none of their reports.
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
 import { incidentsFile } from '../../../protocols/http/backup-responses.ts'
 import { ClockSteps } from '../../alerting/alerts/clock-steps.ts'
@@ -30,10 +31,11 @@ export type IncidentPorts = Readonly<{
 const pollEveryMs = 1_000
 const reviewEveryMs = 60_000
 /**
- * Expired incidents are hidden at once. They are deleted when the clock has been steady for this long, so a wrong one
- * can be corrected.
+ * Expired incidents are hidden at once, but deleted only when the clock has not been set for this long. That leaves
+ * time to correct a wrong clock.
  */
 const steadyMs = 6 * 3_600_000
+/** A larger step of the wall clock counts as setting it. */
 const clockSetMs = 3_600_000
 /** How long a request waits for the file to be read, or for deployments. */
 const loadMsMax = 10_000
@@ -48,11 +50,11 @@ export class Incidents {
   readonly #deployments: DeploymentRecorder
   readonly #ports: IncidentPorts
   readonly #tenantLabel: () => string
-  readonly #steps: ClockSteps
+  readonly #clockSteps: ClockSteps
   readonly #loaded = Promise.withResolvers<void>()
   readonly #timers: (() => void)[] = []
   #exchange: IncidentExchange | null = null
-  /** On the monotonic clock. */
+  /** When expired incidents are next deleted, on the monotonic clock. */
   #expireAfterMs: number
   #isClosed = false
 
@@ -62,7 +64,7 @@ export class Incidents {
   ) {
     const { clock, disk, hive, scopeLabel = () => '' } = (this.#ports = ports)
     this.#tenantLabel = scopeLabel
-    this.#steps = new ClockSteps(clock)
+    this.#clockSteps = new ClockSteps(clock)
     this.#expireAfterMs = clock.monotonicMs() + steadyMs
     this.store = new IncidentStore({
       clock,
@@ -78,8 +80,8 @@ export class Incidents {
   }
 
   /**
-   * To be called when this process has locked the data directory. The file is read in the background, and facts wait
-   * for it.
+   * To be called when this process has locked the data directory. The file is read in the background, and reports to
+   * the recorder wait until then.
    */
   open(): void {
     void this.store.load().then(() => this.#start())
@@ -89,7 +91,8 @@ export class Incidents {
     if (this.#isClosed) return
     const { clock, hive } = this.#ports
     const exchange = (this.#exchange = hive && new IncidentExchange(this.store, hive, this.recorder.hasAlertmanager))
-    // Idle links need no probes, because nothing waits for them, and the digests repair what they have missed
+    // Infinity: idle links to other nodes are never probed. Nothing waits for them, and comparing digests repairs what
+    // they have missed
     if (exchange !== null) this.#timers.push(every(clock, pollEveryMs, () => exchange.peer.poll(Infinity)))
     this.#timers.push(every(clock, reviewEveryMs, () => this.#review()))
     this.recorder.resume()
@@ -100,7 +103,8 @@ export class Incidents {
     const nowMs = this.#ports.clock.monotonicMs()
     this.recorder.review(this.ruleSlots(), this.#exchange?.hasAlertmanager)
     void this.recordDeployments()
-    if (Math.abs(this.#steps.read().stepMs) > clockSetMs) this.#expireAfterMs = nowMs + steadyMs
+
+    if (Math.abs(this.#clockSteps.read().stepMs) > clockSetMs) this.#expireAfterMs = nowMs + steadyMs
     if (nowMs < this.#expireAfterMs) return
     this.#expireAfterMs = nowMs + steadyMs
     this.store.removeExpired()

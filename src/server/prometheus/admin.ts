@@ -1,4 +1,8 @@
 // Deletions, snapshots and backups: on this node, and on all nodes of a hive.
+//
+// The node that gets an API request sends an order to the others, and each node carries it out on its own data in
+// `obey`. A loss is a time range in which a replica may lack samples. A foreign block has series of all shards, and
+// replicas import their part of it. The origin identifies the storage that a snapshot was taken from.
 import { takeSlices } from '../../base/slices.ts'
 import { makeForeign } from '../../tsdb/block/foreign.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
@@ -81,7 +85,8 @@ export class Admin implements AdminBackend {
 
   async deleteSeries(selectors: readonly (readonly Matcher[])[], startMs: number, endMs: number): Promise<void> {
     const { appender, clock, random, onDeleted, history, repair } = this.#deps
-    const blocks = await repair?.imports.presentBlocks()
+    // In a hive, the deletion also applies to the foreign blocks that have arrived so far
+    const foreignBlocks = await repair?.imports.presentBlocks()
     const nowMs = Math.ceil(clock.nowMs())
     const { newestMs = nowMs, ofAllServers = false, owner } = history?.deleting.scope() ?? {}
     const times = {
@@ -90,14 +95,16 @@ export class Admin implements AdminBackend {
     }
     const deletions = selectors.map((matchers) => {
       const request = { id: ulidFrom(nowMs, random.bytes(16).join()), ...times, ofAllServers, ...(owner && { owner }) }
-      return { matchers, startMs, endMs, ...blocks, request }
+      return { matchers, startMs, endMs, ...foreignBlocks, request }
     })
+
     let isPending = false
     for (const deletion of deletions) {
       if ((await appender.appendDeletion(deletion)).pending) isPending = true
       onDeleted()
     }
-    if (blocks !== undefined && blocks.imports.length > 0) await repair!.imports.announce(deletions)
+
+    if (foreignBlocks !== undefined && foreignBlocks.imports.length > 0) await repair!.imports.announce(deletions)
     await history?.deleting.publish(deletions)
     if (isPending) await awaitDeletions(appender, clock).then(onDeleted)
   }
@@ -109,7 +116,7 @@ export class Admin implements AdminBackend {
   async snapshot(skipHead: boolean): ReturnType<AdminBackend['snapshot']> {
     const name = this.#newName()
     const found = await originOf(this.#deps, this.#deps.holders)
-    // Scripts expect only blocks in a snapshot, as with Prometheus, so an id alone is not worth a folder
+    // Scripts expect only blocks in a snapshot, as with Prometheus, so an origin that has only an id is not written
     const origin = found !== null && found.labels.length + found.deletions.length > 0 ? found : null
     const responses = await this.#everywhere({ kind: 'snapshot', name, skipHead, origin })
     const warnings = [...responses].flatMap(([node, losses]) => {
@@ -174,7 +181,8 @@ export class Admin implements AdminBackend {
       case 'snapshot':
         return (await this.#writeSnapshot(order)).losses
       case 'startBackup':
-        // Only a leader applies records at once, and its part may fail
+        // Only shard leaders apply records at once. Other replicas catch up, in case the leader's part of the backup
+        // fails
         await this.#deps.catchUp?.()
         return this.#backups.add(order.name, (await this.#writeSnapshot(order)).directory)
       case 'readBackup':
@@ -208,21 +216,25 @@ export class Admin implements AdminBackend {
     const { name } = order
     const isBackup = order.kind === 'startBackup'
     const { disk, dataDirectory, appender, workers } = this.#deps
-    const all = `${dataDirectory}/snapshots`
-    if (disk.exists(`${all}/${name}`)) throw new PromhiveError('INTERNAL', `cannot create snapshot ${name}: it exists`)
-    makeDurableDirectory(disk, all)
+    const snapshots = `${dataDirectory}/snapshots`
+    if (disk.exists(`${snapshots}/${name}`))
+      throw new PromhiveError('INTERNAL', `cannot create snapshot ${name}: it exists`)
+    makeDurableDirectory(disk, snapshots)
+
     // Removes unfinished snapshots of servers that were killed
-    for (const left of disk.list(all))
-      if (left.endsWith('.tmp') && !this.#unfinished.has(left)) disk.remove(`${all}/${left}`)
+    for (const left of disk.list(snapshots))
+      if (left.endsWith('.tmp') && !this.#unfinished.has(left)) disk.remove(`${snapshots}/${left}`)
+
     const temporary = `${name}.tmp`
+    const temporaryPath = `${snapshots}/${temporary}`
     this.#unfinished.add(temporary)
     try {
-      makeDurableDirectory(disk, `${all}/${temporary}`)
+      makeDurableDirectory(disk, temporaryPath)
       await appender.drain()
-      const [, seen] = await workers.losses.during(() =>
-        workers.snapshotTo(`${all}/${temporary}`, !isBackup && order.skipHead),
-      )
-      // An import that has ended meanwhile may be in neither the foreign blocks nor those of the shard
+      const [, seen] = await workers.losses.during(() => workers.snapshotTo(temporaryPath, !isBackup && order.skipHead))
+
+      // A loss is covered while a foreign block on this node has its samples. But if the import of that block has ended
+      // during the snapshot, the samples may be in neither the foreign blocks nor those of the shard
       const lacking = seen.filter(
         ({ shard, id, isCovered }) =>
           !isCovered || !workers.losses.all.some((one) => one.shard === shard && one.id === id),
@@ -230,22 +242,24 @@ export class Admin implements AdminBackend {
       const losses = [...new Set(lacking.map(printLoss))]
       if (isBackup && losses.length > 0)
         throw new PromhiveError('UNAVAILABLE', `${losses[0]}. Run promhive cluster verify, and try again`)
-      // The server that starts on a hive's snapshot has another number of shards, and so has a hive that imports a
-      // backup
+
+      // The blocks are made foreign, because the server or hive that reads them may have another number of shards
       if (isBackup || this.#deps.orderOthers !== null)
-        await takeSlices(makeForeign(disk, `${all}/${temporary}`, dataDirectory), this.#deps.clock)
+        await takeSlices(makeForeign(disk, temporaryPath, dataDirectory), this.#deps.clock)
+
       if (isBackup && order.withState === true && this.#deps.isDrained?.() !== true) {
         const pushedGroups = await this.#deps.pushedGroups?.()
         const folders = order.stateFolders ?? olderStateFolders
-        copyState({ ...this.#deps, pushedGroups }, `${all}/${temporary}`, folders)
-        await takeSlices(copyIncidents(this.#deps, `${all}/${temporary}`, folders), this.#deps.clock)
+        copyState({ ...this.#deps, pushedGroups }, temporaryPath, folders)
+        await takeSlices(copyIncidents(this.#deps, temporaryPath, folders), this.#deps.clock)
       }
-      if (order.origin) writeOrigin(disk, `${all}/${temporary}`, order.origin)
-      disk.rename(`${all}/${temporary}`, `${all}/${name}`)
-      disk.syncDirectory(all)
-      return { directory: `${all}/${name}`, losses }
+
+      if (order.origin) writeOrigin(disk, temporaryPath, order.origin)
+      disk.rename(temporaryPath, `${snapshots}/${name}`)
+      disk.syncDirectory(snapshots)
+      return { directory: `${snapshots}/${name}`, losses }
     } catch (thrown) {
-      disk.remove(`${all}/${temporary}`)
+      disk.remove(temporaryPath)
       throw thrown
     } finally {
       this.#unfinished.delete(temporary)

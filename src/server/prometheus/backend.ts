@@ -44,8 +44,8 @@ export type BackendDependencies = ReadDependencies &
   }>
 
 /**
- * A new server has scraped all targets after one interval, and the time that discovery takes. Jobs with long intervals
- * are small.
+ * The growth of series ignores a new server's settling time, in which it scrapes all targets once: the longest scrape
+ * interval, and the time for discovery. The interval is capped, because jobs with long intervals are small.
  */
 const settlingMsMax = 120_000
 const discoveryMs = 5_000
@@ -69,6 +69,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     ...labelLookups(series),
     metadata: () => targetsBackend(deps).jobMetadata(''),
   })
+
   return {
     life: { state: deps.state, reload: deps.reload, quit: deps.quit },
     language: queryLanguage(settings.promql),
@@ -147,7 +148,7 @@ function cardinalityBackend(
   }
 }
 
-/** Loads the code of backtests with the first one. */
+/** Imports the code of backtests when the first one is requested. */
 function backtestBackend(deps: BackendDependencies): ApiBackend['backtests'] {
   const open = onFirstUse(async () => new (await import('./backtests.ts')).ServerBacktests(deps))
   return {

@@ -1,5 +1,5 @@
-// Backtests for the HTTP API. Their queries are those of a client, so they share its limits, its memory and its place
-// in the query log.
+// Runs backtests for the HTTP API: replays rules on past samples, to show which alerts and notifications they would
+// have caused. Their queries count as a client's, for limits, memory and the query log.
 import type { AlertmanagerConnection } from '../../../actors/notifier/notifier.ts'
 import type { Backtest } from '../../../protocols/http/backtest.ts'
 import type { BacktestBackend, BacktestRequest } from '../../api/prometheus/backtest-routes.ts'
@@ -74,6 +74,7 @@ export class ServerBacktests implements BacktestBackend {
       const [rule] = groups.flatMap((group) => schedule(group, { startMs: atMs, endMs: atMs }, server))
       if (rule === undefined)
         throw new PromhiveError('BAD_REQUEST', 'cannot write a unit test: there is no alerting rule')
+
       const matchers = alert === '' ? [] : parseMetricSelector(alert).matchers
       if (matchers?.every(({ kind }) => kind === '=') !== true)
         throw new PromhiveError('BAD_REQUEST', 'invalid parameter "alert": expected labels such as {instance="a"}')
@@ -87,8 +88,8 @@ export class ServerBacktests implements BacktestBackend {
   }
 
   /**
-   * The alerts of a tenant's saved rules get its label, even if their expressions drop it. It decides where they are
-   * routed.
+   * Adds the tenant's label to the groups, as saving them would. Alerts then have it even if their expressions drop it,
+   * and it decides where they are routed.
    */
   #asSaved(groups: readonly RuleGroup[], { scope }: BacktestRequest): readonly RuleGroup[] {
     const label = this.#deps.scopeLabel()
@@ -111,9 +112,11 @@ export class ServerBacktests implements BacktestBackend {
         'UNAVAILABLE',
         `cannot backtest while ${this.#running} other backtests are running: try again in a moment`,
       )
+
     const checks = { ...ruleChecks(features), nameValidation: config.global.metricNameValidationScheme }
     const { groups, problems } = parseRuleFile(request.rules, 'rules', checks)
     if (problems.length > 0) throw new PromhiveError('BAD_REQUEST', problems.slice(0, 10).map(printProblem).join('\n'))
+
     const server: BacktestedServer = {
       config,
       features,
@@ -125,6 +128,7 @@ export class ServerBacktests implements BacktestBackend {
       diagnose: (query, timeMs) =>
         diagnoseQuery(this.#deps, { query, timeMs, scope: request.scope ?? null, origin: request.origin }, signal),
     }
+
     this.#running++
     try {
       return await work(groups, server, new Allowance(flags['query.timeout'], () => clock.monotonicMs(), signal))
@@ -160,6 +164,7 @@ export class ServerBacktests implements BacktestBackend {
     }
   }
 
+  /** The routes of the embedded or of an external Alertmanager, or a string that says why none are available. */
   async #routing(signal: Cancellation): Promise<BacktestOptions['routing']> {
     const { settings, alertmanager, ownAlertmanagerConfig, alertmanagerConnections } = this.#deps
     const own = ownAlertmanagerConfig()
@@ -172,6 +177,7 @@ export class ServerBacktests implements BacktestBackend {
         origin: 'the embedded Alertmanager',
         retentionMs: settings.flags['alertmanager.data.retention'],
       }
+
     let problem = 'this server sends alerts to no Alertmanager'
     for (const { url, client, timeoutMs, relabel } of alertmanagerConnections().slice(0, alertmanagersTried)) {
       const origin = `the Alertmanager at ${new URL(url).host}`

@@ -1,4 +1,6 @@
 // Reads configuration files and resolves globs on the disk, for src/config.
+// A glob is tried in two dialects, that of Go's filepath.Glob and that of shells; the second one only if the first
+// finds nothing.
 import { globSync, lstatSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, normalize, resolve, sep } from 'node:path'
 import type { ConfigFiles } from '../../config/config-files.ts'
@@ -12,6 +14,8 @@ import { nodeDisk } from '../../ports/node/disk.ts'
 type OnError = (path: string, thrown: unknown) => void
 
 const specialCharacter = /[*?[\\{(]/
+/** `**`, `[!a]`, `[[:alpha:]]`, braces or parentheses, or no wildcard at all. */
+const shellSyntaxOrPlainName = /\*\*|\[!|\[\[:|[{(]|^[^*?[\\]*$/
 
 export const nodeConfigFiles: ConfigFiles = {
   readFile(path) {
@@ -22,24 +26,28 @@ export const nodeConfigFiles: ConfigFiles = {
   glob(pattern, warn) {
     const warnings = new Map<string, string>()
     const onError: OnError = (path, thrown) => {
-      // These errors last until somebody acts. After any other, the directory must not be taken for empty
+      // A denied access or a loop of links is permanent, so the directory is skipped. Other errors may pass, and must
+      // not make the directory look empty
       if (!isDenied(thrown) && errnoOf(thrown) !== 'ELOOP') throw thrown
       warnings.set(resolve(path), `files that match ${pattern} may be missing: ${messageOf(thrown)}`)
     }
-    // Patterns that only shells know, such as `{a,b}`, have always worked here. A plain name also finds a broken link,
-    // to report it
-    const [first, second] =
-      sep !== '/' || /\*\*|\[!|\[\[:|[{(]|^[^*?[\\]*$/.test(pattern) ? [asInShells, asInGo] : [asInGo, asInShells]
+
+    // Shell syntax stays supported for existing servers. That dialect also returns a plain name that is a broken link,
+    // so that reading it reports the problem
+    const prefersShell = sep !== '/' || shellSyntaxOrPlainName.test(pattern)
+    const [first, second] = prefersShell ? [asInShells, asInGo] : [asInGo, asInShells]
     let found = first(pattern, onError)
     if (found.length === 0) found = second(pattern, onError)
     for (const [path, warning] of warnings) warn?.(warning, path)
-    const named = pattern.split('/')
-    const isWanted = (name: string): boolean => !isForeignFile(name) || named.includes(name)
+
+    // Files that other programs leave in directories match only if the pattern names them
+    const patternParts = pattern.split('/')
+    const isWanted = (name: string): boolean => !isForeignFile(name) || patternParts.includes(name)
     return found.filter((path) => path.split('/').every(isWanted))
   },
 }
 
-/** Node's own function takes every error for an absent file. So each directory on its way is examined first. */
+/** `globSync` treats every error as an absent file. So each directory on the way is read first, to report errors. */
 function asInShells(pattern: string, onError: OnError): string[] {
   const examine = (path: string, read: () => unknown): boolean => {
     try {
@@ -67,11 +75,11 @@ function asInShells(pattern: string, onError: OnError): string[] {
  * existing servers rely on both, for example with retired rules in `.old.yml`.
  */
 function asInGo(pattern: string, onError: OnError): string[] {
-  const named = normalize(pattern).split('/')
+  const patternParts = normalize(pattern).split('/')
   try {
     return glob(nodeDisk(), pattern, onError)
       .map(normalize)
-      .filter((path) => path.split('/').every((name, i) => !name.startsWith('.') || named[i]?.startsWith('.')))
+      .filter((path) => path.split('/').every((name, i) => !name.startsWith('.') || patternParts[i]?.startsWith('.')))
   } catch (thrown) {
     if (thrown instanceof SyntaxError) return []
     throw thrown

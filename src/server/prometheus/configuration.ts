@@ -1,5 +1,8 @@
 // Loads everything that a configuration consists of: prometheus.yml, scrape config files, rule files.
 // If any part is invalid, nothing is applied.
+//
+// The generators yield between steps, so that a reload does not block the main thread. Besides a checksum of each file,
+// which shows changes, there is a shared checksum, by which the nodes of a hive compare their configurations.
 import { accessSync, constants } from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
 import { crc32c } from '../../base/crc32c.ts'
@@ -49,8 +52,8 @@ export function loadConfiguration(settings: LoadSettings, source: ConfigFiles = 
 }
 
 /**
- * Like `loadConfiguration`, but also refuses log files that cannot be written. A start opens these too late to fall
- * back.
+ * Like `loadConfiguration`, but also refuses log files that cannot be written. The server opens these only when it is
+ * too late to fall back to the last valid configuration.
  */
 export function loadUsable(settings: LoadSettings & Readonly<{ dataDirectory: string }>, source: ConfigFiles): Loaded {
   const loaded = loadConfiguration(settings, source)
@@ -97,7 +100,7 @@ function readingOnce(source: ConfigFiles): ConfigFiles {
 function* readConfig(settings: LoadSettings, given: ConfigFiles, before?: PrometheusConfig): Steps<PrometheusConfig> {
   const files: ConfigFiles = {
     ...given,
-    readFile: (path) => (path === settings.configFile ? ownExample(settings, given) : given.readFile(path)),
+    readFile: (path) => (path === settings.configFile ? readMainFile(settings, given) : given.readFile(path)),
   }
   const options = {
     ...files,
@@ -110,6 +113,7 @@ function* readConfig(settings: LoadSettings, given: ConfigFiles, before?: Promet
   }
   const { config, problems } = yield* loadConfigSteps(settings.configFile, options, before?.knownJobs)
   if (config === null) throw invalid(settings.configFile, problems.map(printProblem))
+
   if (settings.features.has('st-storage') && config.storage.floatChunkEncoding === 'xor')
     throw invalid(settings.configFile, [
       'storage.tsdb.chunk_encoding.floats: float chunk encoding "xor" is incompatible with start-timestamp storage; XOR chunks do not store start timestamps, use "xor2"',
@@ -130,6 +134,7 @@ function* withRules(
   const checks = { ...files, ...ruleChecks(settings.promql), nameValidation: config.global.metricNameValidationScheme }
   const rules = yield* loadRuleFilesSteps(config.ruleFiles, checks, before)
   if (rules.problems.length > 0) throw invalid(settings.configFile, rules.problems.map(printProblem))
+
   const { limitsFile = '' } = settings
   const problems: ConfigProblem[] = []
   const warnings = [...config.warnings, ...rules.warnings, ...missedRuleFiles(config, rules.files, files)]
@@ -137,7 +142,8 @@ function* withRules(
     limitsFile === '' ? noSeriesLimits : loadSeriesLimits(limitsFile, files, problems, warnings)
   if (limits === null) throw invalid(limitsFile, problems.map(printProblem))
   const { tenants: tenantLimits, ...seriesLimits } = limits
-  // Nodes with different series limits can still share their work
+
+  // The shared checksum omits the limits file, because nodes with different series limits can still share their work
   const shared = [...config.files, ...rules.files]
   const all = limitsFile === '' ? shared : [...shared, limitsFile]
   const checksums = new Map<string, number>()
@@ -145,6 +151,7 @@ function* withRules(
     checksums.set(path, crc32c(files.readFile(path)))
     yield
   }
+
   return {
     config,
     seriesLimits,
@@ -173,7 +180,7 @@ function missedRuleFiles(config: PrometheusConfig, read: readonly string[], { gl
 }
 
 /** The text of the configuration. The example gets the address of this server, so that it scrapes itself. */
-function ownExample({ configFile, example }: LoadSettings, files: ConfigFiles): Uint8Array {
+function readMainFile({ configFile, example }: LoadSettings, files: ConfigFiles): Uint8Array {
   const bytes = files.readFile(configFile)
   if (example === undefined) return bytes
   const { address, metricsPath } = example
@@ -228,8 +235,8 @@ function* combinedChecksum(paths: readonly string[], configFile: string, files: 
 }
 
 /**
- * Nodes with the same file but other values of its variables may have other targets, and so cannot do each other's
- * work.
+ * Adds the values of expanded environment variables to a checksum. Nodes with the same file but other values may have
+ * other targets, and so cannot do each other's work.
  */
 function withVariables(checksum: number, { configFile, expandsEnv = false }: LoadSettings, files: ConfigFiles): number {
   if (!expandsEnv) return checksum

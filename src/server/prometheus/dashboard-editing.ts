@@ -1,4 +1,7 @@
 // Connects the editing of dashboards to this node's directories. Loaded with the first request that needs it.
+//
+// Shared dashboards, whose tenant is '', are files in the data directory or in --web.dashboards. The dashboards of
+// tenants are in a document store.
 import type { DashboardEditing } from '../../api/prometheus/dashboards/edit-routes.ts'
 import { dashboardOf } from '../../dashboards/dashboard.ts'
 import { dashboardIn, edited } from '../../dashboards/editing/edits.ts'
@@ -28,12 +31,14 @@ export type EditingDependencies = FolderDependencies &
 export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
   const { library, saved, given, documents, logger } = deps
   const folder = documents.folder('sharedDashboards')
+  // Null outside a hive
   const sharing = documents.sharing('sharedDashboards')
-  const store = new DashboardStore({
+  const sharedStore = new DashboardStore({
     library,
     sharing,
     saved: { files: saved.files, folder },
-    // The history is in the data directory, so that it stays out of the user's repository
+    // The files of --web.dashboards are editable only outside a hive. Their earlier versions are kept in the data
+    // directory, so that they stay out of the user's repository
     given:
       given === null || sharing !== null
         ? null
@@ -42,19 +47,22 @@ export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
             folder: new DocumentFolder(folder.kind, given.directory, deps, `${saved.directory}/.file-versions`),
           },
   })
-  const owned = documents.store('dashboards')
-  const changeOwned = (change: DashboardChange, tenant: string): Promise<string> => {
+
+  const tenantStore = documents.store('dashboards')
+  const changeOfTenant = (change: DashboardChange, tenant: string): Promise<string> => {
     const key = documentKeyOf({ ...change, tenant })
     checkUid(change)
     const edit = (): string | null => {
-      if (change.expected !== null && owned.versions(key).length === 0)
+      // The client expects an existing version, but the tenant has never saved this dashboard
+      if (change.expected !== null && tenantStore.versions(key).length === 0)
         throw refusal('FORBIDDEN', change, `it does not belong to the tenant ${JSON.stringify(tenant)}. Save a copy`)
-      const conflict = owned.get(key)?.conflict
+      const conflict = tenantStore.get(key)?.conflict
       if (conflict !== undefined && !change.resolves) throw refusal('CONFLICT', change, conflict)
       return change.text
     }
-    return owned.change({ ...key, author: change.author, expected: change.expected, edit })
+    return tenantStore.change({ ...key, author: change.author, expected: change.expected, edit })
   }
+
   return {
     draft(request) {
       const { text, panel } = edited(request)
@@ -73,7 +81,7 @@ export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
       }
     },
     async change(change, tenant) {
-      const version = await (tenant === '' ? store.change(change) : changeOwned(change, tenant))
+      const version = await (tenant === '' ? sharedStore.change(change) : changeOfTenant(change, tenant))
       logger.info(
         { uid: tenantUid(change.uid, tenant), version },
         change.text === null ? 'Dashboard deleted' : 'Dashboard saved',
@@ -81,8 +89,10 @@ export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
       return version
     },
     versions: (address) =>
-      address.tenant === '' ? store.versions(address.uid) : owned.versions(documentKeyOf(address)),
+      address.tenant === '' ? sharedStore.versions(address.uid) : tenantStore.versions(documentKeyOf(address)),
     text: (address, version) =>
-      address.tenant === '' ? store.text(address.uid, version) : owned.text(documentKeyOf(address), version),
+      address.tenant === ''
+        ? sharedStore.text(address.uid, version)
+        : tenantStore.text(documentKeyOf(address), version),
   }
 }

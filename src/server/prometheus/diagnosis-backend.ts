@@ -1,5 +1,5 @@
-// Connects the diagnosis of empty results to the storage. Its queries are those of a client, with the same limits and
-// scope.
+// Explains why a query has an empty result, by giving `EmptyResult` access to the storage. The queries that this takes
+// have the limits and the tenant's scope of the client.
 import type { QueryDiagnosis } from '../../../protocols/http/diagnosis.ts'
 import type { DiagnosisRequest } from '../../api/prometheus/rules/diagnosis-route.ts'
 import { decodeSeries } from '../../backtest/source.ts'
@@ -25,6 +25,7 @@ export function diagnoseQuery(
   const { timeMs, origin } = request
   const scope = request.scope?.matchers
   const { queries } = readBackends(deps)
+
   const reads = selectorReads(withScope(deps.diagnosed?.() ?? shardsQueryable(deps.storage()), scope), signal)
   const options = {
     nowMs: deps.clock.nowMs(),
@@ -32,6 +33,7 @@ export function diagnoseQuery(
     owner: [],
     nativeAsClassic: promql.nativeAsClassic,
   }
+
   const { externalLabels } = deps.loaded().config.global
   return new EmptyResult({
     timeMs,

@@ -16,10 +16,13 @@ import { buildInfo } from './build-info.ts'
 
 /** What `promhive try` replaces in a server. */
 export type ServerTrial = Readonly<{
+  /** Restricts what the ports can reach. */
   confine: (ports: ServerOutside) => ServerOutside
+  /** Loads the configuration. `before` is the one in use, if any. */
   read: (before: Loaded | null) => Steps<Loaded>
   /** Also gets the jobs of Kubernetes resources, which `read` does not see. */
   withoutSkippedJobs: (loaded: Loaded) => Loaded
+  /** Adds the past samples of the Prometheus that the trial compares with. */
   withPast: (own: Queryable) => Queryable
   backend: (deps: BackendDependencies) => ApiBackend
 }>

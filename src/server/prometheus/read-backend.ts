@@ -31,10 +31,11 @@ export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries'
     labels: (): Labels => deps.loaded().config.global.externalLabels,
     replicaLabels: settings.flags['query.replica-label'],
   }
-  const areShown = settings.flags['query.external-labels']
+  const showsExternalLabels = settings.flags['query.external-labels']
   const queryable = (): Queryable =>
-    areShown ? labelledLists(deps.queries().queryable, external) : deps.queries().queryable
+    showsExternalLabels ? labelledLists(deps.queries().queryable, external) : deps.queries().queryable
   const series = (): ReturnType<typeof seriesBackend> => seriesBackend(queryable(), deps.clock)
+
   const queries: QueryBackend = {
     query: (query, signal) => deps.queries().instant(query, signal),
     queryRange: (query, signal) => deps.queries().range(query, signal),
@@ -45,6 +46,7 @@ export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries'
     stop: (id) => deps.queries().running.stop(id),
     lookbackMs: settings.flags['query.lookback-delta'],
   }
+
   const lists: SeriesBackend = {
     reserving: (signal, advice, work) =>
       deps
@@ -60,7 +62,7 @@ export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries'
     samples: (query, signal) => series().samples(query, signal),
     chunks: (query, signal) => series().chunks(query, signal),
   }
-  return { queries: areShown ? labelledQueries(queries, external) : queries, series: lists }
+  return { queries: showsExternalLabels ? labelledQueries(queries, external) : queries, series: lists }
 }
 
 /**

@@ -1,4 +1,5 @@
-// Creates the parts that roles.ts runs, from flags and ports.
+// Factories for the parts that roles.ts runs: queries, rules, notifier, scraping, discovery, remote read and remote
+// write. Each translates flags and ports into the dependencies of one part.
 import { alertBytes } from '../../base/memory/memory-budget.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -267,6 +268,7 @@ export function createScrapes(
   const { flags, features } = settings
   const { clock, random, hive, metrics, logger } = ports
   const scrapeLogger = logger.child({ component: 'scrape manager' })
+
   return new ScrapeManager({
     clock,
     metrics,
@@ -311,8 +313,8 @@ export function createScrapes(
 }
 
 /**
- * How far the time of samples may be moved to that of the slot. Targets share slots, so there is no limit unless a flag
- * sets one.
+ * How far the timestamps of a scrape may be moved to its scheduled time. Targets share their scheduled times, so there
+ * is no limit unless a flag sets one.
  */
 function timestampToleranceOf({ flags, given }: Settings): number {
   if (!flags['scrape.adjust-timestamps']) return 0
@@ -343,6 +345,7 @@ export function createRemoteWrite(
     flushDeadlineMs: flags['storage.remote.flush-deadline'],
     ...(settings.isAgent && { ageMsMax: flags['storage.agent.retention.max-time'] }),
   }
+
   return storage.log === null
     ? storage.hive!.remoteWrite(storage.workers, {
         remoteWrite,
@@ -369,6 +372,7 @@ async function metadataOf(
     for (const rule of rules)
       if (rule.kind === 'record' && rule.metadata !== undefined)
         byMetric.set(rule.name, { family: rule.name, ...rule.metadata })
+
   if (!features.has('auto-recording-metadata')) return [...byMetric.values()]
   // The node that evaluates a recording rule knows the metadata of its series
   for (const { rules } of await request(channels.ruleGroups, null))

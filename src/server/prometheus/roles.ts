@@ -63,11 +63,12 @@ export class Roles {
   readonly #rules: RuleManager
   readonly ruleStore: DurableRuleStore
   readonly #scrapes: ScrapeManager
+  /** Finds jobs whose targets other nodes reach and this one does not; null outside a hive. */
   readonly #reach: ReachCheck | null
   readonly #scrapeDiscovery: DiscoveryManager
   readonly #notifyDiscovery: DiscoveryManager
   readonly #remoteWrite: Pick<RemoteWrite, 'apply' | 'stop'>
-  /** Asks all nodes of a hive. */
+  /** Sends a request to all nodes of a hive. Set after construction; null outside a hive. */
   requestEveryone: RequestOwn | null = null
   readonly discoveryPorts: Omit<DiscoveryPorts, 'trouble'>
   readonly #remoteRead: RemoteRead
@@ -83,6 +84,7 @@ export class Roles {
     this.#loaded = loaded
     this.#logger = logger
     this.#ownAlertmanager = ports.ownAlertmanager
+
     const bus = embeddedBus(clock, (thrown, subject) =>
       logger.error({ subject, err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: a message failed'),
     )
@@ -90,6 +92,7 @@ export class Roles {
     this.control = new ControlPlane({ bus, node: ownNode, logger: logger.child({ component: 'control' }), metrics })
     const { runtime, control } = this
     const context: RoleContext = { settings, storage, ports, runtime, loaded: () => this.#loaded }
+
     const queryLogger = logger.child({ component: 'query engine' })
     this.#queryLog = new QueryLog({ clock, metrics, logger: queryLogger, open: ports.openLineFile })
     this.#activeQueries = new ActiveQueries(settings.dataDirectory, settings.flags['query.max-concurrency'], {
@@ -103,6 +106,7 @@ export class Roles {
       log: this.#queryLog,
       active: this.#activeQueries,
     })
+
     this.#notifier = createNotifier(context)
     this.#pauses = new Pauses({ disk, clock, dataDirectory: settings.dataDirectory, logger })
     this.#membership = hive?.membership ?? null
@@ -114,20 +118,24 @@ export class Roles {
       hasReceivers: settings.flags['web.enable-remote-write-receiver'] || settings.flags['web.enable-otlp-receiver'],
       hasTargets: () => this.#scrapeDiscovery.unseen().length === 0,
     }))
+
     const slots = ruleSlots(store, clock)
     const hasAllRecords = (): boolean => hive === null || allRead(hive.membership.table, recordFormats.ruleRecords)
     if (ports.incidents !== undefined) ports.incidents.ruleSlots = () => (hasAllRecords() ? slots : null)
+
     this.#rules = createRules(context, { queries: this.queries, notifier: this.#notifier, pauses: this.#pauses, store })
     this.#scrapes = createScrapes(context, this.#pauses, (isStored) => store.noteScrape(isStored))
     const requestOwn: RequestOwn = (channel, request) => this.control.request(channel, request)
     this.#remoteWrite = createRemoteWrite(context, requestOwn, (channel, request) =>
       (this.requestEveryone ?? requestOwn)(channel, request),
     )
+
     const discovery = createDiscoveryPorts(ports)
     this.discoveryPorts = discovery
     this.#scrapeDiscovery = new DiscoveryManager('scrape', discovery, 5_000, (job, groups) =>
       control.notify(discoveredTargets, { job, groups }),
     )
+
     this.#reach =
       hive && new ReachCheck({ scrapes: this.#scrapes, membership: hive.membership, bus: hive.bus, clock, logger })
     hive?.membership.offerWork?.({
@@ -137,14 +145,15 @@ export class Roles {
       failingJobs: () => [...this.#scrapeDiscovery.unseen(), ...(this.#reach?.jobs ?? [])],
       scrapeTrouble: () => this.#reach?.trouble,
     })
+
     this.#notifyDiscovery = new DiscoveryManager('notify', discovery, 5_000, (entry, groups) =>
       control.notify(discoveredAlertmanagers, { entry, groups }),
     )
-    this.#respond()
+    this.#registerHandlers()
   }
 
   /** Registers handlers for all requests and orders to this node. */
-  #respond(): void {
+  #registerHandlers(): void {
     const { control } = this
     const scrapes = this.#scrapes
     const rules = this.#rules
@@ -154,6 +163,7 @@ export class Roles {
     control.handle(assignJobs, async (jobs) => (await scrapes.applyConfig(jobs), null))
     control.handle(discoveredTargets, ({ job, groups }) => (scrapes.updateTargets(job, groups), null))
     control.handle(discoveredAlertmanagers, ({ entry, groups }) => (notifier.setTargets(entry, groups), null))
+
     control.handle(channels.activeTargets, (wanted) => selectTargets(scrapes.activeTargets(wanted?.pool), wanted ?? {}))
     control.handle(channels.targetCounts, (filter) => countTargets(scrapes.activeTargets(filter.pool), filter))
     control.handle(channels.droppedTargets, (pool) => scrapes.droppedTargets(pool))
@@ -168,6 +178,7 @@ export class Roles {
     control.handle(channels.jobMetadata, (metric) => metadataOfJobs(scrapes.metadata(metric)))
     control.handle(channels.ruleGroups, () => rules.groups())
     control.handle(channels.alertmanagers, () => notifier.alertmanagers())
+
     control.handle(channels.scrapeNow, (address) => scrapes.scrapeNow(address))
     control.handle(channels.evaluateNow, (address) => rules.evaluateNow(address))
     control.handle(channels.pauseTargets, (order) => scrapes.pause(order))

@@ -1,5 +1,5 @@
-// The documents that users have saved on this node. In a hive, every node shares all kinds, also one that does not
-// allow editing.
+// The documents that users have saved by API: dashboards, rule groups and Alertmanager configurations. Each kind has a
+// folder in the data directory. In a hive, every node replicates all kinds, even a node that does not allow editing.
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import type { DocumentReplication, ReplicationDependencies } from '../../replication/documents.ts'
 import type { Notifications } from '../../api/prometheus/notifications.ts'
@@ -21,14 +21,16 @@ export type DocumentDependencies = FolderDependencies &
     clock: Clock
     random: Random
     hive: Pick<ReplicationDependencies, 'bus' | 'membership'> | null
-    /** The memory limit of the process. Default: none. */ limitBytes?: number
+    /** The memory limit of the process. Default: none. */
+    limitBytes?: number
   }>
 
+/** The kinds whose documents belong to a tenant, their owner. */
 const ownedKinds = kindNames.filter((kind) => kind !== 'sharedDashboards')
 const unreadableNotice = 'Some saved rules, routes or dashboards cannot be read, and have no effect. Save them again.'
 
 const yamlInUse = (text: string): number => keepingCosts.yaml(Buffer.from(text)) + expansionBytes(text)
-/** Dashboards are only parsed when they are opened. */
+/** Estimates the memory that a document takes. A dashboard counts as text, because it is parsed only when opened. */
 const memoryInUse = {
   dashboards: (text: string) => keepingCosts.text(Buffer.from(text)),
   rules: yamlInUse,
@@ -41,7 +43,7 @@ export class SavedDocuments implements DocumentsBackend {
   readonly #folders: Partial<Record<KindName, DocumentFolder>> = {}
   readonly #stores: Partial<Record<KindName, DocumentStore>> = {}
   readonly #replications = new Map<KindName, DocumentReplication>()
-  /** Null before the first check. */
+  /** The files that the last check could not read; null before the first check. */
   #unreadable: readonly string[] | null = null
 
   constructor(dataDirectory: string, deps: DocumentDependencies) {
@@ -79,7 +81,7 @@ export class SavedDocuments implements DocumentsBackend {
         await store.change({ owner, name, author, expected: undefined, edit: () => null })
   }
 
-  /** Null outside a hive. */
+  /** Serializes changes of a document across the nodes of a hive. Null outside a hive. */
   sharing(kind: KindName): Sharing | null {
     if (this.#deps.hive === null) return null
     return {
@@ -97,10 +99,12 @@ export class SavedDocuments implements DocumentsBackend {
         {},
         'Cannot make saved/alertmanager in the data directory private: other users may read the secrets of receivers',
       )
+
     if (hive === null) {
       for (const kind of ownedKinds) this.folder(kind).repair()
       return
     }
+
     const { DocumentReplication: Replication } = await import('../../replication/documents.ts')
     const { bus, membership } = hive
     for (const kind of kindNames)
@@ -111,7 +115,7 @@ export class SavedDocuments implements DocumentsBackend {
   maintain(notices: Pick<Notifications, 'add' | 'remove'>): void {
     const { clock, logger } = this.#deps
     try {
-      // Documents stay in memory, so none becomes unreadable later
+      // Documents stay in memory, so once all are readable, no further check is needed
       const files = this.#unreadable?.length === 0 ? [] : ownedKinds.flatMap((kind) => this.store(kind).unreadable())
       if (files.length === 0) notices.remove(unreadableNotice)
       else if (files.join() !== this.#unreadable?.join()) {

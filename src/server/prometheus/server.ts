@@ -78,7 +78,7 @@ export class Server {
   readonly #configuration: ConfigurationInUse
   #state: 'starting' | 'ready' | 'stopping' = 'starting'
   #opened: Opened | null = null
-  /** Known before `#opened`, so that a failed start also releases its claim in the bucket. */
+  /** Set before `#opened`, so that `stop` releases this server's claim in the bucket even after a failed start. */
   #history: ServerHistory | null = null
   #dashboardMaps: DashboardMaps | null = null
   #endSubjects: (() => void) | null = null
@@ -146,6 +146,7 @@ export class Server {
       connections: listenerMetrics(this.#shared.metrics),
       notifications: this.#shared.notifications,
       access: this.#deps.access,
+      // With external NATS, other nodes use the web port. With managed NATS, they have a port of their own
       ...(this.#deps.member?.managed === null && {
         peers: this.#deps.member.storage.endpoint(this.#settings.routePrefix),
       }),
@@ -158,6 +159,7 @@ export class Server {
     const { alertmanager, opening } = this.#deps
 
     const hive = this.#deps.member?.storage.gossip ?? null
+    // An empty name tells the other nodes that this one runs no Alertmanager
     if (alertmanager === null) hive?.serve(() => ({ name: '', parts: [] }))
     await alertmanager?.start({
       incidents: this.#shared.incidents.recorder,
@@ -241,7 +243,7 @@ export class Server {
     const { flags, features } = this.#settings
     if (this.#deps.member !== null) {
       void roles.learnPauses()
-      // a node that was cut off for a while has missed orders
+      // A node that was partitioned has missed orders to pause targets and rule groups
       this.#tasks.every(learnPausesEveryMs, () => roles.learnPauses())
     }
     if (this.#otlp !== null) this.#tasks.every(refusedRetryMs, async () => this.#otlp?.sweep())
@@ -312,7 +314,8 @@ export class Server {
       await (await opening.storage.catch(() => null))?.close()
       await this.#opened?.roles.close()
     } finally {
-      // otherwise the next start would wait for minutes, to rule out that this server is still running
+      // Releases the claim in the bucket. Otherwise the next start would wait for minutes, to rule out that this server
+      // is still running
       await this.#history?.close()
     }
 
@@ -367,6 +370,7 @@ export class Server {
     })
   }
 
+  /** In a hive, serves the status of actors, and orders to them, to other programs on NATS. */
   #serveSubjects(): void {
     const { member } = this.#deps
     const { everyone } = opened(this.#opened)

@@ -22,6 +22,7 @@ type Given = Extract<ParsedServeFlags, { kind: 'flags' }>
 
 export type Settings = Readonly<{
   flags: ServeFlags
+  /** The flags that the command line has set explicitly. */
   given: ReadonlySet<ServeFlagName>
   features: ReadonlySet<FeatureName>
   promql: PromqlFeatures
@@ -93,6 +94,7 @@ export function settingsOf({ flags, given, features }: Given): Settings {
   const routePrefix = `/${prefix.replace(/^\/+|\/+$/g, '')}`
   const isConfigured = given.has('config.file') || ifUsable(() => pathExists(flags['config.file'])) === true
   const dataDirectory = flags[flags.agent ? 'storage.agent.path' : 'storage.tsdb.path'].replace(/(?<=.)\/+$/, '')
+
   return {
     flags,
     given,
@@ -129,7 +131,7 @@ export function budgetOf(flags: ServeFlags): MemoryBudget {
 export const natsMemoryBytes = (flags: ServeFlags): number => divideWithNats(limitOf(flags)).natsBytes
 
 /** Optional parts of the server: the flag that starts the part, and the beginning of its other flags. */
-const parts: readonly Readonly<{ start: string; flag: keyof ServeFlags }>[] = [
+const optionalParts: readonly Readonly<{ start: string; flag: keyof ServeFlags }>[] = [
   { start: 'kubernetes.monitors.', flag: 'kubernetes.monitors' },
   { start: 'web.remote-write-receiver.replica-label', flag: 'web.enable-remote-write-receiver' },
   { start: 'pushgateway.', flag: 'pushgateway.web.listen-address' },
@@ -146,7 +148,7 @@ export function checkPartsRun({ given }: Settings): void {
     )
       continue
     if (name === 'kubernetes.monitors.namespaces' && given.has('kubernetes.dashboards')) continue
-    const part = parts.find(({ start, flag }) => name.startsWith(start) && !given.has(flag))
+    const part = optionalParts.find(({ start, flag }) => name.startsWith(start) && !given.has(flag))
     if (part !== undefined) throw new PromhiveError('CONFIG_INVALID', `cannot use --${name} without --${part.flag}`)
   }
 }

@@ -1,5 +1,6 @@
-// Compares the protection of the server with that of the embedded Alertmanager and Pushgateway, which have their own
-// addresses and flags. Warns if --web.config.file restricts access only to the server.
+// The server and its embedded Alertmanager and Pushgateway each have their own port and web configuration. This file
+// compares their access control: it warns if only the server is protected, and checks whether a client of one port may
+// see the data of another.
 import { isDeepStrictEqual } from 'node:util'
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import type { EdgeClock } from '../../api/edge/routes.ts'
@@ -38,6 +39,7 @@ export function unprotectedPartsCheck(
   const candidates = parts.filter(({ runs, flag }) => runs(flags) && flags[flag] !== path)
   // An access file applies to the embedded parts too.
   if (path === '' || flags['web.access.file'] !== '' || candidates.length === 0) return null
+
   const serverFile = new WebConfigFile(path, webFiles)
   const checks = candidates.map(({ name, flag, risk }) => ({
     file: flags[flag] === '' ? null : new WebConfigFile(flags[flag], webFiles),
@@ -45,6 +47,7 @@ export function unprotectedPartsCheck(
       `The embedded ${name} has no password: anyone who can reach its address can ${risk}. --web.config.file does not apply to it. ` +
       `Protect it with --${flag}=${path}`,
   }))
+
   return () => {
     for (const { file, warning } of checks) {
       if (!restrictsAccess(serverFile) || (file !== null && restrictsAccess(file))) notifications.remove(warning)
@@ -57,8 +60,9 @@ export function unprotectedPartsCheck(
 }
 
 /**
- * Returns a function that tells whether a port would keep out a client that another port has admitted, by its
- * Authorization header. The paths are those of the ports' web configurations.
+ * Returns a function that tells from an Authorization header whether a port would refuse a client of another port.
+ * @param path the web configuration of the port in question; '' for none.
+ * @param otherPath that of the port that has admitted the client.
  */
 export function exclusionCheck(
   path: string,

@@ -1,4 +1,7 @@
-// The functions of a hive that a node's storage needs.
+// The interface through which a node's storage uses its hive. ../hive/member-storage.ts implements it.
+//
+// A publisher is one run of a node's appender: its id combines the node's number and an epoch that grows with each
+// start. It numbers its records by a sequence, announces the labels of a series once, and then uses a number, the ref.
 import type { Accounting } from '../../model/series-limits.ts'
 import type { HiveRemoteWriteDependencies } from '../../replication/sending/remote-write.ts'
 import type { RetentionInHive } from '../../retention/maintenance.ts'
@@ -15,21 +18,24 @@ import type { Layout } from '../../data-directory/layout.ts'
  * and other nodes answer for the others.
  */
 export interface HivePart extends OtherReplicas, RetentionInHive {
+  /** The identity of the hive. */
   readonly id: string
   /** Called before any block is opened. @param previous the layout of the last run. */
   prepareBlocks(previous: Pick<Layout, 'hive' | 'needs'>): void
-  /** The number of shards now, and before any split. */
+  /** The current number of shards. */
   readonly shards: number
+  /** The number of shards before any split. */
   readonly firstShards: number
-  /** Resolves once the split has been requested. Older releases cannot read the data directory from then on. */
+  /** Resolves once a split of shards is requested. Older releases cannot read the data directory from then on. */
   readonly whenSplit: Promise<void>
   /** The shards of which this node has replicas. */
   readonly held: readonly ShardId[]
   /** Resolves when the start and end of the logs are known, or when they are found to be unavailable. */
   openLog(): Promise<ReadableLog & RecordLog>
   /**
-   * Returns this node's number as a publisher, which is higher than all earlier ones.
+   * Returns this run's publisher id, which is higher than all earlier ones of this node.
    * @param newest the highest epoch in its shards.
+   * @param hasEnded whether the last run ended cleanly.
    */
   publisher(newest: number, hasEnded: boolean): number
   /** The sequence of the oldest record that this node may have to send to a shard again. */
@@ -45,7 +51,7 @@ export interface HivePart extends OtherReplicas, RetentionInHive {
   refusal(isScrape: boolean): string | null
   /** The memory for the series of one shard; null while a member runs a release without series limits. */
   shardHeadBytes(shard: ShardId): number | null
-  /** The newest accounting of memory that all members know. */
+  /** The newest version of the method for counting the memory of series that all members support. */
   accounting(): Accounting
   /** The log rejects larger records. */
   readonly recordBytesMax: number

@@ -18,7 +18,7 @@ import { collectGarbage } from '../../ports/node/collect-garbage.ts'
 import { residentBytes } from '../../ports/node/resident-memory.ts'
 import type { ReplayProgress } from '../../storage/main/workers-options.ts'
 
-/** For agents, which never write blocks. */
+/** The block duration of agents, which never write blocks. */
 const agentRangeMs = 365 * 86_400_000
 
 export type Workers = Readonly<{ compute: Compute } & Pick<StorageOptions, 'workers' | 'scaling'>>
@@ -44,12 +44,15 @@ export function openNodeStorage(
   const isAgent = flags.agent
   const replay: ReplayProgress = { total: 0, done: 0 }
   const recovering = Promise.withResolvers<void>()
+
   if (hive !== undefined && logCompression(settings) !== 'none')
     logger.info(
       { flag: 'storage.tsdb.wal-compression', why: 'the log of a hive lies on its NATS servers' },
       'This flag has no effect here',
     )
   if (!isAgent) warnOfDataBelow(dataDirectory, logger)
+
+  // A Thanos sidecar cannot use the overlapping blocks of several shards
   const sidecarSign = signOfSidecar(settings, nodeDisk())
   const hasOneShard = isAgent || (sidecarSign !== undefined && !settings.given.has('storage.shards'))
   const storage = openStorage(
@@ -88,6 +91,7 @@ export function openNodeStorage(
       ...(hive !== undefined && { hive: hive.part }),
     },
   )
+
   storage.catch(() => recovering.resolve()) // the start of the server handles the error
   return { storage, recovering: recovering.promise, replay }
 }
@@ -109,7 +113,7 @@ export function storageSettings({ flags, features }: Settings, { config, seriesL
       retentionPercentage,
       maxBlockMs: maxBlockMs(flags, retentionTimeMs),
       mergeOverlapping: flags['storage.tsdb.allow-overlapping-compaction'],
-      // In this case, copies of whole windows are uploaded, so compaction of the blocks does not have to wait
+      // With --storage.whole-blocks.path, the sidecar uploads the copies there, so compaction need not wait for it
       uploadsFile: flags['storage.whole-blocks.path'] === '' ? flags['storage.tsdb.delay-compact-file.path'] : '',
       floatEncoding:
         floatChunkEncoding || (features.has('xor2-encoding') || features.has('st-storage') ? 'xor2' : 'xor'),
@@ -137,9 +141,11 @@ export function maxBlockMs(flags: Settings['flags'], retentionTimeMs: number): n
 }
 
 /**
- * Debian's Prometheus has its data in /var/lib/prometheus/metrics2, where most others have it in /var/lib/prometheus.
+ * Warns if the data directory has no Prometheus data, but a subdirectory does. Debian's Prometheus has its data in
+ * /var/lib/prometheus/metrics2, where most others have it in /var/lib/prometheus.
  */
 function warnOfDataBelow(directory: string, logger: Logger): void {
+  // Finds a write-ahead log, and blocks, whose names are ULIDs of 26 characters
   const dataIn = (pattern: string): string[] =>
     globSync([`${pattern}wal`, `${pattern}${'[0-9A-Z]'.repeat(26)}`], { cwd: directory })
   if (dataIn('').length > 0) return

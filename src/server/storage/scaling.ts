@@ -13,7 +13,10 @@ import { readWorkerCount, writeWorkerCount } from '../../data-directory/worker-c
 
 type Ports = Readonly<{ disk: Disk; clock: Clock; compute: Compute; logger: Logger }>
 
-/** @param held the shards that this node has. */
+/**
+ * With scaling, starts with as many workers as the last run had, or as the stored series need.
+ * @param held the shards that this node has.
+ */
 export function firstWorkers(
   { workers: workersMax, scaling, dataDirectory }: StorageOptions,
   { disk, compute }: Ports,
@@ -21,19 +24,21 @@ export function firstWorkers(
   held: readonly number[],
 ): number {
   if (scaling === undefined || workersMax === 1) return Math.min(workersMax, shards)
+
   const limits = { workersMax, shards, cores: compute.cores }
-  // The series count too, because an earlier release or a fixed number leaves no record
+  // The series count too, because older releases and runs with a fixed number of workers store no worker count
   const { series } = snapshotSizes(disk, dataDirectory, held)
   return Math.max(usefulWorkers(readWorkerCount(disk, dataDirectory), limits), workersForSeries(series, limits))
 }
 
-/** Returns a function that stops it. */
+/** Returns a function that stops the scaling. */
 export function startScaling(
   { workers: workersMax, scaling, dataDirectory }: StorageOptions,
   { disk, clock, compute, logger }: Ports,
   parts: Pick<ScalingDependencies, 'workers' | 'isolation'> & Readonly<{ appender: LogAppender }>,
 ): () => void {
   if (scaling === undefined || workersMax === 1) return () => {}
+
   const { cores } = compute
   const deps: ScalingDependencies = {
     ...parts,

@@ -1,6 +1,8 @@
-// A Thanos sidecar uploads every new block in the data directory, unless the bucket has one of that name. Thanos'
-// compactor halts at blocks of the same time. So beside a sidecar, a new directory gets one shard, and names for its
-// blocks that no other server uses.
+// Detects a Thanos sidecar beside the server, and logs whether the data directory suits it.
+//
+// A sidecar uploads every new block, unless the bucket has one of that name, and Thanos' compactor halts at blocks that
+// overlap in time. So beside a sidecar, a new data directory gets one shard, and a random salt that makes the names of
+// its blocks unique.
 // Source: thanos pkg/shipper/shipper.go.
 import type { Logger } from '../../base/logger.ts'
 import type { Layout } from '../../data-directory/layout.ts'
@@ -9,11 +11,10 @@ import type { Settings } from '../prometheus/settings.ts'
 
 /** What suggests that a sidecar uploads from the data directory; undefined if nothing does. */
 export function signOfSidecar({ flags, dataDirectory }: Settings, disk: Pick<Disk, 'exists'>): string | undefined {
-  if (
-    flags.agent ||
+  const uploadsOtherwise =
     flags['storage.whole-blocks.path'] + flags['objstore.config-file'] + flags['objstore.config'] !== ''
-  )
-    return undefined
+  if (flags.agent || uploadsOtherwise) return undefined
+
   if (flags['storage.tsdb.delay-compact-file.path'] !== '') return '--storage.tsdb.delay-compact-file.path'
   if (flags['storage.tsdb.min-block-duration'] === flags['storage.tsdb.max-block-duration'])
     return 'equal block durations'
@@ -23,6 +24,7 @@ export function signOfSidecar({ flags, dataDirectory }: Settings, disk: Pick<Dis
 export function reportSidecar(sign: string, { shards, salt, hive }: Layout, logger: Logger): void {
   if (salt !== undefined)
     return logger.info({ sign }, 'For a Thanos sidecar, the data directory has one shard, and so one storage worker')
+
   const why =
     shards > 1
       ? "the blocks of its shards overlap, which halts Thanos' compactor"

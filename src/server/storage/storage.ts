@@ -96,7 +96,10 @@ export interface Storage {
   /** The local blocks that retention has removed. */
   readonly removals: Readonly<RemovalCounts>
   configure(settings: StorageSettings): Promise<void>
-  /** From now on, the number of workers follows the load, unless it is fixed. @param isolation that of queries. */
+  /**
+   * From now on, the number of workers follows the load, unless it is fixed.
+   * @param isolation tells which records queries may see.
+   */
   startScaling(isolation: () => Promise<Visibility>): void
   /** Samples before this time may soon be removed, on this or another node, because the bucket contains them. */
   leavingUntilMs(): number
@@ -109,6 +112,7 @@ export interface Storage {
 }
 
 const snapshotEveryMs = 5 * 60_000
+/** A shard writes a snapshot early if replaying its log would take longer than this, in µs. */
 const snapshotTailUs = 10_000
 /**
  * In a hive, snapshots are less urgent, because other nodes answer queries during a replay; and after each snapshot,
@@ -123,11 +127,13 @@ const hiveSnapshotQuietMs = 15_000
  * so that the log is synced only a few times per second for them.
  */
 const lingerMs = 500
+/** How long an append waits for the shard's ack once its record is durable. */
 const appliedWaitMs = 5_000
 /** In a hive, a record is more expensive, and each node writes fewer samples to a shard, so batches wait longer. */
 const hiveLingerMs = 2_000
 /** In a hive, another node sends the acknowledgement, which may get lost. */
 const hiveAppliedWaitMs = 5_000
+/** How long a durable record counts as outstanding if no replica acks it. */
 const hiveForgetMs = 10_000
 const outstandingBytesMax = 256 << 20
 const sliceMs = 8
@@ -137,35 +143,43 @@ const residentBytesMax = 24 << 20
 export async function openStorage(options: StorageOptions, deps: StorageDependencies): Promise<Storage> {
   const { disk, clock, hive } = deps
   const { dataDirectory } = options
-  const own = `${dataDirectory}/promhive`
+  const ownDirectory = `${dataDirectory}/promhive`
   const startedMs = clock.monotonicMs()
-  makeDurableDirectory(disk, own)
+  makeDurableDirectory(disk, ownDirectory)
   const lock = options.lockFile ? disk.lock(`${dataDirectory}/lock`) : null
-  let started = null as StorageWorkers | null
+
+  let startedWorkers = null as StorageWorkers | null
   try {
     const { layout, damaged } = beginLayout(options, deps)
-    const currentVersion = raiseVersionAtSplit(layout, own, deps)
+    const currentVersion = raiseVersionAtSplit(layout, ownDirectory, deps)
     const cleanStart = layout.clean
     const logMetrics = new LogMetrics(options.walCompression ?? 'none')
     const ownLog = hive === undefined ? openOwnLog(options, deps, logMetrics) : null
     ownLog?.catch(() => {}) // awaited below
+
     await lock?.settled // the changes so far are only in promhive/, which other programs don't use
-    // before workers start, because a worker that restarts later must not delete files that another one is writing
+    // Sweeps before workers start, because a worker that restarts later must not delete files that another is writing
     sweepUnfinished(disk, dataDirectory)
     sweepBlockFiles(disk, dataDirectory)
+
+    // Shards with snapshots that an earlier start has renamed, because it could not read them
     const setAside = Array.from({ length: layout.shards }, (_, id) => id).filter(
       (id) => setAsideNames(disk, dataDirectory, id).length > 0,
     )
     if (setAside.length > 0)
       await recoverSnapshots(options, setAside, { disk, clock, logger: deps.logger, log: await ownLog, hive: hive?.id })
+
+    // Heads that exceed the memory limit are shrunk by writing series to blocks: at once if their snapshots show it, or
+    // else when the replay finds them too large, after which the workers start again
     let appender: LogAppender | null = null
     const oversized = oversizedHeads(options, deps, layout)
     const hasShrunk = oversized.areInSnapshots()
     if (hasShrunk) await oversized.shrink(await ownLog)
-    const opening = Promise.withResolvers<ReadableLog>()
+
+    const openingLog = Promise.withResolvers<ReadableLog>()
     const tooLarge = Promise.withResolvers<'too large'>()
     const startWorkers = (): [StorageWorkers, Promise<void>] => {
-      started = newWorkers(options, deps, layout, {
+      startedWorkers = newWorkers(options, deps, layout, {
         onTrimmed: (durationMs, failed) => logMetrics.truncated(durationMs, failed),
         onApplied: (shard, offset, refusals, publisher, modulus) =>
           hive === undefined
@@ -175,16 +189,18 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
           bytes > oversized.bytesMax && hive === undefined && !hasShrunk && tooLarge.resolve('too large'),
       })
       // the workers load their snapshots while the log is being opened
-      const recovered = started.start(opening.promise)
+      const recovered = startedWorkers.start(openingLog.promise)
       recovered.catch(() => {}) // prevents an unhandled rejection if opening the log fails; otherwise awaited below
-      return [started, recovered]
+      return [startedWorkers, recovered]
     }
     let [workers, recovered] = startWorkers()
+
     const embedded = await ownLog
     const log = embedded ?? (await hive!.openLog())
     const retained = embedded === null ? null : new RetainedLog(embedded, layout.shards, options.holdLog ?? false)
-    opening.resolve(retained ?? log)
+    openingLog.resolve(retained ?? log)
     deps.onRecovering?.()
+
     if ((await Promise.race([tooLarge.promise, recovered])) === 'too large') {
       await workers.giveUp()
       sweepUnfinished(disk, dataDirectory)
@@ -193,32 +209,36 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       ;[workers, recovered] = startWorkers()
     }
     await recovered
+
     // Outside a hive, the node's number is 0. Every start has a new epoch, so that refs of earlier starts are not valid
     // any more
     const publisher = hive?.publisher(workers.publisher, cleanStart) ?? (workers.publisher + 1) % publisherEpochs
-    const opened: LogAppender = (appender = newAppender(options, deps, log, publisher, layout.shards, () =>
+    const openAppender: LogAppender = (appender = newAppender(options, deps, log, publisher, layout.shards, () =>
       maintenance.refusal(),
     ))
     const logFiles: LogFiles = embedded ?? noFiles
     let settings: StorageSettings = options
-    opened.limits.current = (shard) => shardLimits(options, settings, shard, opened.shards, hive)
+    openAppender.limits.current = (shard) => shardLimits(options, settings, shard, openAppender.shards, hive)
     // the other replicas must stop counting the ended series too
-    if (hasShrunk && hive !== undefined) opened.cutStaleSeries().catch(() => {})
+    if (hasShrunk && hive !== undefined) openAppender.cutStaleSeries().catch(() => {})
     const openedMs = clock.monotonicMs() - startedMs
+
     const maintenance = new Maintenance({
       options,
       disk,
       clock,
       logger: deps.logger,
       workers,
-      appender: opened,
+      appender: openAppender,
       logFiles,
       hive,
     })
-    const holders = hive?.opened(workers, opened, cleanStart, () => maintenance.historyBytesMax(settings)) ?? workers
-    const inherited = inheritDeletions({ disk, dataDirectory }, opened, deps.logger)
+    const holders =
+      hive?.opened(workers, openAppender, cleanStart, () => maintenance.historyBytesMax(settings)) ?? workers
+    const inherited = inheritDeletions({ disk, dataDirectory }, openAppender, deps.logger)
     // The shards of a hive may be unavailable
     if (hive === undefined) await inherited
+
     let stopScaling = (): void => {}
     return {
       logFiles,
@@ -228,9 +248,9 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       workers,
       carriedCounters: new CarriedCounters(),
       holders,
-      appender: opened,
+      appender: openAppender,
       get shards() {
-        return opened.shards
+        return openAppender.shards
       },
       chunkRangeMs: options.chunkRangeMs,
       openedMs,
@@ -251,11 +271,11 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       },
       async configure(next) {
         settings = next
-        opened.outOfOrderWindowMs = next.outOfOrderTimeWindowMs
+        openAppender.outOfOrderWindowMs = next.outOfOrderTimeWindowMs
         await workers.setBlockOptions(next.blocks)
       },
       startScaling: (isolation) =>
-        void (stopScaling = startScaling(options, deps, { workers, isolation, appender: opened })),
+        void (stopScaling = startScaling(options, deps, { workers, isolation, appender: openAppender })),
       leavingUntilMs: () => maintenance.leavingUntilMs(settings),
       maintain() {
         workers.queryMemory.trim()
@@ -263,16 +283,16 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       },
       async close() {
         stopScaling()
-        await opened.drain()
+        await openAppender.drain()
         hive?.stop()
         await workers.stop()
         await log.close()
-        writeLayout(disk, own, { ...layout, version: currentVersion(), clean: true })
+        writeLayout(disk, ownDirectory, { ...layout, version: currentVersion(), clean: true })
         lock?.release()
       },
     }
   } catch (thrown) {
-    await started?.giveUp()
+    await startedWorkers?.giveUp()
     lock?.release()
     throw thrown
   }
@@ -283,13 +303,15 @@ function beginLayout(
   { dataDirectory, shards, replicaTags, sidecarSign }: StorageOptions,
   { disk, clock, random, logger, hive }: StorageDependencies,
 ): ReturnType<typeof openLayout> {
-  const own = `${dataDirectory}/promhive`
-  refuseNewerFormats(disk, own)
-  const isNew = !disk.exists(`${own}/layout.json`)
+  const ownDirectory = `${dataDirectory}/promhive`
+  refuseNewerFormats(disk, ownDirectory)
+  const isNew = !disk.exists(`${ownDirectory}/layout.json`)
   if (isNew) takeOrigin(disk, dataDirectory, dataDirectory)
   noteStart({ disk, dataDirectory }, clock.nowMs(), logger)
-  const found = openLayout(disk, own, shards, logger, hive !== undefined)
-  // A replay finds its blocks by their names, so only a new directory can get a salt
+
+  const found = openLayout(disk, ownDirectory, shards, logger, hive !== undefined)
+  // The salt makes block names unique for a Thanos sidecar. A replay finds its blocks by their names, so only a new
+  // directory can get one
   const needsSalt = sidecarSign !== undefined && isNew && !found.damaged && shards === 1
   const known = {
     ...found.layout,
@@ -303,15 +325,19 @@ function beginLayout(
       'CONFIG_INVALID',
       `cannot open ${dataDirectory}: it has ${layout.shards} shards, and the hive has ${shards}`,
     )
+
   warnOfEarlierDeletions(disk, dataDirectory, layout, logger)
   hive?.prepareBlocks(found.layout)
-  disk.remove(`${own}/layout.json.tmp`)
-  // after an unclean end, the file already says so, unless an older version has written it
+  disk.remove(`${ownDirectory}/layout.json.tmp`)
+
+  // The file is written only if it changes. After a crash, it already says `clean: false`
   const isCurrent =
-    layout.needs === neededVersion && layout.version === found.layout.version && disk.exists(`${own}/layout.json`)
+    layout.needs === neededVersion &&
+    layout.version === found.layout.version &&
+    disk.exists(`${ownDirectory}/layout.json`)
   try {
     if (layout.clean || !isCurrent || layout.hive !== found.layout.hive)
-      writeLayout(disk, own, { ...layout, clean: false })
+      writeLayout(disk, ownDirectory, { ...layout, clean: false })
   } catch (thrown) {
     // Outside a hive, only a metric depends on `clean`, which is no reason to stop alerting on a full disk
     if (!isCurrent || hive !== undefined || !(thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL'))
@@ -321,10 +347,10 @@ function beginLayout(
   return { ...found, layout }
 }
 
-/** Returns a function that gives the current version of the layout. */
+/** Locks older releases out once the hive splits shards. Returns a getter for the current version of the layout. */
 function raiseVersionAtSplit(
   layout: Layout,
-  own: string,
+  ownDirectory: string,
   { disk, logger, hive }: StorageDependencies,
 ): () => Layout['version'] {
   let { version } = layout
@@ -332,7 +358,7 @@ function raiseVersionAtSplit(
     if (version === layoutVersion) return
     version = layoutVersion
     try {
-      writeLayout(disk, own, { ...layout, version, clean: false })
+      writeLayout(disk, ownDirectory, { ...layout, version, clean: false })
     } catch (thrown) {
       logger.warn({ err: messageOf(thrown) }, 'Cannot mark the data directory as one that older releases must not open')
     }
@@ -361,7 +387,7 @@ function newWorkers(
   options: StorageOptions,
   deps: StorageDependencies,
   layout: Layout,
-  heard: Pick<WorkersOptions, 'onTrimmed' | 'onApplied' | 'onHeadBytes' | 'held'>,
+  hooks: Pick<WorkersOptions, 'onTrimmed' | 'onApplied' | 'onHeadBytes' | 'held'>,
 ): StorageWorkers {
   const { compute, clock, random, logger, hive } = deps
   const { memory = memoryBudget(Infinity) } = options
@@ -398,7 +424,7 @@ function newWorkers(
     },
     collectGarbage: deps.collectGarbage,
     freeBytes: deps.freeBytes,
-    ...heard,
+    ...hooks,
     ...(hive !== undefined && { held: hive.held, others: hive }),
   })
 }
