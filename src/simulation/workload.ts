@@ -1,5 +1,6 @@
 // The surroundings of a simulated hive: hosts that are scraped, clients that write and read, and a pager. They record
-// what they see.
+// what they see, and note each guarantee ("promise") that the hive breaks. Samples have wall time; all other recorded
+// times count from the start of the simulation.
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { probeHeader } from '../scrape/probe.ts'
 import { Cancel } from '../base/cancel.ts'
@@ -8,22 +9,28 @@ import { labelValue } from '../model/labels.ts'
 import { evaluationMs, hosts, intervalMs, registered, registry } from './configuration.ts'
 import type { HiveNode, HiveWorld } from './hive-world.ts'
 
-/** A broken promise. `atMs`: the time to which it refers, from the start of the simulation; null: the end. */
+/**
+ * A broken guarantee. `atMs` is the time to which it refers; null for the end of the simulation. `isFalseEnd` marks an
+ * alert that was resolved while its host was down.
+ */
 export type Broken = Readonly<{ promise: string; atMs: number | null; isFalseEnd?: true }>
 /** A time in which a host does not answer. */
 export type Outage = Readonly<{ host: string; fromMs: number; toMs: number }>
 export type Scrape = Readonly<{ atMs: number; by: string }>
+/** A notification about one alert that the pager has received. */
 export type Call = Readonly<{
   atMs: number
   instance: string
   status: 'firing' | 'resolved'
   from: string
+  /** False if the sender got an error, and so does not know that the call has arrived. */
   isSure: boolean
 }>
 /** A sample of a client. Its value is its number. */
 export type Written = {
   readonly timeMs: number
   readonly value: number
+  /** When a node first acknowledged the sample; Infinity until then. */
   ackedMs: number
   /** Since when queries must see it: a replica has applied it. */
   readableMs: number
@@ -35,14 +42,14 @@ export const clients = ['0', '1'] as const
 export const moreClients = ['0', '1', '2', '8'] as const
 const writeEveryMs = 1_500
 const readEveryMs = 6_000
-/** When a node that is watched is asked. */
+/** When `watch` queries a node, after the beginning and after the end of a fault. */
 const afterBeginMs = [500, 1_000, 1_500, 2_000, 2_500, 3_000, 3_500]
 const afterEndMs = [500, 1_500, 2_500, 4_000, 8_000, 11_500, 13_000]
 /**
  * Age of the newest sample that a rule sees at most: targets are scraped every `intervalMs`,
  * and the nodes of a hive write their scrapes every two seconds.
  */
-const seenMs = intervalMs + 2_000
+const sampleAgeMsMax = intervalMs + 2_000
 /** If an end is reported later than this, it is judged as if it had been reported at this time. */
 const notifiedLateMsMax = 20_000
 const retryMs = 500
@@ -77,14 +84,16 @@ export class Workload {
     this.#world = world
     this.#rng = rng
     this.#outages = outages
+
     for (const host of hosts)
-      world.network.serve(host, ({ from, headers }) => this.#scraped(host, from, probeHeader in headers))
+      world.network.serve(host, ({ from, headers }) => this.#serveScrape(host, from, probeHeader in headers))
     const found = utf8Bytes(JSON.stringify([{ targets: registered.map((host) => `${host}:80`) }]))
     world.network.serve(registry, async ({ from }) => {
       while (world.unregistered.has(from)) await world.clock.sleep(1_000)
       return { status: 200, headers: { 'content-type': 'application/json' }, body: found }
     })
-    world.network.serve('pager', ({ body, from }) => this.#called(utf8Text(body!), from))
+    world.network.serve('pager', ({ body, from }) => this.#receiveCall(utf8Text(body!), from))
+
     for (const client of writers) void this.#write(client)
     void this.#read()
   }
@@ -111,7 +120,7 @@ export class Workload {
     this.broken.push({ promise, atMs: this.#world.clock.monotonicMs() })
   }
 
-  #scraped(
+  #serveScrape(
     host: string,
     by: string,
     isProbe: boolean,
@@ -127,7 +136,8 @@ export class Workload {
     }
   }
 
-  #called(body: string, from: string): { status: number } {
+  /** The pager's webhook: records each alert, and checks that none is resolved while its host is down. */
+  #receiveCall(body: string, from: string): { status: number } {
     const { alerts } = JSON.parse(body) as {
       alerts: { status: Call['status']; labels: Record<string, string>; endsAt: string }[]
     }
@@ -135,21 +145,24 @@ export class Workload {
     // Sometimes a call arrives although the caller gets an error
     const isHeard = !isRefused || this.#rng.chance(0.3)
     const atMs = this.#world.clock.monotonicMs()
+
     for (const { status, labels, endsAt } of isHeard ? alerts : []) {
       const instance = labels['instance']!.replace(/:80$/, '')
       this.calls.push({ atMs, instance, status, from, isSure: !isRefused })
+
       // The end of an outage may be reported when the next one has just begun.
       // In this case the rule has seen a sample from the time in between
       const endedMs = atMs - Math.min(notifiedLateMsMax, Math.max(0, this.#world.clock.nowMs() - Date.parse(endsAt)))
       // An alert from before this outage may also expire, until the rule has had the time to fire again
       const firedMs = this.calls.findLast((one) => one.instance === instance && one.status === 'firing')?.atMs ?? atMs
-      const beforeMs = seenMs + (this.isDown(instance, firedMs) ? 0 : 2 * evaluationMs)
+      const beforeMs = sampleAgeMsMax + (this.isDown(instance, firedMs) ? 0 : 2 * evaluationMs)
       if (status === 'resolved' && this.isDown(instance, atMs) && this.isDown(instance, endedMs - beforeMs))
         this.broken.push({
           promise: `${from} tells the pager that ${instance} is back, and it is down`,
           atMs,
           isFalseEnd: true,
         })
+
       this.#world.say(`pager: ${instance} is ${status}, says ${from}${isRefused ? ', and hears no answer' : ''}`)
     }
     return { status: isRefused ? 500 : 200 }
@@ -178,6 +191,7 @@ export class Workload {
     }
   }
 
+  /** Makes one attempt to write a sample. Returns false if the client must retry. */
   async #send(node: HiveNode, client: string, sample: Written): Promise<boolean> {
     const { clock } = this.#world
     const handles = this.#handles.get(node) ?? new Map<string, number>()
@@ -190,6 +204,7 @@ export class Workload {
       times: null,
       timeMs: sample.timeMs,
     }
+
     const response = node.storage.appender.append(batch).then(
       ({ appended, outOfBounds, pending, firstError }) => {
         // A sample that takes longer than the out-of-order window is refused, as on a single server
@@ -198,8 +213,8 @@ export class Workload {
         // A node that stood still may find out much later that another node has accepted the sample
         if (appended !== 1 && sample.ackedMs === Infinity)
           this.#report(`${node.name} refuses sample ${sample.value} of client ${client}: ${firstError}`)
-        // Its refusal does not make the sample readable: the other node may still keep it on its disk
-        // Nor does the ack of a second hive, whose samples appear when it has joined the first
+        // The sample is not readable yet after a refusal, because the other node may only have spooled it. Nor is it
+        // after the ack of a second hive, whose samples appear when that hive has joined the first.
         if (appended === 1 && !pending && this.#world.isMember(node))
           sample.readableMs = Math.min(sample.readableMs, clock.monotonicMs())
         sample.ackedMs = Math.min(sample.ackedMs, clock.monotonicMs())
@@ -238,25 +253,29 @@ export class Workload {
       query.split(' or ').map((one) => node.roles.queries.ruleQuery(one, nowMs, new Cancel()).catch(() => null)),
     )
     if (counts === null || lasts === null || counts === undefined || lasts === undefined) return 'failed'
+
     this.reads++
     const isPartial = counts.lacks !== undefined || lasts.lacks !== undefined
     if (isPartial) this.partialReads++
+
     for (const [client, samples] of this.written) {
-      // An incomplete response must say so
-      const owedBy = ({ lacks }: typeof counts): Written[] =>
+      // A response may miss readable samples only if it has a warning (`lacks`)
+      const requiredIn = ({ lacks }: typeof counts): Written[] =>
         lacks === undefined ? samples.filter(({ readableMs }) => readableMs <= beganMs) : []
-      const readable = owedBy(counts)
-      const within = (some: readonly Written[]): number =>
+      const readable = requiredIn(counts)
+      const countInWindow = (some: readonly Written[]): number =>
         some.filter(({ timeMs }) => untilMs - readWindowMs < timeMs && timeMs <= untilMs).length
       const valueIn = ({ labels, values }: typeof counts): number =>
         values[labels.findIndex((one) => labelValue(one, 'client') === client)] ?? -1
+
       const count = Math.max(0, valueIn(counts))
-      if (count < within(readable) || count > within(samples))
+      if (count < countInWindow(readable) || count > countInWindow(samples))
         this.#report(
-          `${node.name} counts ${count} samples of client ${client} where ${within(readable)} can be read and ${within(samples)} were written`,
+          `${node.name} counts ${count} samples of client ${client} where ${countInWindow(readable)} can be read and ${countInWindow(samples)} were written`,
         )
+
       const last = valueIn(lasts)
-      const least = owedBy(lasts).at(-1)?.value ?? -1
+      const least = requiredIn(lasts).at(-1)?.value ?? -1
       if (last < least || last >= samples.length)
         this.#report(
           `${node.name} says that sample ${last} of client ${client} is the last, and ${least} could be read before`,

@@ -1,6 +1,9 @@
 // Tracks the appender's durable records until their shards ack them, and then settles their appends. An ack lists
 // rejected samples by index, so callers that share a record each get their own result. Acks may be lost, be overdue, or
 // overtake the log's confirmation.
+//
+// A record has a part for each append that shares it (shard-outbox.ts). When an append stops waiting for an ack, it
+// resolves as `pending`: its samples are durable, but queries may not see them yet.
 import { PromhiveError } from '../../base/errors.ts'
 import { counted } from '../shared/counts.ts'
 import { overLimit, readRefusals, unannounced } from '../shared/refusals.ts'
@@ -13,10 +16,11 @@ import { assert } from '../../base/assert.ts'
 type RecordWaiter = {
   parts: readonly Part[]
   readonly sequence: number
+  /** The number of float samples. In an ack, the indexes of histograms follow those of the floats. */
   readonly floats: number
   readonly size: number
   readonly sinceMs: number
-  /** In a hive, the record, which a child needs too if the shard splits before the ack. */
+  /** The encoded record, which the new shard needs too if this one splits before the ack. Null outside a hive. */
   readonly bytes: Uint8Array | null
 }
 
@@ -44,7 +48,10 @@ interface ShardAcks {
 
 type AckOptions = Pick<AppenderOptions, 'clock' | 'appliedWaitMs' | 'forgetMs' | 'safeAgeMs' | 'announceAgain'>
 
-/** Limits how often a shard rewinds while two nodes of a hive disagree about the time. */
+/**
+ * In a clock check, a shard rewinds if its newest sample is far ahead of the writer's clock. This interval limits the
+ * rewinds while two nodes of a hive disagree about the time.
+ */
 const forcedCheckEveryMs = 30_000
 
 export class AckTracker {
@@ -54,7 +61,7 @@ export class AckTracker {
   readonly #limits: WriterLimits
   readonly #outOfOrderWindowMs: () => number
   readonly #shards: ShardAcks[] = []
-  #sweeping = false
+  #isSweepScheduled = false
 
   constructor(options: AckOptions, limits: WriterLimits, outOfOrderWindowMs: () => number) {
     this.#options = options
@@ -97,9 +104,11 @@ export class AckTracker {
     acks.durable = offset
     // early acks with lower offsets belong to spooled records, for which no append waits
     for (const earlier of acks.earlyAcks.keys()) if (earlier < offset) acks.earlyAcks.delete(earlier)
+
     const { parts, sequence, floats } = record
     const bytes = acks.outbox.open === null ? null : record.bytes
     const waiter: RecordWaiter = { parts, sequence, floats, size, bytes, sinceMs: this.#options.clock.monotonicMs() }
+
     const early = acks.earlyAcks.get(offset)
     if (early !== undefined) {
       acks.earlyAcks.delete(offset)
@@ -107,9 +116,10 @@ export class AckTracker {
       this.#finish(acks, waiter, early)
       return
     }
+
     acks.waiting.set(offset, waiter)
     if (acks.isUnresponsive) this.#stopWaiting(acks, waiter)
-    if (!this.#sweeping) this.#sweepLater()
+    if (!this.#isSweepScheduled) this.#sweepLater()
   }
 
   #stopWaiting({ outbox }: ShardAcks, waiter: RecordWaiter): void {
@@ -148,6 +158,7 @@ export class AckTracker {
     if (isPartial) acks.partialUntil = Math.max(acks.partialUntil, offset)
     if (refusals !== null && offset > acks.announcedAt) this.#announceAgain(acks, refusals)
     if (refusals !== null) this.#suspectClock(acks, refusals)
+
     // acks are cumulative: records are applied in order, so the earlier ones are applied too, and only their acks were
     // lost
     for (const [earlier, one] of acks.waiting) {
@@ -156,11 +167,13 @@ export class AckTracker {
       this.#failIfTooOld(one)
       this.#finish(acks, one, null)
     }
+
     const waiter = acks.waiting.get(offset)
     if (waiter === undefined) {
       if (offset > acks.durable && acks.outbox.sending) acks.earlyAcks.set(offset, refusals)
       return
     }
+
     acks.waiting.delete(offset)
     if (isPartial) this.#failIfTooOld(waiter)
     this.#finish(acks, waiter, refusals)
@@ -206,6 +219,7 @@ export class AckTracker {
     acks.outbox.checkClockBeforeMs = Infinity
   }
 
+  /** Passes the result of an applied record to its appends. */
   #finish({ shard, outbox }: ShardAcks, waiter: RecordWaiter, refusals: Uint32Array | null): void {
     if (waiter.sequence >= (outbox.unackedSequence ?? Infinity)) outbox.unackedSequence = null
     this.bytes -= waiter.size
@@ -219,20 +233,21 @@ export class AckTracker {
 
   /** Periodically stops appends from waiting for acks that are overdue, and marks their shards as unresponsive. */
   #sweepLater(): void {
-    this.#sweeping = true
+    this.#isSweepScheduled = true
     this.#options.clock.after(this.#options.appliedWaitMs / 4, () => {
-      this.#sweeping = false
+      this.#isSweepScheduled = false
       const now = this.#options.clock.monotonicMs()
-      const before = now - this.#options.appliedWaitMs
+      const overdueUntilMs = now - this.#options.appliedWaitMs
       const { forgetMs = Infinity } = this.#options
-      let left = false
+
+      let needsNextSweep = false
       for (const acks of this.#shards) {
         for (const [offset, waiter] of acks.waiting) {
-          if (waiter.sinceMs > before) {
-            left = true
+          if (waiter.sinceMs > overdueUntilMs) {
+            needsNextSweep = true
             break
           }
-          if (forgetMs < Infinity) left = true
+          if (forgetMs < Infinity) needsNextSweep = true
           if (now - waiter.sinceMs > forgetMs) {
             acks.waiting.delete(offset)
             this.bytes -= waiter.size
@@ -241,7 +256,7 @@ export class AckTracker {
           this.#stopWaiting(acks, waiter)
         }
       }
-      if (left) this.#sweepLater()
+      if (needsNextSweep) this.#sweepLater()
     })
   }
 }
@@ -262,8 +277,8 @@ function passRefusals(shard: number, waiter: RecordWaiter, refusals: Uint32Array
 }
 
 /**
- * The part with an entry. Start zeros can divide a record into as many parts as it has samples, so this is a binary
- * search.
+ * The part that contains the float or histogram with this index. This is a binary search, because a record can have as
+ * many parts as samples: each synthetic zero at a start time has its own part.
  */
 function partOf(
   { parts }: RecordWaiter,

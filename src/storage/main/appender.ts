@@ -4,6 +4,9 @@
 //
 //   append ─▶ split by shard into builders ─▶ record ─▶ Log ─▶ durable ─▶ applied by the shard ─▶ the caller's promise
 //   └──────────── this file ─────────────┘    record-sender.ts            ack-tracker.ts
+//
+// Callers identify a series by a handle, which has the ref in its upper bits. Each shard has an outbox
+// (shard-outbox.ts) with the record that is being built. Sealing that record encodes it and queues it for sending.
 import { assert } from '../../base/assert.ts'
 import { ByteWriter } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -43,8 +46,9 @@ export class LogAppender implements Appender {
   readonly #group: GroupCommit | null
   /** By handle: the lowest bits of the series' placement hash. */
   #hashes = new Uint16Array(0)
-  /** By these bits: the outbox of the shard that has the series now. */
+  /** Indexed by a value of `#hashes`: the outbox of the shard that has the series now. */
   #routes: readonly ShardOutbox[] = []
+  /** The number of a handle's bits below its ref. */
   readonly #shardBits: number
   readonly #labels = new ByteWriter(1024)
   /** Creation time of the newest series. */
@@ -77,7 +81,7 @@ export class LogAppender implements Appender {
     this.#sender = new RecordSender(options, this.limits, this.#acks, () => this.outOfOrderWindowMs)
     this.#group =
       options.sharesRecords === true ? new GroupCommit(options.clock, () => this.#sender.sendReceived()) : null
-    this.#route()
+    this.#updateRoutes()
     while (this.shards < options.shards) this.split()
   }
 
@@ -85,7 +89,7 @@ export class LogAppender implements Appender {
     return this.#sender.outboxes.length
   }
 
-  #route(): void {
+  #updateRoutes(): void {
     const length = Math.max(hiveShardsMax, this.shards)
     this.#routes = Array.from({ length }, (_, hash) => this.#sender.outboxes[shardOfHash(hash, this.shards)]!)
   }
@@ -100,12 +104,13 @@ export class LogAppender implements Appender {
    */
   split(): number {
     const sequence = this.#sender.split()
-    this.#route()
+    this.#updateRoutes()
     return sequence
   }
 
   /**
-   * By default the series is exempt from limits. The appenders from `lingering` and `receiving` have other defaults.
+   * Announces a series, and returns its handle. By default the series is exempt from the series limits. The appenders
+   * from `lingering` and `receiving` have other defaults.
    */
   open(labels: Labels, isExempt = true): SeriesHandle {
     this.#labels.length = 0
@@ -133,6 +138,7 @@ export class LogAppender implements Appender {
     if (handle >= this.#hashes.length) this.#hashes = growTo(this.#hashes, 2 * (handle + 1))
     this.#hashes[handle] = hash
     this.limits.opened(handle, outbox.sequence + 1, isExempt)
+
     outbox.builder.announceRange(ref, labels.view, 0, labels.length, this.#createdUs)
     if (outbox.builder.byteLength > this.#sender.sealBytes) this.#sender.seal(outbox)
     return handle
@@ -220,7 +226,7 @@ export class LogAppender implements Appender {
     isMeant: (shard: number) => boolean = () => true,
   ): Promise<AppendResult> {
     return new Promise((resolve, reject) => {
-      const pending = this.#pending(resolve, reject)
+      const pending = this.#beginAppend(resolve, reject)
       for (const outbox of this.#sender.outboxes.filter(({ shard }) => isMeant(shard))) {
         beginPart(outbox, pending)
         write(outbox)
@@ -231,7 +237,11 @@ export class LogAppender implements Appender {
     })
   }
 
-  #pending(resolve: (result: AppendResult) => void, reject: (thrown: unknown) => void, lingers = false): PendingAppend {
+  #beginAppend(
+    resolve: (result: AppendResult) => void,
+    reject: (thrown: unknown) => void,
+    lingers = false,
+  ): PendingAppend {
     this.appends++
     this.activeAppends++
     return new PendingAppend(resolve, reject, lingers, this.#settled)
@@ -271,13 +281,14 @@ export class LogAppender implements Appender {
       this.appendsRefused++
       return Promise.reject(new PromhiveError('UNAVAILABLE', `cannot append ${batch.length} samples: ${why}`))
     }
+
     const appending = new Promise<AppendResult>((resolve, reject) => {
-      const pending = this.#pending(resolve, reject, linger)
+      const pending = this.#beginAppend(resolve, reject, linger)
       if (group !== null) pending.isUrgent = false
       pending.lateMs = batch.lateMs ?? 0
       if (batch.origin !== undefined) pending.origin = batch.origin
       pending.transaction = batch.transaction?.join() ?? null
-      this.#split(this.limits.withoutRefused(batch, pending), pending)
+      this.#distribute(this.limits.withoutRefused(batch, pending), pending)
       pending.sealed = true
       pending.settle()
       this.#sender.schedule(linger)
@@ -285,13 +296,16 @@ export class LogAppender implements Appender {
     return group?.add(appending) ?? appending
   }
 
-  #split(batch: SampleBatch, pending: PendingAppend): void {
+  /** Adds the samples and exemplars of a batch to the records of their shards. */
+  #distribute(batch: SampleBatch, pending: PendingAppend): void {
     const startTimes = this.#options.storesStartTimes === true ? (batch.startTimes ?? null) : null
     if (batch.times === null && startTimes === null && (batch.histograms?.length ?? 0) === 0)
-      this.#splitPlain(batch, pending)
-    else this.#splitRuns(batch, startTimes, pending)
+      this.#distributePlain(batch, pending)
+    else this.#distributeRuns(batch, startTimes, pending)
+
     if (batch.times === null && batch.length > 0) pending.oldestMs = Math.min(pending.oldestMs, batch.timeMs)
     pending.appended += batch.length
+
     this.exemplarsAppended += batch.exemplars?.length ?? 0
     for (const { handle, ...exemplar } of batch.exemplars ?? []) {
       const outbox = this.#outboxOf(handle)
@@ -301,8 +315,11 @@ export class LogAppender implements Appender {
     }
   }
 
-  /** Floats and histograms in any order, with their own times and start times. */
-  #splitRuns(batch: SampleBatch, startTimes: Float64Array | null, pending: PendingAppend): void {
+  /**
+   * The general path: floats and histograms in any order, with their own times and start times. A run is a sequence of
+   * consecutive floats of one series.
+   */
+  #distributeRuns(batch: SampleBatch, startTimes: Float64Array | null, pending: PendingAppend): void {
     const bits = this.#shardBits
     const { handles, values, times, timeMs, length, histograms = [], zeros } = batch
     const ofZeros = zeros === undefined ? pending : syntheticAppend(pending)
@@ -312,6 +329,7 @@ export class LogAppender implements Appender {
       const sample = histograms[index]!
       this.#addHistogram(sample, ownerOf(sample.handle, sample.timeMs))
     }
+
     // a large append is split into several records, and the older samples of a series must be in the earlier ones
     const order = histograms.length === 0 ? null : new HistogramOrder(histograms, (index) => histograms[index]!.handle)
     for (let i = 0; i < length;) {
@@ -321,15 +339,18 @@ export class LogAppender implements Appender {
       if (order === null && startTimes === null && zeros === undefined)
         while (end < length && end - i < runMax && handles[end] === handle) end++
       else if (order !== null) order.before(handle, times === null ? timeMs : times[i]!, addHistogram)
+
       const outbox = this.#outboxOf(handle)
       const owner = zeros === undefined ? pending : ownerOf(handle, times?.[i] ?? timeMs)
       if (outbox.owner !== owner) beginPart(outbox, owner)
       if (times !== null && times[i]! < pending.oldestMs) pending.oldestMs = times[i]!
+
       const { builder } = outbox
       const before = builder.length
       if (end === i + 1) builder.add(handle >>> bits, times === null ? timeMs : times[i]!, values[i]!)
       else builder.addRun(handle >>> bits, batch, i, end)
       if (startTimes !== null) builder.startedAt(startTimes[i]!)
+      // The size is checked only once per 2^14 samples
       if (before >> 14 !== builder.length >> 14 && builder.byteLength > this.#sender.sealBytes)
         this.#sender.seal(outbox)
       i = end
@@ -341,7 +362,7 @@ export class LogAppender implements Appender {
    * The fast path for a typical scrape: floats with one timestamp, each of a different series. It saves a seventh of
    * the time.
    */
-  #splitPlain({ handles, values, timeMs, length }: SampleBatch, pending: PendingAppend): void {
+  #distributePlain({ handles, values, timeMs, length }: SampleBatch, pending: PendingAppend): void {
     const routes = this.#routes
     const hashes = this.#hashes
     const bits = this.#shardBits
@@ -351,6 +372,7 @@ export class LogAppender implements Appender {
       if (outbox.owner !== pending) beginPart(outbox, pending)
       const { builder } = outbox
       builder.add(handle >>> bits, timeMs, values[i]!)
+      // The size is checked only once per 2^14 samples
       if ((builder.length & 0x3fff) === 0 && builder.byteLength > this.#sender.sealBytes) this.#sender.seal(outbox)
     }
   }
@@ -399,7 +421,8 @@ export class LogAppender implements Appender {
 }
 
 /**
- * Owns the start zeros among the samples of an append. Nobody waits for its result, because a sample follows each zero.
+ * Creates the owner of an append's start zeros: the synthetic samples of value 0 at the start times of series. Nobody
+ * waits for its result, because a real sample follows each zero.
  */
 function syntheticAppend({ lingers, isUrgent }: PendingAppend): PendingAppend {
   const ignore = (): void => {}

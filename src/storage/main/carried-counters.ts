@@ -7,9 +7,13 @@ const keyOf = ({ name }: MetricFamily, { suffix, labels }: MetricSample): string
 const isCumulative = ({ kind }: MetricFamily): boolean => kind === 'counter' || kind === 'histogram'
 
 export class CarriedCounters {
+  /** By metric sample: what must be added to the value of the current workers. */
   readonly #offsets = new Map<string, number>()
 
-  /** New workers do not start at zero, because they count the series that they load as created. */
+  /**
+   * Notes a replacement of the workers. The first values of the new ones are subtracted, because they do not start at
+   * zero: they count the series that they load as created.
+   */
   note(lastOfOld: readonly MetricFamily[], firstOfNew: readonly MetricFamily[]): void {
     this.#add(lastOfOld, 1)
     this.#add(firstOfNew, -1)
@@ -23,6 +27,7 @@ export class CarriedCounters {
       }
   }
 
+  /** Returns the metrics of the current workers, with the counts of earlier workers added. */
   continued(families: MetricFamily[]): MetricFamily[] {
     if (this.#offsets.size === 0) return families
     return families.map((family) => {

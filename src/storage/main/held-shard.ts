@@ -15,11 +15,17 @@ export type HeldShard = {
   applied: number
   /** Offset of the last record that following the log has delivered. */
   followedTo: number
-  /** The records from this offset to `applied` are known to have had all their entries stored in order. */
+  /**
+   * The records from this offset to `applied` are known to have had no late or dropped samples, so remote write need
+   * not ask the worker about them. Infinity if no such record is known.
+   */
   storedFrom: number
   /** First offset of the log that the shard follows; null until the shard is open. */
   log: number | null
-  /** The modulus of the shard (protocols/bus/shard-numbers.ts). A lower bound until the shard is open. */
+  /**
+   * The shard has the series whose hash equals its number modulo this power of two, which a split doubles. A lower
+   * bound until the shard is open.
+   */
   modulus: number
   /** While the shard splits, the modulus that it had before; otherwise null. */
   splitsFrom: number | null

@@ -1,6 +1,10 @@
 // Feeds the log of each shard to the storage worker that owns the shard: replays it after the shard's snapshot, and
 // then follows it. The feeder decides where a shard continues if its log is damaged, lost or replaced, and pauses at a
 // record that splits the shard.
+//
+// `options.others` stands for the rest of a hive, and is undefined on a single server. A log is identified by its first
+// offset. Reading a log can fail in three ways: the next record has been trimmed (`truncated`), the log ends before
+// records that were already applied (`regressed`), or a record is damaged (`corrupt`).
 import { every } from '../../ports/clock.ts'
 import type { RunningWorker } from '../../ports/compute.ts'
 import type { Log, LogRecord } from '../../../cluster/ports.ts'
@@ -81,14 +85,16 @@ export class LogFeeder {
   ): Promise<void> {
     const { worker } = owner
     const held = owner.shards.get(shard)
-    const isHere = (): boolean => owner.worker === worker && owner.shards.get(shard) === held
+    const isStillHeld = (): boolean => owner.worker === worker && owner.shards.get(shard) === held
     await opened
     const log = await this.#log!
-    if (held === undefined || !isHere()) return
+    if (held === undefined || !isStillHeld()) return
+
     if (this.#options.others?.isInUse(shard, held.log!) === false) {
       send(owner, { kind: 'caughtUp', shard })
-      return void this.#join(owner, log, shard, held.applied)
+      return void this.#rejoinLog(owner, log, shard, held.applied)
     }
+
     const end = log.end(shard)
     let { applied } = held
     this.#options.others?.saved(shard, applied)
@@ -96,9 +102,10 @@ export class LogFeeder {
       // NATS may be down for long, so the replica catches up from the records on the local disk. The log is trimmed
       // only up to the snapshot, because the next start needs these records again.
       await log.trim(shard, applied + 1)
-      applied = await this.#recall(owner, held, shard, applied, () => !isHere())
-      if (!isHere()) return
+      applied = await this.#replayFromDisk(owner, held, shard, applied, () => !isStillHeld())
+      if (!isStillHeld()) return
     }
+
     this.#options.replay.total += Math.max(0, end - applied)
     const replayed = Promise.withResolvers<void>()
     if (applied < end) held.replay = { end, done: replayed.resolve }
@@ -108,7 +115,7 @@ export class LogFeeder {
       await replayed.promise
       stopWatching?.()
     }
-    if (isHere()) send(owner, { kind: 'caughtUp', shard })
+    if (isStillHeld()) send(owner, { kind: 'caughtUp', shard })
   }
 
   /**
@@ -134,7 +141,7 @@ export class LogFeeder {
         'NATS has failed during the replay of a shard: this node starts with what it has',
       )
       unfollow(held)
-      const last = await this.#recall(owner, held, shard, offset, isOver)
+      const last = await this.#replayFromDisk(owner, held, shard, offset, isOver)
       if (!isOver()) this.#follow(owner, log, shard, last + 1)
       replay.done()
     }
@@ -155,14 +162,15 @@ export class LogFeeder {
    * from there.
    * @param offset the offset of the replica's last record.
    */
-  async #join(owner: FedWorker, log: ReadableLog, shard: number, offset: number): Promise<void> {
+  async #rejoinLog(owner: FedWorker, log: ReadableLog, shard: number, offset: number): Promise<void> {
     const held = owner.shards.get(shard)
     if (held === undefined) return
     const joining = (held.state = { kind: 'joining' })
     endReplay(held)
     const isOver = (): boolean => held.state !== joining
-    const before = { log: held.log!, offset: await this.#recall(owner, held, shard, offset, isOver) }
+    const before = { log: held.log!, offset: await this.#replayFromDisk(owner, held, shard, offset, isOver) }
     if (isOver()) return
+
     const position = await this.#options.others!.continueLog(shard, before, isOver)
     if (isOver()) return
     held.state = { kind: 'open' }
@@ -178,7 +186,7 @@ export class LogFeeder {
    * Replays the received records that this node keeps on its disk, for when NATS has lost them or is down. Resolves
    * with the offset of the replica's last record.
    */
-  async #recall(
+  async #replayFromDisk(
     owner: FedWorker,
     held: HeldShard,
     shard: number,
@@ -186,6 +194,7 @@ export class LogFeeder {
     isOver: () => boolean,
   ): Promise<number> {
     const { promise: replayed, resolve: done } = Promise.withResolvers<void>()
+    // The end is known only when all records have been read
     held.replay = { end: Infinity, done }
     for await (const record of this.#options.others!.received(shard, offset + 1)) {
       await owner.outbox.backlog.room()
@@ -197,6 +206,7 @@ export class LogFeeder {
     if (isOver()) return offset
     owner.outbox.flush()
     held.replay = { end: offset, done }
+    // Ends the replay at once if the worker has already applied the last record
     noteApplied(held, held.applied)
     return replayed.then(() => offset)
   }
@@ -227,13 +237,15 @@ export class LogFeeder {
         if (held.cancelFollow === cancel) held.cancelFollow = null
         outbox.sendDeferred([shard])
         outbox.flush()
+
+        // In a hive, the other nodes may help to recover
         const { logger, logDirectory, others } = this.#options
         if (others !== undefined && isLogLost(others, shard, { log: held.log!, offset: last }, why)) {
           logger.warn(
             { shard, applied: last, ...why },
             'NATS lacks records that this node has: it finds where the log continues',
           )
-          return void this.#join(owner, log, shard, last)
+          return void this.#rejoinLog(owner, log, shard, last)
         }
         if (why.kind === 'truncated' && others?.isPartial(shard) === true) {
           send(owner, { kind: 'skip', shard, until: why.first - 1, cause: 'partialReplica' })
@@ -244,6 +256,8 @@ export class LogFeeder {
           endReplay(held)
           return
         }
+
+        // Otherwise the records are lost, and the shard continues with what the log has
         if (why.kind === 'regressed') {
           logger.error(
             { shard, log: logDirectory, applied: from - 1, ...why },
@@ -254,6 +268,7 @@ export class LogFeeder {
           this.#follow(owner, log, shard, why.last + 1)
           return
         }
+
         const until = why.kind === 'truncated' ? why.first - 1 : why.offset
         if (why.kind === 'truncated') this.recordsLost += why.first - from
         else {
@@ -272,6 +287,7 @@ export class LogFeeder {
     held.cancelFollow = cancel
   }
 
+  /** A record with a larger modulus than its shard's marks the point in the log at which the shard splits. */
   #splitsAt(held: HeldShard, { bytes }: LogRecord): boolean {
     return this.#options.others !== undefined && modulusOfRecord(bytes) > held.modulus
   }
@@ -292,6 +308,7 @@ export class LogFeeder {
       forward: () => this.#forward(owner, shard, record),
       open: (child) => void (this.#isStopping() || this.#workers.hold(child)),
     }
+
     this.splits.begun++
     this.splits.running++
     held.splitsFrom = held.modulus

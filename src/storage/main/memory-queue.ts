@@ -37,6 +37,7 @@ export type QueryMemoryStatus = Readonly<{
   refusals: number
 }>
 
+/** A query that waits for memory. `isPart`: it is a part of a query that another node runs. */
 type Waiter = Readonly<{ rank: Rank; isPart: boolean; bytes: number; admit: (reservation: Reservation) => void }>
 
 /**
@@ -55,12 +56,14 @@ export class MemoryQueue {
   readonly pool: MemoryPool
   readonly #thread: ThreadMemory
   readonly #clock: Clock
+  /** The pool counts the memory of each running query in a numbered slot. */
   readonly #freeSlots = Array.from({ length: slotsMax }, (_, i) => slotsMax - i)
+  /** A reservation has a `hold` once its query only sends the response. Such a query cannot be restarted. */
   readonly #running = new Set<Reservation>()
   /** In the order in which they get memory. */
   readonly #waiting: Waiter[] = []
   readonly #freeBytes: (() => number) | undefined
-  #isCheckDue = false
+  #isCheckScheduled = false
   #isMeasuring = false
   #isPaused = false
   #lastArrivedMs = -Infinity
@@ -84,19 +87,22 @@ export class MemoryQueue {
     const { priority, signal } = demand
     const rank = { priority, arrivedMs: demand.arrivedElsewhereMs ?? this.#arrival() }
     const deadlineMs = this.#clock.monotonicMs() + demand.timeoutMs
-    let reservation = this.#open(rank, 0) ?? (await this.#wait(demand, rank, 0, deadlineMs))
+    let reservation = this.#tryReserve(rank, 0) ?? (await this.#wait(demand, rank, 0, deadlineMs))
+
     for (;;) {
       const attempt = reservation
       const release = attempt.retain()
       const cancel = (): void => attempt.cancel()
       if (signal.aborted) cancel()
       else signal.addEventListener('abort', cancel, { once: true })
+
       let next: Promise<Reservation>
       try {
         return await work(attempt)
       } catch (thrown) {
         // Other workers may still be running their part
         attempt.cancel()
+        // Nonzero only if the attempt has run out of memory
         const wanted = this.pool.wantedBytes(attempt.slot)
         if (signal.aborted || (wanted === 0 && !attempt.isRestarted)) throw thrown
         if (wanted > this.pool.limitOf(priority)) throw this.#refusal(demand, wanted)
@@ -147,13 +153,15 @@ export class MemoryQueue {
       Math.floor(this.#lastArrivedMs) === Math.floor(nowMs) ? this.#lastArrivedMs + 0.001 : nowMs)
   }
 
-  #open(rank: Rank, bytes: number): Reservation | null {
+  /** Returns null if the query has to wait. */
+  #tryReserve(rank: Rank, bytes: number): Reservation | null {
     if (this.#isPaused) return null
     const { priority } = rank
     if (!this.#isMeasuring) this.#measure()
     const slot = this.#freeSlots.at(-1)
     // The limit may have shrunk since the size was chosen
     if (slot === undefined || !this.pool.open(slot, priority, Math.min(bytes, this.pool.limitOf(priority)))) return null
+
     this.#freeSlots.pop()
     const reservation = new Reservation(this.#thread, slot, rank, () => {
       this.#running.delete(reservation)
@@ -182,6 +190,7 @@ export class MemoryQueue {
       const [largest] = clients.sort((a, b) => pool.grantedBytes(b.slot) - pool.grantedBytes(a.slot))
       if (largest !== undefined && !pool.isSmall(pool.grantedBytes(largest.slot))) largest.restart()
     }
+
     this.#isMeasuring = true
     this.#clock.after(measureMs, () => {
       this.#isMeasuring = false
@@ -214,6 +223,7 @@ export class MemoryQueue {
         const message = `query timed out waiting for memory: ${sizes}. Try again later, or ${advice}`
         fail(new PromhiveError('QUERY_TIMEOUT', message, { isWaitingForMemory: true }))
       })
+
       const admit = (reservation: Reservation): void => {
         leave()
         resolve(reservation)
@@ -226,25 +236,30 @@ export class MemoryQueue {
     })
   }
 
-  /** Grants memory to waiting queries in their order. Only small ones may pass a query that has to go on waiting. */
+  /**
+   * Grants memory to waiting queries in their order. Only small ones may pass a query that has to go on waiting.
+   * @param isCheck whether the periodic check calls this.
+   */
   #admit(isCheck = false): void {
     if (this.#isPaused) return
     let isBlocked = false
     for (const waiter of this.#waiting.slice()) {
       if (isBlocked && !this.pool.isSmall(waiter.bytes)) continue
-      const reservation = this.#open(waiter.rank, waiter.bytes)
+      const reservation = this.#tryReserve(waiter.rank, waiter.bytes)
       if (reservation === null) isBlocked = true
       else waiter.admit(reservation)
     }
+
     const first = this.#waiting[0]
     this.pool.setWaiting(first !== undefined)
     if (first === undefined) return
     if (first.rank.priority === priorities.rule || this.#waiting.some(({ isPart }) => isPart))
       this.#preempt(first, isCheck)
-    if (this.#isCheckDue) return
-    this.#isCheckDue = true
+
+    if (this.#isCheckScheduled) return
+    this.#isCheckScheduled = true
     this.#clock.after(checkMs, () => {
-      this.#isCheckDue = false
+      this.#isCheckScheduled = false
       const isUrgent = this.#waiting[0]?.rank.priority === priorities.rule
       if (this.#waiting.length > 0 && !this.#isPaused)
         for (const { hold } of Array.from(this.#running)) hold?.onPressure?.(isUrgent)
@@ -262,6 +277,7 @@ export class MemoryQueue {
     const limitBytes = this.pool.limitOf(rank.priority)
     let missing = Math.min(bytes, limitBytes) - (limitBytes - this.pool.reservedBytes)
     for (const reservation of running) if (reservation.aborted) missing -= sizeOf(reservation)
+
     const later = running.filter(
       (one) => compareRanks(one.rank, rank) > 0 && one.hold === null && !one.aborted && sizeOf(one) > 0,
     )

@@ -1,5 +1,5 @@
-// Collects the result of one call of `append`. Its samples may be spread over records of several shards, one part in
-// each. The promise settles when all parts are handed out (`sealed`) and none is outstanding.
+// Collects the result of one call of `append`. Its samples may be spread over records of several shards, with a part in
+// each. The object itself becomes the result, so `AppendResult` documents most of its counters.
 import type { AppendResult, SeriesHandle, Transaction } from '../../model/appender.ts'
 import { origin, type Origin } from '../../model/senders/sample-origin.ts'
 import type { LimitCause } from '../../model/series-limits.ts'
@@ -12,8 +12,11 @@ const lateOutcomes: readonly number[] = [outcome.outOfOrder, outcome.outOfBounds
 
 /** One call of `append`, until all its records are applied. */
 export class PendingAppend {
+  /** The number of parts that the append still waits for. */
   parts = 0
+  /** Set once all samples have been added to records. */
   sealed = false
+
   appended = 0
   outOfOrder = 0
   duplicate = 0
@@ -23,7 +26,10 @@ export class PendingAppend {
   firstOverLimit: AppendResult['firstOverLimit'] = null
   histogramsRefused = 0
   exemplarsOutOfOrder = 0
+
+  /** Set if the append has stopped waiting for an ack: its samples are durable, but may not be applied yet. */
   pending = false
+  /** How far its samples may be behind the newest one of their shard, if that exceeds the out-of-order window. */
   lateMs = 0
   origin: Origin = origin.plain
   transaction: Transaction | null = null
@@ -31,7 +37,9 @@ export class PendingAppend {
   oldestMs = Infinity
   firstError = ''
   isFirstErrorLate = false
+  /** The error with which the append will reject; null if there is none. */
   failure: unknown = null
+
   readonly resolve: (result: AppendResult) => void
   readonly reject: (thrown: unknown) => void
   /** Whether its samples may wait briefly to share a record with other appends. */
@@ -39,6 +47,7 @@ export class PendingAppend {
   /** Whether its records are sent at once. Otherwise it lingers, or is part of a group commit. */
   isUrgent: boolean
   readonly #settled: (append: PendingAppend) => void
+
   constructor(
     resolve: (result: AppendResult) => void,
     reject: (thrown: unknown) => void,
@@ -51,6 +60,8 @@ export class PendingAppend {
     this.isUrgent = !lingers
     this.#settled = settled
   }
+
+  /** Counts a sample that its shard has rejected. `reason` is a value of `outcome`. */
   refuse(reason: number, isHistogram: boolean, why: () => Refusal): void {
     this.appended--
     if (isHistogram) this.histogramsRefused++
@@ -63,12 +74,15 @@ export class PendingAppend {
     this.firstError = refusalText(why())
     this.isFirstErrorLate = lateOutcomes.includes(reason)
   }
+
   /** Counts a sample of a series that a limit has refused. It must not be counted in `appended`. */
   limit(handle: SeriesHandle, cause: LimitCause, isHistogram: boolean): void {
     this.overLimit++
     if (isHistogram) this.histogramsRefused++
     this.firstOverLimit ??= { handle, cause }
   }
+
+  /** Resolves or rejects the append if it is sealed and has no outstanding part. Otherwise does nothing. */
   settle(): void {
     assert(this.parts >= 0, 'a part of an append has ended twice, so the append may have been acknowledged too early')
     if (!this.sealed || this.parts > 0) return

@@ -1,14 +1,15 @@
 // Makes the readers of logs wait while a storage worker is behind.
 //
-// A worker applies all records in its port before it begins or continues a request. If readers refilled the port at
-// once, rules would not finish until a backlog of days was applied. So while a request is pending, readers wait until
-// the worker has applied what it had, and then a little longer.
+// A worker applies all records in its message port before it begins or continues a request, such as a query. If readers
+// refilled the port at once, rules would not finish until a backlog of days was applied. So while a request is pending,
+// readers wait until the worker has applied what it had, and then a little longer.
 import type { Clock, Timer } from '../../ports/clock.ts'
 
 /** Reading a log is much faster than applying it. Without this limit, a whole backlog would wait in the port. */
 export const unappliedBytesMax = 8 << 20
 /** A slow worker gets only the records that it applies in this time, because each request has to wait for them. */
 const unappliedMsMax = 500
+/** The limit does not fall below this, however slow the worker is. */
 const unappliedBytesMaxLeast = 256 << 10
 /** The time that requests get, relative to the time that the records before them took. */
 const requestShare = 0.5
@@ -21,7 +22,7 @@ type Wait = {
   /** The size of the records that the worker had at the start. */
   readonly startBytes: number
   appliedBytes: number
-  /** Ends the time for requests. */
+  /** Set once `startBytes` are applied. Ends the wait when pending requests have had their share of time. */
   timer: Timer | null
 }
 
@@ -59,6 +60,7 @@ export class RecordBacklog {
     this.#unappliedBytes += bytes
   }
 
+  /** Notes that the worker has applied records, adapts the limit to its speed, and may let the readers continue. */
   applied(bytes: number): void {
     this.#unappliedBytes -= bytes
     const wait = this.#wait

@@ -1,6 +1,10 @@
 // Seals the records in the appender's outboxes, numbers them and sends them to the log. Durable records go on to the
 // ack tracker. Each shard has at most one record in flight to the log. This keeps the order, and under load records
 // grow instead of latency.
+//
+// Scrapes linger: they wait briefly, so that they share records. A record is due when it must wait no longer. Besides
+// samples, records carry announcements, which assign a number (ref) to a series, and releases, which free refs. The
+// announcements of a failed record are carried over to the next one.
 import { limits } from '../../base/limits.ts'
 import { untilMark } from '../../ports/clock.ts'
 import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
@@ -14,8 +18,8 @@ import type { WriterLimits } from './writer-limits.ts'
 import { assert } from '../../base/assert.ts'
 
 /**
- * The pause after a spooled record. Spooled records are later sent one by one, so a few large ones are better than many
- * small ones.
+ * The pause after a record was spooled, that is, kept on the local disk because the log is down. Spooled records are
+ * later sent one by one, so a few large ones are better than many small ones.
  */
 const spooledPauseMs = 250
 const sealBytesMax = limits.batchBytes * 4
@@ -86,7 +90,7 @@ export class RecordSender {
     return outbox.queue[0]?.sequence ?? outbox.sequence + 1
   }
 
-  /** Marks a record with its shard's modulus, if the shard has split. */
+  /** If the shard has split, marks a record with the shard's modulus, by which replicas learn of the split. */
   #marked(bytes: Uint8Array, shard: number): Uint8Array {
     const modulus = modulusOf(shard, this.#outboxes.length)
     return modulus > (this.#options.firstShards ?? this.#options.shards) ? markModulus(bytes, modulus) : bytes
@@ -97,6 +101,7 @@ export class RecordSender {
     // the appender seals just above the limit, so a much larger size means that announcements were carried over from
     // failed records
     if (outbox.builder.announcementBytes > this.sealBytes * 1.25) this.#sealAnnouncements(outbox)
+
     endPart(outbox)
     const floats = outbox.builder.length
     const released = outbox.released.splice(0, outbox.builder.releaseCount)
@@ -110,6 +115,7 @@ export class RecordSender {
     // after a restart, or after the clock was set back, the shard may hold samples from the future
     if (nowMs < outbox.checkClockBeforeMs) markClockCheck(bytes)
     outbox.checkClockBeforeMs = nowMs
+
     outbox.queue.push({
       bytes: this.#marked(bytes, outbox.shard),
       sequence: ++outbox.sequence,
@@ -119,11 +125,13 @@ export class RecordSender {
     })
     this.bytes += bytes.length
     noteSealed(outbox, floats, this.#options.clock.monotonicMs())
+
     outbox.parts = []
     outbox.owner = null
     outbox.isDue = false
     outbox.lateMs = 0
     outbox.histograms = 0
+
     if (outbox.released.length === 0) outbox.releasedAt = outbox.sequence
     else if (outbox.sequence - outbox.releasedAt >= releaseEveryRecords) this.seal(outbox)
   }
@@ -161,6 +169,7 @@ export class RecordSender {
         this.#flushAll()
       })
     }
+
     if (linger || this.#isFlushing) return
     this.#isFlushing = true
     queueMicrotask(() => {
@@ -206,6 +215,7 @@ export class RecordSender {
         if (builder.empty || !(isDue || builder.releasesNow)) break
         this.seal(outbox)
       }
+
       assert(outbox.inFlight === null, 'a shard has two records in flight, which the log could reorder')
       const record = (outbox.inFlight = outbox.queue.shift()!)
       const size = record.bytes.length
@@ -213,6 +223,7 @@ export class RecordSender {
       let result: Awaited<ReturnType<RecordLog['append']>>
       try {
         result = await log.append(outbox.shard, record.bytes, { publisher, sequence: record.sequence })
+        // An ambiguous append may have been stored. A retry is safe, because shards drop duplicates by sequence
         for (let tries = 0; result.kind === 'ambiguous' && tries < 5; tries++) {
           await this.#options.clock.sleep(100 << tries)
           result = await log.append(outbox.shard, record.bytes, { publisher, sequence: record.sequence })
@@ -223,6 +234,7 @@ export class RecordSender {
         result = { kind: 'unavailable', why: String(thrown) }
       }
       outbox.inFlight = null
+
       if (result.kind === 'ok') {
         this.recordsAppended++
         this.bytesAppended += size

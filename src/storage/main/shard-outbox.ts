@@ -1,5 +1,7 @@
 // The appender's state for one shard: the record being built, and the sealed records that wait to be sent. It also
 // allocates refs, the numbers by which records identify series.
+//
+// A record announces the labels of a ref once. The series is then open until a later record releases the ref.
 import type { AppendOutcome } from '../../../cluster/ports.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { appendAll } from '../../base/append-all.ts'
@@ -17,6 +19,7 @@ export type Part = {
   readonly histogramFrom: number
   histogramTo: number
 }
+/** An encoded record. `floats` counts its float samples, and `released` has the refs that it releases. */
 export type Sealed = Readonly<{
   bytes: Uint8Array
   sequence: number
@@ -27,21 +30,26 @@ export type Sealed = Readonly<{
 
 export interface ShardOutbox {
   readonly shard: number
+  /** The record being built. `parts` and `histograms` describe the same record. */
   builder: WriteBatchBuilder
   parts: Part[]
   /** The append that the last part belongs to. */
   owner: PendingAppend | null
+  /** The number of histogram samples. */
   histograms: number
   /** How far the samples of the record being built may be behind the shard's newest sample. */
   lateMs: number
+  /** Released refs that are in no sealed record yet. */
   released: number[]
   /** The sequence of the last record after which no ref was waiting to be released. */
   releasedAt: number
+
   readonly queue: Sealed[]
   /** Records that may have samples of unfinished appends, even if this shard has applied them. */
   unfinished: (Pick<Sealed, 'sequence' | 'parts' | 'floats'> & Readonly<{ sealedMs: number }>)[]
   /** The newest record whose appends have stopped waiting for its ack; null once it or a later one is acked. */
   unackedSequence: number | null
+  /** Whether the sender's loop is running for this shard (record-sender.ts). */
   sending: boolean
   /** The record that has left the queue and is not durable yet. */
   inFlight: Sealed | null
@@ -49,7 +57,9 @@ export interface ShardOutbox {
    * Whether the record being built should be sent now: it has lingered long enough, or has samples that may not linger.
    */
   isDue: boolean
+  /** The sequence number of the last sealed record. */
   sequence: number
+
   /**
    * The lowest ref that was never used. Like `freeRefs` and `quarantinedRefs`, it is shared with the shards that split
    * off.
@@ -57,14 +67,18 @@ export interface ShardOutbox {
   readonly unusedRefs: { first: number }
   /** Released refs that can be reused now. */
   readonly freeRefs: number[]
-  /** In a hive: released refs that cannot be reused yet (see `restMs`), oldest first. */
+  /**
+   * In a hive: released refs that cannot be reused yet (see `quarantineMs`), oldest first. `isSifted`: the refs that a
+   * limit has refused have been taken out (see `siftAfterMs`).
+   */
   readonly quarantinedRefs: { readonly sinceMs: number; refs: readonly number[]; isSifted: boolean }[]
+
   /**
    * The next record requests a clock check if the wall clock is before this time: that of the previous record, or
    * Infinity to force a check.
    */
   checkClockBeforeMs: number
-  /** The open series; null if they never have to be announced again. */
+  /** The open series. Null outside a hive, where they never have to be announced again. */
   readonly open: OpenSeries | null
 }
 
@@ -138,7 +152,7 @@ export function childOutbox(
  * new series' samples to the old series. So a ref is not reused while records of a writer that has since exited can
  * still arrive.
  */
-const restMs = 900_000
+const quarantineMs = 900_000
 /**
  * After this time, the acks have said whether a limit refused a released ref. A refused ref names no series, so it is
  * reused at once.
@@ -152,7 +166,7 @@ export function takeRef(outbox: ShardOutbox, clock: Pick<Clock, 'monotonicMs'>):
   while (
     freeRefs.length === 0 &&
     quarantinedRefs.length > 0 &&
-    clock.monotonicMs() - quarantinedRefs[0]!.sinceMs > restMs
+    clock.monotonicMs() - quarantinedRefs[0]!.sinceMs > quarantineMs
   )
     appendAll(freeRefs, quarantinedRefs.shift()!.refs)
   return freeRefs.pop() ?? outbox.unusedRefs.first++
@@ -166,12 +180,13 @@ export function giveBackRefs(
   isRefused: (ref: number) => boolean,
 ): void {
   if (open === null) return appendAll(freeRefs, refs)
+
   if (refs.length > 0) quarantinedRefs.push({ sinceMs: nowMs, refs, isSifted: false })
-  for (const resting of quarantinedRefs.slice(quarantinedRefs.findLastIndex(({ isSifted }) => isSifted) + 1)) {
-    if (nowMs - resting.sinceMs < siftAfterMs) break
-    appendAll(freeRefs, resting.refs.filter(isRefused))
-    resting.refs = resting.refs.filter((ref) => !isRefused(ref))
-    resting.isSifted = true
+  for (const quarantined of quarantinedRefs.slice(quarantinedRefs.findLastIndex(({ isSifted }) => isSifted) + 1)) {
+    if (nowMs - quarantined.sinceMs < siftAfterMs) break
+    appendAll(freeRefs, quarantined.refs.filter(isRefused))
+    quarantined.refs = quarantined.refs.filter((ref) => !isRefused(ref))
+    quarantined.isSifted = true
   }
 }
 
@@ -198,6 +213,7 @@ export function beginPart(outbox: ShardOutbox, owner: PendingAppend): void {
   owner.parts++
 }
 
+/** Sets the ends of the last part, which are −1 until then. */
 export function endPart({ parts, builder, histograms }: ShardOutbox): void {
   const last = parts.at(-1)
   if (last === undefined) return
@@ -216,6 +232,7 @@ export function failQueue(outbox: ShardOutbox, record: Sealed, result: Exclude<A
     result.kind === 'full' ? 'STORAGE_FULL' : 'UNAVAILABLE',
     `cannot append to shard ${outbox.shard}: ${why}`,
   )
+
   const queued = outbox.queue.splice(0)
   for (const one of [record, ...queued].reverse()) {
     outbox.builder.carryOver(decodeWriteBatch(one.bytes))

@@ -7,10 +7,14 @@ import type { EntryRange, HiddenAppends } from '../../../protocols/bus/append-re
 /** Bounds the list of records if a transaction is abandoned. */
 const listedMsMax = 6 * hiddenMsMax
 
+/** An append is unfinished while it waits for a shard, may get more samples, or belongs to an open transaction. */
 const isUnfinished = ({ owner }: Part): boolean =>
   owner.parts > 0 || !owner.sealed || owner.transaction?.isOpen === true
 
-/** Must be called when a record has been sealed, while the outbox still has its parts. */
+/**
+ * Lists a new record, and forgets old ones that have nothing left to hide. Must be called when a record has been
+ * sealed, while the outbox still has its parts.
+ */
 export function noteSealed(outbox: ShardOutbox, floats: number, nowMs: number): void {
   const { unfinished, sequence, parts } = outbox
   while (
@@ -21,23 +25,28 @@ export function noteSealed(outbox: ShardOutbox, floats: number, nowMs: number): 
   unfinished.push({ sequence, parts, floats, sealedMs: nowMs })
 }
 
+/** What a query that begins now must not see: the samples of unfinished appends, and all later records. */
 export function hiddenAppends(publisher: number, outboxes: readonly ShardOutbox[]): HiddenAppends {
   const ranges: EntryRange[] = []
   const add = (shard: number, sequence: number, from: number, to: number): void => {
     const last = ranges.at(-1)
+    // Extends the last range, [shard, sequence, from, to], if the new one directly follows it
     if (last?.[0] === shard && last[1] === sequence && last[3] === from) last[3] = to
     else if (from < to) ranges.push([shard, sequence, from, to])
   }
+
   for (const outbox of outboxes) {
     if (outbox.unfinished.length === 0) continue
     outbox.unfinished = outbox.unfinished.filter(({ parts }) => parts.some(isUnfinished))
     for (const { sequence, parts, floats } of outbox.unfinished) {
       const hidden = parts.filter(isUnfinished)
       for (const { from, to } of hidden) add(outbox.shard, sequence, from, to)
+      // A record's histograms are numbered after its floats
       for (const { histogramFrom, histogramTo } of hidden)
         add(outbox.shard, sequence, floats + histogramFrom, floats + histogramTo)
     }
   }
+
   const unacked = outboxes.flatMap(({ shard, unackedSequence }) =>
     unackedSequence === null ? [] : [[shard, unackedSequence] as const],
   )

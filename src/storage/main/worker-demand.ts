@@ -1,9 +1,9 @@
 // Decides how many storage workers a node needs. Each costs memory, compiles the same code and takes part in every
 // query, so a node has one until series, waiting queries or a backlog of records call for more.
 //
-// The number rises at once, and falls after a time without need. That time doubles whenever a reduction turns out too
-// early. It is short for bursts, such as queries or a backfill, and long for series and for backlogs of records that
-// come again.
+// The number rises at once, and falls after an idle time, which doubles whenever a reduction turns out too early. Two
+// needs are tracked, and the larger one counts. `bursts`, such as queries or a backfill, have a short idle time.
+// `ingestion`, for series and recurring backlogs of records, has a long one.
 import type { LoadWindow } from './worker-load.ts'
 
 /** Up to this number of series, one worker keeps up, and starts within about a second. */
@@ -13,8 +13,8 @@ const seriesPerWorker = 125_000
 /** Workers are saturated if they have work for this share of a window. */
 const saturatedShare = 0.8
 /**
- * Shorter waits are not worth more threads. A query of a few milliseconds costs several times as much when it is
- * divided among workers, and with twenty of them at a time, one takes a second only if they are much larger.
+ * Load adds workers only if a task takes at least this long. Dividing a query of a few milliseconds among workers
+ * multiplies its cost, and even twenty such queries at a time stay below this limit.
  */
 const slowMs = { query: 1_000, records: 200 }
 /** Workers stay while they have at least this share of the work or the series that would add them. */
@@ -42,15 +42,15 @@ export function usefulWorkers(wanted: number, { workersMax, shards }: WorkerLimi
 }
 
 export function workersForSeries(series: number, limits: WorkerLimits): number {
-  return series <= seriesOfOneWorker ? 1 : usefulWorkers(powerOfTwo(series / seriesPerWorker), limits)
+  return series <= seriesOfOneWorker ? 1 : usefulWorkers(powerOfTwoAtLeast(series / seriesPerWorker), limits)
 }
 
 /** The workers that a load of so many cores keeps: enough to be busy for a quarter of the time. */
 function workersForLoad(cores: number, limits: WorkerLimits): number {
-  return cores < keptShare * saturatedShare ? 1 : usefulWorkers(powerOfTwo(4 * cores), limits)
+  return cores < keptShare * saturatedShare ? 1 : usefulWorkers(powerOfTwoAtLeast(4 * cores), limits)
 }
 
-const powerOfTwo = (least: number): number => 2 ** Math.ceil(Math.log2(Math.max(1, least)))
+const powerOfTwoAtLeast = (least: number): number => 2 ** Math.ceil(Math.log2(Math.max(1, least)))
 
 export class WorkerDemand {
   /** The cause of the last change of `wanted`. */
@@ -75,21 +75,27 @@ export class WorkerDemand {
     return this.#ingestion.workers
   }
 
-  /** @param workers the number that ran during the window. */
+  /**
+   * Takes one window of measurements. `busy` is the mean number of workers that had work, and `cores` the mean number
+   * of cores that the process used.
+   * @param workers the number that ran during the window.
+   */
   noteLoad({ busy, cores, slowestMs }: LoadWindow, workers: number, limits: WorkerLimits, nowMs: number): void {
     // Workers that wait for a disk, or for other programs to leave them a core, gain nothing from more threads
     const running = Math.min(busy, cores / saturatedShare)
     const hasIdleCore = cores < limits.cores - 0.5
-    const isShort =
+    const isOverloaded =
       running >= workers * saturatedShare && (slowestMs.query >= slowMs.query || slowestMs.records >= slowMs.records)
+
     // Records that only wait behind a query take less time than that query
-    const isBacklog = isShort && slowestMs.records > slowestMs.query
+    const isBacklog = isOverloaded && slowestMs.records > slowestMs.query
     if (isBacklog && ++this.#backlogs <= coldBacklogsMax) return
     if (isBacklog) this.#firstBacklogMs = Math.min(this.#firstBacklogMs, nowMs)
+
     const cause = isBacklog && nowMs - this.#firstBacklogMs > burstMs ? this.#ingestion : this.#bursts
-    if (isShort && hasIdleCore && cause.raise(usefulWorkers(Infinity, limits), nowMs)) this.reason = 'load'
+    if (isOverloaded && hasIdleCore && cause.raise(usefulWorkers(Infinity, limits), nowMs)) this.reason = 'load'
     for (const need of [this.#ingestion, this.#bursts])
-      need.keep(isShort ? workers : workersForLoad(running, limits), nowMs)
+      need.keep(isOverloaded ? workers : workersForLoad(running, limits), nowMs)
   }
 
   /** Must be called regularly, because it also reduces `wanted`. */
@@ -108,42 +114,44 @@ type IdleBounds = Readonly<{ first: number; max: number }>
 class Need {
   workers: number
   readonly #boundsMs: IdleBounds
-  /** When all these workers were last needed, and the most that have been needed since. */
-  #neededMs: number
-  #neededSince = 1
+  /** When all these workers were last needed. */
+  #allNeededAtMs: number
+  /** The most workers that have been needed since then. A reduction goes down to this number. */
+  #peakSince = 1
   #idleMs: number
-  #reducedMs = -Infinity
+  #reducedAtMs = -Infinity
 
   constructor(workers: number, boundsMs: IdleBounds, nowMs: number) {
     this.workers = workers
     this.#boundsMs = boundsMs
     this.#idleMs = boundsMs.first
-    this.#neededMs = nowMs
+    this.#allNeededAtMs = nowMs
   }
 
   /** Returns whether the number has risen. */
   raise(workers: number, nowMs: number): boolean {
     if (workers <= this.workers) return false
     const { first, max } = this.#boundsMs
-    this.#idleMs = nowMs - this.#reducedMs < max ? Math.min(2 * this.#idleMs, max) : first
+    this.#idleMs = nowMs - this.#reducedAtMs < max ? Math.min(2 * this.#idleMs, max) : first
     this.#set(workers, nowMs)
     return true
   }
 
+  /** Notes how many workers are needed now. This can delay or limit a reduction, but never adds workers. */
   keep(workers: number, nowMs: number): void {
     if (workers >= this.workers) this.#set(this.workers, nowMs)
-    else this.#neededSince = Math.max(this.#neededSince, workers)
+    else this.#peakSince = Math.max(this.#peakSince, workers)
   }
 
   reduceIfIdle(nowMs: number): void {
-    if (this.workers === 1 || nowMs - this.#neededMs < this.#idleMs) return
-    this.#reducedMs = nowMs
-    this.#set(this.#neededSince, nowMs)
+    if (this.workers === 1 || nowMs - this.#allNeededAtMs < this.#idleMs) return
+    this.#reducedAtMs = nowMs
+    this.#set(this.#peakSince, nowMs)
   }
 
   #set(workers: number, nowMs: number): void {
     this.workers = workers
-    this.#neededMs = nowMs
-    this.#neededSince = 1
+    this.#allNeededAtMs = nowMs
+    this.#peakSince = 1
   }
 }

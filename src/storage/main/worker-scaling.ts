@@ -20,7 +20,7 @@ export type ScalingDependencies = ResizeDependencies &
 const checkEveryMs = 60_000
 const retryMs = { first: 2_000, max: 300_000 }
 
-/** Returns a function that stops it. */
+/** Starts scaling, and returns a function that stops it. */
 export function scaleWorkers(deps: ScalingDependencies): () => void {
   const { workers, clock, limits } = deps
   const demand = new WorkerDemand(workers.count, clock.monotonicMs())
@@ -28,20 +28,24 @@ export function scaleWorkers(deps: ScalingDependencies): () => void {
   let state: 'ready' | 'resizing' | 'stopped' = 'ready'
   let failures = 0
   let retryAtMs = -Infinity
+
   const check = async (): Promise<void> => {
     if (state !== 'ready') return
     demand.noteSeries(workers.series, limits(), clock.monotonicMs())
     if (demand.wantedAtStart !== remembered) deps.remember((remembered = demand.wantedAtStart))
     if (demand.wanted === workers.count || clock.monotonicMs() < retryAtMs) return
+
     state = 'resizing'
     let waitMs = Math.min(retryMs.max, retryMs.first * 2 ** failures)
-    // Attempts in quick succession would keep a long query from finishing
+    // An attempt that pauses queries makes them start again. The next attempt then waits as long as possible, so that a
+    // long query can finish
     const isDone = await resize(demand.wanted, demand.reason, { ...deps, onPause: () => (waitMs = retryMs.max) })
     failures = isDone ? 0 : failures + 1
     retryAtMs = isDone ? -Infinity : clock.monotonicMs() + waitMs
     workers.load.reset()
     if (state === 'resizing') state = 'ready'
   }
+
   workers.load.listen(deps.cpuMs, (window) => {
     if (state === 'ready') demand.noteLoad(window, workers.count, limits(), clock.monotonicMs())
     // Not at once, because the caller is in the middle of sending a request or handling a response
@@ -66,7 +70,7 @@ export function cycleWorkers(deps: ScalingDependencies, everyMs: number): () => 
   })
 }
 
-/** Never rejects. */
+/** Returns whether the number of workers has changed. Never rejects. */
 async function resize(to: number, reason: string, deps: ScalingDependencies): Promise<boolean> {
   const { workers, clock, logger } = deps
   const fields = { from: workers.count, to, reason }

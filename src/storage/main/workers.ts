@@ -1,6 +1,10 @@
 // Manages the storage worker threads from the main thread: starts them, assigns shards to them, and sends them
 // requests. Their records come from log-feeder.ts. A worker that dies is restarted, and recovers from its snapshots and
 // the log. worker-resize.ts changes their number.
+//
+// A `Running` is one worker; its field `worker` is the thread, or null while there is none. In a hive, records of a
+// shard that another node serves may be deferred: they wait in the worker's outbox, and are sent before a request reads
+// that shard. A shard's modulus is the power of two by which it selects series hashes; a split doubles it.
 import type { Cancellation } from '../../base/cancel.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { noteWork } from '../../base/work.ts'
@@ -38,7 +42,7 @@ import type { ReplayProgress, WorkersOptions } from './workers-options.ts'
 
 export type { ReadableLog }
 
-const unsteady = 'a shard is being opened, split or removed'
+const unsteadyReason = 'a shard is being opened, split or removed'
 
 export class StorageWorkers {
   #options: WorkersOptions
@@ -47,7 +51,7 @@ export class StorageWorkers {
   #replacing: Promise<void> | null = null
   readonly #requests = new PendingRequests()
   readonly #feeder: LogFeeder
-  readonly #stamps: SharedArrayBuffer
+  readonly #labelStampsBuffer: SharedArrayBuffer
   readonly #labelStamps: Int32Array
   #stopping = false
   /** The highest publisher epoch in the snapshots that shards were opened from. */
@@ -76,14 +80,16 @@ export class StorageWorkers {
       setup,
       held = Array.from({ length: setup.shardsTotal }, (_, shard) => shard),
     } = options
+
     const { memory = memoryBudget(Infinity) } = setup
     const pool = new MemoryPool(newPoolSetup(memory, workersMax))
     // The allocator keeps most of what queries free, so they must leave room for a burst of scrapes and writes
     const freeBytes =
       options.freeBytes && (() => this.freeBytes() - (memory.limitBytes === Infinity ? 0 : memory.scrapeBytes))
     this.queryMemory = new MemoryQueue(new ThreadMemory(pool, options.collectGarbage), options.clock, freeBytes)
-    this.#stamps = new SharedArrayBuffer(workersMax * 4)
-    this.#labelStamps = new Int32Array(this.#stamps)
+
+    this.#labelStampsBuffer = new SharedArrayBuffer(workersMax * 4)
+    this.#labelStamps = new Int32Array(this.#labelStampsBuffer)
     const shards = new Map(held.map((shard) => [shard, newShard(shard, setup.shardsTotal)]))
     this.#running = newWorkers(shards, workers, options.clock, this.load)
   }
@@ -159,19 +165,20 @@ export class StorageWorkers {
         residentBytesMax: Math.floor(setup.residentBytesMax / this.count),
         exemplarsMax: Math.floor(setup.exemplarsMax / this.count),
         cancelFlags: this.#requests.flags,
-        labelStamps: this.#stamps,
+        labelStamps: this.#labelStampsBuffer,
         queryPool: this.queryMemory.pool.setup,
         inherited,
       } satisfies WorkerSetup,
       (why) => this.#exited(running, why),
     )
+
     // If shards were added or dropped meanwhile, the worker has loaded the wrong ones, and must start again.
     if (this.#stopping || shards.join() !== [...running.shards.keys()].join()) return worker.end().then(() => null)
     running.worker = worker
     this.losses.set(running.index, [])
     worker.onMessage((message) => {
       noteWork('storage answer', (message as FromWorker).kind)
-      this.#heard(running, message as FromWorker)
+      this.#handleMessage(running, message as FromWorker)
     })
     return opened
   }
@@ -191,7 +198,7 @@ export class StorageWorkers {
 
   /** Why the workers cannot be replaced now; null if they can. */
   async obstacle(): Promise<string | null> {
-    if (!this.#isSteady()) return unsteady
+    if (!this.#isSteady()) return unsteadyReason
     return (await this.requestAll(handOver, { isTrial: true })).find((response) => typeof response === 'string') ?? null
   }
 
@@ -212,7 +219,7 @@ export class StorageWorkers {
    * has changed.
    */
   async replace(count: number): Promise<string | null> {
-    if (!this.#isSteady()) return unsteady
+    if (!this.#isSteady()) return unsteadyReason
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#replacing = promise
     try {
@@ -235,28 +242,34 @@ export class StorageWorkers {
     const responses = await Promise.all(
       this.#running.map(({ index }) => this.#request(index, handOver, { isTrial: false }).catch(messageOf)),
     )
+
     const intact = this.#running.filter(({ worker, index }) => worker === threads[index])
     const refusal =
-      intact.length < threads.length ? unsteady : responses.find((response) => typeof response === 'string')
+      intact.length < threads.length ? unsteadyReason : responses.find((response) => typeof response === 'string')
     if (refusal === undefined) return responses as HandedOver[]
     for (const running of intact) for (const shard of running.shards.keys()) await this.#feeder.resume(running, shard)
     return refusal
   }
 
+  /** Ends the old workers, and starts `count` new ones from the snapshots that `#handOver` has saved. */
   async #takeOver(handed: readonly HandedOver[], count: number): Promise<void> {
     const old = this.#running
     for (const running of old) running.isRetired = true
     await Promise.allSettled(old.map(({ index }) => this.#request(index, closeWorker, { isSaved: true })))
     await Promise.all(old.map(async ({ worker }) => worker?.end()))
     for (const { index } of old) this.queryMemory.pool.setHeadBytes(index, 0)
+
     const shards = new Map(old.flatMap((running) => [...running.shards]).sort(([a], [b]) => a - b))
     const { headBytes, series } = this
     this.#running = newWorkers(shards, count, this.#options.clock, this.load)
     // Estimates until the new workers report their own, so that limits do not see empty heads
     for (const running of this.#running)
       Object.assign(running, { headBytes: headBytes / count, series: series / count })
+
     const inherited = combinedState(handed)
-    const after = await Promise.all(this.#running.map((running) => this.#continue(running, inherited).catch(() => [])))
+    const after = await Promise.all(
+      this.#running.map((running) => this.#startSuccessor(running, inherited).catch(() => [])),
+    )
     this.replacements.push({ before: handed.map(({ status }) => status), after: after.flat() })
   }
 
@@ -264,7 +277,7 @@ export class StorageWorkers {
    * Starts a worker whose shards have just been saved. Resolves with its first status. If it fails, `#exited` restarts
    * the worker.
    */
-  async #continue(running: Running, inherited: InheritedState): Promise<WorkerStatus[]> {
+  async #startSuccessor(running: Running, inherited: InheritedState): Promise<WorkerStatus[]> {
     const applied = new Map(Array.from(running.shards, ([shard, held]) => [shard, held.applied]))
     const opened = await this.#startThread(running, inherited)
     const { worker } = running
@@ -371,6 +384,7 @@ export class StorageWorkers {
     running.shards.set(shard, held)
     // a worker that is being restarted opens the shard at its start
     if (running.worker === null) return
+
     const opened = new Promise<void>((resolve) => (held.onOpened = resolve))
     this.#send(running, { kind: 'adopt', shard, modulus })
     if (inLog !== 1) {
@@ -413,7 +427,7 @@ export class StorageWorkers {
     running.worker?.send(message, transfer)
   }
 
-  #heard(running: Running, message: FromWorker): void {
+  #handleMessage(running: Running, message: FromWorker): void {
     if ('headBytes' in message) {
       running.headBytes = message.headBytes
       running.series = message.series ?? running.series
@@ -444,6 +458,7 @@ export class StorageWorkers {
         const { offsets, refusals, areStored, recordBytes } = message
         if (recordBytes !== undefined) running.applying.shift()?.()
         running.outbox.backlog.applied(recordBytes ?? 0)
+        // Each record has three numbers: shard, offset and publisher
         for (let i = 0; i < offsets.length; i += 3) {
           const shard = offsets[i]!
           const offset = offsets[i + 1]!
@@ -475,6 +490,7 @@ export class StorageWorkers {
     }
   }
 
+  /** Fails the requests of a thread that has ended. Unless the end was intended, restarts it after a back-off. */
   #exited(running: Running, why: string): void {
     running.worker = null
     Atomics.add(this.#labelStamps, running.index, 1)
@@ -485,10 +501,12 @@ export class StorageWorkers {
       new PromhiveError('UNAVAILABLE', `storage worker ${running.index} ended: ${why}`),
     )
     if (running.isRetired) return
+
     for (const held of running.shards.values()) close(held)
     for (const gone of running.leaving.values()) gone()
     running.leaving.clear()
     if (this.#stopping) return
+
     const { clock, random } = this.#options
     if (clock.monotonicMs() - running.startedMs >= restartDefault.quietMs) running.failures = 0
     const delayMs = Math.round(backOffMs(restartDefault, running.failures++, random))
@@ -543,8 +561,10 @@ export class StorageWorkers {
     const running = this.#running[worker]
     // A recovering worker lacks samples. In a hive, queries name their shards; other requests pass, because a replayed
     // split needs them.
-    if (!running?.worker || (running.restart !== null && (this.#options.others === undefined || shards !== null)))
+    const isRefusedInRecovery = this.#options.others === undefined || shards !== null
+    if (!running?.worker || (running.restart !== null && isRefusedInRecovery))
       return Promise.reject(new PromhiveError('UNAVAILABLE', `storage worker ${worker} is not running`))
+
     // the request may need samples or series from records that are still deferred
     if (shards !== null) this.sendDeferred(shards)
     const reservation = reservationOf(signal)
@@ -555,6 +575,7 @@ export class StorageWorkers {
         transfer,
       ),
     )
+
     const endRequest = running.outbox.backlog.beginRequest()
     response.then(endRequest, endRequest)
     if (reservation !== null) {
@@ -578,7 +599,10 @@ export class StorageWorkers {
     })
   }
 
-  /** The result of `operations.decisions`. Usually the acks have shown it, which saves waking the worker. */
+  /**
+   * Which samples a shard has stored or dropped from an offset on, for remote write. Usually the acks have shown that
+   * all were stored, which saves waking the worker.
+   */
   readonly decisions = async (shard: number, from: number): Promise<DecisionRange | null> => {
     const held = this.#workerOf(shard).shards.get(shard)
     if (held !== undefined && held.storedFrom <= from && from <= held.applied)
@@ -586,7 +610,10 @@ export class StorageWorkers {
     return this.requestOwner(shard, operations.decisions, { shard, from })
   }
 
-  /** Sends a request to every worker. The responses are in the order of the workers. */
+  /**
+   * Sends a request to every worker. The responses are in the order of the workers. Known losses of samples are noted
+   * in `gaps`, and their shards may be omitted.
+   */
   readonly requestAll: SeriesHolders['requestAll'] = (operation, request, signal, gaps) => {
     if (gaps === undefined) return this.requestAbout(null, operation, request, signal)
     return this.losses.noting(gaps, operation.name, request, (omitted) => {

@@ -11,7 +11,7 @@
 // between two stages.
 import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
 
-/** Nothing is hidden of a publisher that is not listed. */
+/** What a query must not see, for each publisher (a node's appender). Nothing is hidden of unlisted publishers. */
 export type Isolation = readonly HiddenAppends[]
 
 /**

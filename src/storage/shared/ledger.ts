@@ -1,5 +1,9 @@
 // The ledger lists the deletions that a replica has applied, in the order of its log. It is part of the manifest, and
 // the only record of them in a data directory besides tombstones (docs/internals/repair.md#deletions).
+//
+// A `BatchDeletion` is a deletion as a log record carries it. Its optional `request` identifies it outside the log: by
+// an id, a time range, and the external labels of the server that made it (`owner`). A request is inherited if it came
+// with a backup or a joining node.
 import type { BatchDeletion, DeletionRequest } from '../../../protocols/bus/batch-parts.ts'
 import type { ForeignBlock } from '../../../protocols/bus/repair-messages.ts'
 import { Gaps } from './gaps.ts'
@@ -11,7 +15,7 @@ import { equals, type Matcher } from '../../model/matcher.ts'
 export type RequestedDeletion = DeletionRequest & Readonly<{ matchers: readonly Matcher[] }>
 
 /** The times of a deletion that deletes nothing, in any release. */
-const never = { startMs: Number.MIN_SAFE_INTEGER, endMs: Number.MIN_SAFE_INTEGER, arrivedBeforeMs: -Infinity }
+const emptyRange = { startMs: Number.MIN_SAFE_INTEGER, endMs: Number.MIN_SAFE_INTEGER, arrivedBeforeMs: -Infinity }
 
 export function requestsOf(deletions: readonly BatchDeletion[]): RequestedDeletion[] {
   return deletions.flatMap(({ matchers, request }) =>
@@ -21,19 +25,22 @@ export function requestsOf(deletions: readonly BatchDeletion[]): RequestedDeleti
   )
 }
 
-/** For shards that may have missed a deletion. */
+/** A copy of a deletion for shards that may have missed it. Shards whose ledger has the request skip the copy. */
 export function repeatOf(deletion: BatchDeletion): BatchDeletion {
   return { ...deletion, endMs: Math.min(deletion.endMs, deletion.request!.endMs), isRepeat: true }
 }
 
 /** Only adds a request to the ledger, without deleting samples. */
 export function recordOnly({ matchers, ...request }: RequestedDeletion): BatchDeletion {
-  return { ...never, matchers, request, isRepeat: true }
+  return { ...emptyRange, matchers, request, isRepeat: true }
 }
 
-/** Follows old samples in the log, and applies those deletions to their times of which their writer did not know. */
+/**
+ * A placeholder that a writer appends after old samples. Each shard replaces it by the deletions in its ledger that the
+ * writer did not know, limited to the time range of those samples (see `resolved`).
+ */
 export function reapplying(reapplies: Required<BatchDeletion>['reapplies']): BatchDeletion {
-  return { ...never, matchers: [equals('__name__', '')], reapplies }
+  return { ...emptyRange, matchers: [equals('__name__', '')], reapplies }
 }
 
 /** Whether `a` is `b`, or a later request for the same series and at least the same times. */
@@ -49,8 +56,8 @@ export function implies(a: RequestedDeletion, b: RequestedDeletion): boolean {
 }
 
 /**
- * The deletions that a storage has not applied. Its ledger drops one when a later one covers it, even after a change of
- * labels.
+ * The deletions that a storage has not applied. Comparing ids is not enough: a ledger drops a deletion when a later one
+ * covers it, even after a change of external labels.
  */
 export function missingFrom<T extends RequestedDeletion>(
   ledger: readonly RequestedDeletion[],
@@ -60,23 +67,29 @@ export function missingFrom<T extends RequestedDeletion>(
   return deletions.filter((deletion) => !ids.has(deletion.id) && !ledger.some((one) => covers(one, deletion)))
 }
 
-/** What a shard deletes for the record at `offset`. In a replay, the ledger also has later entries. */
+/**
+ * What a shard really deletes for the record at `offset`: drops repeats that it has already applied, and expands the
+ * placeholders of `reapplying`.
+ */
 export function resolved(
   deletions: readonly BatchDeletion[],
   offset: number,
   ledger: readonly LedgerEntry[],
 ): BatchDeletion[] {
+  // In a replay, the ledger also has later entries
   const earlier = ledger.filter((entry) => entry.offset < offset)
   const applied = requestsOf(earlier)
+
   return deletions.flatMap((deletion) => {
     const { isRepeat = false, reapplies } = deletion
     const [requested] = requestsOf([deletion])
     if (reapplies === undefined) return isRepeat && applied.some((one) => implies(one, requested!)) ? [] : [deletion]
+
     return earlier.flatMap(({ matchers, request, ...times }) => {
       if (request === undefined || reapplies.known.includes(request.id)) return []
       const startMs = Math.max(times.startMs, reapplies.startMs)
       const endMs = Math.min(times.endMs, request.endMs, reapplies.endMs)
-      return startMs > endMs ? [] : [{ ...never, matchers, startMs, endMs }]
+      return startMs > endMs ? [] : [{ ...emptyRange, matchers, startMs, endMs }]
     })
   })
 }
@@ -90,7 +103,7 @@ export function withoutImplied(ledger: readonly LedgerEntry[], added: BatchDelet
   )
 }
 
-/** Whether a foreign block was in the hive before a deletion. */
+/** Whether a foreign block (one with series of all shards) was in the hive before a deletion, and so is affected. */
 export function precedes(
   block: Pick<ForeignBlock, 'key' | 'arrivedMs'>,
   { imports = [], arrivedBeforeMs = -Infinity }: BatchDeletion,
@@ -98,7 +111,10 @@ export function precedes(
   return imports.includes(block.key) || (block.arrivedMs ?? Infinity) < arrivedBeforeMs
 }
 
-/** The deletions that the samples which end a loss may have missed. */
+/**
+ * The deletions to apply to samples that repair a loss: those since the loss was found or, for the import of a foreign
+ * block, those since the block arrived.
+ */
 export function deletionsFor(
   { id: key, arrivedMs, ledgerLength, deletions }: StoredLoss,
   ledger: readonly BatchDeletion[],
@@ -108,7 +124,7 @@ export function deletionsFor(
   return [...deletions, ...ledger.filter((deletion, i) => i >= from || precedes({ key, arrivedMs }, deletion))]
 }
 
-/** Each deletion is in the ledgers of all shards. */
+/** Removes duplicates, which arise because each deletion is in the ledgers of all shards. */
 export function distinct(deletions: readonly LedgerEntry[]): LedgerEntry[] {
   return [
     ...new Map(

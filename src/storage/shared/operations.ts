@@ -87,23 +87,26 @@ export type SeriesWithExemplars = Readonly<{ seriesLabels: Labels; exemplars: re
 /** `lastMs` has a wall time for each metric, or 0. Reads before `sinceMs` may be unknown. */
 export type QueriedResponse = Readonly<{ sinceMs: number; lastMs: readonly number[] }>
 
-/**
- * `series` and `bytes` are those of the head. `active` counts for the total limit, if there is one, and `groups` for
- * those of labels.
- */
+/** How much of the series limits is used. */
 export type LimitUsage = Readonly<{
   shards: number
+  /** The number of series in the head. */
   series: number
   /** Those of the series that would make room for new ones. */
   ended: number
+  /** The memory of the head. */
   bytes: number
+  /** The series that count for the total limit, if there is one. */
   active: number
+  /** The usage of the limits per label, where `by` is the label's name. */
   groups: readonly Readonly<{ by: string; value: string; used: number; limit: number }>[]
 }>
 
 export type RecordId = Readonly<{ publisher: number; sequence: number }>
+/** A record that its writer sends directly to a replica while the log is down. */
 export type HintedRecord = RecordId & Readonly<{ bytes: Uint8Array }>
 
+/** An operation with the request type `Q` and the response type `A`. */
 export interface Operation<Q, A> {
   readonly name: string
   /** Never set: this field only carries the types. */
@@ -140,7 +143,7 @@ export interface SeriesHolders {
   appendsOf?(node: number, timeoutMs: number): Promise<HiddenAppends>
 }
 
-/** Does not compile if the request or the response has a Map, because both may travel to other nodes. */
+/** Declares an operation. Does not compile if request or response has a Map, which cannot travel to other nodes. */
 export function operation<Q, A>(name: [MapsIn<Q | A>] extends [never] ? string : never): Operation<Q, A> {
   return { name }
 }
@@ -154,6 +157,7 @@ export const operations = {
   /** Writes the next piece of a streamed response. `id` is the slot of the query's reservation. */
   queryMore: operation<Readonly<{ id: number }>, ResponsePiece>('queryMore'),
   queryDrop: operation<Readonly<{ id: number }>, null>('queryDrop'),
+
   labelNames: operation<SelectRequest, readonly string[]>('labelNames'),
   labelValues: operation<SelectRequest & Readonly<{ name: string }>, readonly string[]>('labelValues'),
   series: operation<SelectRequest, PackedLabels>('series'),
@@ -164,7 +168,11 @@ export const operations = {
   samples: operation<SamplesRequest, readonly SeriesColumns[]>('samples'),
   chunks: operation<ChunksRequest, readonly SeriesChunks[]>('chunks'),
   exemplars: operation<SelectRequest, readonly SeriesWithExemplars[]>('exemplars'),
-  /** A shard is idle if its newest sample is before `idleBeforeMs`. */
+
+  /**
+   * The worker's statistics. The request's fields ask for optional parts of `WorkerStatus`. A shard is idle if its
+   * newest sample is before `idleBeforeMs`.
+   */
   status: operation<
     Readonly<{
       idleBeforeMs?: number

@@ -1,7 +1,9 @@
-// What a storage's blocks do not say about it: its external labels, id and ledger. Its bucket may still have deleted
-// samples, and has its blocks under those labels. Snapshots, backups and sealed blocks therefore come with
-// origin/server.json. A new storage moves that folder into promhive/. An existing one ignores it, because blocks that
-// are copied there must not bring deletions for its own bucket.
+// Reads and writes origin/server.json, which comes with snapshots, backups and sealed blocks. It has what the blocks do
+// not say about their storage: its external labels, id and deletions. A restored storage needs the labels to find its
+// blocks in a bucket, and the deletions because the bucket may still have the deleted samples.
+//
+// A new storage moves the folder origin/ into promhive/. An existing storage ignores the folder, because blocks that
+// are copied into its directory must not cause deletions in its own bucket.
 import { originFile } from '../../../protocols/http/backup-responses.ts'
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -24,7 +26,7 @@ export function writeOrigin(disk: Disk, directory: string, origin: StorageOrigin
   writeState(disk, `${directory}/${originFile}`, format, origin)
 }
 
-/** Makes the origin in a directory, if there is one, that of the storage. */
+/** Moves the folder origin/ of `directory`, if there is one, into the storage, and replaces the previous one. */
 export function takeOrigin(disk: Disk, directory: string, dataDirectory: string): void {
   if (!disk.exists(`${directory}/${originFile}`)) return
   const target = directoryOf(`${dataDirectory}/promhive/${originFile}`)
@@ -37,7 +39,10 @@ export function readOrigin(disk: Disk, dataDirectory: string, logger: Logger): S
   return readOriginIn(disk, `${dataDirectory}/promhive`, logger)
 }
 
-/** @param directory may be a backup, or a data directory before its first start. */
+/**
+ * Returns null if the file is missing or damaged.
+ * @param directory may be a backup, or a data directory before its first start.
+ */
 export function readOriginIn(disk: Disk, directory: string, logger: Logger): StorageOrigin | null {
   const path = `${directory}/${originFile}`
   const found = readState(disk, path, format)

@@ -118,7 +118,7 @@ export type LeavesRequest = Readonly<{
   /** Whether the response may be bytes. */
   mayEncode?: boolean
   remote?: readonly (readonly RemoteColumns[])[]
-  /** Like `remote`. Only trials set it, because nodes before 0.6 would ignore it. */
+  /** Like `remote`, but as chunks. Only trials (`promhive try`) set it, because nodes before 0.6 would ignore it. */
   flat?: readonly (readonly FlatSeries[])[]
   /**
    * Set by trials and earlier releases: for each leaf, the time from which the storage is used, because `remote` has
@@ -126,14 +126,16 @@ export type LeavesRequest = Readonly<{
    */
   localFromMs?: readonly number[]
 }>
+
 /**
  * A result for each leaf, or the same list as MessagePack. Main threads only pass results on, and bytes cost them far
  * less than many small columns. Results with `coverage` are never encoded.
  */
 export type LeavesResponse = readonly PackedLeafResult[] | Uint8Array
+
 /**
- * The labels and chunks of series i are from entry i to entry i + 1 of `labelStarts` and `chunkStarts`. Ids are indexes
- * of `texts`.
+ * Many series in a few typed arrays. The labels and chunks of series i are from entry i to entry i + 1 of `labelStarts`
+ * and `chunkStarts`. Ids are indexes of `texts`.
  */
 export type FlatSeries = Readonly<{
   texts: readonly string[]
@@ -154,6 +156,7 @@ export type FlatSeries = Readonly<{
   startMs: number
   endMs: number
 }>
+
 export type RemoteColumns = Readonly<{
   labels: Labels
   times: Float64Array
@@ -162,11 +165,13 @@ export type RemoteColumns = Readonly<{
   /** For each sample, the number of samples that it stands for; undefined or null: 1. */
   weights?: Float64Array | null
 }>
+
 /**
  * A leaf's results from the bucket. They replace the storage's results at the steps that are marked with 1, and may add
  * series.
  */
 export type LeafOverlay = Readonly<{ steps: Uint8Array; results: readonly PackedLeafResult[] }>
+
 /**
  * Results of a stage's leaves, for each worker that ran them. `hidden`: steps for which some samples cannot be read.
  */
@@ -176,6 +181,7 @@ export type ProvideRequest = Readonly<{
   overlays?: LeafOverlay[]
   hidden?: HiddenSteps
 }>
+
 /** The coordinator's response after each stage: the leaves to run next, or the final result. */
 export type StageResponse =
   | Readonly<{ kind: 'leaves'; id: number; leaves: readonly ExtendedLeaf[]; starts: readonly number[] }>

@@ -1,5 +1,9 @@
 // The operations of storage workers for verification, repair and imports (docs/internals/repair.md). See operations.ts
 // for all others.
+//
+// A loss is a time range in which a replica may lack samples. To repair it, a source extracts that range as a block,
+// and the replica installs the block. A foreign block has series of all shards, as one of Prometheus does; each replica
+// imports its own series from it in the same way.
 import type {
   ForeignBlock,
   ImportSizes,
@@ -10,16 +14,18 @@ import type {
 } from '../../../protocols/bus/repair-messages.ts'
 import { operation, type RangeRequest } from './operations.ts'
 
+/** Asks for the samples of a shard within `span`, as a block in `directory`. */
 export type Extraction = Readonly<{ shard: number; modulus: number; span: TimeSpan; directory: string }>
 /**
- * `id` names the loss. `path` is null if the source has no samples. `rest` is the range that the source may lack too.
+ * An extracted block that repairs the loss `id`. `path` is null if the source has no samples. `rest` is the range that
+ * the source may lack too.
  */
 export type Installation = Readonly<{ shard: number; id: string; path: string | null; rest: TimeSpan | null }>
-/** `shards` is the number in the hive. `directory` is for temporary files. */
+/** The request of `importSizes`. `shards` is the number of shards in the hive. `directory` is for temporary files. */
 export type Measurement = Readonly<{ shards: number; directory: string }>
 type OfShard = Readonly<{ shard: number }>
 
-/** Those whose response can be null return that from the workers that do not have the shard. */
+/** Where the response type is `… | null`, null comes from the workers that do not have the shard. */
 export const repairOperations = {
   /** Checks all files of a shard, or of all shards. Damage becomes losses. */
   scrub: operation<Readonly<{ shard: number | null }>, null>('scrub'),
@@ -27,8 +33,9 @@ export const repairOperations = {
   countSamples: operation<OfShard & Readonly<{ span: TimeSpan }>, number | null>('countSamples'),
   importSizes: operation<Measurement, readonly (readonly [key: string, sizes: ImportSizes])[]>('importSizes'),
   addLoss: operation<OfShard & Readonly<{ id?: string; span: TimeSpan; cause: string }>, null>('addLoss'),
-  /** Both write a block to the directory, and return the times in which it may be incomplete. */
+  /** Writes samples of a replica as a block, and returns the times in which that block may be incomplete. */
   extract: operation<Extraction, readonly TimeSpan[] | null>('extract'),
+  /** Like `extract`, from the foreign block with this key. */
   extractForeign: operation<Extraction & Readonly<{ key: string }>, readonly TimeSpan[]>('extractForeign'),
   install: operation<Installation, null>('install'),
   /** Ends losses that no longer matter, because retention has passed them. */

@@ -276,19 +276,23 @@ export function* writeSnapshot(
   const temporary = `${directory}/${name}.tmp`
   const file = disk.open(temporary, 'create')
   const out = new PartWriter(file)
+
   let series = 0
   let size = 0
   try {
     series = yield* encodeSnapshot(head, state, (bytes) => out.put(bytes), packs)
     const written = out.end()
+    // The caller of the steps returns true if it has awaited the sync. Otherwise the sync blocks here
     if ((yield () => file.sync()) !== true) file.syncNow()
     if (saveFirst !== undefined) yield* saveFirst
     size = written
   } finally {
     file.close()
     out.free()
+    // The size is still 0 after a failure or a cancellation
     if (size === 0) disk.remove(temporary)
   }
+
   disk.rename(temporary, `${directory}/${name}`)
   yield* syncDirectorySteps(disk, directory)
   for (const old of snapshotNames(disk, directory).slice(2)) disk.remove(`${directory}/${old}`)

@@ -185,6 +185,7 @@ export type FromWorker =
       areStored?: readonly boolean[]
       headBytes?: number
       series?: number
+      /** The size of the applied records. */
       recordBytes?: number
     }>
   /**
@@ -222,6 +223,7 @@ export type WorkerStatus = Readonly<{
   maxTime: number
   /** Start of the oldest block; Infinity if there is none. */
   blocksFromMs: number
+  /** Counts of samples by their outcome, indexed as in counts.ts. */
   totals: readonly number[]
   histogramsAppended: number
   /** Of HA pairs: samples that were dropped as duplicates, and how often a series has changed its replica. */
@@ -251,6 +253,7 @@ export type WorkerStatus = Readonly<{
   families: readonly MetricFamily[]
 }>
 
+/** The number of request slots in `WorkerSetup.cancelFlags`. */
 export const cancelSlots = 1024
 
 /** A closed range of time in which a head has samples. `key` changes with them. */

@@ -1,6 +1,6 @@
 // Cuts blocks: writes samples of the head to disk as blocks, in short steps. A window is the time range of one block,
 // and has passed when it is too old to get in-order samples. Late (out-of-order) samples are written first, in one
-// block per window, and then its own.
+// block per window. The in-order samples of the passed window follow.
 //
 //   window passed ─▶ steps: series by series into ‹ULID›.tmp-for-creation ─▶ visible ─▶ dropped from the head ─▶ snapshot
 //
@@ -30,7 +30,7 @@ import type { Shard } from './shard.ts'
 const seriesPerStep = 32
 
 type Bounds = Readonly<{ minTime: number; maxTime: number }>
-/** `bounds` is called when all series are written. */
+/** One block to write. `bounds` is called when all series are written. `hints` go into its meta.json. */
 type Target = Readonly<{ directory: string; ulid: string; bounds: () => Bounds; hints: readonly string[] }>
 
 export type Destination = Readonly<{
@@ -59,13 +59,14 @@ export class BlockCut {
   readonly #metrics: BlockMetrics
   readonly #segmentBytesMax: number
   readonly #hive: string | undefined
-  /** The name of a block in this data directory, given the one that it would have on any server. */
+  /** Turns the name that a block would have on any server into one that is specific to this data directory. */
   readonly #salted: (ulid: string) => string
   /** Encoding of floats in new blocks. */
   floats: FloatEncoding = 'xor'
   /** Whether native histograms are written in the encodings that have room for start times. */
   histogramStarts = false
   readonly #columns = new SampleColumns()
+
   constructor({ disk, clock, metrics, segmentBytesMax, hive, salt }: BlockCutDependencies) {
     this.#salted = (ulid) => (salt === undefined ? ulid : derivedUlid(ulid, salt))
     this.#hive = hive
@@ -81,7 +82,7 @@ export class BlockCut {
   }
 
   /** Like `#packed`, but also adds the start times, which the head stores outside its chunks. */
-  #completed(head: Head, series: number, chunks: readonly ChunkData[]): ChunkData[] {
+  #packedWithStarts(head: Head, series: number, chunks: readonly ChunkData[]): ChunkData[] {
     const needsStarts = this.histogramStarts && chunks.some(({ encoding }) => encoding !== chunkEncoding.xor)
     if (!needsStarts && !head.starts.has(series)) return this.#packed(head, chunks)
     const columns = this.#columns
@@ -102,7 +103,7 @@ export class BlockCut {
     // the window as soon as the window's block exists, so it must be in a block by then.
     yield* this.lateSamples(shard, destination)
     yield* restartedOnChange([shard], () => this.#writeWindow(shard, start, destination))
-    yield* this.#collect(shard.dropUntil(start + destination.chunkRangeMs))
+    yield* this.#timedDrop(shard.dropUntil(start + destination.chunkRangeMs))
     this.#metrics.cuts++
     yield
   }
@@ -112,12 +113,12 @@ export class BlockCut {
     const ulid = this.#salted(blockUlid(shard.id, start, end, 'head', shard.rewoundAt))
     if (!present(ulid)) {
       const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: hints() }
-      const mine = yield* seriesByLabels([shard])
+      const members = yield* seriesByLabels([shard])
       const chunksOf = (series: number): ChunkData[] => {
         if (shard.head.openFrom(series) < end) shard.head.closeChunk(series)
-        return this.#inOrder(shard, series, start, end)
+        return this.#inOrderChunks(shard, series, start, end)
       }
-      if (yield* this.#write([shard], target, mine, chunksOf)) written(ulid)
+      if (yield* this.#write([shard], target, members, chunksOf)) written(ulid)
     }
     yield
   }
@@ -137,7 +138,7 @@ export class BlockCut {
   ): Steps {
     const nameOf = (start: number, end: number): string => this.#salted(blockUlid(shard.id, start, end, kind, offset))
     yield* restartedOnChange([shard], () => this.#writeStale(shard, stale, nameOf, destination))
-    yield* this.#collect(shard.dropRetiring())
+    yield* this.#timedDrop(shard.dropRetiring())
   }
 
   *#writeStale(
@@ -147,13 +148,14 @@ export class BlockCut {
     destination: Destination,
   ): Steps {
     const { directory, chunkRangeMs, present, written, hints } = destination
-    const mine = yield* seriesByLabels([shard], stale)
+    const members = yield* seriesByLabels([shard], stale)
     let oldest = Infinity
     let newest = -Infinity
-    for (const series of mine) {
+    for (const series of members) {
       oldest = Math.min(oldest, shard.head.oldestTime(series))
       newest = Math.max(newest, shard.head.xor.times[series]!)
     }
+
     for (let start = Math.floor(oldest / chunkRangeMs) * chunkRangeMs; start <= newest; start += chunkRangeMs) {
       yield
       const end = start + chunkRangeMs
@@ -162,12 +164,13 @@ export class BlockCut {
       // A block that reached into the future would be read by every rule and instant query
       const bounds = (): Bounds => ({ minTime: start, maxTime: Math.min(end, shard.maxTime + 1) })
       const target: Target = { directory, ulid, bounds, hints: [blockHints.staleSeries, ...hints()] }
-      if (yield* this.#write([shard], target, mine, (series) => this.#inOrder(shard, series, start, end))) written(ulid)
+      if (yield* this.#write([shard], target, members, (series) => this.#inOrderChunks(shard, series, start, end)))
+        written(ulid)
     }
     yield
   }
 
-  *#collect(drop: Steps): Steps {
+  *#timedDrop(drop: Steps): Steps {
     const started = this.#clock.monotonicMs()
     yield* drop
     this.#metrics.collection.observe((this.#clock.monotonicMs() - started) / 1000)
@@ -192,11 +195,12 @@ export class BlockCut {
       maxTime: largest(shards.map((shard) => Math.max(shard.maxTime, late.newestTime(shard.id)))) + 1,
     })
     const chunksOf = (series: number): ChunkData[] => {
-      if (!late.has(series)) return this.#completed(head, series, headChunks(head, series, -Infinity, Infinity))
+      if (!late.has(series)) return this.#packedWithStarts(head, series, headChunks(head, series, -Infinity, Infinity))
       columns.clear()
       readSeries(head, series, -Infinity, Infinity, columns)
       return this.#encoded(head, series, columns)
     }
+
     const { minTime, maxTime } = bounds()
     if (!(maxTime > minTime)) return null
     // The snapshots of a hive's nodes are restored into one directory, so blocks of different shards need different
@@ -205,8 +209,9 @@ export class BlockCut {
     const ulid = blockUlid(first.id, minTime, maxTime, kind, largest(shards.map(({ applied }) => applied)))
     const isWritten = (): boolean => this.#disk.exists(`${directory}/${ulid}`)
     if (isWritten()) return ulid
-    const mine = yield* seriesByLabels(shards)
-    yield* this.#write(shards, { directory, ulid, bounds, hints: [] }, mine, chunksOf)
+
+    const members = yield* seriesByLabels(shards)
+    yield* this.#write(shards, { directory, ulid, bounds, hints: [] }, members, chunksOf)
     return isWritten() ? ulid : null
   }
 
@@ -223,11 +228,13 @@ export class BlockCut {
       readSeries(head, series, startMs, endMs, columns)
       return columns
     }
+
     const starts = new Set<number>()
     for (const series of members) {
       const { times, length } = read(series, -Infinity, Infinity)
       for (let i = 0; i < length; i++) starts.add(Math.floor(times[i]! / chunkRangeMs) * chunkRangeMs)
     }
+
     const names: string[] = []
     for (const start of starts) {
       const end = start + chunkRangeMs
@@ -247,9 +254,10 @@ export class BlockCut {
     return names
   }
 
-  #inOrder(shard: Shard, series: number, start: number, end: number): ChunkData[] {
+  /** The chunks of a series in [start, end), without late samples. */
+  #inOrderChunks(shard: Shard, series: number, start: number, end: number): ChunkData[] {
     const { head } = shard
-    const chunks = this.#completed(head, series, headChunks(head, series, start, end - 1))
+    const chunks = this.#packedWithStarts(head, series, headChunks(head, series, start, end - 1))
     for (const chunk of chunks) this.#metrics.firstCut(chunk)
     return chunks
   }
@@ -264,11 +272,12 @@ export class BlockCut {
     const { applied } = shard
     const frozen: FrozenChunks = late.freeze(shard.id)
     if (frozen.size === 0) return
-    const mine = yield* seriesByLabels([shard], frozen)
+
+    const members = yield* seriesByLabels([shard], frozen)
     for (const start of late.windowsOf(frozen, chunkRangeMs)) {
       const end = start + chunkRangeMs
-      // A block from before a crash may have other samples, or a replay may have repeated a deletion in it. Compaction
-      // removes duplicates.
+      // An existing block with this name, from before a crash, may have other samples, or a replay may have repeated a
+      // deletion in it. So the new block gets another name, and compaction removes the duplicates.
       let ulid = this.#salted(lateBlockUlid(shard.id, start, end, applied))
       while (present(ulid)) ulid = derivedUlid(ulid, '')
       const bounds = (): Bounds => ({ minTime: start, maxTime: end })
@@ -276,9 +285,10 @@ export class BlockCut {
       const range = { startMs: start, endMs: end - 1 }
       const chunksOf = (series: number): ChunkData[] =>
         this.#encoded(shard.head, series, late.frozen(frozen.get(series)!, range))
-      if (yield* this.#write([shard], target, mine, chunksOf)) written(ulid)
+      if (yield* this.#write([shard], target, members, chunksOf)) written(ulid)
       yield
     }
+
     shard.head.views.beforeRemoval()
     late.drop(frozen)
     // Another cut may have frozen the same chunks, and must start over
@@ -304,6 +314,7 @@ export class BlockCut {
         if (++steps % seriesPerStep === 0) yield
       }
       yield
+
       const shard =
         shards.length === 1 && first !== undefined
           ? { shard: first.id, generation: first.modulus, hive: this.#hive }

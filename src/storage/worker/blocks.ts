@@ -1,6 +1,10 @@
 // The open blocks of one storage worker: those that its shards have cut, and foreign ones that other programs left in
 // the data directory. `reload` detects blocks that were added or removed. head-cuts.ts creates blocks, and
 // block-compaction.ts merges them.
+//
+// A foreign block has series of all shards, so all workers read it, but only `foreignBlocksWorker` manages it: changes
+// or removes its files. A wide block is from before a split of its shard, and still has the series of both halves.
+// Reads filter both kinds by series hash. A shard's manifest lists its blocks and its known losses of samples.
 import type { Logger } from '../../base/logger.ts'
 import { cacheBytes, memoryBudget } from '../../base/memory/memory-budget.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
@@ -65,8 +69,11 @@ export class WorkerBlocks {
   readonly #manifests: Manifests
   readonly #hinted: WorkerBlocksDependencies['hinted']
   readonly #cache: PageCache
+  /** The blocks that this worker manages, by ULID. */
   readonly #blocks = new Map<string, BlockReader>()
+  /** The foreign blocks that another worker manages. */
   readonly #foreign: ForeignBlocks
+  /** Cached for `parts`; null after a change. */
   #parts: readonly BlockPart[] | null = null
   /** Blocks that could not be opened, with the error and, if that is readable, their meta.json. */
   readonly broken = new Map<string, Readonly<{ why: string; meta: BlockMeta | null }>>()
@@ -183,17 +190,21 @@ export class WorkerBlocks {
         isRetired: isOfStaleSeries(block.meta),
         select: (matchers, startMs, endMs, hints) => block.selectCompiled(matchers, startMs, endMs, hints),
       }))
+
+    // The only worker of a single server reads all series of all blocks, so it needs no filters
     const { shardsTotal } = this.#setup
     const hasAll =
       shards === null &&
       this.#shards.size === shardsTotal &&
       this.#shards.values().every(({ modulus }) => modulus === 1)
     if (hasAll && this.#setup.hive === undefined) return this.#parts
+
     return this.#parts.flatMap((part) => {
       if (part.shard === null) {
         const readers = this.#readersOf(part.block).filter(({ id }) => shards === null || shards[id] === 1)
         return readers.length === 0 ? [] : [filteredPart(part, hashFilterOf(readers, shardsTotal))]
       }
+
       const owner = this.#shards.get(part.shard)
       if (owner === undefined || (shards !== null && shards[owner.id] !== 1)) return []
       return [isWide(part.block.meta, owner) ? filteredPart(part, hashFilterOf([owner], shardsTotal)) : part]
@@ -229,8 +240,10 @@ export class WorkerBlocks {
       )
       return Math.max(0, block.sizeBytes - others.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))
     }
+
     const owner = this.ownerOfWide(block)
     if (owner === null) return block.sizeBytes
+    // `generation` is the modulus that the shard had when the block was written
     return Math.ceil(
       (block.sizeBytes * Math.max(this.#setup.shardsTotal, block.meta.shard!.generation)) / owner.modulus,
     )
@@ -288,10 +301,12 @@ export class WorkerBlocks {
   isPresent(ulid: string): boolean {
     for (const { meta } of this.#blocks.values())
       if (meta.ulid === ulid || meta.compaction.sources.includes(ulid)) return true
+
     const path = `${this.#setup.dataDirectory}/${ulid}`
     if (!this.#disk.exists(path)) return false
     this.add(ulid)
     if (this.#blocks.has(ulid)) return true
+
     setAsideBlock(this.#disk, this.#setup.dataDirectory, ulid)
     this.#log.error({ block: ulid }, 'a damaged block is renamed, and written again from the head')
     return false
@@ -330,6 +345,7 @@ export class WorkerBlocks {
       this.#blocks.has(ulid) ||
       this.#shards.keys().some((id) => this.#manifests.of(id).blocks.some((one) => one.ulid === ulid))
     const isManaged = isOwn || worker === foreignBlocksWorker || (this.broken.get(ulid)?.meta?.shard ?? null) !== null
+
     this.#close(ulid)
     this.#manifests.unlist(ulid)
     if (!isManaged || !this.#disk.exists(`${dataDirectory}/${ulid}`)) return
@@ -424,6 +440,7 @@ export class WorkerBlocks {
     const present = new Set(visitBlocks(this.#disk, this.#setup.dataDirectory, (ulid) => this.add(ulid)))
     for (const [ulid, block] of this.#blocks) if (!present.has(ulid)) this.#forget(block)
     for (const ulid of this.broken.keys()) if (!present.has(ulid)) this.broken.delete(ulid)
+
     // a crash may have left the sources of a compaction next to its result
     const intact = [...this.#blocks.values()].filter(
       ({ meta }) => !this.#manifests.losses.some(({ block }) => block === meta.ulid),
@@ -437,6 +454,7 @@ export class WorkerBlocks {
       deleteBlock(this.#disk, this.#setup.dataDirectory, ulid)
       this.broken.delete(ulid)
     }
+
     if (this.#foreign.keep(new Set([...present].filter((ulid) => !this.#blocks.has(ulid))))) this.#changed()
     this.#onReload()
   }
@@ -477,11 +495,13 @@ export class WorkerBlocks {
       if (meta === null) return
       // The main thread turns it into a foreign block (src/replication/repair/block-origins.ts)
       if (isOfOtherStorage(meta, this.#setup.hive)) return void this.broken.delete(ulid)
+
       if (isForeign(meta) ? this.#setup.worker !== foreignBlocksWorker : !this.#shards.has(shardOf(meta))) {
         if (isForeign(meta) && this.#foreign.open(ulid)) this.#changed()
         this.broken.delete(ulid)
         return
       }
+
       const block = BlockReader.open(this.#disk, this.#cache, path)
       this.#blocks.set(ulid, block)
       this.#manifests.list(meta)

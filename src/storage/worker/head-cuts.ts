@@ -1,5 +1,10 @@
 // Runs the background jobs that write head samples to blocks: for windows that have passed, for stale series and, on
 // request, for whole heads. This file starts, retries and cancels the jobs; block-cut.ts does the writing.
+//
+// Each shard has up to three jobs. `cut` writes passed windows: block ranges that are too old for in-order samples.
+// `late cut` writes out-of-order samples. `stale cut` retires series: it writes ended series to blocks of their own,
+// and drops them from the head. `jobs.finish` runs the rest of a job synchronously. `deletions.retry` writes
+// outstanding tombstones, and returns whether none are left.
 import type { Logger } from '../../base/logger.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { finishSteps, type Steps } from '../../base/steps.ts'
@@ -23,12 +28,13 @@ const cutRetryMs = 60_000
 /** If the head spans more windows than this, the cut is finished synchronously, to limit memory. */
 const windowsBehindMax = 4
 /**
- * A backlog of days is cut in portions of this many chunks, even if it fits into memory, because finishing one large
- * cut would hold up rules. At 15 s, a portion is about four hours.
+ * Late samples are cut in portions of this many chunks, even if a backlog of days fits into memory, because finishing
+ * one large cut would hold up rules. At a scrape interval of 15 s, a portion is about four hours.
  */
 const latePortion = { chunksPerSeries: 32, chunksLeast: 250_000 }
-/** Once this much of the next portion has arrived, each record gives the running cut time: 50 ms for a whole one. */
+/** Once this fraction of the next portion has arrived, each applied record also advances the running late cut. */
 const hurryFromPortions = 0.25
+/** How long a record advances that cut, per portion that has arrived. */
 const lateCutMsPerRecord = 50
 const cutJobs = ['cut', 'stale cut', 'late cut']
 
@@ -63,7 +69,7 @@ export class HeadCuts {
   readonly #deps: HeadCutsDependencies
   readonly #cut: BlockCut
   /** For each shard with a failed cut, when it may be tried again. */
-  readonly #afterMs = new Map<number, number>()
+  readonly #retryAtMs = new Map<number, number>()
 
   constructor(deps: HeadCutsDependencies) {
     const { disk, clock, metrics, setup } = deps
@@ -87,7 +93,7 @@ export class HeadCuts {
   /** Cancels the work in progress for a shard. */
   abandon(shard: number): void {
     for (const job of cutJobs) this.#deps.jobs.cancel(`${job} ${shard}`)
-    this.#afterMs.delete(shard)
+    this.#retryAtMs.delete(shard)
   }
 
   isCutting(shard: number): boolean {
@@ -100,7 +106,7 @@ export class HeadCuts {
   }
 
   #hasJustFailed({ id }: Shard): boolean {
-    return this.#deps.clock.monotonicMs() < (this.#afterMs.get(id) ?? -Infinity)
+    return this.#deps.clock.monotonicMs() < (this.#retryAtMs.get(id) ?? -Infinity)
   }
 
   /**
@@ -162,9 +168,9 @@ export class HeadCuts {
       jobs.start(name, this.#unusedSteps(shard), { urgent: true, done: () => (shard.retiring = null) })
     // All shards fill up at the same time. Cutting one makes room for the others, so that scrapes and rules need not
     // wait for all cuts
-    const isShort = (shards: readonly Shard[]): boolean =>
+    const lacksMemory = (shards: readonly Shard[]): boolean =>
       shards.reduce((sum, { limiter }) => sum + (limiter.spareBytes ?? 0), 0) < 0
-    if (!replaying && !(isShort([shard]) && isShort(all))) return
+    if (!replaying && !(lacksMemory([shard]) && lacksMemory(all))) return
     jobs.finish(`cut ${shard.id}`)
     jobs.finish(name)
   }
@@ -193,11 +199,11 @@ export class HeadCuts {
   *#lateSteps(shard: Shard): Steps {
     const { clock, log, metrics, onCut } = this.#deps
     try {
-      yield* this.#cut.lateSamples(shard, this.#target(shard))
+      yield* this.#cut.lateSamples(shard, this.#destinationOf(shard))
       onCut()
     } catch (thrown) {
       metrics.compactionFailures++
-      this.#afterMs.set(shard.id, clock.monotonicMs() + cutRetryMs)
+      this.#retryAtMs.set(shard.id, clock.monotonicMs() + cutRetryMs)
       log.error({ shard: shard.id, err: messageOf(thrown) }, 'cannot cut late samples: they stay in the head')
     }
   }
@@ -212,7 +218,7 @@ export class HeadCuts {
 
   *#retireSteps(shard: Shard): Steps {
     const { head } = shard
-    const target = this.#target(shard)
+    const target = this.#destinationOf(shard)
     if (unusedLateSeries(shard).length > 0) {
       yield* this.#cut.lateSamples(shard, target)
       shard.dropUnused()
@@ -222,21 +228,22 @@ export class HeadCuts {
   }
 
   /**
-   * Marks series as retiring, and returns the steps that move them to blocks. A replay trusts any block that has the
-   * same name.
+   * Marks series as retiring, and returns the steps that move them to blocks. A replay skips a block whose name exists,
+   * so the name must differ whenever the content may.
    */
   #retire(shard: Shard, members: readonly number[], offset: number, why: string): Steps {
     const { clock, deletions } = this.#deps
-    // A replay may choose other series at this offset
+    // A replay may choose other series at this offset, so the name depends on the series
     const digest = members.reduce((sum, series) => (sum + shard.head.hashes[series]!) % 2 ** 52, 0)
-    // A replay repeats unfinished deletions in these blocks, which hides the samples that were appended after them
+    // A replay repeats unfinished deletions in these blocks, which hides the samples that were appended after them. A
+    // unique name then makes the replay write the blocks again
     const unique = deletions.retry(shard.id) ? '' : ` ${clock.nowMs()}`
     shard.retiring = new Set(members)
     return this.#cut.staleSeries(
       shard,
       new Set(members),
       offset,
-      this.#target(shard),
+      this.#destinationOf(shard),
       `${members.length} ${why} series ${digest}${unique}`,
     )
   }
@@ -251,7 +258,7 @@ export class HeadCuts {
       this.#deps.log.info({ shard: shard.id, series: count, seconds }, 'stale series are cut into blocks')
     } catch (thrown) {
       this.#deps.metrics.staleFailures++
-      this.#afterMs.set(shard.id, this.#deps.clock.monotonicMs() + cutRetryMs)
+      this.#retryAtMs.set(shard.id, this.#deps.clock.monotonicMs() + cutRetryMs)
       this.#deps.log.error(
         { shard: shard.id, series: count, err: messageOf(thrown) },
         'cannot cut stale series: they stay in the head',
@@ -259,7 +266,10 @@ export class HeadCuts {
     }
   }
 
-  /** See the operation `shrinkHead`. It is synchronous, because the worker has nothing else to do. */
+  /**
+   * If the head takes more than `bytesMax`, moves its ended series to blocks, or all series if that is not enough and
+   * `isAlone` is set (no writer is left). It is synchronous, because the worker has nothing else to do.
+   */
   shrink(shard: Shard, bytesMax: number, isAlone: boolean): Readonly<{ series: number; bytes: number }> {
     const { head } = shard
     this.#deps.jobs.finish(`cut ${shard.id}`)
@@ -275,7 +285,7 @@ export class HeadCuts {
             shard,
             shard.retiring,
             shard.applied,
-            this.#target(shard),
+            this.#destinationOf(shard),
             takesAll ? 'all series' : 'ended series',
           ),
         )
@@ -287,7 +297,7 @@ export class HeadCuts {
     return { series: live - head.live, bytes: headBytes(head) }
   }
 
-  #target(shard: Shard): Destination {
+  #destinationOf(shard: Shard): Destination {
     const { setup, blocks, deletions } = this.#deps
     return {
       directory: setup.dataDirectory,
@@ -299,8 +309,8 @@ export class HeadCuts {
   }
 
   /**
-   * The next window may have samples that were appended after a deletion, so a replay must not repeat that deletion in
-   * its block.
+   * Completes pending deletions before a window is cut. That window may have samples that were appended after a
+   * deletion, so a replay must not repeat the deletion in its block.
    */
   #finishDeletions({ id, retiring }: Shard): void {
     const { deletions, jobs } = this.#deps
@@ -315,13 +325,13 @@ export class HeadCuts {
       if (!this.canCut(shard)) break
       const started = this.#deps.clock.monotonicMs()
       try {
-        yield* this.#cut.oldestWindow(shard, this.#target(shard))
-        this.#afterMs.delete(shard.id)
+        yield* this.#cut.oldestWindow(shard, this.#destinationOf(shard))
+        this.#retryAtMs.delete(shard.id)
         this.#deps.metrics.duration.observe((this.#deps.clock.monotonicMs() - started) / 1000)
       } catch (thrown) {
         this.#deps.metrics.compactionFailures++
         this.#deps.metrics.truncationFailures++
-        this.#afterMs.set(shard.id, this.#deps.clock.monotonicMs() + cutRetryMs)
+        this.#retryAtMs.set(shard.id, this.#deps.clock.monotonicMs() + cutRetryMs)
         this.#deps.log.error(
           { shard: shard.id, err: messageOf(thrown) },
           'cannot cut a block: the samples stay in the head, it is tried again in a minute',
@@ -347,7 +357,7 @@ export class HeadCuts {
       const block = this.#deps.blocks.inOrder().find(({ meta }) => !linked.has(meta.ulid))
       if (block === undefined) break
       linked.add(block.meta.ulid)
-      // Finds a lost file of tombstones, which a copy that belongs to no shard may lack
+      // Opening the block again throws if its tombstones are lost, which would go unnoticed in a restored copy
       if (!block.isDamaged) BlockReader.open(this.#deps.disk, new PageCache(0), block.path).close()
       else if (isDamaged(this.#deps.disk, block.path)) continue
       linkBlock(this.#deps.disk, block.path, `${directory}/${block.meta.ulid}`)

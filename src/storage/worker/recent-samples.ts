@@ -1,6 +1,9 @@
 // Remembers which record brought each sample of the last seconds, so that a query can leave out unfinished appends
 // (shared/isolation.ts). The series and times of all entries are in a ring, which grows with the rate of samples, up to
 // about one entry for each series.
+//
+// An entry is one sample of a record. Its position counts all entries ever noted; modulo the ring's size, a power of
+// two, it is the index in the ring. Samples are hidden by a cap: the newest time that a query may see of a series.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { verdict } from '../../pairs/series-state.ts'
@@ -24,9 +27,13 @@ export class RecentSamples {
   readonly #records: RecentRecord[] = []
   /** By publisher, then by shard: the sequence of the newest record. */
   readonly #newest = new Map<number, number[]>()
-  /** The series + 1, negated if the sample was not newer than all of its series; 0 if the entry was dropped. */
+  /**
+   * The ring. For each entry, the number of its series + 1. That is negated if the sample was not newer than all others
+   * of its series, so that no cap can hide it. 0 if the sample was dropped.
+   */
   #series = new Int32Array(256)
   #times = new Float64Array(256)
+  /** The position of the next entry. */
   #end = 0
 
   /**
@@ -40,18 +47,24 @@ export class RecentSamples {
     this.#hiddenMsMax = isInHive ? hiveHiddenMsMax : hiddenMsMax
   }
 
-  /** Must be called before the samples of a record are appended. @param seriesOf by ref: the series + 1, or 0. */
+  /**
+   * Must be called before the samples of a record are appended.
+   * @param seriesOf by ref: the number of the series + 1, or 0 for an unknown ref.
+   * @param verdicts by entry: whether deduplication of HA pairs lets it be stored; null if all are.
+   */
   note(shard: number, id: RecordId, batch: WriteBatch, seriesOf: Uint32Array, verdicts: Uint8Array | null): void {
     const { refs, times, length: floats, histograms } = batch
     const length = floats + histograms.length
     if (length === 0) return
     const appliedMs = this.#clock.monotonicMs()
     if (!this.#makeRoom(length, appliedMs)) return
+
     const { publisher } = id
     const sequence = Math.floor(id.sequence / this.#sequenceStep)
     this.#records.push({ shard, publisher, sequence, start: this.#end, length, appliedMs })
     if (!this.#newest.has(publisher)) this.#newest.set(publisher, [])
     this.#newest.get(publisher)![shard] = sequence
+
     const ringSeries = this.#series
     const ringTimes = this.#times
     const newestTimes = this.#head.xor.times
@@ -80,8 +93,8 @@ export class RecentSamples {
     this.#expire(nowMs)
     while (this.#used + length > this.#series.length) {
       if (this.#series.length < Math.max(ringEntriesLeast, this.#head.count)) {
-        this.#series = twice(this.#series, new Int32Array(2 * this.#series.length))
-        this.#times = twice(this.#times, new Float64Array(this.#series.length))
+        this.#series = doubled(this.#series, new Int32Array(2 * this.#series.length))
+        this.#times = doubled(this.#times, new Float64Array(this.#series.length))
       } else if (this.#records.shift() === undefined) return false
     }
     return true
@@ -95,19 +108,24 @@ export class RecentSamples {
       )
     })
     if (!mayHide) return null
+
     this.#expire(this.#clock.monotonicMs())
     const { hidden, shown } = this.#divide(isolation)
     if (hidden.length === 0) return null
+
     const caps = new SeriesCaps(this.#head.xor.times.length)
     const ringSeries = this.#series
     const ringTimes = this.#times
     const mask = ringSeries.length - 1
+
+    // Caps each series just before its oldest hidden sample
     for (const [from, to] of hidden)
       for (let at = from; at < to; at++) {
         const series = ringSeries[at & mask]! - 1
         if (series >= 0) caps.set(series, Math.min(caps.get(series), Math.ceil(ringTimes[at & mask]!) - 1))
       }
-    // A finished append may have continued a series of an unfinished one, or repeated its sample
+
+    // Raises the cap where a finished append has continued a series of an unfinished one, or repeated its sample
     for (const [from, to] of shown)
       for (let at = from; at < to; at++) {
         const series = Math.abs(ringSeries[at & mask]!) - 1
@@ -116,22 +134,25 @@ export class RecentSamples {
     return caps
   }
 
-  /** Divides the positions into ranges, from the first record with hidden entries on. */
+  /** Divides the positions into hidden and shown ranges, from the first record with hidden entries on. */
   #divide(isolation: Isolation): Record<'hidden' | 'shown', [from: number, to: number][]> {
     const hidden: [number, number][] = []
     const shown: [number, number][] = []
     const publishers = new Map(
       isolation.map((one) => [one.publisher, { ...one, bySequence: Map.groupBy(one.unfinished, (range) => range[1]) }]),
     )
+
     for (const { shard, publisher, sequence, start, length } of this.#records) {
-      const own = publishers.get(publisher)
-      if (sequence > (own?.sequences[shard] ?? Infinity)) {
+      const report = publishers.get(publisher)
+      // The record was written after the query began
+      if (sequence > (report?.sequences[shard] ?? Infinity)) {
         hidden.push([start, start + length])
         continue
       }
+
       let at = start
-      for (const [its, , from, to] of own?.bySequence.get(sequence) ?? []) {
-        if (its !== shard) continue
+      for (const [rangeShard, , from, to] of report?.bySequence.get(sequence) ?? []) {
+        if (rangeShard !== shard) continue
         shown.push([at, start + from])
         hidden.push([start + from, (at = start + Math.min(to, length))])
       }
@@ -142,7 +163,7 @@ export class RecentSamples {
 }
 
 /** Fills both halves of a doubled ring, so that every position finds its entry under the wider mask. */
-function twice<T extends Int32Array | Float64Array>(ring: T, into: T): T {
+function doubled<T extends Int32Array | Float64Array>(ring: T, into: T): T {
   into.set(ring)
   into.set(ring, ring.length)
   return into

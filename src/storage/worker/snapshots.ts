@@ -34,12 +34,13 @@ export class WorkerSnapshots {
    * By shard: how far the next snapshot lets the log be trimmed. This is normally the offset of the snapshot before it,
    * so that one damaged snapshot loses nothing.
    */
-  readonly #applied = new Map<number, number>()
+  readonly #trimmableTo = new Map<number, number>()
   /**
    * By shard: offset of the newest snapshot file. A snapshot with the same offset replaces this file, and the file
    * before stays.
    */
   readonly #newest = new Map<number, number>()
+  /** The shards with a snapshot in progress. */
   readonly #running = new Set<number>()
   written = 0
   failed = 0
@@ -50,7 +51,7 @@ export class WorkerSnapshots {
 
   /** @param applied offset of the snapshot from which the shard was restored; 0: there was none. */
   opened(shard: number, applied: number): void {
-    this.#applied.set(shard, applied)
+    this.#trimmableTo.set(shard, applied)
     if (applied > 0) this.#newest.set(shard, applied)
     else this.#newest.delete(shard)
   }
@@ -95,7 +96,7 @@ export class WorkerSnapshots {
   regressed(shard: Shard, last: number): void {
     // the snapshot being written has records that the log has lost
     this.#deps.jobs.cancel(jobOf(shard))
-    this.#applied.set(shard.id, last)
+    this.#trimmableTo.set(shard.id, last)
     this.#newest.delete(shard.id)
     removeSnapshotsAfter(this.#deps.disk, this.#deps.dataDirectory, shard.id, last)
     finishSteps(this.#steps(shard))
@@ -104,21 +105,29 @@ export class WorkerSnapshots {
   *#steps(shard: Shard): Steps {
     const { clock, chunks, schedule, log, send } = this.#deps
     if (!this.#mayBegin(shard)) return
+
     const started = clock.monotonicMs()
     let series: number | null = null
     try {
-      const made = yield* this.#write(shard)
-      if (made === null) return
-      series = made.series
+      const snapshot = yield* this.#write(shard)
+      if (snapshot === null) return
+      series = snapshot.series
       this.written++
-      const isAgain = this.#newest.get(shard.id) === made.applied
-      chunks.snapshotTaken(shard.id, isAgain)
+
+      const replacesNewest = this.#newest.get(shard.id) === snapshot.applied
+      chunks.snapshotTaken(shard.id, replacesNewest)
       const ms = Math.round(clock.monotonicMs() - started)
-      log.debug({ shard: shard.id, applied: made.applied, bytes: made.bytes, ms }, 'head snapshot written')
-      if (isAgain) return
-      send({ kind: 'snapshot', shard: shard.id, applied: made.applied, trimBefore: this.#applied.get(shard.id)! + 1 })
-      this.#applied.set(shard.id, made.applied)
-      this.#newest.set(shard.id, made.applied)
+      log.debug({ shard: shard.id, applied: snapshot.applied, bytes: snapshot.bytes, ms }, 'head snapshot written')
+      if (replacesNewest) return
+
+      send({
+        kind: 'snapshot',
+        shard: shard.id,
+        applied: snapshot.applied,
+        trimBefore: this.#trimmableTo.get(shard.id)! + 1,
+      })
+      this.#trimmableTo.set(shard.id, snapshot.applied)
+      this.#newest.set(shard.id, snapshot.applied)
     } catch (thrown) {
       this.failed++
       schedule.failed(shard.id)
@@ -129,8 +138,9 @@ export class WorkerSnapshots {
   }
 
   /**
-   * False while a cut of stale series or a deletion is unfinished. A restart replays only the log after the snapshot,
-   * and would never finish them. Nor would it find a loss again that is not in the manifest.
+   * Tries to finish deletions and to save the manifest. Returns false if either fails, or while stale series are being
+   * cut. A restart replays only the log after the snapshot, so it would never finish such work, nor find a loss of
+   * samples that is missing from the manifest.
    */
   #mayBegin(shard: Shard): boolean {
     return shard.retiring === null && this.#deps.deletions.retry(shard.id) && this.#deps.manifests.save(shard.id)
@@ -138,12 +148,13 @@ export class WorkerSnapshots {
 
   /** Returns null if the snapshot may not be written now. */
   *#write(shard: Shard): Steps<WrittenSnapshot | null> {
+    // These counters grow when samples are deleted or series leave the head, which cancels the steps
     const { deletions, collections } = shard
-    const made = yield* stepsWhile(
+    const snapshot = yield* stepsWhile(
       this.#begin(shard),
       () => shard.deletions === deletions && shard.collections === collections,
     )
-    if (made !== null) return made.value
+    if (snapshot !== null) return snapshot.value
     // samples or series were removed in the meantime: another snapshot is written, this time without a pause
     return this.#mayBegin(shard) ? finishSteps(this.#begin(shard)) : null
   }
@@ -153,7 +164,7 @@ export class WorkerSnapshots {
     // Compression saves four fifths of the file, but is not worth its time if the file is soon replaced
     const packs = !schedule.isShortLived(shard.id)
     schedule.began(shard.id)
-    // A restart does not apply the records before the snapshot again
+    // The list of rejected samples is saved too, because a restart does not replay the records before the snapshot
     return writeSnapshot(disk, dataDirectory, { ...shard.state(), packs }, shard.decisions?.saveSteps())
   }
 }

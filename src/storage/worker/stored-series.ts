@@ -1,10 +1,12 @@
-// What every read of a storage worker sees: the head, the blocks, and records that came as hints.
+// What every read of a storage worker sees: the head, the blocks, and hints, which are records that writers have sent
+// directly while the log is down.
 import type { SeriesSource } from '../../model/samples.ts'
 import { mergedSource, type SeriesPart, type SourceScope } from '../../tsdb/query/merged-source.ts'
 import type { RequestContext, WorkerState } from './state.ts'
 
 /**
- * @param more parts from outside this worker, such as blocks of a bucket. `scope.hints` default to all current hints.
+ * Merges them into one source. `scope.hints` defaults to all current hints.
+ * @param more parts from outside this worker, such as blocks of a bucket.
  */
 export function storedSeries(
   { head, blocks, hinted }: WorkerState,

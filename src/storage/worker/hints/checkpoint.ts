@@ -1,5 +1,5 @@
-// The file that lets a restarted replica keep the blocks of its hinted records. It is a cache: without it, writers send
-// all again.
+// The file that lets a restarted replica keep the blocks of its hinted records: those that writers have sent to it
+// directly while the log was down. It is only a cache. Without it, the writers send all these records again.
 //
 //   ┌ CRC-32C of the rest <u32, little-endian> ┬ Checkpoint as MessagePack ┐
 import { msgpackCodec } from '../../../../protocols/msgpack.ts'
@@ -10,11 +10,12 @@ import { corrupt } from '../../../tsdb/block/corrupt.ts'
 import type { HintedRecord } from '../../shared/operations.ts'
 
 export type Checkpoint = Readonly<{
+  /** The checkpoint is valid only in the same hive, and until a split changes the shard's modulus. */
   hive: string
   modulus: number
   /** Oldest first. Each block is in a folder of its own, beside the checkpoint. */
   blocks: readonly Readonly<{ folder: string; ulid: string }>[]
-  /** The publishers' state after the last record in these blocks (temporary-head.ts). */
+  /** For each writer, a record with its open series and its last sequence in these blocks (temporary-head.ts). */
   announcements: readonly HintedRecord[]
 }>
 
@@ -29,7 +30,7 @@ export function writeCheckpoint(disk: Disk, directory: string, checkpoint: Check
   replaceFile(disk, `${directory}/${checkpointName}`, bytes)
 }
 
-/** Returns null if there is none. Throws STORAGE_CORRUPT, and as the disk does. */
+/** Returns null if there is none. Throws STORAGE_CORRUPT, and the errors of the disk. */
 export function readCheckpoint(disk: Disk, directory: string): Checkpoint | null {
   const path = `${directory}/${checkpointName}`
   const bytes = unlessAbsent(() => Buffer.from(disk.read(path)))

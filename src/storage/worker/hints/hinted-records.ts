@@ -4,6 +4,9 @@
 //
 // Writers keep these records, and send them again when a replica lacks them (hint-sender.ts). So hints that are damaged
 // or outdated are simply discarded.
+//
+// `main` is always the regular shard, which follows the log. Its hints are in temporary heads and blocks beside it
+// (shard-hints.ts). A parameter `shards` has a 1 for each shard that is read; null means all.
 import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { damagedFileOf } from '../../../tsdb/block/corrupt.ts'
@@ -26,7 +29,7 @@ export type HintedRecordsDependencies = Omit<ShardHintsDependencies, 'cut' | 'ne
 export class HintedRecords {
   readonly #deps: HintedRecordsDependencies
   readonly #shards = new Map<number, ShardHints>()
-  /** Folders are numbered. */
+  /** The highest number in use as the name of a folder of hints. */
   #lastFolder = 0
 
   constructor(deps: HintedRecordsDependencies) {
@@ -45,7 +48,7 @@ export class HintedRecords {
       const names = disk.list(hintsDirectory(setup.dataDirectory, main.id))
       if (names.length === 0) return
       for (const name of names) this.#lastFolder = Math.max(this.#lastFolder, Number(name) || 0)
-      this.#of(main).load()
+      this.#getOrCreate(main).load()
       this.applied(main)
     } catch (thrown) {
       this.#discardUnreadable(main.id, messageOf(thrown))
@@ -60,9 +63,8 @@ export class HintedRecords {
     )
   }
 
-  /** @param main the shard that follows the log. */
   apply(main: Shard, record: HintedRecord): void {
-    if (!this.has(main, record)) this.#of(main).apply(record)
+    if (!this.has(main, record)) this.#getOrCreate(main).apply(record)
   }
 
   /** Discards a shard's hints once the log has delivered them all. */
@@ -90,7 +92,7 @@ export class HintedRecords {
     hints?.discard()
   }
 
-  /** To be called with the error of a failed read. */
+  /** Discards the hints of a shard if the error of a failed read names one of their files. */
   noteDamage(thrown: unknown): void {
     const file = damagedFileOf(thrown)
     for (const [shard, { directory }] of this.#shards)
@@ -103,15 +105,15 @@ export class HintedRecords {
   }
 
   heads(): Head[] {
-    return this.#among(null).flatMap(({ heads }) => heads.map(({ head }) => head))
+    return this.#hintsOf(null).flatMap(({ heads }) => heads.map(({ head }) => head))
   }
 
   blocks(): BlockReader[] {
-    return this.#among(null).flatMap(({ blocks }) => blocks)
+    return this.#hintsOf(null).flatMap(({ blocks }) => blocks)
   }
 
   parts(shards: Uint8Array | null): SeriesPart[] {
-    return this.#among(shards).flatMap((hints) => partsOf(hints, () => null))
+    return this.#hintsOf(shards).flatMap((hints) => partsOf(hints, () => null))
   }
 
   /**
@@ -122,18 +124,18 @@ export class HintedRecords {
     shards: Uint8Array | null,
     isolation: Isolation | undefined,
   ): Readonly<{ parts: SeriesPart[]; close: () => void }> {
-    const closings = this.#among(shards).map((hints) => hints.hold())
+    const closings = this.#hintsOf(shards).map((hints) => hints.hold())
     const openView = ({ head, recent }: Shard): ReadView => {
       const view = head.views.open(recent!.capsOf(isolation))
       view.freeze()
       closings.push(() => view.close())
       return view
     }
-    const parts = this.#among(shards).flatMap((hints) => partsOf(hints, openView))
+    const parts = this.#hintsOf(shards).flatMap((hints) => partsOf(hints, openView))
     return { parts, close: () => closings.forEach((close) => close()) }
   }
 
-  #of(main: Shard): ShardHints {
+  #getOrCreate(main: Shard): ShardHints {
     const known = this.#shards.get(main.id)
     if (known !== undefined) return known
 
@@ -153,7 +155,8 @@ export class HintedRecords {
   }
 
   /**
-   * Blocks cannot be changed. Their records that the log has yet to deliver are sent again, and come after the change.
+   * Changes a shard's hints if they are all in the open head. Otherwise they cannot be changed, and are discarded:
+   * writers then resend the records that the log has yet to deliver.
    */
   #change(shard: number, change: (hinted: Shard) => void): void {
     const hints = this.#shards.get(shard)
@@ -166,12 +169,12 @@ export class HintedRecords {
     this.forget(shard)
   }
 
-  #among(shards: Uint8Array | null): ShardHints[] {
+  #hintsOf(shards: Uint8Array | null): ShardHints[] {
     return [...this.#shards].flatMap(([id, hints]) => (shards === null || shards[id] === 1 ? [hints] : []))
   }
 }
 
-/** Newest first, because of two samples with the same time, that of the last part counts. */
+/** Newest first: if two samples have the same time, that of the last part counts, which must be the older one. */
 function partsOf({ heads, blocks }: ShardHints, viewOf: (shard: Shard) => ReadView | null): SeriesPart[] {
   const parts = [...blocks.map(blockPart), ...heads.map((shard) => headPart(shard.head, { view: viewOf(shard) }))]
   return parts.reverse().map((part) => ({ ...part, isPending: true }))

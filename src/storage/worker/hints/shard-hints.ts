@@ -1,5 +1,5 @@
-// The hinted records of one shard. NATS can be down for days, so they move from memory to the disk, as in a
-// log-structured merge tree:
+// The hinted records of one shard: those that writers send directly to a replica while NATS is down, so that queries
+// see them. An outage can last for days, so they move from memory to the disk, as in a log-structured merge tree:
 //
 //   records ─▶ open head ──full──▶ frozen head ──a background job──▶ block ─▶ checkpoint
 //
@@ -55,6 +55,7 @@ export const hintsDirectory = (dataDirectory: string, shard: number): string =>
 
 export class ShardHints {
   readonly directory: string
+  /** The regular shard, which follows the log. */
   readonly #main: Shard
   readonly #deps: ShardHintsDependencies
   readonly #job: string
@@ -111,13 +112,13 @@ export class ShardHints {
     open.apply(record)
     if (!open.isFull) return
 
-    // A backlog fills heads faster than a background job writes them
+    // A backlog fills heads faster than a background job writes them, so earlier frozen heads are written now
     this.#startWriting()
     jobs.finish(this.#job)
 
     this.#addHead()
     this.open.continueFrom(open.announcements(), open)
-    // Only a head can hide a part of a scrape from queries
+    // The full head is written only after a delay, because a block cannot hide unfinished appends from queries
     this.#timer = clock.after(hiveHiddenMsMax, () => this.#startWriting())
   }
 

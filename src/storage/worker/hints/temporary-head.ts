@@ -1,4 +1,9 @@
-// A head for the hinted records of one shard. The shard's own head, the main one, must depend on the log alone.
+// A head for the hinted records of one shard: those that writers send directly while the log is down. They cannot go
+// into the shard's main head, which must depend on the log alone.
+//
+// A publisher (a writer) announces the labels of a series once, and then refers to it by a number, its ref. For each
+// publisher, `refs` maps a ref to an entry: the series' number in the head + 1, or 0 for an unused ref. `replicas`
+// concerns the two servers of an HA pair, not the replicas of a shard.
 import { BatchColumns, decodeWriteBatch, WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
 import { ByteWriter } from '../../../base/bytes.ts'
 import { growTo } from '../../../base/grow-column.ts'
@@ -16,9 +21,9 @@ import { Shard } from '../shard.ts'
 const labels = new ByteWriter(1024)
 const columns = new BatchColumns()
 
-/** A head is full after this many windows of blocks. That also limits what writers must send again after a restart. */
+/** A head is full when it spans this many block ranges. That also limits what writers must resend after a restart. */
 const windowsMax = 2
-/** Or with this many chunks for each series, because a backlog of older samples does not move the newest time. */
+/** It is also full with this many chunks per series, because a backlog of old samples does not move the newest time. */
 const chunksPerSeriesMax = 16
 const chunksMaxLeast = 20_000
 
@@ -77,11 +82,15 @@ export class TemporaryHead {
     })
   }
 
-  /** @param previous the head that the announcements are from, unless that was in an earlier process. */
+  /**
+   * Takes over the publishers and series of the previous head.
+   * @param previous the head that the announcements are from; null if that was in an earlier process.
+   */
   continueFrom(announcements: readonly HintedRecord[], previous: TemporaryHead | null): void {
     const { head, publishers, limiter } = this.shard
     for (const record of announcements) this.apply(record)
 
+    // Counts these series against the memory that the main head leaves
     for (const series of this.shard.members()) {
       labels.length = 0
       head.writeLabels(series, labels)
@@ -101,27 +110,27 @@ export class TemporaryHead {
   /** Copies those series of a record that were announced through the log, which only the main head knows. */
   #copySeries(main: Shard, publisher: number, bytes: Uint8Array): void {
     const { head, publishers, limiter } = this.shard
-    const known = main.publishers.get(publisher)
-    if (known === undefined) return
+    const inMain = main.publishers.get(publisher)
+    if (inMain === undefined) return
 
     // Once the log has overtaken a publisher's hints, their refs may have been given to other series
     const earlier = publishers.get(publisher)
-    if (earlier === undefined || earlier.lastSequence < known.lastSequence) {
+    if (earlier === undefined || earlier.lastSequence < inMain.lastSequence) {
       if (earlier !== undefined) limiter.releaseAll(publisher, earlier.refs)
-      publishers.set(publisher, { refs: new Uint32Array(known.refs.length), lastSequence: 0 })
+      publishers.set(publisher, { refs: new Uint32Array(inMain.refs.length), lastSequence: 0 })
     }
 
-    const own = publishers.get(publisher)!
+    const inHints = publishers.get(publisher)!
     const copy = (ref: number): void => {
-      const entry = known.refs[ref] ?? 0
-      if (entry === 0 || (own.refs[ref] ?? 0) !== 0) return
-      if (ref >= own.refs.length) own.refs = growTo(own.refs, nextCapacity(own.refs.length, ref + 1))
+      const entry = inMain.refs[ref] ?? 0
+      if (entry === 0 || (inHints.refs[ref] ?? 0) !== 0) return
+      if (ref >= inHints.refs.length) inHints.refs = growTo(inHints.refs, nextCapacity(inHints.refs.length, ref + 1))
       labels.length = 0
       main.head.writeLabels(entry - 1, labels)
       const series = head.series(labels.written(), 0, labels.length, main.id, main.head.created[entry - 1]!)
       head.holders[series]!++
-      own.refs[ref] = series + 1
-      setReplica(own, ref, known.replicas?.[ref] ?? 0)
+      inHints.refs[ref] = series + 1
+      setReplica(inHints, ref, inMain.replicas?.[ref] ?? 0)
       head.replicas.adopt(series, main.head.replicas.row(entry - 1))
     }
     const { refs, length, histograms } = decodeWriteBatch(bytes, columns)

@@ -1,6 +1,7 @@
-// Keeps a shard's decisions (../../shared/decisions.ts) for as long as the log has their records. The newest ones are
-// only in memory, because a replay makes them again. Before each snapshot they go to a file in the shard's directory,
-// which new replicas copy too:
+// Keeps a shard's decisions, that is, which samples of each record it has stored or dropped, so that remote write sends
+// only stored ones. They are kept for as long as the log has their records. The newest ones are only in memory, because
+// a replay makes them again. Before each snapshot they go to a file in the shard's directory, which new replicas copy
+// too:
 //
 //   decisions-‹first offset›-‹last offset›   ┌ CRC-32C of the rest <u32 LE> │ a list of RecordDecisions as MessagePack ┐
 import { msgpackCodec } from '../../../../protocols/msgpack.ts'
@@ -16,6 +17,7 @@ import { decisionFiles } from '../../shared/shard-files.ts'
 
 /** Decisions that take more memory than this are written without waiting for a snapshot. */
 const unsavedBytesMax = 512 << 10
+/** Estimates of the memory for one record's decisions, and for each run of equal decisions in it. */
 const recordBytes = 256
 const runBytes = 8
 
@@ -38,6 +40,7 @@ export class DecisionJournal {
   add(offset: number, decisions: Uint8Array | null): void {
     if (this.#unsaved !== null && (offset !== this.#unsaved.until + 1 || this.#unsaved.bytes > unsavedBytesMax))
       this.#saveOrDiscard()
+
     const unsaved = (this.#unsaved ??= { from: offset, until: offset, bytes: 0, records: [] })
     unsaved.until = offset
     if (decisions === null) return
@@ -55,24 +58,28 @@ export class DecisionJournal {
   *saveSteps(): Steps {
     const unsaved = this.#unsaved
     if (unsaved === null) return
+
     const { from, until, bytes, records } = unsaved
     const packed = codec.pack(records)
     const out = new ByteWriter(4 + packed.length)
     out.u32(crc32c(packed))
     out.raw(packed)
-    // The name changes with each record, so every crash would otherwise leave a temporary file.
+
+    // The draft has a fixed name, so that crashes leave at most one temporary file
     const draft = `${this.#directory}/decisions.tmp`
     const file = this.#disk.open(draft, 'create')
     try {
       file.write(out.written(), 0)
       if ((yield () => file.sync()) !== true) file.syncNow()
-      // They have been saved during the pause
+      // Another call has saved or discarded these decisions during the pause
       if (this.#unsaved !== unsaved) return
       this.#disk.rename(draft, this.#pathOf(from, until))
     } finally {
       file.close()
       this.#disk.remove(draft)
     }
+
+    // Decisions that were added during the pause remain unsaved
     const later = {
       from: until + 1,
       until: unsaved.until,
@@ -83,11 +90,15 @@ export class DecisionJournal {
     yield* syncDirectorySteps(this.#disk, this.#directory)
   }
 
-  /** The decisions from the record at `from` on. That record must not be after `applied`, the shard's last one. */
+  /**
+   * The decisions on consecutive records from offset `from` on, which must not be after `applied`, the shard's last
+   * record. `records` is null for a range whose decisions are unknown.
+   */
   read(from: number, applied: number): DecisionRange {
     const unsaved = this.#unsaved
     if (unsaved !== null && unsaved.from <= from && from <= unsaved.until)
       return { until: unsaved.until, records: recordsFrom(unsaved.records, from) }
+
     const file = decisionFiles(this.#disk, this.#directory).find(({ until }) => until >= from)
     if (file === undefined || file.from > from) {
       const nextKnown = Math.min(
@@ -96,6 +107,7 @@ export class DecisionJournal {
       )
       return { until: Math.min(applied, nextKnown - 1), records: null }
     }
+
     const records = this.#try('read', () => recordsFrom(this.#readFile(this.#pathOf(file.from, file.until)), from))
     return { until: file.until, records }
   }

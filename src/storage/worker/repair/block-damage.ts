@@ -1,6 +1,10 @@
 // Turns damaged and missing blocks into losses (docs/internals/repair.md). A damaged block stays in use without its
 // unreadable series until its loss ends. Setting it aside at once would make one flipped bit cost days of all series,
 // where no other replica has them.
+//
+// A loss is a time range in which a shard may lack samples; the shard's manifest lists it. A scrub checks all files of
+// a block. A foreign block has series of all shards. In a hive, each replica imports its series from such a block, and
+// the pending import counts as a loss. This file also applies the deletions that came after a foreign block's arrival.
 import type { ForeignBlock, Loss, TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
@@ -39,7 +43,7 @@ export class BlockDamage {
   /** How often an open block was found damaged. */
   found = 0
   /** For each foreign block, the deletions that `deleteInForeign` has applied, as JSON. */
-  readonly #applied = new WeakMap<BlockReader, Set<string>>()
+  readonly #appliedDeletions = new WeakMap<BlockReader, Set<string>>()
   readonly #arrivals = new WeakMap<BlockMeta, number>()
 
   constructor(deps: BlockDamageDependencies) {
@@ -58,6 +62,7 @@ export class BlockDamage {
     if (block === undefined) return false
     if (block.isDamaged) return true
     if (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND' && !this.#lacksFile(block, file!)) return false
+
     block.isDamaged = true
     this.found++
     log.error(
@@ -65,12 +70,15 @@ export class BlockDamage {
       'a file of a block is damaged: reads use another replica, or get a warning',
     )
     const { meta } = block
-    this.#lose(isForeign(meta) ? null : shardOf(meta), meta.ulid, spanOf(meta), messageOf(thrown))
+    this.#addLoss(isForeign(meta) ? null : shardOf(meta), meta.ulid, spanOf(meta), messageOf(thrown))
     this.#save()
     return true
   }
 
-  /** A link also fails if its target directory is gone, or if another worker has just replaced a foreign block. */
+  /**
+   * Whether a file that was not found is really missing from the block. Making a hard link fails with the same error if
+   * the target directory is gone, or if another worker has just replaced a foreign block.
+   */
   #lacksFile(block: BlockReader, file: string): boolean {
     const { disk, blocks } = this.#deps
     const { ulid } = block.meta
@@ -87,13 +95,14 @@ export class BlockDamage {
   /** Compares the blocks with the manifests. To be called after each reload. */
   reconcile(): void {
     const { setup, log, shards, blocks, manifests } = this.#deps
+    // Blocks that a manifest lists, but that are not open
     for (const shard of shards.keys()) {
       for (const listed of manifests.of(shard).blocks) {
         const { ulid, startMs, endMs } = listed
         if (blocks.get(ulid) !== undefined) continue
         if (this.#wasCompacted(shard, listed)) manifests.unlist(ulid)
         else if (
-          this.#lose(
+          this.#addLoss(
             shard,
             ulid,
             { startMs, endMs },
@@ -103,24 +112,29 @@ export class BlockDamage {
           log.error({ shard, block: ulid }, 'a replica lacks a block: reads use another replica, or get a warning')
       }
     }
+
+    // Blocks that could not be opened
     for (const [ulid, { meta, why }] of blocks.broken) {
-      if (meta !== null) this.#lose(meta.shard?.shard ?? null, ulid, spanOf(meta), why)
-      else this.#lose(null, ulid, this.#guessSpan(ulid), why)
+      if (meta !== null) this.#addLoss(meta.shard?.shard ?? null, ulid, spanOf(meta), why)
+      else this.#addLoss(null, ulid, this.#guessSpan(ulid), why)
     }
+
+    // Blocks with a known loss
     for (const { shard, id, block } of manifests.losses) {
       if (block === undefined) continue
       if (setup.hive === undefined && !this.#mayBeReadHere(block)) manifests.removeLoss(shard, id)
       else this.#distrust(shard, block)
     }
+
     if (setup.hive !== undefined) for (const shard of shards.keys()) this.expect(shard, this.foreignBlocks())
     this.deleteInForeign(manifests.ledger())
     this.#save()
   }
 
   /**
-   * Outside a hive, an operator who removes a damaged block accepts its loss. A block without a readable meta.json
-   * counts as a loss of all shards here, but may turn out to be another worker's, which no scrub of this worker would
-   * heal.
+   * Outside a hive, whether a block's loss still concerns this worker. It does not if the operator has removed the
+   * block, and so accepted the loss. Nor does it if an unreadable meta.json has been restored and names a shard of
+   * another worker, because no scrub of this worker would ever end that loss.
    */
   #mayBeReadHere(ulid: string): boolean {
     const { disk, setup, shards } = this.#deps
@@ -134,20 +148,20 @@ export class BlockDamage {
   }
 
   /**
-   * Applies deletions to a hive's earlier foreign blocks. They are passed again and again, which also retries a failed
-   * write.
+   * In a hive, applies each deletion to the foreign blocks that arrived before it. Callers pass the same deletions
+   * again and again, which also retries a failed write.
    */
   deleteInForeign(deletions: readonly BatchDeletion[]): void {
     const { blocks, setup, log } = this.#deps
     for (const block of blocks.all().filter(({ meta }) => isForeign(meta) && setup.hive !== undefined)) {
       const foreign = { key: importKey(block.meta), arrivedMs: this.#arrivedMs(block.meta) }
-      const applied = this.#applied.get(block) ?? new Set()
+      const applied = this.#appliedDeletions.get(block) ?? new Set()
       for (const deletion of deletions) {
         if (!precedes(foreign, deletion) || !blocks.isOpen(block)) continue
         const json = JSON.stringify([deletion.matchers, deletion.startMs, deletion.endMs])
         try {
           if (!applied.has(json)) this.#delete(block, deletion)
-          this.#applied.set(block, applied.add(json))
+          this.#appliedDeletions.set(block, applied.add(json))
         } catch (thrown) {
           if (damagedFileOf(thrown) !== null) this.discard(block, thrown)
           else
@@ -176,14 +190,16 @@ export class BlockDamage {
   #arrivedMs(meta: BlockMeta): number {
     const { disk, clock, setup, manifests, log } = this.#deps
     if (this.#arrivals.has(meta)) return this.#arrivals.get(meta)!
+
     const path = `${setup.dataDirectory}/${meta.ulid}/arrival.json`
     const hive = setup.hive ?? ''
     const stored = readState(disk, path, arrivalFormat)
     const isStored = typeof stored !== 'string' && stored?.hive === hive
-    // It follows all known deletions, even if the clock has been set back
+    // A new arrival is dated after all known deletions, even if the clock has been set back
     const arrivedMs = isStored
       ? stored.arrivedMs
       : manifests.ledger().reduce((ms, one) => Math.max(ms, one.arrivedBeforeMs ?? ms), Math.floor(clock.nowMs()))
+
     try {
       if (!isStored && setup.worker === foreignBlocksWorker) writeState(disk, path, arrivalFormat, { hive, arrivedMs })
     } catch (thrown) {
@@ -257,10 +273,11 @@ export class BlockDamage {
   }
 
   /**
-   * @param shard null if the block may have series of all shards. In a hive, their pending imports stand for such a
-   * loss.
+   * Records the loss of a block's samples, and returns whether it is new.
+   * @param shard null if the block may have series of all shards. In a hive, nothing is recorded then, because the
+   * shards' pending imports already stand for the loss.
    */
-  #lose(shard: number | null, ulid: string, span: TimeSpan, cause: string): boolean {
+  #addLoss(shard: number | null, ulid: string, span: TimeSpan, cause: string): boolean {
     const { setup, shards, manifests } = this.#deps
     const all = setup.hive !== undefined ? [] : [...shards.keys()]
     let isNew = false
@@ -303,6 +320,7 @@ export class BlockDamage {
     return { startMs: -Infinity, endMs: Math.min(ulidTimeMs(ulid), headsFromMs) - 1 }
   }
 
+  /** Passes the intact foreign blocks to the manifests, and saves them. */
   #save(): void {
     const { shards, blocks, manifests } = this.#deps
     manifests.cover(

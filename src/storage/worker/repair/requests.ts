@@ -1,4 +1,6 @@
-// The handlers of ../../shared/repair-operations.ts.
+// A storage worker's handlers for verification, repair and imports. ../../shared/repair-operations.ts describes each
+// operation. A loss is a time range in which a replica may lack samples. A foreign block has series of all shards, and
+// each replica imports its own series from it.
 import type { ReplicaSummary } from '../../../../protocols/bus/repair-messages.ts'
 import { spanOf } from '../../shared/losses.ts'
 import type { RequestOf, ResponseOf } from '../../shared/operations.ts'
@@ -20,26 +22,29 @@ export type RepairHandlers = {
 export function repairRequests(state: WorkerState): RepairHandlers {
   const { setup, shards, blocks, manifests, damage, scrub, compaction, log } = state
   const done = { body: null }
-  const ifHere = async <T>(
+  /** Runs the work if this worker has the shard. Otherwise responds with null. */
+  const withShard = async <T>(
     id: number,
     work: (shard: Shard) => T | Promise<T>,
   ): Promise<Readonly<{ body: T | null }>> => {
     const shard = shards.get(id)
     return { body: shard === undefined ? null : await work(shard) }
   }
+
   return {
     scrub: ({ shard }) => scrub.now(shard).then(() => done),
-    summary: ({ shard }) => ifHere(shard, (found) => summaryOf(state, found)),
-    countSamples: ({ shard, span }) => ifHere(shard, (found) => scrub.run(countSamples(state, found, span))),
+    summary: ({ shard }) => withShard(shard, (found) => summaryOf(state, found)),
+    countSamples: ({ shard, span }) => withShard(shard, (found) => scrub.run(countSamples(state, found, span))),
     importSizes: async (request) => ({ body: await scrub.run(importSizes(state, request)) }),
     addLoss({ shard, span, cause, id = `${span.startMs} ${span.endMs}` }) {
       manifests.addLoss(shard, { ...span, id, cause })
       manifests.save(shard)
       return done
     },
-    extract: (request) => ifHere(request.shard, (found) => extractFromReplica(state, found, request)),
+    extract: (request) => withShard(request.shard, (found) => extractFromReplica(state, found, request)),
     extractForeign: async (request) => ({ body: await scrub.run(extractFromForeign(state, request.key, request)) }),
-    install: (request) => ifHere(request.shard, (found) => scrub.run(install(state, found, request)).then(() => null)),
+    install: (request) =>
+      withShard(request.shard, (found) => scrub.run(install(state, found, request)).then(() => null)),
     endLosses(losses) {
       for (const loss of losses.filter(({ shard }) => shards.has(shard))) {
         manifests.expire(loss.shard, loss.endMs + 1)
@@ -60,6 +65,7 @@ export function repairRequests(state: WorkerState): RepairHandlers {
         manifests.forgetImports(shard, gone)
         damage.expect(shard, expected)
       }
+
       // Other nodes remove their blocks on this response, so it lists only what is durable.
       const imported = Array.from(
         shards.keys(),
@@ -67,12 +73,14 @@ export function repairRequests(state: WorkerState): RepairHandlers {
       )
       const pending = [...new Set(manifests.losses.filter(({ isImport }) => isImport).map(({ id }) => id))]
       const held = setup.worker === foreignBlocksWorker ? damage.foreignBlocks() : []
-      const naming = manifests.ledger().flatMap((deletion) => {
+
+      // The deletions that affect foreign blocks, each with the keys of those blocks
+      const deletionsWithBlocks = manifests.ledger().flatMap((deletion) => {
         const earlier = expected.filter((block) => precedes(block, deletion)).map(({ key }) => key)
         const imports = [...new Set([...(deletion.imports ?? []), ...earlier])]
         return imports.length === 0 ? [] : [{ ...deletion, imports }]
       })
-      return { body: { blocks: held, imported, pending, deletions: naming } }
+      return { body: { blocks: held, imported, pending, deletions: deletionsWithBlocks } }
     },
     deleteInBlocks({ keys, deletions }) {
       damage.deleteInBlocks(new Set(keys), deletions)
