@@ -9,6 +9,7 @@ import type { ScrapedTarget } from './comparing/targets.ts'
 export class ContentTypes {
   readonly #urlsWithout = new Set<string>()
 
+  /** Wraps the ports, so that the response of each scrape is checked. */
   watching(ports: Required<ServerOutside>): ServerOutside {
     const scrapeHttp: Http = {
       client: (options, name) => this.#watched(ports.targets.scrapeHttp.client(options, name)),
@@ -16,6 +17,7 @@ export class ContentTypes {
     return { ...ports, targets: { ...ports.targets, scrapeHttp } }
   }
 
+  /** Marks the targets that are down because of their Content-Type: those in jobs without a fallback protocol. */
   marked(targets: readonly ActiveTarget[], jobs: readonly ScrapeJob[]): ScrapedTarget[] {
     const strictJobs = new Set(
       jobs.flatMap(({ options }) => (options.fallbackScrapeProtocol === '' ? [options.jobName] : [])),

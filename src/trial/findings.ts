@@ -1,4 +1,5 @@
-// What a trial finds out about the alerting of Prometheus.
+// What a trial reports about the alerting of the Prometheus beside it: the rules that cannot fire, the noisiest rules,
+// and the notifications that the trial would have sent.
 import type { EmptySelector, RuleGroupStatus } from '../../protocols/bus/status.ts'
 import type { Remark } from '../../protocols/http/trial.ts'
 import type { Receiver } from '../alerting/notification.ts'
@@ -21,11 +22,13 @@ const alertNamesMax = 20
 
 export type SilentRule = Readonly<{ name: string; query: string; emptySelectors: readonly EmptySelector[] }>
 
+/** Finds the alerting rules that have no result because a selector that they need finds no series. */
 export async function rulesThatCannotFire(
   groups: readonly RuleGroupStatus[],
   stored: StoredSeries,
   features: PromqlFeatures,
 ): Promise<SilentRule[]> {
+  // By selector: why it finds nothing, or null if it has current series
   const diagnoses = new Map<string, Diagnosis | null>()
   const found: SilentRule[] = []
   for (const group of groups)
@@ -38,6 +41,8 @@ export async function rulesThatCannotFire(
         labelValue(rule.annotations, checkAnnotation) === 'false'
       )
         continue
+
+      // The selectors that must find series for the expression to have a result
       const need = needOf(expr)
       for (const { matchers } of selectorNeeds(need))
         if (!diagnoses.has(matchersKey(matchers)))
@@ -45,8 +50,10 @@ export async function rulesThatCannotFire(
             matchersKey(matchers),
             (await stored.isCurrent(matchers)) ? null : await diagnose(stored, matchers),
           )
+
       const emptySelectors = unmet(need, ({ matchers, reachMs }) => {
         const diagnosis = diagnoses.get(matchersKey(matchers))
+        // A selector is not empty if its range or offset (`reachMs`) still reaches its last sample
         if (!diagnosis || (diagnosis.lastSampleMs ?? 0) >= stored.nowMs - reachMs - stored.lookbackMs) return null
         return { selector: selectorText(matchers), reason: diagnosis.reason, message: diagnosis.message }
       })
@@ -70,6 +77,7 @@ export async function noisiestRules(incidents: IncidentsBackend, nowMs: number):
     utc,
   )
   if (warnings.length > 0) throw new PromhiveError('UNAVAILABLE', warnings.join('; '))
+
   return data.rules
     .filter((rule) => rule.incidents > 1)
     .toSorted((a, b) => b.incidents - a.incidents)

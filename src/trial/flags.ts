@@ -61,11 +61,17 @@ export function divideArguments(argv: readonly string[]): TrialArguments {
       divided.urls.push(word)
       continue
     }
+
     const own = specOf(trialFlagTable, written)
     const spec = own ?? specOf(serveFlagTable, written)
+    // The word after an unknown flag counts as its value, unless it could still be the URL of Prometheus
     const takesValue = spec === undefined ? divided.urls.length > 0 : spec.kind !== 'bool'
     if (takesValue && !word.includes('=') && argv[i + 1]?.startsWith('-') === false) word += `=${argv[++i]}`
-    const kind = own ? 'own' : spec === undefined ? 'unknown' : harmless.has(spec.name) ? 'applied' : 'switchedOff'
+
+    let kind: Exclude<keyof TrialArguments, 'urls'>
+    if (own) kind = 'own'
+    else if (spec === undefined) kind = 'unknown'
+    else kind = harmless.has(spec.name) ? 'applied' : 'switchedOff'
     divided[kind].push({ name: spec?.name ?? written, word })
   }
   return divided

@@ -85,7 +85,10 @@ async function compareQuery(
   return reloads.facts.configYaml === configYaml ? outcome : compareExpression(query, range, engines)
 }
 
-/** Names may repeat. An edited rule is a new one, whereas the text of a panel's query changes with its variables. */
+/**
+ * Gives each query a key that identifies it across rounds; queries with the same name are numbered. A rule's key
+ * includes its text, so that an edit resets its verdict. A panel's does not, because its text changes with variables.
+ */
 function keyed(subject: 'rule' | 'panel', queries: readonly NamedQuery[]) {
   const groups = Map.groupBy(queries, ({ name, query }) => `${subject} ${name} ${subject === 'rule' ? query : ''}`)
   return [...groups].flatMap(([key, alike]) => alike.map((one, i) => ({ ...one, subject, key: `${key} ${i}` })))

@@ -24,6 +24,7 @@ export class Reloads {
   failure: Readonly<{ message: string; atMs: number }> | null = null
   readonly #deps: ReloadDependencies
   readonly #serial = new Serial()
+  /** The time of Prometheus' last reload, and its rules, when the trial last followed it. */
   #loadedAt: string
   #theirRules: string | undefined
 
@@ -33,7 +34,11 @@ export class Reloads {
     this.#loadedAt = deps.facts.loadedAt
   }
 
-  /** @param theirRules changes with the rules of Prometheus, which it shows a moment before the time of the reload. */
+  /**
+   * Reloads the trial if Prometheus has reloaded since the last call, or if a failed reload is due for a retry.
+   * @param theirRules a text that changes with the rules of Prometheus. Its API shows new rules a moment before it
+   * shows the new time of the reload.
+   */
   follow(theirRules?: string): Promise<void> {
     return this.#serial.run(async () => {
       const { prometheus, clock } = this.#deps

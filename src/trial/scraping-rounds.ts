@@ -136,7 +136,10 @@ export class ScrapingRounds {
     )
   }
 
-  /** This is no query, which could find the count of Prometheus from before the trial. */
+  /**
+   * The number of series in each target's last scrape. A PromQL query could find that of Prometheus from before the
+   * trial, so this reads the storage.
+   */
   async #ownCounts(): Promise<Points> {
     const { queries, clock } = this.#deps
     const nowMs = Math.round(clock.nowMs())

@@ -1,8 +1,9 @@
-// People pass a report on, and errors and labels may quote URLs that have a password or a token.
+// Removes secrets from a trial's report. People pass it on, and errors and labels may quote URLs that have a password
+// or a token.
 import type { Comparison } from '../../protocols/http/trial.ts'
 import { withoutCredentials } from '../model/net/url.ts'
 
-/** As in the address of a database, which has no scheme. An image with a tag and a digest looks similar. */
+/** Matches `user:password@` without a scheme, as in the address of a database, but not `image:tag@sha256:…`. */
 const bareCredentials = /(?<=^|[\s"])[\w.-]+:(?!\/\/)[^\s"]+@(?!sha\d+:)(?=[\w[])/g
 
 /** Removes the credentials and parameters of all URLs in a text. */

@@ -1,6 +1,6 @@
-// Judges what the trial itself has stored: the series of each instance, and those that each selector of a rule or panel
-// finds. Engines that agree on the samples of Prometheus say nothing about that, because a target may send each server
-// other names.
+// Compares the series that a trial has stored with those of the Prometheus beside it: for each instance, and for each
+// selector of a rule or panel. Comparing the engines on the samples of Prometheus is not enough, because a target may
+// send each server other names.
 import { isDifference, type Comparison, type Outcome } from '../../protocols/http/trial.ts'
 import { messageOf } from '../base/errors.ts'
 import { largest } from '../base/extremes.ts'
@@ -35,13 +35,14 @@ type Entry = Selection & {
   dueMs: number
   /** Checks in a row that have not led to a verdict. */
   attempts: number
-  /** Only for an instance. */
+  /** Only for an instance: the changes between versions that explain its differing series. */
   changes?: MetricChanges
 }
 
 const everyMsMax = 600_000
+/** After this many checks without a verdict, an entry waits at least the regular interval. */
 const quickAttemptsMax = 8
-/** An outage brings no new values of these labels. */
+/** Labels whose values exist all the time, unlike `code="500"`, which may appear only during an outage. */
 const lastingLabels = [metricNameLabel, 'job', 'instance', 'le', 'quantile']
 
 export class StoredRounds {
@@ -65,6 +66,7 @@ export class StoredRounds {
     return scraped.map((entry) => ({ subject: 'stored', name: entry.name, ...outcomeOf(entry) }))
   }
 
+  /** Combines the engines' verdict on a query with the verdicts on its selectors. */
   amended(query: string, ofEngines: Outcome): Outcome {
     const ofSelectors = this.#byQuery
       .get(query)
@@ -148,7 +150,10 @@ export class StoredRounds {
       })
   }
 
-  /** The samples of a slow job are mostly older than the lookback. */
+  /**
+   * Reads the current series of both servers. If there are none, or their numbers differ, looks further back, because
+   * the samples of a slow job are mostly older than the lookback.
+   */
   async #read(matchers: Selector, { facts, targets }: ScrapingState) {
     const recent = await readCurrentSeries(matchers, facts.lookbackMs, this.#deps)
     if (recent.ours.length > 0 && recent.ours.length === recent.theirs.length) return recent

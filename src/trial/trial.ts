@@ -1,4 +1,5 @@
-// Repeats the comparisons of a trial, and makes its report from their latest results.
+// A trial (`promhive try`) runs beside a Prometheus, and shows whether Promhive could replace it. This file repeats the
+// comparisons, and makes the report from their latest results.
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
 import type { Remark, TrialReport } from '../../protocols/http/trial.ts'
 import { Cancel } from '../base/cancel.ts'
@@ -23,6 +24,7 @@ import { Tasks } from './tasks.ts'
 export type TrialDependencies = ScrapingDependencies &
   ReloadDependencies &
   Readonly<{
+    /** Whether the trial scrapes targets and runs rules itself. Otherwise it only reads from Prometheus. */
     scrapes: boolean
     /** Has only the series that the trial has stored. */
     ownSeries: () => Queryable
@@ -52,9 +54,10 @@ export class Trial {
   readonly #scraping: ScrapingRounds
   readonly #stored: StoredRounds
   #theirSeries: Queryable | null = null
+  /** The current step towards the first report; '' once that is complete. */
   #progress = 'Reading rules and targets'
-  #ofGrafana: readonly Remark[] = []
-  #ofSettings: readonly Remark[] = []
+  #grafanaObstacles: readonly Remark[] = []
+  #configObstacles: readonly Remark[] = []
   #cannotFire: readonly SilentRule[] = []
   #noisiest: readonly Remark[] = []
 
@@ -82,7 +85,11 @@ export class Trial {
       await tasks.repeat('compare alerts', Math.min(5_000, evaluationIntervalMs), () => this.#scraping.compareAlerts())
     }
 
-    await tasks.repeat('read Grafana', Infinity, async () => (this.#ofGrafana = await importGrafana(this.#onProgress)))
+    await tasks.repeat(
+      'read Grafana',
+      Infinity,
+      async () => (this.#grafanaObstacles = await importGrafana(this.#onProgress)),
+    )
     await tasks.repeat('compare queries', Math.min(300_000, 20 * evaluationIntervalMs), () => this.#compareQueries())
 
     this.#onProgress('Looking for rules that cannot fire, and for noisy ones')
@@ -122,7 +129,7 @@ export class Trial {
       comparisons: cleaned(
         [...ofQueries, ...this.#scraping.list(), ...this.#stored.list()].map(withRemedy).map(withoutSecretLinks),
       ),
-      obstacles: cleaned([...this.#ofSettings, ...this.#ofGrafana, ...this.#queries.obstacles]),
+      obstacles: cleaned([...this.#configObstacles, ...this.#grafanaObstacles, ...this.#queries.obstacles]),
       cost: this.#scraping.cost.result(),
       cannotFire: cleaned(
         this.#cannotFire.map(({ name, emptySelectors }) => ({ name, detail: emptySelectors[0]!.message })),
@@ -187,7 +194,7 @@ export class Trial {
       clock,
       onProgress: this.#onProgress,
     })
-    this.#ofSettings = this.#settingObstacles()
+    this.#configObstacles = this.#settingObstacles()
   }
 
   #settingObstacles(): Remark[] {

@@ -1,4 +1,5 @@
-// How far the alerts of a trial may differ from those of Prometheus, although both work correctly.
+// A trial runs Promhive beside a Prometheus. This file decides how far their alerts may differ although both work
+// correctly: by a tolerance in time, or because the trial lacks samples (a handicap).
 import type { AlertStatus, RuleGroupStatus } from '../../../protocols/bus/status.ts'
 import { largest } from '../../base/extremes.ts'
 import { parseDuration } from '../../model/duration.ts'

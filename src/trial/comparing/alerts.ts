@@ -1,17 +1,21 @@
-// Compares when alerts fire on both servers. An episode lasts while an alert fires on either. The servers scrape and
-// evaluate at different moments, so one may be ahead of the other by a tolerance.
+// Compares when alerts fire in a trial of Promhive (`ours`, `own`) and in the Prometheus beside it (`theirs`, `other`).
+// An episode lasts while an alert fires on either server. A mismatch is a time in which it fires on only one. The
+// servers scrape and evaluate at different moments, so a mismatch becomes a difference only if it outlasts a tolerance
+// and there is no doubt: no circumstance of the trial that could explain it.
 import type { AlertStatus } from '../../../protocols/bus/status.ts'
 import type { Comparison, Outcome } from '../../../protocols/http/trial.ts'
 import { labelsKey, labelValue, printLabels, withLabel, type Labels } from '../../model/labels.ts'
 import { graphLinks, notCompared } from './expressions.ts'
 
+/** `untilMs` is null while the alert still fires. */
 type Firing = Readonly<{ fromMs: number; untilMs: number | null }>
 type Episode = {
   readonly labels: Labels
-  /** Promhive's, and that of Prometheus. */
+  /** When the alert has fired in Promhive, and in Prometheus; null where it has not. */
   readonly sides: [Firing | null, Firing | null]
-  /** The start of the unexplained part of the present mismatch, and the length of all of it. */
+  /** The start of the unexplained part of the present mismatch; null while the servers agree. */
   mismatchSinceMs: number | null
+  /** The whole length of the present mismatch. */
   mismatchMs: number
   /** Explains every further mismatch of the episode; '' if nothing does. */
   lastingDoubt: string
@@ -26,7 +30,7 @@ export type AlertContext = Readonly<{
   handicap: (labels: Labels) => string
 }>
 
-/** From the last response of Prometheus before it to the first one after it. */
+/** An outage of Prometheus, from its last response before the outage to the first one afterwards. */
 type Outage = Readonly<{ fromMs: number; untilMs: number }>
 /** `unseenMs` has passed since the previous check. */
 type Check = Readonly<{ nowMs: number; unseenMs: number; outages: readonly Outage[] }>

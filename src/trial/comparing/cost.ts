@@ -4,7 +4,7 @@ import type { TrialReport } from '../../../protocols/http/trial.ts'
 
 export type ProcessUsage = Readonly<{ cpuSeconds: number; memoryBytes: number }>
 export type CostReading = Readonly<{ atMs: number; ours: ProcessUsage; theirs: ProcessUsage; samplesRead: number }>
-/** Its length, and the CPU seconds of both. */
+/** The time between two readings, and the CPU seconds that Promhive (`ours`) and Prometheus (`theirs`) used in it. */
 type Period = Readonly<{ ms: number; ours: number; theirs: number }>
 
 const measuredMsMin = 60_000
@@ -20,9 +20,11 @@ export class CostComparison {
     const last = this.#last
     this.#last = reading
     if (last === null || reading?.samplesRead !== last.samplesRead) return
+
     const theirs = reading.theirs.cpuSeconds - last.theirs.cpuSeconds
     // Prometheus has restarted, or does not show its CPU time
     if (!(theirs >= 0)) return
+
     this.#periods.push({ ms: reading.atMs - last.atMs, ours: reading.ours.cpuSeconds - last.ours.cpuSeconds, theirs })
     while (this.#sum('ms') - this.#periods[0]!.ms >= measuredMsMax) this.#periods.shift()
   }
@@ -40,6 +42,7 @@ export class CostComparison {
       return none('Not measured, because /metrics of Prometheus lacks its CPU and memory.')
     if (ms < measuredMsMin)
       return none('Not measured yet: that takes a minute in which no page or comparison reads samples from Prometheus.')
+
     const usageOf = (side: 'ours' | 'theirs') => ({
       cores: (1000 * this.#sum(side)) / ms,
       memoryBytes: last[side].memoryBytes,

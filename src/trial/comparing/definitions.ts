@@ -8,6 +8,7 @@ import type { PromqlFeatures } from '../../promql/ast.ts'
 import { parseExpr } from '../../promql/parse/parse.ts'
 import { printExpr } from '../../promql/print.ts'
 
+/** A rule's name, and its settings as texts, keyed by the words that the report uses for them. */
 type Definition = Readonly<{ name: string; parts: Readonly<Record<string, string>> }>
 
 export function compareDefinitions(
@@ -25,6 +26,7 @@ export function compareDefinitions(
       detail,
       links: { ours: 'rules', theirs: 'rules' },
     })
+
   // Rules may share a name, so the equal ones are paired first
   const changed: Definition[] = []
   for (const own of definitionsOf(ours, features)) {
@@ -33,6 +35,7 @@ export function compareDefinitions(
     if (at < 0) changed.push(own)
     else found.push({ subject: 'definition', name: namesakes.splice(at, 1)[0]!.name, verdict: 'equal', detail: '' })
   }
+
   for (const own of changed) {
     const other = unmatched.get(own.name)?.shift()
     differs(own.name, other === undefined ? 'Only Promhive has this rule.' : changesOf(own, other).join(' '))

@@ -1,4 +1,6 @@
-// Lets both engines evaluate an expression on the samples of Prometheus.
+// Lets the engines of Promhive (`ours`) and Prometheus (`theirs`) evaluate an expression on the samples of Prometheus,
+// and compares the results. A difference is reported as such only if arriving samples, rounding and known changes
+// between versions of Prometheus do not explain it.
 import { trialPath, type Outcome } from '../../../protocols/http/trial.ts'
 import { messageOf } from '../../base/errors.ts'
 import { callsHoltWinters } from '../../config/version-changes/applicable.ts'
@@ -35,12 +37,14 @@ async function compare(query: string, range: QueryRange, engines: Engines): Prom
     ours = pointsOf(await engines.ours(query, range))
   } catch (thrown) {
     if (!hasCode(thrown, 'PROMQL_PARSE', 'PROMQL_EXECUTION')) throw thrown
+    // Throws if Prometheus fails too, which is no difference
     await engines.theirs(query, range)
     const links = resultLinks(query, range.endMs)
     return callsHoltWinters(query)
       ? { verdict: 'version', ...describeChange('holtWinters'), links }
       : { verdict: 'different', detail: `Only Promhive fails: ${messageOf(thrown)}`, links }
   }
+
   const theirs = pointsOf(await engines.theirs(query, range))
   const { expr } = readExpression(query, engines.features)
   const difference = firstDifference(ours, theirs)
@@ -50,8 +54,11 @@ async function compare(query: string, range: QueryRange, engines: Engines): Prom
     const operand = filteredOperand(expr)
     return operand === null ? notCompared('Neither finds any data.') : compare(printExpr(operand), range, engines)
   }
+
+  // If a second evaluation differs from the first, the samples have changed
   if (firstDifference(ours, pointsOf(await engines.ours(query, range))) !== null)
     return notCompared('Its samples were still arriving.')
+
   const known =
     (await magnifiedRounding(expr, range, engines).catch(() => null)) ?? (await knownCause(expr, range, engines))
   const detail = known === null ? difference.text : `${known.detail} ${difference.text}`
@@ -64,6 +71,7 @@ async function compare(query: string, range: QueryRange, engines: Engines): Prom
   }
 }
 
+/** For a comparison or set operation such as `errors > 5`, the first operand that reads series; otherwise null. */
 function filteredOperand(expr: Expr): Expr | null {
   if (expr.kind === 'paren') return filteredOperand(expr.expr)
   if (expr.kind !== 'binary' || !['==', '!=', '>', '<', '>=', '<=', 'and', 'or', 'unless'].includes(expr.op))
@@ -72,8 +80,9 @@ function filteredOperand(expr: Expr): Expr | null {
 }
 
 /**
- * A subtraction of similar values, as in `x - avg_over_time(x[1h])`, turns their last digits into the first ones of the
- * result.
+ * Returns an outcome if rounding can explain a difference, and otherwise null. A subtraction of similar values, as in
+ * `x - avg_over_time(x[1h])`, turns their last digits into the first ones of the result. So this looks for operands
+ * that are almost, but not exactly, equal in both engines.
  */
 async function magnifiedRounding(expr: Expr, range: QueryRange, engines: Engines): Promise<Outcome | null> {
   const subtractions = (root: Expr) =>
@@ -81,6 +90,7 @@ async function magnifiedRounding(expr: Expr, range: QueryRange, engines: Engines
   const operands = subtractions(expr).flatMap(({ left, right }) =>
     [left, right].filter((side) => subtractions(side).length === 0),
   )
+
   let isRounded = false
   for (const query of new Set(operands.map((operand) => printExpr(operand)))) {
     const ours = pointsOf(await engines.ours(query, range))
@@ -91,7 +101,10 @@ async function magnifiedRounding(expr: Expr, range: QueryRange, engines: Engines
   return isRounded ? notCompared('It subtracts values that differ only by rounding, which can magnify that.') : null
 }
 
-/** The rewrites add up, because several changes may affect one expression. */
+/**
+ * Rewrites the expression to avoid one known change after another, and returns the change after which the engines
+ * agree; null if they never do. The rewrites add up, because several changes may affect one expression.
+ */
 async function knownCause(
   original: Expr,
   { startMs, endMs, stepMs }: QueryRange,
@@ -110,6 +123,7 @@ async function knownCause(
   return null
 }
 
+/** Whether both engines return the same series and values. For empty results, the filtered operand decides. */
 async function agreeOnValues(expr: Expr, range: QueryRange, engines: Engines): Promise<boolean> {
   const ours = pointsOf(await engines.ours(printExpr(expr), range))
   if (firstDifference(ours, pointsOf(await engines.theirs(printExpr(expr), range))) !== null) return false

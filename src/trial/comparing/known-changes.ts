@@ -8,6 +8,7 @@ type KnownChange = Outcome &
   Readonly<{
     /** The first version of Prometheus that behaves like Promhive. */
     since: readonly [major: number, minor: number]
+    /** Rewrites a node so that this change does not affect its result. Returns other nodes as they are. */
     avoid: (node: Expr) => Expr
     /** Moves the steps of the query. */
     shiftMs?: number
@@ -21,6 +22,7 @@ const changed = (id: VersionChangeId) => ({
 
 export const knownChanges: readonly KnownChange[] = [
   {
+    // Applies to all versions
     since: [Infinity, 0],
     verdict: 'unknown',
     detail: 'Both rank the same values, but select other series. PromQL leaves the choice among equal values open.',
@@ -31,7 +33,8 @@ export const knownChanges: readonly KnownChange[] = [
   },
   {
     ...changed('openRanges'),
-    // Odd numbers of milliseconds move the starts away from all samples and steps
+    // Since Prometheus 3, a range excludes a sample exactly at its start. These arbitrary odd numbers of milliseconds
+    // move the starts away from all samples and steps
     shiftMs: -59,
     avoid(node) {
       if ((node.kind !== 'matrix' && node.kind !== 'subquery') || node.range.kind !== 'constant') return node
@@ -41,6 +44,7 @@ export const knownChanges: readonly KnownChange[] = [
   },
   {
     ...changed('lineBreaks'),
+    // Since Prometheus 3, `.` also matches a line break. The flag `s` makes all versions do so
     avoid: (node) =>
       node.kind === 'selector'
         ? {
@@ -53,8 +57,8 @@ export const knownChanges: readonly KnownChange[] = [
   },
   {
     ...changed('extrapolation'),
-    // `delta` extrapolates in the same way, but does not look for the time at which the counter was 0. It also ignores
-    // resets
+    // Versions differ in how `rate` and `increase` extrapolate to the time at which a counter was 0. `delta` lacks that
+    // step. It ignores resets, so `resets` is added to compare those too
     avoid(node) {
       if (node.kind !== 'call' || !['rate', 'increase'].includes(node.func)) return node
       const { span } = node

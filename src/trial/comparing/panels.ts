@@ -18,26 +18,29 @@ export async function panelQueries(
   const filled = (text: string): string =>
     text.replace(
       variableReference,
+      // Each of the three syntaxes for a variable has its name in another group
       (whole, a?: string, b?: string, _format?: string, c?: string) => values.get((a ?? b ?? c)!) ?? whole,
     )
+
   for (const variable of dashboard.variables) {
     const value = await valueOf({ ...variable, query: filled(variable.query) }, range, prometheus)
     if (value !== undefined) values.set(variable.name, value.replaceAll('\\', '\\\\'))
   }
+
   return dashboard.panels.flatMap(({ title, path, queries, missing }): NamedQuery[] => {
     const name = `${dashboard.title} › ${title || path}`
     if (queries.length === 0 && missing !== '')
       return [{ name, query: '', range, problem: 'The panel has no query for Prometheus.' }]
     return queries.map(({ ref, expr, isRange }) => {
       const query = filled(expr)
-      const open = dashboard.variables.find((one) =>
+      const unresolved = dashboard.variables.find((one) =>
         query.matchAll(variableReference).some((found) => found.includes(one.name)),
       )
       return {
         name: queries.length > 1 ? `${name} (${ref})` : name,
         query,
         range: isRange ? range : { ...range, startMs: range.endMs, stepMs: 0 },
-        ...(open && { problem: `No value was found for the variable ${open.name}.` }),
+        ...(unresolved && { problem: `No value was found for the variable ${unresolved.name}.` }),
       }
     })
   })
@@ -58,18 +61,23 @@ function timeVariables({ startMs, endMs, stepMs }: QueryRange, scrapeIntervalMs:
   return values
 }
 
+/** Chooses a value for a variable; undefined if none is found. */
 async function valueOf(
   { kind, query, pattern, current, options, hasAll, allValue }: VariableData,
   { startMs, endMs }: QueryRange,
   prometheus: Pick<Prometheus, 'labelValues'>,
 ): Promise<string | undefined> {
   if (kind === 'constant' || kind === 'text') return current[0] || query
+
   const saved = [...current, ...options.map(({ value }) => value)].find(
     (value) => value !== '' && !value.startsWith('$__'),
   )
   const all = hasAll ? allValue || '.*' : undefined
+
+  // Only `label_values` queries are run. The saved value is preferred if Prometheus still has it
   const [, selector, label] = /^label_values\((?:(.+),)?\s*(\w+)\s*\)$/s.exec(query.trim()) ?? []
   if (label === undefined) return saved ?? all
+
   const parameters = {
     start: String(startMs / 1000),
     end: String(endMs / 1000),

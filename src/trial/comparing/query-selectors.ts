@@ -1,4 +1,6 @@
-// The selectors on which a query depends, and what their stored series mean for its verdict.
+// A trial compares a query in two ways: whether both engines give the same result on the samples of Prometheus, and
+// whether its selectors find the same series in the storages of both servers. This file lists the selectors of each
+// query, and combines the two verdicts.
 import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
 import { isDifference, type Outcome } from '../../../protocols/http/trial.ts'
 import { allFeatures, parseExpr } from '../../promql/parse/parse.ts'

@@ -13,6 +13,7 @@ export type ScrapingState = Readonly<{
   groups: readonly RuleGroupStatus[]
   /** The metrics that the rules of either server record. */
   recordedNames: readonly string[]
+  /** The queries of rules that have not got their samples from before the trial, which are read from Prometheus. */
   queriesWithoutPast: ReadonlySet<string>
 }>
 

@@ -1,4 +1,6 @@
-// Recognizes the changes between versions of Prometheus by which the same target gives other series.
+// Explains why a target gives other series in Promhive (`ours`) than in an older Prometheus (`theirs`). Versions differ
+// in the escaping of names, in default ports in `instance`, in the spelling of bounds (`le="1"` or `le="1.0"`), and in
+// whether they scrape native histograms.
 import type { VersionChangeId } from '../../config/version-changes/changes.ts'
 import {
   labelPairs,
@@ -16,7 +18,10 @@ import { openMetricsFloat, parseGoFloat } from '../../model/number-text.ts'
 export type Sides<T> = Readonly<{ ours: T; theirs: T }>
 /** A series that has not ended, with the time and the kind of its last sample. */
 export type CurrentSeries = Readonly<{ labels: Labels; timeMs: number; isHistogram: boolean }>
-/** `unexplained` has the keys of the metric's series that differ for another reason, if only because they are new. */
+/**
+ * `ids` are the version changes that affect a metric. `unexplained` has the label keys of its series that differ for
+ * another reason, if only because they are new.
+ */
 type MetricChange = Readonly<{ ids: ReadonlySet<VersionChangeId>; unexplained: ReadonlySet<string> }>
 /** By the name of the metric, in the spellings of both servers. */
 export type MetricChanges = ReadonlyMap<string, MetricChange>
@@ -50,11 +55,12 @@ const spellings = [
   { id: 'bounds', normalize: withFloatBounds },
 ] as const
 
+/** Removes the effects of all changes of spelling, except one if it is given. */
 function normalized(labels: Labels, except?: VersionChangeId): Labels {
   return spellings.reduce((result, { id, normalize }) => (id === except ? result : normalize(result)), labels)
 }
 
-/** Takes the series of a target that only one server has. */
+/** Finds the version changes that explain the given series: those of a target that only one server has. */
 export function changesByMetric({ ours, theirs }: Sides<readonly CurrentSeries[]>): MetricChanges {
   const keyOf = ({ labels }: CurrentSeries): string => labelsKey(normalized(labels))
   const ownByKey = new Map(ours.map((one) => [keyOf(one), one]))
@@ -71,6 +77,7 @@ export function changesByMetric({ ours, theirs }: Sides<readonly CurrentSeries[]
     const other = otherByKey.get(key)
     if (own === undefined || other === undefined)
       return nativeFamilies.has(familyOf(series)) ? ['nativeHistograms'] : []
+    // A change is a cause if the labels still differ when all other changes are undone
     return spellings
       .map(({ id }) => id)
       .filter((id) => !labelsEqual(normalized(own.labels, id), normalized(other.labels, id)))

@@ -13,20 +13,22 @@ import type { CurrentSeries, Sides } from './series-changes.ts'
 export type SeriesContext = Readonly<{
   /** How often the series gets a sample. */
   intervalMs: (labels: Labels) => number
-  /** The outcome if only the circumstances of a trial may keep the series from one server; otherwise null. */
+  /**
+   * The outcome to report if the trial's circumstances may explain why only `holder` has the series; otherwise null.
+   */
   doubt: (labels: Labels, holder: 'ours' | 'theirs') => Outcome | null
-  /** The known changes for which only one server has the series. */
+  /** The changes between versions of Prometheus that explain why only one server has the series. */
   changes: (labels: Labels) => readonly VersionChangeId[]
 }>
 
-/** `ours` and `theirs` have the series that the other server lacks. */
+/** `ours` has the series that only Promhive has, and `theirs` those that only Prometheus has. */
 export type SeriesMatch = Sides<readonly CurrentSeries[]> & Readonly<{ common: readonly CurrentSeries[] }>
 
 export const waiting = notCompared('Waits for the series that the trial stores.')
 
 const suspectsMax = 500
 const namesMax = 3
-/** For a scrape's samples to be stored. */
+/** The time that a scrape's samples may take to be stored. */
 const marginMs = 2_000
 
 export function matchSeries(
@@ -42,22 +44,22 @@ export function matchSeries(
 
 export class SeriesCheck {
   outcome: Outcome = waiting
-  /** The times of their last samples, by their labels. */
+  /** By the labels of each suspect: the time of its last sample. */
   #suspects = new Map<string, number>()
 
-  /** Returns after how many milliseconds a further check can decide, or null if this one has. */
+  /** Sets `outcome` and returns null, or returns how many milliseconds to wait for a check that can decide. */
   update(match: SeriesMatch, context: SeriesContext, atMs: number): number | null {
     const unmatched = [...match.theirs, ...match.ours]
     const doubts = [
       ...match.theirs.map(({ labels }) => context.doubt(labels, 'theirs')),
       ...match.ours.map(({ labels }) => context.doubt(labels, 'ours')),
     ]
-    const certain = unmatched.filter((_, i) => doubts[i] === null)
+    const undoubted = unmatched.filter((_, i) => doubts[i] === null)
     const hasLasted = ({ labels, timeMs }: CurrentSeries): boolean =>
       timeMs > (this.#suspects.get(labelsKey(labels)) ?? Infinity)
-    const lasting = certain.filter(hasLasted)
+    const lasting = undoubted.filter(hasLasted)
 
-    const isFirstSight = certain.length > 0 && this.#suspects.size === 0
+    const isFirstSight = undoubted.length > 0 && this.#suspects.size === 0
     if (isFirstSight || (lasting.length === 0 && doubts.includes(waiting))) {
       this.#suspects = suspectsOf(unmatched)
       return 2 * largest(unmatched.map(({ labels }) => context.intervalMs(labels))) + marginMs
@@ -85,7 +87,7 @@ function suspectsOf(all: readonly CurrentSeries[]): Map<string, number> {
 
 const namesOf = (all: readonly CurrentSeries[]): Set<string> => new Set(all.map(({ labels }) => metricName(labels)))
 
-/** No mismatch has lasted. That says nothing about a metric of which the servers share no series. */
+/** The outcome if no mismatch has lasted: equal, unless the servers share no series of some metric. */
 function agreement({ common, ours, theirs }: SeriesMatch): Outcome {
   const shared = namesOf(common)
   const unshared = [...namesOf([...theirs, ...ours])].find((name) => !shared.has(name))
@@ -97,7 +99,7 @@ function difference(match: SeriesMatch, lasting: readonly CurrentSeries[], conte
   const unexplained = lasting.filter(({ labels }) => context.changes(labels).length === 0)
   const changes = [...new Set(lasting.flatMap(({ labels }) => context.changes(labels)))].map(describeChange)
 
-  // Most targets have other bounds, which rarely matter, so other series are the better examples
+  // Most targets differ in the spelling of `le`, which rarely matters, so other series are the better examples
   const renamed = lasting.filter(({ labels }) => context.changes(labels).some((id) => id !== 'bounds'))
   const examples = new Set([unexplained, renamed, lasting].find(({ length }) => length > 0))
   const findings = [...sideText('Prometheus', match.theirs, examples), ...sideText('Promhive', match.ours, examples)]

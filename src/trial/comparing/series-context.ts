@@ -1,4 +1,6 @@
-// Finds out where a stored series comes from, and so whether both servers should have it.
+// Traces a stored series to its target or recording rule. From that, series-check.ts learns how often the series gets a
+// sample, and what may explain that only one server has it: the circumstances of the trial (a doubt), or a change
+// between versions. In a pair of targets, `own` is that of Promhive, and `other` that of Prometheus.
 import { largest } from '../../base/extremes.ts'
 import { predates, type VersionChangeId } from '../../config/version-changes/changes.ts'
 import { parseDuration } from '../../model/duration.ts'
@@ -9,12 +11,12 @@ import { withFloatBounds, withoutDefaultPort, type MetricChanges } from './serie
 import { waiting, type SeriesContext } from './series-check.ts'
 import type { TargetPair } from './targets.ts'
 
-/** The other labels of a target are often replaced or dropped in its series. */
+/** Identifies a target by `job` and `instance` alone, because its series often replace or drop its other labels. */
 export const instanceKey = (labels: Labels): string => valuesKey(withoutDefaultPort(labels), ['job', 'instance'])
 
 export const intervalMsOf = ({ own, other }: TargetPair): number => parseDuration((own ?? other)!.scrapeInterval).ms
 
-/** @param changesAt what the last check of an instance has found. */
+/** @param changesAt by `instanceKey`: the version changes that the last check of that instance has found. */
 export function seriesContext(
   state: ScrapingState,
   changesAt: (key: string) => MetricChanges | undefined,
@@ -53,9 +55,9 @@ export function seriesContext(
       if (impaired.has(name) || sources.some(({ isSettled }) => !isSettled)) return waiting
 
       // A rule that lacks a part of its input may return fewer series, or more
-      const mayBeForeign =
+      const mayNeedMissingSource =
         ruleIntervalsMs.has(name) || (holder === 'theirs' && (sources.length === 0 || skipped.has(instanceKey(labels))))
-      return whyMissing !== '' && mayBeForeign ? notCompared(whyMissing) : null
+      return whyMissing !== '' && mayNeedMissingSource ? notCompared(whyMissing) : null
     },
 
     changes: (labels) => changesOf(labels).filter((id) => predates(facts.version, id)),

@@ -1,5 +1,5 @@
-// Compares the targets of both servers, and the number of series in their scrapes. The servers discover and scrape at
-// different moments, so a mismatch counts only if it lasts.
+// Compares the targets of Promhive (`ours`, `own`) and Prometheus (`theirs`, `other`), and the number of series in
+// their scrapes. The servers discover and scrape at different moments, so a mismatch counts only if it lasts.
 import type { ActiveTarget } from '../../../protocols/bus/status.ts'
 import type { Comparison, Outcome } from '../../../protocols/http/trial.ts'
 import { largest, smallest } from '../../base/extremes.ts'
@@ -32,6 +32,7 @@ export type TargetPair = Readonly<{
   other: ScrapedTarget | undefined
   isSettled: boolean
 }>
+/** When a mismatch was first seen and, if it concerns the number of series, each server's recent numbers. */
 type Mismatch = Readonly<{ sinceMs: number; ours: number[]; theirs: number[] }>
 
 /** Both servers delay updates of their targets, twice by 5 s. */
@@ -49,9 +50,10 @@ export class TargetComparison {
 
   check(ours: Scraping, theirs: Scraping, version: string, nowMs: number): Comparison[] {
     const firstMs = (this.#firstMs ??= nowMs)
+    // A mismatch is forgotten unless this check tracks it again
     const before = this.#mismatches
     this.#mismatches = new Map()
-    const follow = (key: string): Mismatch => {
+    const track = (key: string): Mismatch => {
       const mismatch = before.get(key) ?? { sinceMs: nowMs, ours: [], theirs: [] }
       this.#mismatches.set(key, mismatch)
       return mismatch
@@ -66,9 +68,11 @@ export class TargetComparison {
         const other = otherByKey.get(key)
         const name = `${scrapePool} › ${labelValue(labels, 'instance')}`
         const settleMs = 2 * parseDuration(scrapeInterval).ms + discoveryMs
+
         const outcome = compareTarget(own, other, version)
         if (outcome.verdict !== 'equal') {
-          const { sinceMs } = follow(`${key} ${own?.health} ${other?.health}`)
+          const { sinceMs } = track(`${key} ${own?.health} ${other?.health}`)
+          // After the first check, one server may see a target come or go a whole refresh before the other
           const awaitsRefresh = (own === undefined || other === undefined) && sinceMs > firstMs
           const hasLasted = nowMs - sinceMs > settleMs + (awaitsRefresh ? refreshMs : 0)
           this.pairs.push({ name, own, other, isSettled: hasLasted && outcome !== waiting })
@@ -84,29 +88,30 @@ export class TargetComparison {
 
         const series = printSeries(withLabel(labels, metricNameLabel, seriesCountMetric))
         const countIn = ({ counts }: Scraping): number => Number(counts.get(series)?.values().next().value)
-        const compareCounts = (a: number, b: number): Outcome => {
+        const compareCounts = (ownCount: number, otherCount: number): Outcome => {
           if (own!.health === 'down') return notCompared('The target is down for both.')
-          if (Number.isNaN(a + b)) return waiting
-          if (a === b) return { verdict: 'equal', detail: `${a} series`, series: a }
-          const seen = follow(key)
-          for (const [list, count] of [
-            [seen.ours, a],
-            [seen.theirs, b],
-          ] as const)
-            if (list.push(count) > checksKept) list.shift()
+          if (Number.isNaN(ownCount + otherCount)) return waiting
+          if (ownCount === otherCount) return { verdict: 'equal', detail: `${ownCount} series`, series: ownCount }
+
+          const seen = track(key)
+          remember(seen.ours, ownCount)
+          remember(seen.theirs, otherCount)
           if (nowMs - seen.sinceMs <= settleMs || seen.ours.length < 3) return waiting
+
           const variation = Math.max(
             largest(seen.ours) - smallest(seen.ours),
             largest(seen.theirs) - smallest(seen.theirs),
           )
-          if (Math.abs(a - b) <= 2 * variation) return notCompared('The number changes from scrape to scrape.')
+          if (Math.abs(ownCount - otherCount) <= 2 * variation)
+            return notCompared('The number changes from scrape to scrape.')
           return {
             verdict: 'different',
-            detail: `${a} series in Promhive, and ${b} in Prometheus.`,
-            series: Math.max(a, b),
+            detail: `${ownCount} series in Promhive, and ${otherCount} in Prometheus.`,
+            series: Math.max(ownCount, otherCount),
             links: graphLinks(series),
           }
         }
+
         return [
           { subject: 'target', name, ...outcome },
           { subject: 'series', name, ...compareCounts(countIn(ours), countIn(theirs)) },
@@ -116,6 +121,11 @@ export class TargetComparison {
   }
 }
 
+function remember(recentCounts: number[], count: number): void {
+  if (recentCounts.push(count) > checksKept) recentCounts.shift()
+}
+
+/** Targets with the same pool and labels are numbered in the order of their URLs. */
 function byKey({ targets }: Scraping): Map<string, ScrapedTarget> {
   const keyOf = ({ scrapePool, labels }: ActiveTarget): string =>
     `${scrapePool} ${labelsKey(withoutDefaultPort(labels))}`

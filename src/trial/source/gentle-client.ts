@@ -11,14 +11,15 @@ const slowMs = 2_000
 const pauseMsMax = 30_000
 
 export function gentleClient(client: HttpClient, clock: Clock, onPause: (pauseMs: number) => void): HttpClient {
-  const places = new Semaphore(concurrencyMax)
+  const permits = new Semaphore(concurrencyMax)
   let resumeMs = 0
   return {
     async request(request) {
       const { signal = new Cancel() } = request
-      const leave = await places.take(signal)
+      const release = await permits.take(signal)
       while (resumeMs > clock.monotonicMs() && !signal.aborted)
         await pause(clock, resumeMs - clock.monotonicMs(), signal)
+
       const startMs = clock.monotonicMs()
       let isOverloaded = false
       try {
@@ -32,7 +33,7 @@ export function gentleClient(client: HttpClient, clock: Clock, onPause: (pauseMs
           resumeMs = Math.max(resumeMs, clock.monotonicMs() + pauseMs)
           onPause(pauseMs)
         }
-        leave()
+        release()
       }
     },
     close: () => client.close(),

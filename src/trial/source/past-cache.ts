@@ -18,6 +18,7 @@ type Entry = {
 }
 
 const bytesMax = 256 << 20
+/** Estimates of the memory that each series and each chunk takes besides its samples. */
 const seriesBytes = 200
 const chunkBytes = 21
 /** Longer than the usual intervals of rule groups. */
@@ -31,6 +32,7 @@ const aheadMs = 900_000
 export class PastCache {
   readonly #samples: Pick<PrometheusSamples, 'chunks'>
   readonly #clock: Clock
+  /** The end of the past: the time at which the trial began to scrape. */
   readonly #untilMs: number
   readonly #entries = new Map<string, Entry>()
 
@@ -47,9 +49,13 @@ export class PastCache {
   /** The result may also have samples outside of the range. */
   read({ matchers, startMs, endMs: wantedEndMs }: ReadQuery): Promise<FlatSeries[]> {
     const endMs = Math.min(wantedEndMs, this.#untilMs)
+
     // Windows of other lengths or offsets have their own entries, so that one that is too large does not fail the
     // others
-    const key = `${matchersKey(matchers)} ${Math.round(Math.log2(wantedEndMs - startMs + 1))} ${Math.floor((this.#untilMs - endMs) / aheadMs)}`
+    const lengthClass = Math.round(Math.log2(wantedEndMs - startMs + 1))
+    const offsetClass = Math.floor((this.#untilMs - endMs) / aheadMs)
+    const key = `${matchersKey(matchers)} ${lengthClass} ${offsetClass}`
+
     let entry = this.#entries.get(key)
     if (entry === undefined || entry.startMs > startMs || entry.endMs < endMs)
       entry = this.#load(key, { matchers, startMs, endMs: Math.min(endMs + aheadMs, this.#untilMs) })

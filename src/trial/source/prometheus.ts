@@ -52,11 +52,13 @@ export class Prometheus {
     const url = `${this.url}/api/v1/${path}`
     const limits = { timeoutMs: requestTimeoutMs, bodyBytesMax, signal }
     const headers = { 'content-type': 'application/x-www-form-urlencoded' }
+
     const { status, body } = await this.client.request(
       form.length > formLengthMax && !path.startsWith('label/')
         ? { ...limits, method: 'POST', url, headers, body: utf8Bytes(form) }
         : { ...limits, method: 'GET', url: form === '' ? url : `${url}?${form}` },
     )
+
     const envelope = recordOf(jsonOrNull(body))
     if (envelope['status'] === 'success') return envelope['data'] as T
     const why = textOf(envelope['error'])
@@ -83,12 +85,14 @@ export class Prometheus {
     const { version } = await this.get<{ version: string }>('status/buildinfo')
     const flags = await this.get<PrometheusFacts['flags']>('status/flags')
     const { yaml: configYaml } = await this.get<{ yaml: string }>('status/config')
+
     const config = recordOf(parse(configYaml, { schema: 'failsafe' }))
     const global = recordOf(config['global'])
     const externalLabels = labelsFromObject(recordOf(global['external_labels']) as Record<string, string>)
     const storedExternal: string[] = []
     for (const [name, value] of labelPairs(externalLabels))
       if ((await this.labelValues(name)).includes(value)) storedExternal.push(name)
+
     return {
       version,
       flags,

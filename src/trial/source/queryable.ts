@@ -23,13 +23,14 @@ import type { PrometheusSamples } from './samples.ts'
 export type Past = Readonly<{
   prometheus: Prometheus
   samples: PrometheusSamples
-  /** Infinity if the trial does not scrape. */
+  /** When the trial began to scrape; Infinity if it does not scrape. */
   untilMs: number
   /** Receives the queries of rules whose last read of earlier samples has not succeeded. */
   queriesWithoutPast: Set<string>
   clock: Clock
 }>
 
+/** Wraps the trial's own storage. */
 export function withPast(own: Queryable, { prometheus, samples, untilMs, queriesWithoutPast, clock }: Past): Queryable {
   const cache = new PastCache(samples, untilMs, clock)
   const readPast = async (query: ReadQuery, signal: Cancellation): Promise<readonly SeriesColumns[]> =>
@@ -38,6 +39,7 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
     query.startMs > query.endMs ? [] : [flattenSeries(await samples.chunks(query, signal), query)]
   const readForRule = async (query: ReadQuery): Promise<FlatSeries[]> =>
     query.startMs > untilMs ? [] : cache.read(query)
+
   const parametersOf = ({ matchers, startMs, endMs, limit }: SelectRequest): ApiParameters => ({
     'match[]': matchers.map((selector) => `{${selector.map((matcher) => printMatcher(matcher)).join(',')}}`),
     start: String(Math.max(startMs, 0) / 1000),
@@ -45,15 +47,19 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
     // One more shows that the list is truncated
     ...(limit > 0 && { limit: String(limit + 1) }),
   })
+
   return {
     ...own,
     direct: () => null,
+
+    /** Leaves are the parts of a query that read samples. They get the series of Prometheus as `flat`. */
     async leaves(stage, query, read) {
       const readAll = (readOne: (selector: ReadQuery) => Promise<FlatSeries[]>): Promise<FlatSeries[][]> =>
         Promise.all(stage.leaves.map(async (leaf) => (await Promise.all(selectorsOf(leaf, false).map(readOne))).flat()))
 
       if (query.bucket?.isComparison === true) {
         const flat = await readAll((selector) => readFlat(selector, read.signal))
+        // `localFromMs` after the end of each leaf hides the trial's own samples
         return own.leaves({ ...stage, flat, localFromMs: stage.leaves.map(({ endMs }) => endMs + 1) }, query, read)
       }
 
@@ -71,8 +77,11 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
       queriesWithoutPast.delete(query.query)
       return own.leaves({ ...stage, flat }, query, read)
     },
+
+    /** Joins and label functions may move into leaves only for times that need no samples of Prometheus. */
     pushdownFromMs: async (query) =>
       query.bucket?.isComparison === true ? Infinity : Math.max(untilMs + 1, await own.pushdownFromMs(query)),
+
     async series(selection, read) {
       const found = await own.series(selection, read)
       if (selection.startMs > untilMs) return found
@@ -82,6 +91,7 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
         ),
       )
     },
+
     async labelTexts(name, selection, read) {
       const found = await own.labelTexts(name, selection, read)
       if (selection.startMs > untilMs) return found
@@ -89,6 +99,7 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
       if (name !== null) return found.concat(await prometheus.labelValues(name, parameters, read.signal))
       return found.concat((await prometheus.get<string[] | null>('labels', parameters, read.signal)) ?? [])
     },
+
     samples: async (request, read) => [await readPast(request, read.signal), ...(await own.samples(request, read))],
     async latest(request, read) {
       if (request.endMs > untilMs) return own.latest(request, read)
@@ -98,6 +109,7 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
       const distinct = new Map(found.flat().map((one) => [labelsKey(one.labels), one]))
       return [lastOf([...distinct.values()].filter((one) => !hasEnded(one)))]
     },
+
     /** Lets alerts continue where those of Prometheus are, instead of waiting for their `for` again. */
     async lastFloats(request, read) {
       const found = await own.lastFloats(request, read)
@@ -109,6 +121,7 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
   }
 }
 
+/** Whether the last sample is a staleness marker. */
 export const hasEnded = ({ values }: SeriesColumns): boolean =>
   isStaleAt(new Uint32Array(values.buffer, values.byteOffset), values.length - 1)
 

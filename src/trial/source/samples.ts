@@ -32,6 +32,7 @@ export type ExternalLabels = Pick<PrometheusFacts, 'externalLabels' | 'storedExt
 export class PrometheusSamples {
   /** Infinity without --max-samples. */
   readonly max: number
+  /** The number of samples read so far. */
   count = 0
   external: ExternalLabels = { externalLabels: [], storedExternal: [] }
   readonly #prometheus: Prometheus
@@ -49,8 +50,8 @@ export class PrometheusSamples {
   }
 
   /**
-   * The chunks may reach beyond the range. Never returns a part: throws TOO_LARGE beyond the bounds, UNAVAILABLE or
-   * DECODE.
+   * The chunks may reach beyond the range. The result is never partial: throws TOO_LARGE beyond the limits, UNAVAILABLE
+   * or DECODE.
    */
   async chunks({ matchers, startMs, endMs }: ReadQuery, signal: Cancellation): Promise<readonly ChunkedSeries[]> {
     if (this.count >= this.max)
@@ -113,12 +114,18 @@ function resultsOf({ status, headers, body }: HttpResponse, queries: number): Ch
 
 export const literalPattern = (text: string): string => text.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')
 
+/**
+ * Divides a selector into remote read queries, each with the external labels that Prometheus will add to its series
+ * (`added`). `storedExternal` names the external labels that some series also have as their own.
+ */
 function partsOf(wanted: ReadQuery['matchers'], { externalLabels, storedExternal }: ExternalLabels) {
+  // Prometheus rewrites only `=` matchers, so an equivalent pattern is sent instead
   const literal = wanted.map((one) =>
     one.kind === '=' && one.value !== '' && one.value === labelValue(externalLabels, one.name)
       ? { ...one, kind: '=~' as const, value: literalPattern(one.value) }
       : one,
   )
+
   let parts = [{ matchers: literal, added: externalLabels }]
   for (const name of storedExternal)
     parts = parts.flatMap(({ matchers, added }) => [

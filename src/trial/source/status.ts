@@ -93,6 +93,7 @@ export function mirroredStatus(own: Request, prometheus: Prometheus, clock: Cloc
       }),
     ),
   )
+
   // The metadata of all targets would be as large as a scrape of them all, so one target stands for each job
   const metadata = cached(clock, 300_000, async () => {
     const byJob = new Map(
@@ -110,9 +111,11 @@ export function mirroredStatus(own: Request, prometheus: Prometheus, clock: Cloc
       target,
       entries: entries.filter(({ metric }) => wanted === '' || metric === wanted),
     }))
+
   const handlers = new Map<unknown, unknown>()
   const handle = <Q, A>(channel: Channel<Q, A>, handler: (request: Q) => Promise<NoInfer<A>>): void =>
     void handlers.set(channel, handler)
+
   handle(channels.activeTargets, async (wanted) => selectTargets(await targets(), wanted ?? {}))
   handle(channels.targetCounts, async (filter) => countTargets(await targets(), filter))
   handle(channels.scrapePools, async () => [...new Set((await targets()).map(({ scrapePool }) => scrapePool))])
@@ -129,6 +132,7 @@ export function mirroredStatus(own: Request, prometheus: Prometheus, clock: Cloc
     channels.ruleGroups,
     cached(clock, 5_000, () => readGroups(prometheus)),
   )
+
   return <Q, A>(channel: Channel<Q, A>, request: Q) =>
     (handlers.get(channel) as ((request: Q) => Promise<A>) | undefined)?.(request) ?? own(channel, request)
 }

@@ -10,6 +10,7 @@ export class Cursor {
   #path = ''
   #offset = 0
   #view: DataView | null = null
+
   /** @param offset where the bytes are in the file, for errors. */
   reset(bytes: Uint8Array, path: string, offset: number): void {
     if (bytes !== this.bytes) this.#view = null
@@ -19,29 +20,36 @@ export class Cursor {
     this.#path = path
     this.#offset = offset
   }
+
   /** A view of `bytes`. */
   get view(): DataView {
     return (this.#view ??= viewOf(this.bytes))
   }
+
   get remaining(): number {
     return this.end - this.at
   }
+
   fail(why: string): Error {
     return corrupt(this.#path, this.#offset + this.at, why)
   }
+
   skip(count: number): void {
     if (count < 0 || this.at + count > this.end) throw this.fail(`${count} bytes wanted, ${this.end - this.at} left`)
     this.at += count
   }
+
   u8(): number {
     if (this.at >= this.end) throw this.fail('the entry ends early')
     return this.bytes[this.at++]!
   }
+
   u32be(): number {
     this.skip(4)
     const { bytes, at } = this
     return ((bytes[at - 4]! << 24) | (bytes[at - 3]! << 16) | (bytes[at - 2]! << 8) | bytes[at - 1]!) >>> 0
   }
+
   /** Reads a variable-length integer of at most 2^53 − 1. */
   uvarint(): number {
     // Fast path: up to four bytes, in integer arithmetic
@@ -58,6 +66,7 @@ export class Cursor {
     this.at = at
     return value
   }
+
   #longUvarint(): number {
     let value = 0
     let scale = 1
@@ -72,12 +81,14 @@ export class Cursor {
     if (value > Number.MAX_SAFE_INTEGER) throw this.fail('a number is over 2^53')
     return value
   }
+
   /** Reads a signed variable-length integer within ±2^53. */
   varint(): number {
     const value = this.uvarint()
     const half = Math.floor(value / 2)
     return value === half * 2 ? half : -half - 1
   }
+
   /** Reads a length, then returns a view of as many bytes. */
   blob(): Uint8Array {
     const length = this.uvarint()
@@ -85,6 +96,7 @@ export class Cursor {
     return this.bytes.subarray(this.at - length, this.at)
   }
 }
+
 const noBytes = new Uint8Array(0)
 
 const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })

@@ -40,18 +40,23 @@ export class PageCache {
   readonly #entries = new Map<number | string, Entry>()
   #bytes = 0
   #files = 0
+
   constructor(budgetBytes: number) {
     this.buffers = new ReadBuffers(budgetBytes * buffersShare)
     this.symbols = new SymbolCache(Math.max(budgetBytes * symbolsShare, pageBytes))
     this.budgetBytes = Math.max(budgetBytes * (1 - buffersShare - symbolsShare), 4 * pageBytes)
     this.summaries = new SummaryCache(this.budgetBytes / 2)
   }
+
   get residentBytes(): number {
     return this.#bytes
   }
+
+  /** Returns an id for a new file. */
   nextFile(): number {
     return this.#files++
   }
+
   page(file: PagedFile, index: number): Uint8Array {
     const key = file.id * pagesPerFileMax + index
     const known = this.#find(key)
@@ -60,6 +65,7 @@ export class PageCache {
     this.#add(key, bytes, bytes.length)
     return bytes
   }
+
   /** See `PagedFile.decoded`. */
   decoded<T>(file: PagedFile, name: string, sizeBytes: number, decode: () => T): T | null {
     if (sizeBytes > this.budgetBytes * decodedShareMax) return null
@@ -70,6 +76,7 @@ export class PageCache {
     this.#add(key, value, sizeBytes)
     return value
   }
+
   /** Drops the pages of a closed file, and the decoded values with these names. */
   drop(file: PagedFile, names: Iterable<string>): void {
     const first = file.id * pagesPerFileMax
@@ -78,17 +85,20 @@ export class PageCache {
     for (const name of names) this.#remove(`${file.id} ${name}`)
     this.buffers.drop(file)
   }
+
   /** Drops all pages, decoded values and symbols. Summaries stay, because they take long to make again. */
   clear(): void {
     this.#entries.clear()
     this.#bytes = 0
     this.symbols.clear()
   }
+
   #find(key: number | string): unknown {
     const entry = this.#entries.get(key)
     if (entry !== undefined) entry.used = true
     return entry?.value
   }
+
   #add(key: number | string, value: unknown, sizeBytes: number): void {
     this.#entries.set(key, { value, sizeBytes, used: false })
     this.#bytes += sizeBytes
@@ -101,6 +111,7 @@ export class PageCache {
       } else this.#bytes -= entry.sizeBytes
     }
   }
+
   #remove(key: number | string): void {
     this.#bytes -= this.#entries.get(key)?.sizeBytes ?? 0
     this.#entries.delete(key)
@@ -122,6 +133,7 @@ export class PagedFile {
   readonly cache: PageCache
   readonly #decodedNames = new Set<string>()
   #file: ReturnType<PagedFiles['open']> | null = null
+
   constructor(disk: PagedFiles, cache: PageCache, path: string) {
     this.path = path
     this.size = disk.stat(path).sizeBytes
@@ -130,6 +142,7 @@ export class PagedFile {
     this.cache = cache
     assert(this.size <= pagesPerFileMax * pageBytes, 'file is too large for the page cache')
   }
+
   /**
    * Bytes from `offset` on, as a view that must not be changed and stays valid. Throws STORAGE_CORRUPT if the file is
    * shorter.
@@ -140,6 +153,7 @@ export class PagedFile {
     const start = offset - index * pageBytes
     if (start + length <= pageBytes) return this.cache.page(this, index).subarray(start, start + length)
     if (length > directReadBytes) return this.readDirect(offset, length)
+
     const out = new Uint8Array(length)
     let done = 0
     for (let page = index, from = start; done < length; page++, from = 0) {
@@ -149,6 +163,7 @@ export class PagedFile {
     }
     return out
   }
+
   /** Like `read`, but sets a cursor to the bytes. Within a page, that allocates nothing. */
   seek(cursor: Cursor, offset: number, length: number): Cursor {
     this.need(offset, length)
@@ -162,17 +177,20 @@ export class PagedFile {
     }
     return cursor
   }
+
   readDirect(offset: number, length: number): Uint8Array {
     this.need(offset, length)
     const out = new Uint8Array(length)
     this.readInto(out, offset)
     return out
   }
+
   /** Fills `into`, without the cache. Throws STORAGE_CORRUPT if the file is shorter. */
   readInto(into: Uint8Array, offset: number): void {
     const got = this.hold().read(into, offset)
     if (got < into.length) throw corrupt(this.path, offset, `${into.length} bytes wanted, the file ends after ${got}`)
   }
+
   /**
    * A value that is decoded from the file, and cached under a name. It must not be changed.
    * @param sizeBytes an estimate of its memory. If it is too large for the cache, nothing is decoded, and the result is
@@ -182,15 +200,19 @@ export class PagedFile {
     this.#decodedNames.add(name)
     return this.cache.decoded(this, name, sizeBytes, decode)
   }
+
   /** Opens the file, so that it can be read even after it is removed. */
   hold(): Pick<DiskFile, 'read'> {
     return (this.#file ??= this.#disk.open(this.path, 'read'))
   }
+
+  /** Throws STORAGE_CORRUPT unless the file has these bytes. */
   need(offset: number, length: number): void {
     if (offset < 0 || length < 0 || offset + length > this.size) {
       throw corrupt(this.path, offset, `${length} bytes wanted, the file has ${this.size}`)
     }
   }
+
   close(): void {
     this.cache.drop(this, this.#decodedNames)
     this.#decodedNames.clear()

@@ -1,6 +1,9 @@
 // Reads a block, of Prometheus or of Promhive.
 // Its index is read through a page cache. Each section, series and chunk is checked when it is read.
 // Damage leads to an error that names file and offset, never to a wrong answer, unless the owner has set `isDamaged`.
+//
+// A `ref` identifies a series in the index. Reading a series fills the shared `entry` with its labels and its list of
+// chunks. A summary (summary.ts) is a few cached samples that stand in for whole chunks in queries with long windows.
 import { assert } from '../../base/assert.ts'
 import { forgetResets } from '../../model/histogram-reset.ts'
 import type { Labels } from '../../model/labels.ts'
@@ -67,9 +70,11 @@ export class BlockReader implements SeriesSource {
     if (/^[0-9A-Z]{26}$/.test(name) && name !== this.#meta.ulid) {
       throw corrupt(`${path}/${metaFile}`, 0, `it describes block ${this.#meta.ulid}`)
     }
+
     this.#tombstones = readTombstones(disk, path)
     if (this.#meta.stats.numTombstones > 0 && this.#meta.shard !== null && this.#tombstones.count === 0)
       throw corrupt(`${path}/tombstones`, 0, 'the tombstones that meta.json counts are missing')
+
     this.#indexFile = new PagedFile(disk, cache, `${path}/index`)
     try {
       this.index = new IndexReader(this.#indexFile)
@@ -115,15 +120,19 @@ export class BlockReader implements SeriesSource {
   ): BlockSeriesSet {
     const range: ReadRange = { startMs, endMs, windows: hints.windows ?? null, summaries: null }
     if (endMs < this.#meta.minTime || startMs >= this.#meta.maxTime) return new BlockSeriesSet(this, noSeries, range)
+
     const selection = this.isDamaged
       ? { refs: this.#readable(() => selectPostings(this.index, matchers)) }
       : this.#postings.select(matchers)
     const found = selection.refs
     if (found.length === 0) return new BlockSeriesSet(this, selection, range)
     if (hints.summary) range.summaries = this.#summariesOf(matchers, hints.summary, found, range)
+
     // Every series of a block has a chunk in it. So if the whole block is wanted, no series needs to be read
     if (this.#isWithin(startMs, endMs) && this.#tombstones.count === 0)
       return new BlockSeriesSet(this, selection, range)
+
+    // Keeps the series with a chunk in the range. If that is their only one, notes it to save a second lookup
     const kept = new Uint32Array(found.length)
     const onlyChunks = new Float64Array(found.length)
     let n = 0
@@ -158,28 +167,30 @@ export class BlockReader implements SeriesSource {
     return this.#readable(() => this.index.allPostings())
   }
 
+  /** In a damaged block, leaves out the series whose labels cannot be read. */
   #readable(select: () => Uint32Array): Uint32Array {
     if (!this.isDamaged) return select()
-    const isIntact = (ref: number): boolean => this.#attempt(() => this.labelsOf(ref)) !== null
-    return this.#attempt(select)?.filter(isIntact) ?? new Uint32Array(0)
+    const isIntact = (ref: number): boolean => this.#unlessDamaged(() => this.labelsOf(ref)) !== null
+    return this.#unlessDamaged(select)?.filter(isIntact) ?? new Uint32Array(0)
   }
 
-  #attempt<T>(read: () => T): T | null {
+  #unlessDamaged<T>(read: () => T): T | null {
     try {
       return read()
     } catch (thrown) {
-      return this.#skip(thrown)
+      return this.#ignoreKnownDamage(thrown)
     }
   }
 
-  #skip(thrown: unknown): null {
+  /** Ignores an error about a damaged file if `isDamaged` is set, and otherwise rethrows it. */
+  #ignoreKnownDamage(thrown: unknown): null {
     if (!this.isDamaged || damagedFileOf(thrown) === null) throw thrown
     return null
   }
 
   /** Sorted label names of all series, or of those that match. */
   labelNames(matchers: readonly Matcher[] = []): string[] {
-    return this.#attempt(() => this.#labelNames(matchers)) ?? []
+    return this.#unlessDamaged(() => this.#labelNames(matchers)) ?? []
   }
 
   #labelNames(matchers: readonly Matcher[]): string[] {
@@ -194,7 +205,7 @@ export class BlockReader implements SeriesSource {
 
   /** Sorted values of a label, of all series or of those that match; at most `limit` (0 = all). */
   labelValues(name: string, matchers: readonly Matcher[] = [], limit = 0): string[] {
-    return this.#attempt(() => this.#labelValues(name, matchers, limit)) ?? []
+    return this.#unlessDamaged(() => this.#labelValues(name, matchers, limit)) ?? []
   }
 
   #labelValues(name: string, matchers: readonly Matcher[], limit: number): string[] {
@@ -202,6 +213,7 @@ export class BlockReader implements SeriesSource {
     if (matchers.length === 0) {
       const out: string[] = []
       for (const [value] of this.index.table.values(name)) {
+        // The values of an index of version 1 are not sorted, so all must be read
         if (out.length >= most && this.index.version !== 1) break
         out.push(value)
       }
@@ -225,7 +237,7 @@ export class BlockReader implements SeriesSource {
         const bytes = this.chunks.read(chunkRefs[i]!, chunkRefs[chunkCount - 1]!)
         out.push({ encoding: this.chunks.encoding, minTime, maxTime, bytes })
       } catch (thrown) {
-        this.#skip(thrown)
+        this.#ignoreKnownDamage(thrown)
       }
     }
     return out
@@ -281,6 +293,7 @@ export class BlockReader implements SeriesSource {
     this.index.series(ref, entry, startMs, endMs)
     const { minTimes, maxTimes, chunkCount } = entry
     if (chunkCount === 0) return false
+
     // The chunks [from, to) lie within the range
     const from = minTimes[0]! < startMs ? 1 : 0
     const to = Math.max(from, maxTimes[chunkCount - 1]! > endMs ? chunkCount - 1 : chunkCount)
@@ -314,7 +327,7 @@ export class BlockReader implements SeriesSource {
     try {
       this.chunks.decode(ref, lastRef, startMs, endMs, into)
     } catch (thrown) {
-      this.#skip(thrown)
+      this.#ignoreKnownDamage(thrown)
     }
   }
 

@@ -1,6 +1,7 @@
-// Keeps the summaries (summary.ts) that repeated queries use, such as rules with windows of days. Chunks never change,
-// so a summary is valid as long as its block is open. Each series has one for all its chunks within the window: one for
-// each chunk would take many times the memory, only to save decoding a part of one block every few hours.
+// Caches summaries (summary.ts): the few samples that stand in for a series' chunks in repeated queries, such as rules
+// with windows of days. Chunks never change, so a summary is valid as long as its block is open. A series has one
+// summary for all its chunks within the window. One per chunk would take many times the memory, only to save decoding a
+// part of one block every few hours.
 //
 // A full cache takes no more. Rules read their series in a cycle, so evicting the oldest summaries would drop each
 // before its next use.
@@ -12,7 +13,10 @@ import { appendSummary, summarize, summaryLength, summarySpans } from './summary
 const tableBytes = 512
 /** The length of a summary with two samples, as most counters have. */
 const usualLength = 7
-/** `trim` is called once a minute, and rules with long windows may have intervals of several minutes. */
+/**
+ * A table is freed after this many calls of `trim` without a use. `trim` is called once a minute, and rules with long
+ * windows may have intervals of several minutes.
+ */
 export const idleTrimsMax = 10
 
 export class SummaryCache {
@@ -36,6 +40,7 @@ export class SummaryCache {
     const tables = this.#tables.get(block) ?? new Map<string, SummaryTable>()
     let table = tables.get(key)
     if (table === undefined) {
+      // Each series takes a ref and a position of 4 bytes each, and a summary of 64-bit floats
       const bytes = tableBytes + key.length + refs.length * (8 + usualLength * 8)
       if (!this.#reserve(bytes)) return null
       table = new SummaryTable(kind, refs, bytes, this.#reserve)
@@ -109,13 +114,16 @@ export class SummaryTable {
   keep(ref: number, columns: SampleColumns, from: number): boolean {
     const summary = summarize(columns, from, this.#kind)
     if (summary === null) return false
+
     const index = this.#indexOf(ref)
     let at = this.#positions[index]!
+    // The new summary overwrites the old one if it fits, and is appended otherwise
     if (at < 0 || summaryLength(this.#data, at) < summary.length) {
       if (this.#used + summary.length > this.#data.length && !this.#grow(summary.length)) return false
       at = this.#positions[index] = this.#used
       this.#used += summary.length
     }
+
     this.#data.set(summary, at)
     columns.length = from
     appendSummary(this.#data, at, columns)

@@ -18,6 +18,8 @@ export const fallsMax = 32
 export function summarize(columns: SampleColumns, from: number, kind: SummaryKind): number[] | null {
   const { times, values, bits, length } = columns
   if (from === length || !columns.hasPlainFloats) return null
+
+  // `first` and `last` are the first and the latest sample that is no staleness marker
   let first = from
   while (first < length - 1 && isStaleAt(bits, first)) first++
   // The ends are kept even if they are staleness markers, so that an overlap with other parts of the storage is noticed
@@ -28,6 +30,7 @@ export function summarize(columns: SampleColumns, from: number, kind: SummaryKin
   let highest = first
   let samples = 0
   let changes = 0
+
   for (let i = first, falls = 0; i < length; i++) {
     const value = values[i]!
     if (value > values[last]!) {
@@ -39,12 +42,14 @@ export function summarize(columns: SampleColumns, from: number, kind: SummaryKin
       if (keepsFalls && ++falls > fallsMax) return null
       if (keepsFalls) indexes.push(last, i)
     } else if (value !== value) {
+      // NaN: a staleness marker is skipped, and any other NaN rules out a summary
       if (isStaleAt(bits, i)) continue
       return null
     }
     samples++
     last = i
   }
+
   if (!keepsFalls) indexes.push(Math.min(lowest, highest), Math.max(lowest, highest))
   indexes.push(last, length - 1)
   return encodeSummary(times, values, indexes, samples, changes)
@@ -60,6 +65,7 @@ function encodeSummary(
   samples: number,
   changes: number,
 ): number[] {
+  // The header begins with all samples and changes omitted. Each kept sample then corrects the three counts
   const summary = [0, samples, changes]
   let previous = -1
   for (const i of indexes) {

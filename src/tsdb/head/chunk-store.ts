@@ -6,6 +6,9 @@
 //
 // A segment belongs to one shard, so that a shard can be moved to another node. Its file is ‹directory›/‹file number, 8
 // digits›.
+//
+// The table's columns are the typed arrays of the class, and an entry is an index into them. `spans` has the time from
+// a chunk's first to its last sample. `previous` links the chunks of a series, from the newest to the oldest.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Steps } from '../../base/steps.ts'
 import { syncDirectorySteps, type Disk } from '../../ports/disk.ts'
@@ -21,6 +24,7 @@ import { SegmentPool } from './segments/segment-pool.ts'
 import { Segment, type Bytes } from './segments/segment.ts'
 
 const segmentBytesDefault = 1 << 20
+/** Chunks are aligned to this many bytes. */
 const unit = 16
 const headerBytes = 4
 const copiesBytes = 64 << 10
@@ -63,13 +67,16 @@ export class ChunkStore {
   samples = new Uint16Array(firstCapacity)
   /** Number of entries in use. */
   live = 0
+  /** Number of entries ever allocated, including released ones. */
   #count = 0
+  /** The first released entry + 1, or 0. Released entries are linked through `previous`. */
   #free = 0
   readonly #segments: (Segment | null)[] = []
+  /** By shard: the index of the segment that takes new chunks. */
   readonly #open = new Map<number, number>()
   readonly #nextFile = new Map<number, number>()
   /** Files that no segment uses, and how many snapshots have been taken since that do not name them. */
-  #doomed: { shard: number; path: string; snapshots: number }[] = []
+  #unusedFiles: { shard: number; path: string; snapshots: number }[] = []
   readonly #disk: Disk
   readonly #directoryOf: (shard: number) => string
   readonly #segmentBytes: number
@@ -133,10 +140,12 @@ export class ChunkStore {
       entry = this.#count++
       if (entry >= this.places.length) this.#grow(nextCapacity(this.places.length, this.#count))
     }
+
     const size = Math.ceil((bytes.length + 4) / unit) * unit
     let index = this.#open.get(shard)
     if (index === undefined || this.#segments[index]!.used + size > this.#segmentBytes)
       index = this.#newSegment(shard, index, size)
+
     const segment = this.#segments[index]!
     const at = segment.used
     const out = segment.memory!.bytes
@@ -148,6 +157,7 @@ export class ChunkStore {
     segment.used += size
     segment.chunks++
     this.live++
+
     this.minTimes[entry] = minTime
     this.spans[entry] = maxTime - minTime
     this.places[entry] = ((index << 16) | (at / unit)) >>> 0
@@ -275,25 +285,24 @@ export class ChunkStore {
 
   /** Takes over a segment that a snapshot names. Its chunks are then added by `restore`. */
   adopt(shard: number, file: number, used: number): number {
-    const index = this.#slot()
+    const index = this.#freeSegmentIndex()
     const segment = (this.#segments[index] = new Segment(shard, file))
     segment.used = segment.saved = used
     this.#nextFile.set(shard, Math.max(this.#nextFile.get(shard) ?? 0, file + 1))
     return index
   }
 
-  /**
-   * Adds the chunks of many series, oldest first, and writes the newest entry of each series to `newest`,
-   * beginning at `first`. @param given as in a snapshot:
-   * the number of chunks of each series; for each chunk its time, then its span, its index in `segments`, and its unit;
-   * and its number of samples, or 0.
-   */
+  /** Adds the chunks of many series from a snapshot, each series' oldest first. */
   restoreAll(given: {
+    /** By series: the number of its chunks. */
     counts: Uint32Array
+    /** By chunk: the time of its first sample. */
     times: Float64Array
+    /** Three numbers for each chunk: its span, its index in `segments`, and its offset in units. */
     places: Uint32Array
     samples: Uint16Array
     segments: readonly number[]
+    /** Receives the newest entry + 1 of each series, from index `first` on. */
     newest: Uint32Array
     first: number
   }): void {
@@ -302,11 +311,13 @@ export class ChunkStore {
     const held = new Uint32Array(segments.length)
     const n = times.length
     const start = this.#count
+
     this.reserve(n)
     this.#count += n
     this.live += n
     this.minTimes.set(times, start)
     this.samples.set(given.samples, start)
+
     const spans = this.spans
     const ownPlaces = this.places
     const previous = this.previous
@@ -345,7 +356,7 @@ export class ChunkStore {
    * @param isAgain the snapshot has replaced the newest one, so the previous one is the same as before.
    */
   snapshotTaken(shard: number, isAgain = false): void {
-    this.#doomed = this.#doomed.filter((file) => {
+    this.#unusedFiles = this.#unusedFiles.filter((file) => {
       if (file.shard !== shard) return true
       file.snapshots = isAgain ? Math.max(1, file.snapshots) : file.snapshots + 1
       if (file.snapshots < 2) return true
@@ -361,6 +372,7 @@ export class ChunkStore {
   sweep(shard: number): void {
     // A segment that was open may have no chunk whose release would drop it
     for (const [index, segment] of this.#segments.entries()) if (segment?.shard === shard) this.#dropIfUnused(index)
+
     const owned = new Set(
       this.#segments.flatMap((segment) =>
         segment?.shard === shard ? [this.#pool.path(segment), this.#pool.currentPath(segment)] : [],
@@ -371,7 +383,7 @@ export class ChunkStore {
       const path = `${directory}/${name}`
       if (name.endsWith('.tmp') && !owned.has(path)) this.#disk.remove(path)
       if (!/^\d{8}$/.test(name)) continue
-      if (!owned.has(path)) this.#doomed.push({ shard, path, snapshots: 0 })
+      if (!owned.has(path)) this.#unusedFiles.push({ shard, path, snapshots: 0 })
       this.#nextFile.set(shard, Math.max(this.#nextFile.get(shard) ?? 0, Number(name) + 1))
     }
   }
@@ -381,11 +393,12 @@ export class ChunkStore {
     for (const [index, segment] of this.#segments.entries()) if (segment?.shard === shard) this.#drop(index)
     this.#open.delete(shard)
     this.#nextFile.delete(shard)
-    this.#doomed = this.#doomed.filter((file) => file.shard !== shard)
+    this.#unusedFiles = this.#unusedFiles.filter((file) => file.shard !== shard)
   }
 
   get residentBytes(): number {
     const checksums = this.#segments.reduce((sum, segment) => sum + (segment?.checksums?.byteLength ?? 0), 0)
+    // An entry takes 22 bytes in the five columns
     return this.#pool.residentBytes + checksums + this.places.length * 22
   }
 
@@ -394,14 +407,14 @@ export class ChunkStore {
     return this.#segments.reduce((sum, segment) => sum + (segment?.used ?? 0), 0)
   }
 
-  #slot(): number {
+  #freeSegmentIndex(): number {
     const free = this.#segments.indexOf(null)
     return free === -1 ? this.#segments.push(null) - 1 : free
   }
 
   /** @param need size of the first chunk. If it is larger than a segment, it gets a segment of its own. */
   #newSegment(shard: number, before: number | undefined, need: number): number {
-    const index = this.#slot()
+    const index = this.#freeSegmentIndex()
     if (index > 0xffff)
       throw new PromhiveError(
         'STORAGE_FULL',
@@ -440,6 +453,7 @@ export class ChunkStore {
     }
   }
 
+  /** The time range of a segment's chunks. */
   #timesOf(segment: Segment): Readonly<{ startMs: number; endMs: number }> {
     const index = this.#segments.indexOf(segment)
     // Released entries keep their places
@@ -458,7 +472,8 @@ export class ChunkStore {
     const segment = this.#segments[index]!
     this.#pool.release(segment)
     // A snapshot on disk may still name the file
-    if (segment.saved > 0) this.#doomed.push({ shard: segment.shard, path: this.#pool.path(segment), snapshots: 0 })
+    if (segment.saved > 0)
+      this.#unusedFiles.push({ shard: segment.shard, path: this.#pool.path(segment), snapshots: 0 })
     this.#segments[index] = null
   }
 }

@@ -7,6 +7,8 @@
 // are in a block already; this is rare, because a window is cut only when half its length has passed since. When data
 // is removed or moved, the query selects its series again, and keeps their numbers and labels. A selection that is
 // itself paused at that time starts over (../query/pausing-selection.ts).
+//
+// A view is frozen at the first pause, when it takes that copy. The newest time that it shows of a series is its cap.
 import { assert } from '../../base/assert.ts'
 import { peakReserver, type ReservePeak } from '../../base/query-memory/peak.ts'
 import { freeColumn } from '../../base/short-lived-columns.ts'
@@ -90,10 +92,11 @@ export class ReadView {
     this.#hidden = hidden
   }
 
-  /** The newest time that the query sees of a series. One that is not in the copied list is newer than the view. */
+  /** The newest time that the query sees of a series. A series beyond `caps` was created later, and is hidden. */
   capOf(series: number): number {
     const { caps } = this
-    const frozenMs = caps === null ? Infinity : series < caps.length ? caps[series]! : -Infinity
+    let frozenMs = Infinity
+    if (caps !== null) frozenMs = series < caps.length ? caps[series]! : -Infinity
     return this.#hidden === null ? frozenMs : Math.min(frozenMs, this.#hidden.get(series))
   }
 
@@ -143,6 +146,7 @@ class ViewSet implements SeriesSet {
   readonly isInCreationOrder: boolean
   readonly #select: () => PartSet
   readonly #reservePeak: ReservePeak
+  /** The current selection; null from a removal until the next read. */
   #inner: PartSet | null
   /** Null until data is removed. */
   #kept: KeptSeries | null = null
@@ -176,7 +180,10 @@ class ViewSet implements SeriesSet {
     this.#inner = this.#kept = this.#places = null
   }
 
-  /** Runs within the removal, which must go on even if this fails. The query gets the error at its next read. */
+  /**
+   * Copies the labels of the series, and drops the selection. Runs within the removal, which must go on even if this
+   * fails. The query then gets the error at its next read.
+   */
   keep(): void {
     try {
       if (this.#inner !== null) this.#kept ??= this.#copy()

@@ -1,9 +1,14 @@
 // Reads the samples of a series in the head, oldest first: full chunks from the chunk store, then the open chunk.
+//
+// `head.xor` has the open float chunks. By series, `counts` has the number of their samples, and `times` and `values`
+// the newest sample. Full chunks form a linked list from `newestChunk`, where a link is an entry of the chunk store +
+// 1, and 0 is the end. Late samples (`outOfOrder`) and start times (`starts`) are stored apart.
 import type { SampleColumns } from '../../model/samples.ts'
 import { decodeChunk } from '../chunks/decode.ts'
 import type { Head } from './head.ts'
 
-const order: number[] = []
+/** Reused by `readInOrder`: the full chunks to read, newest first. */
+const chunksToRead: number[] = []
 
 /**
  * Appends the samples of a series within [startMs, endMs] to `into`.
@@ -39,16 +44,19 @@ export function readNewest(
   const time = xor.times[series]!
   if (time > endMs || time > capMs || head.outOfOrder.size > 0)
     return readSeries(head, series, startMs, endMs, into, capMs)
+
   if (xor.counts[series] === 0) {
     // The first histogram of a chunk does not know whether it follows a reset, so it comes with the one before
     const open = head.openHistogram(series)
     const isEnough = open?.maxTime === time && open.minTime < time
     return readSeries(head, series, isEnough ? Math.max(startMs, time) : startMs, endMs, into, capMs)
   }
+
   if (time < startMs) return
   into.reserve(1)
   const n = into.length++
   into.times[n] = time
+  // Copied as bits, so that a staleness marker survives. The head has the high word first
   into.bits[n * 2] = xor.values[series * 2 + 1]!
   into.bits[n * 2 + 1] = xor.values[series * 2]!
   if (into.histograms !== null) into.histograms[n] = null
@@ -57,8 +65,8 @@ export function readNewest(
 }
 
 /**
- * Appends the samples of a series, or one sample that stands for all of them.
- * Full chunks are then not read, which after a start are only in files.
+ * For queries that only count samples. If the count is known without decoding, appends one placeholder sample, and adds
+ * the others to `into.omitted`. That saves reading full chunks, which after a start are only in files.
  */
 export function readCount(
   head: Head,
@@ -81,9 +89,11 @@ function countWhole(head: Head, series: number, startMs: number, endMs: number):
   let count = 0
   if (head.openHistogram(series) !== undefined) return -1
   if (xor.counts[series]! > 0 && xor.times[series]! >= startMs && firstTimes[series]! <= endMs) {
+    // A marked chunk may have staleness markers, which must not be counted
     if (head.marked[series] === 1 || firstTimes[series]! < startMs || xor.times[series]! > endMs) return -1
     count = xor.counts[series]!
   }
+
   for (let link = head.newestChunk[series]!; link !== 0; link = chunks.previous[link - 1]!) {
     const entry = link - 1
     const maxTime = chunks.maxTime(entry)
@@ -101,13 +111,14 @@ function countWhole(head: Head, series: number, startMs: number, endMs: number):
 export function readInOrder(head: Head, series: number, startMs: number, endMs: number, into: SampleColumns): void {
   const { chunks } = head
   const from = into.length
-  order.length = 0
+  chunksToRead.length = 0
   for (let link = head.newestChunk[series]!; link !== 0; link = chunks.previous[link - 1]!) {
     const entry = link - 1
     if (chunks.maxTime(entry) < startMs) break
-    if (chunks.minTimes[entry]! <= endMs) order.push(entry)
+    if (chunks.minTimes[entry]! <= endMs) chunksToRead.push(entry)
   }
-  for (let i = order.length - 1; i >= 0; i--) chunks.read(order[i]!, startMs, endMs, into)
+  for (let i = chunksToRead.length - 1; i >= 0; i--) chunks.read(chunksToRead[i]!, startMs, endMs, into)
+
   const open = head.openHistogram(series)
   if (open !== undefined) {
     if (open.maxTime >= startMs && open.minTime <= endMs) decodeChunk(open.encoding, open.data(), startMs, endMs, into)

@@ -1,5 +1,6 @@
-// Finds the series that match a selector. The shortest posting lists come first;
-// the remaining matchers are tested for each series by its pair ids.
+// Finds the series of the head that match a selector. A pair is the id of a label name with a value, and its posting
+// list has the series with that label. Matchers that require some pairs are resolved by intersecting these lists, the
+// shortest first. Negative matchers, and those that an absent label passes, are then tested on each remaining series.
 import type { CompiledMatcher } from '../../model/matching.ts'
 import type { Head } from './head.ts'
 import { intersect } from './postings.ts'
@@ -46,18 +47,21 @@ function seriesWith(
   const tests = allTests
     .map(({ name, passes, absent }) => ({ nameId: head.pairs.findName(name), passes, absent }))
     .filter(({ nameId }) => nameId !== -1)
-  const exact = required.map((pairs) => ({
+
+  const bySize = required.map((pairs) => ({
     pairs,
     count: pairs.reduce((sum, pair) => sum + head.postings.count(pair), 0),
   }))
-  exact.sort((a, b) => a.count - b.count)
+  bySize.sort((a, b) => a.count - b.count)
   let found: Uint32Array
-  const first = exact[0]
+  const first = bySize[0]
   if (first === undefined) found = allSeries(head)
   else {
     found = union(head, first.pairs, first.count)
-    for (let k = 1; k < exact.length && found.length > 0; k++) found = narrow(head, found, exact[k]!)
+    for (let k = 1; k < bySize.length && found.length > 0; k++) found = narrow(head, found, bySize[k]!)
   }
+
+  // Keeps, in place, the series that are in a wanted shard and pass all tests
   let n = 0
   outer: for (let i = 0; i < found.length; i++) {
     const series = found[i]!
@@ -117,6 +121,7 @@ function union(head: Head, pairs: readonly number[], count: number): Uint32Array
   return out
 }
 
+/** Keeps, in place, the series that have one of `by.pairs`. `by.count` is the total length of their posting lists. */
 function narrow(head: Head, found: Uint32Array, by: { pairs: readonly number[]; count: number }): Uint32Array {
   if (by.pairs.length === 1) return found.subarray(0, intersect(found, head.postings.list(by.pairs[0]!), found))
   if (by.count <= found.length * 8) return found.subarray(0, intersect(found, union(head, by.pairs, by.count), found))

@@ -1,6 +1,14 @@
 // Decides which new series one shard admits. A series that counts already (series-usage.ts) is never refused. The
 // limits come with the record that announces a series, so all replicas and every replay refuse the same ones, whatever
 // files and memory their nodes have.
+//
+// Limits apply to the series per value of a label, to all series, and to memory. The shard enforces its share of each,
+// and a `seriesMax` of 0 means no limit. An active series counts for the limits on numbers, and a kept series for
+// memory. A series is both while a publisher (a writer) has a ref to it, or its newest sample is recent enough.
+//
+// The last tenth of the memory is a reserve, of which each job may take only a part (memory-account.ts). Before it is
+// used, ended series are retired: they cease to count, and move to blocks. `accounting` is the version of the rules for
+// counting memory.
 import { growTo } from '../../base/grow-column.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { decodeLabels, labelEnd } from '../../model/label-bytes.ts'
@@ -32,7 +40,7 @@ export type LimiterState = Readonly<{
   refused: readonly (readonly [publisher: number, refs: Uint32Array])[]
 }>
 
-/** A limit of a label. No value's share is below `shareMin`. */
+/** A limit for each value of the label `by`, with other limits in `except`. No value's share is below `shareMin`. */
 type Rule = Readonly<{ by: string; seriesMax: number; except: ReadonlyMap<string, number>; shareMin: number }>
 /** A limit that has refused series, with the labels of some recent ones. */
 type Refusing = {
@@ -45,6 +53,7 @@ type Refusing = {
 
 /** A job with fewer series in the shard has no part of the memory's reserve for itself. */
 const ownGrowthFrom = 10
+/** A limit keeps the labels of this many refused series. After the first ones, it takes one in `sampleEvery`. */
 const sampleLength = 32
 const sampleEvery = 61
 const shownValueLengthMax = 200
@@ -57,6 +66,7 @@ const unusedMax = 0.03
 const lateLeast = { part: 0.05, bytes: 256 << 10 }
 /** Marks a refused ref whose cause is not known, because snapshots do not keep causes. */
 const forgotten = 0xffffffff
+/** The label name `job` in canonical bytes: its length, then its characters. */
 const jobName = [3, 106, 111, 98]
 
 export class SeriesLimiter {
@@ -96,6 +106,7 @@ export class SeriesLimiter {
       const lowest = except.reduce((least, [, its]) => Math.min(least, its || Infinity), seriesMax || Infinity)
       return { by, seriesMax, except: new Map(except), shareMin: shardShare(lowest, limits!.shards) }
     })
+
     const accounting = limits?.accounting ?? 1
     // Replicas that were upgraded at different moments begin the new accounting from the same state
     if (accounting !== this.usage.accounting) this.#memory = null
@@ -114,14 +125,18 @@ export class SeriesLimiter {
     return cause === 0
   }
 
+  /** Returns the number of the cause for which a series is refused, or 0 to admit it. */
   #judge({ seriesMax, shards }: ShardLimits, bytes: Uint8Array, from: number, to: number): number {
     if (!this.addBesideMain(bytes, from, to)) return this.#refuse(byMemory, '', 0, bytes.subarray(from, to))
     const isInReserve = this.#memory?.reachesReserve() ?? false
     if (!isInReserve && seriesMax === 0 && this.#rules.length === 0) return 0
+
     const { usage } = this
     const { pairs, postings, live } = this.#head
     const known = this.#head.find(bytes, from, to, this.#pairs)
     if (known >= 0 && usage.isActive(known)) return 0
+
+    // The limits per label value
     for (const rule of this.#rules) {
       const pair = this.#pairNamed(rule.by)
       // The head has at least the series that count, so most groups need not be counted
@@ -130,8 +145,12 @@ export class SeriesLimiter {
       if (usage.count(pair) >= shardShare(limit, shards))
         return this.#refuse(rule.by, pairs.value(pair), limit, bytes.subarray(from, to))
     }
+
+    // The limit on all series
     const share = shardShare(seriesMax, shards)
     if (live >= share && usage.count() >= share) return this.#refuse(byTotal, '', seriesMax, bytes.subarray(from, to))
+
+    // The limit on memory
     if (!isInReserve || (known >= 0 && usage.isKept(known))) return 0
     if (this.#retireEnded(this.#memory!) && !this.#memory!.reachesReserve()) return 0
     const job = this.#job(bytes, from, to)
@@ -149,6 +168,7 @@ export class SeriesLimiter {
     const retirement = endedBy(this.#maxTimeMs)
     const freedBytes = this.writesBlocks ? memory.retire(retirement) : 0
     if (freedBytes === 0) return false
+
     for (const series of memory.hasGrowth ? usage.retirable(retirement) : []) {
       const job = this.#pairNamed('job', this.#head.pairsOf(series))
       memory.refund(job < 0 ? '' : pairs.value(job), usage.bytesAtMostOf(series))
@@ -170,6 +190,7 @@ export class SeriesLimiter {
     return this.#besideMainBytes <= main.#memory.freeBytes
   }
 
+  /** The id of the label pair with this name; −1 if there is none. */
   #pairNamed(name: string, among: Iterable<number> = this.#pairs): number {
     const { pairs } = this.#head
     const id = pairs.findName(name)
@@ -181,11 +202,13 @@ export class SeriesLimiter {
   #job(bytes: Uint8Array, from: number, to: number): string | null {
     const pair = this.#pairNamed('job')
     if (pair >= 0) return this.usage.count(pair) >= ownGrowthFrom ? this.#head.pairs.value(pair) : null
+    // The series may still have a job that the head does not know yet
     for (let at = from; at < to; at = labelEnd(bytes, at))
       if (jobName.every((byte, i) => bytes[at + i] === byte)) return null
     return ''
   }
 
+  /** Counts a refusal, and returns the number of its cause. */
   #refuse(by: string, value: string, seriesMax: number, labels: Uint8Array): number {
     const id = this.#causes.idOf(by, value, () => ({
       by,
@@ -243,6 +266,7 @@ export class SeriesLimiter {
     const { usage } = this
     this.#head.holders[series]!--
     if (this.#head.holders[series]! > 0) return
+
     const bytesAtMost = usage.bytesAtMostOf(series)
     this.#memory?.released(bytesAtMost + usage.histogramBytes(series))
     if (usage.isActive(series)) return

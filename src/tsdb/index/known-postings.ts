@@ -1,6 +1,8 @@
-// The series that selectors have found in the index of a block. Rules and dashboards repeat their selectors, and an
-// index never changes. A selector visits dozens of blocks, and finds nothing in most of them. Those add a small entry,
-// or none if short lists rule them out.
+// Caches the series that selectors have found in the index of a block. Rules and dashboards repeat their selectors, and
+// an index never changes. A selector visits dozens of blocks, and finds nothing in most of them. Such a block adds a
+// small entry, or none if the cached lists of short-postings.ts rule it out.
+//
+// `selections.keep` stores a value in a Map within the thread's budget for caches, and returns the value.
 import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { newSelectionId } from '../../model/label-ids.ts'
 import { matchersKey } from '../../model/matcher.ts'

@@ -1,6 +1,8 @@
 // The postings offset table of an index, which leads from a label pair to its posting list. The table stays in the
 // file. Memory holds the position of every 32nd value of each name, and the page cache the values of names that were
 // listed recently. Tables of version 1 are not sorted, and are kept in memory as a whole.
+//
+// An entry has the number of its keys (always 2), the name, the value, and the offset of the posting list.
 import { utf8Bytes } from '../../base/bytes.ts'
 import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { compareBytes, Cursor } from '../block/cursor.ts'
@@ -39,6 +41,7 @@ export class PostingsTable {
     const count = view.getUint32(4)
     this.#file = file
     this.#unsorted = version === 1 ? new Map() : null
+
     const stream = new SectionStream(file, offset + 4, offset + 4 + length)
     stream.ensure(4).skip(4)
     let lastName: Uint8Array = new Uint8Array(0)
@@ -51,12 +54,14 @@ export class PostingsTable {
       const name = stream.blob()
       const value = stream.blob()
       const offsetOfList = stream.ensure(10).uvarint()
+
       if (compareBytes(name, lastName) !== 0) {
         const text = tableText(stream.cursor, name)
         lastName = name
         entry = this.#names.get(text) ?? { places: [], count: 0, bytes: 0 }
         this.#names.set(text, entry)
       }
+
       if (this.#unsorted !== null) {
         const text = tableText(stream.cursor, name)
         const values = this.#unsorted.get(text) ?? new Map<string, number>()
@@ -84,8 +89,10 @@ export class PostingsTable {
     if (this.#unsorted !== null) return this.#unsorted.get(name)?.get(value) ?? -1
     const entry = this.#names.get(name)
     if (entry === undefined || entry.count === 0) return -1
+
     const wanted = bytesOf(value)
     const { places } = entry
+    // A binary search finds the last group of 32 entries that begins at or before the value. That group is scanned
     let low = 0
     for (let high = places.length - 1; low < high;) {
       const middle = (low + high + 1) >>> 1

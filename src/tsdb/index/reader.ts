@@ -23,9 +23,11 @@ export class SeriesEntry {
   /** segment × 2^32 + offset. */
   chunkRefs = new Float64Array(64)
   chunkCount = 0
+
   reserveLabels(count: number): void {
     if (count * 2 > this.symbols.length) this.symbols = new Uint32Array(count * 4)
   }
+
   reserveChunks(count: number): void {
     if (count <= this.minTimes.length) return
     this.minTimes = new Float64Array(count * 2)

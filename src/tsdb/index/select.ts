@@ -1,5 +1,8 @@
 // Finds the series of an index that match a selector. The shortest posting lists come first.
 // Matchers that would need many lists are tested on the remaining series instead.
+//
+// A posting list is identified by its offset in the index file. A matcher has `setMatches` if it names a finite set of
+// values, and `isEmptyMatch` if a series without the label passes it.
 import type { CompiledMatcher } from '../../model/matching.ts'
 import { intersect } from '../head/postings.ts'
 import { type IndexReader, SeriesEntry } from './reader.ts'
@@ -14,6 +17,7 @@ export const searchedSeriesMax = 64
  * cheaper.
  */
 export function selectPostings(index: IndexReader, matchers: readonly CompiledMatcher[]): Uint32Array {
+  // Matchers that name their values are looked up. The others must be tested
   const lists: { offsets: number[]; count: number }[] = []
   const tests: CompiledMatcher[] = []
   for (const matcher of matchers) {
@@ -23,13 +27,15 @@ export function selectPostings(index: IndexReader, matchers: readonly CompiledMa
       tests.push(matcher)
       continue
     }
-    const offsets = listed(index, matcher.name, matcher.setMatches)
+    const offsets = listsOfValues(index, matcher.name, matcher.setMatches)
     if (offsets.length === 0) return none
-    lists.push({ offsets, count: total(index, offsets) })
+    lists.push({ offsets, count: totalPostings(index, offsets) })
   }
   lists.sort((a, b) => a.count - b.count)
   // A pattern with few values leaves few series; `a!=""` with all values does not
   tests.sort((a, b) => cost(index, a) - cost(index, b))
+
+  // The candidates come from those lists, or else from the cheapest test that requires its label
   let series: Uint32Array
   if (lists.length > 0) {
     series = union(index, lists[0]!.offsets)
@@ -37,27 +43,29 @@ export function selectPostings(index: IndexReader, matchers: readonly CompiledMa
   } else {
     const first = tests.findIndex((test) => !test.isEmptyMatch)
     if (first === -1) series = index.allPostings()
-    else series = union(index, passing(index, tests.splice(first, 1)[0]!))
+    else series = union(index, passingLists(index, tests.splice(first, 1)[0]!))
   }
-  const late: CompiledMatcher[] = []
+
+  // Each remaining test uses posting lists, unless reading the labels of the candidates is cheaper
+  const perSeries: CompiledMatcher[] = []
   for (const test of tests) {
     if (series.length === 0) return none
     const values = index.table.valueCount(test.name)
     if (values > series.length * entriesPerSeries) {
-      late.push(test)
+      perSeries.push(test)
       continue
     }
     if (test.isEmptyMatch) {
-      const offsets = failing(index, test)
-      if (total(index, offsets) > series.length * entriesPerSeries) late.push(test)
+      const offsets = failingLists(index, test)
+      if (totalPostings(index, offsets) > series.length * entriesPerSeries) perSeries.push(test)
       else series = without(series, union(index, offsets))
     } else {
-      const offsets = passing(index, test)
-      if (total(index, offsets) > series.length * entriesPerSeries) late.push(test)
+      const offsets = passingLists(index, test)
+      if (totalPostings(index, offsets) > series.length * entriesPerSeries) perSeries.push(test)
       else series = within(index, series, offsets)
     }
   }
-  return late.length === 0 ? series : filterSeries(index, series, late)
+  return perSeries.length === 0 ? series : filterSeries(index, series, perSeries)
 }
 
 const none = new Uint32Array(0)
@@ -67,14 +75,14 @@ function cost(index: IndexReader, matcher: CompiledMatcher): number {
   return index.table.valueCount(matcher.name)
 }
 
-function total(index: IndexReader, offsets: readonly number[]): number {
+function totalPostings(index: IndexReader, offsets: readonly number[]): number {
   let sum = 0
   for (const offset of offsets) sum += index.postingsCount(offset)
   return sum
 }
 
 /** The posting lists of those values that the index has. */
-function listed(index: IndexReader, name: string, values: readonly string[]): number[] {
+function listsOfValues(index: IndexReader, name: string, values: readonly string[]): number[] {
   const offsets: number[] = []
   for (const value of values) {
     const offset = value === '' ? -1 : index.table.find(name, value)
@@ -83,7 +91,8 @@ function listed(index: IndexReader, name: string, values: readonly string[]): nu
   return offsets
 }
 
-function passing(index: IndexReader, matcher: CompiledMatcher): number[] {
+/** The posting lists of the values that pass a matcher. */
+function passingLists(index: IndexReader, matcher: CompiledMatcher): number[] {
   const out: number[] = []
   const { prefix } = matcher
   for (const [value, offset] of index.table.values(matcher.name)) {
@@ -94,8 +103,8 @@ function passing(index: IndexReader, matcher: CompiledMatcher): number[] {
 }
 
 /** For a matcher that a series without the label passes: posting lists of the values that do not pass. */
-function failing(index: IndexReader, matcher: CompiledMatcher): number[] {
-  if (matcher.isNegative && matcher.setMatches !== null) return listed(index, matcher.name, matcher.setMatches)
+function failingLists(index: IndexReader, matcher: CompiledMatcher): number[] {
+  if (matcher.isNegative && matcher.setMatches !== null) return listsOfValues(index, matcher.name, matcher.setMatches)
   const out: number[] = []
   for (const [value, offset] of index.table.values(matcher.name)) if (!matcher.matches(value)) out.push(offset)
   return out
@@ -151,6 +160,7 @@ function filterSeries(index: IndexReader, series: Uint32Array, tests: readonly C
   return out.subarray(0, n)
 }
 
+/** Whether the series in `entry` passes. `verdicts` caches the results by the symbol of the value. */
 function passes(index: IndexReader, test: CompiledMatcher, verdicts: Map<number, boolean>): boolean {
   for (let k = 0; k < entry.labelCount * 2; k += 2) {
     if (index.symbols.lookup(entry.symbols[k]!) !== test.name) continue

@@ -1,6 +1,6 @@
-// The short posting lists of the label pairs that selectors name, decoded. Each shard has its own blocks, so a selector
+// Caches the short posting lists of the label pairs that selectors name. Each shard has its own blocks, so a selector
 // for one series finds nothing in most blocks, although they have each of its pairs. The selectors of a dashboard
-// combine the same few pairs, so with these lists, even a new selector passes such a block without reading its index.
+// combine the same few pairs, so with these lists, even a new selector can skip such a block without reading its index.
 import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { keyPart } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
@@ -18,8 +18,9 @@ type Pair = Readonly<{ name: string; value: string; lists: Lists }>
 
 const byPair = new Map<string, Lists>()
 const none = new Uint32Array(0)
+/** Scratch space for intersections. */
 const common = new Uint32Array(shortListMax)
-/** A query passes the same matchers to one block after the other. */
+/** The last result of `pairsOf`, because a query passes the same matchers to one block after the other. */
 let last: Readonly<{ matchers: readonly Matcher[]; pairs: readonly Pair[] }> | null = null
 
 /**

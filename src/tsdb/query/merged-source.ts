@@ -1,5 +1,9 @@
 // Combines the head and the blocks of a worker for queries.
 // Series with the same labels become one series, and samples with the same time one sample.
+//
+// Each head or block is a part, and a selection in one part gives a set of series. In the head, late samples are those
+// that arrived out of order, and timely ones all others. A summary (../block/summary.ts) is a few samples that stand in
+// for whole chunks of a block.
 import { peakReserver, type ReservePeak } from '../../base/query-memory/peak.ts'
 import { forgetResets } from '../../model/histogram-reset.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
@@ -70,13 +74,17 @@ export function headPart(
       endMs,
       { newestOnly = false, inAnyOrder = false, names = null, countsOnly = false } = {},
     ) => {
-      const whole = countsOnly ? readCount : newestOnly ? readNewest : readSeries
-      const read = only === 'late' ? readLate : only === 'timely' ? readTimely : whole
+      let read: HeadReader = readSeries
+      if (only === 'late') read = readLate
+      else if (only === 'timely') read = readTimely
+      else if (countsOnly) read = readCount
+      else if (newestOnly) read = readNewest
+
       const selection = selected(head, matchers, shards, inAnyOrder, only === 'late')
       const { series: found, isInCreationOrder } = selection
-      const isKnown = found.length <= knownLabelsMax
+      const usesLabelCache = found.length <= knownLabelsMax
       const allLabels = (index: number): Labels =>
-        isKnown ? head.knownLabels.of(found[index]!) : head.labels(found[index]!)
+        usesLabelCache ? head.knownLabels.of(found[index]!) : head.labels(found[index]!)
       return {
         length: found.length,
         selectionId: selection.id,
@@ -119,6 +127,7 @@ function sharedLabels(head: Head, names: readonly string[]): (series: number) =>
   const pairs = new IdList()
   return (series) => {
     pairs.length = 0
+    // A series' list has its length, followed by the ids of its label pairs
     const page = head.labelLists.page(series)
     const start = head.labelLists.start(series) + 1
     for (let at = start; at < start + page[start - 1]!; at++)
@@ -155,19 +164,19 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
     let setBytes = 0
     const others = parts().filter((part) => part.minTime <= endMs && part.maxTime >= startOf(part))
     if (view !== null) for (const part of others) part.view?.reportRemovalsTo(view)
-    // Samples of several parts may have the same times, and then count once
+    // Parts may have samples with the same times, so their counts cannot simply be added
     const hints = query.countsOnly === true && others.length > 0 ? { ...query, countsOnly: false } : query
+
     // Later parts win, so they are in the reverse order of their arrival: samples in blocks came before late samples
     const pending = others.filter(({ isPending }) => isPending === true)
     const retired = others.filter(({ isRetired }) => isRetired === true)
     const stored = others.filter(({ isPending, isRetired }) => isPending !== true && isRetired !== true)
-    for (const part of [
-      ...pending,
-      ...(stored.length > 0 && head.outOfOrder.size > 0
+    const storedAndHead =
+      stored.length > 0 && head.outOfOrder.size > 0
         ? [headPart(head, scope, 'late'), ...stored, headPart(head, scope, 'timely')]
-        : [...stored, headPart(head, scope)]),
-      ...retired,
-    ]) {
+        : [...stored, headPart(head, scope)]
+
+    for (const part of [...pending, ...storedAndHead, ...retired]) {
       const startMs = startOf(part)
       if (part.minTime > endMs || part.maxTime < startMs) continue
       const set = part.select(compiled, startMs, endMs, hints)
@@ -177,6 +186,7 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
         (startMs <= part.minTime && endMs >= part.maxTime ? selectedBytes.ofWholePart : selectedBytes.ofRange)
       if (sets.length > 1) reservePeak(setBytes)
     }
+
     if (sets.length === 0) return emptySet
     const isSummarized = Boolean(query.summary) && sets.some((set) => set.readSummary !== undefined)
     if (sets.length === 1) return isSummarized ? summarized(sets[0]!) : sets[0]!
@@ -217,34 +227,39 @@ function summarized(set: PartSet): PartSet {
  * counts.
  */
 function mergeSets(sets: readonly PartSet[], isSummarized: boolean, reservePeak: ReservePeak): PartSet {
+  // An entry is one occurrence of a series in a set. Entries are numbered through all sets, and `starts` has each set's
+  // first one. `first`, `next` and `last` link the entries of each merged series.
   const { ids, merged, starts, first, last, next } = seriesUnion(sets, reservePeak)
-  let part: SampleColumns | null = null
+  let scratch: SampleColumns | null = null
+
   /** Returns false if the series has to be read without summaries. */
   const read = (index: number, into: SampleColumns, withSummaries: boolean): boolean => {
-    part ??= takeColumns()
-    part.reusedBuckets = into.reusedBuckets
+    scratch ??= takeColumns()
+    scratch.reusedBuckets = into.reusedBuckets
     let hasSummary = false
-    for (let at = first[index]!, s = 0, target = into; ; at = next[at]!, target = part) {
-      s = setOf(starts, at, s)
-      const set = sets[s]!
+    // The first entry is read straight into the result. Later ones are read into `scratch`, and merged
+    for (let entry = first[index]!, setIndex = 0, target = into; ; entry = next[entry]!, target = scratch) {
+      setIndex = setOf(starts, entry, setIndex)
+      const set = sets[setIndex]!
       if (withSummaries && set.readSummary !== undefined)
-        hasSummary = set.readSummary(at - starts[s]!, target) || hasSummary
-      else set.read(at - starts[s]!, target)
-      if (target === part) {
-        if (hasSummary && !follows(into, part)) return false
-        mergeInto(into, part)
+        hasSummary = set.readSummary(entry - starts[setIndex]!, target) || hasSummary
+      else set.read(entry - starts[setIndex]!, target)
+      if (target === scratch) {
+        if (hasSummary && !follows(into, scratch)) return false
+        mergeInto(into, scratch)
       }
-      if (at === last[index]!) return !hasSummary || into.hasPlainFloats
+      if (entry === last[index]!) return !hasSummary || into.hasPlainFloats
     }
   }
+
   return {
     length: merged.count,
     // Known only if all sets are from heads, because blocks do not have creation times
     ...(sets.every(({ createdUs }) => createdUs !== undefined) && {
       createdUs: (index: number) => {
-        const at = first[index]!
-        const s = setOf(starts, at, 0)
-        return sets[s]!.createdUs!(at - starts[s]!)
+        const entry = first[index]!
+        const setIndex = setOf(starts, entry, 0)
+        return sets[setIndex]!.createdUs!(entry - starts[setIndex]!)
       },
     }),
     labels: (index) => merged.labels(index),
@@ -258,8 +273,8 @@ function mergeSets(sets: readonly PartSet[], isSummarized: boolean, reservePeak:
       if (!isSummarized || !read(index, into, true)) read(index, into, false)
     },
     close: () => {
-      if (part !== null) returnColumns(part)
-      part = null
+      if (scratch !== null) returnColumns(scratch)
+      scratch = null
     },
   }
 }
@@ -304,6 +319,7 @@ function follows(earlier: SampleColumns, more: SampleColumns): boolean {
 export function mergeInto(into: SampleColumns, more: SampleColumns): void {
   if (more.length === 0) return
   if (follows(into, more)) return appendAll(into, more)
+
   const before = new SampleColumns(into.length + more.length)
   appendAll(before, into)
   into.clear()

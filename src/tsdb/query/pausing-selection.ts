@@ -11,7 +11,10 @@ import type { ReadView } from '../head/read-view.ts'
 
 /** A match of a pattern costs as much as this many reads of samples. */
 const workOfPattern = 16
-/** The next attempt does not pause, so that frequent removals cannot starve a query. It can still be cancelled. */
+/**
+ * After this many attempts, a selection no longer pauses, so that frequent removals cannot starve a query. It can still
+ * be cancelled.
+ */
 const pausingAttemptsMax = 2
 
 class RemovedDuringPause extends Error {}
