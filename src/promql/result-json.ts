@@ -23,8 +23,14 @@ import { absent, floatSample, histogramSample, type Vector } from './vector.ts'
 /** How much work a series and a value count for in the budget. */
 const seriesWork = 64
 const valueWork = 4
-/** Number of bytes that a copy of a text may read and write beyond its end. */
+/** Texts are copied eight bytes at a time, so a copy may read and write this many bytes beyond its end. */
 const overrun = 7
+
+// ASCII codes
+const comma = 44
+const openBracket = 91
+const closeBracket = 93
+const closeBrace = 125
 
 type Cells = Pick<Vector, 'steps' | 'values' | 'presence'>
 
@@ -45,7 +51,7 @@ export function* queryValueSteps(
     case 'string':
       out.ascii(`[${value.timeMs / 1000},`)
       writeHtmlSafe(value.value, out)
-      out.byte(93)
+      out.byte(closeBracket)
       break
     case 'vector':
       yield* vectorSteps(value.vector, value.timeMs, out, budget)
@@ -56,7 +62,7 @@ export function* queryValueSteps(
     case 'samples':
       yield* samplesSteps(value.series, out, budget, columnGrid)
   }
-  out.byte(125)
+  out.byte(closeBrace)
 }
 
 /**
@@ -81,31 +87,32 @@ function* vectorSteps(vector: Vector, timeMs: number, out: JsonBytes, budget: Bu
   const value = readyText((text) => {
     text.ascii(',"value":[')
     text.timestamp(timeMs)
-    text.byte(44)
+    text.byte(comma)
   })
-  out.byte(91)
+  out.byte(openBracket)
   for (let i = 0; i < vector.length; i++) {
     if (budget !== null) {
       budget.tick(seriesWork + valueWork)
       budget.answerBytes(out.length)
       if (budget.takePause()) yield
     }
-    if (i > 0) out.byte(44)
+
+    if (i > 0) out.byte(comma)
     out.ready(metric)
     out.labels(vector.labels[i]!)
     if (vector.presence[i] === histogramSample) {
       out.ascii(',"histogram":[')
       out.timestamp(timeMs)
-      out.byte(44)
+      out.byte(comma)
       writeHistogram(vector.histograms![i]![0]!, out)
     } else {
       out.ready(value)
       out.sample(vector.values[i]!)
     }
-    out.byte(93)
-    out.byte(125)
+    out.byte(closeBracket)
+    out.byte(closeBrace)
   }
-  out.byte(93)
+  out.byte(closeBracket)
 }
 
 function* matrixSteps(
@@ -116,7 +123,7 @@ function* matrixSteps(
 ): Steps<void> {
   const { steps, presence } = vector
   const openings = openingsOf(grid.startMs, grid.stepMs, steps)
-  out.byte(91)
+  out.byte(openBracket)
   for (let i = 0; i < order.length; i++) {
     const row = order[i]!
     const base = row * steps
@@ -125,25 +132,27 @@ function* matrixSteps(
       budget.answerBytes(out.length)
       if (budget.takePause()) yield
     }
-    if (i > 0) out.byte(44)
+
+    if (i > 0) out.byte(comma)
     out.ready(metric)
     out.labels(vector.labels[row]!)
-    if (isColumns ? writeColumn(vector, base, out) : writeFloats(vector, base, openings, out)) {
+    const hasHistograms = isColumns ? writeColumn(vector, base, out) : writeFloats(vector, base, openings, out)
+    if (hasHistograms) {
       let first = true
       for (let k = 0; k < steps; k++) {
         if (presence[base + k] !== histogramSample) continue
         if (first) out.ascii(',"histograms":[')
-        else out.byte(44)
+        else out.byte(comma)
         first = false
         out.raw(openings.bytes, openings.ends[k]!, openings.ends[k + 1]!)
         writeHistogram(vector.histograms![row]![k]!, out)
-        out.byte(93)
+        out.byte(closeBracket)
       }
-      out.byte(93)
+      out.byte(closeBracket)
     }
-    out.byte(125)
+    out.byte(closeBrace)
   }
-  out.byte(93)
+  out.byte(closeBracket)
 }
 
 /**
@@ -161,8 +170,9 @@ function writeFloats(
   let hasHistogram = false
   let first = true
   let { bytes, view, at } = out
-  // In many series, values repeat: then their text is copied
-  let before = NaN
+
+  // Values often repeat. The previous value's text, bytes[textAt, textEnd), is then copied instead of formatted again
+  let previousValue = NaN
   let textAt = 0
   let textEnd = 0
   for (let k = 0; k < steps; k++) {
@@ -172,6 +182,7 @@ function writeFloats(
       hasHistogram = true
       continue
     }
+
     if (first) {
       out.at = at
       out.ascii(',"values":[')
@@ -181,29 +192,34 @@ function writeFloats(
       out.at = at
       out.room(pointBytesMax)
       ;({ bytes, view, at } = out)
-      before = NaN
+      previousValue = NaN
     }
     if (first) first = false
-    else bytes[at++] = 44
-    // Copies eight bytes at a time. Digits are never NaN, whose bits may change. Bytes too many are overwritten next
+    else bytes[at++] = comma
+
+    // Copy the point's opening, `[time,`, eight bytes at a time as floats. ASCII never forms a NaN, whose bits could
+    // change. The next write overwrites any excess bytes
     const from = ends[k]!
     const length = ends[k + 1]! - from
     for (let i = 0; i < length; i += 8) view.setFloat64(at + i, opening.getFloat64(from + i, true), true)
     at += length
+
     const value = values[base + k]!
-    if (value === before && value !== 0) {
+    // 0 and −0 are equal, but have different texts
+    if (value === previousValue && value !== 0) {
       const size = textEnd - textAt
       for (let i = 0; i < size; i += 8) view.setFloat64(at + i, view.getFloat64(textAt + i, true), true)
       at += size
     } else {
-      before = value
+      previousValue = value
       textAt = at
       textEnd = at = writeSample(bytes, at, value)
     }
-    bytes[at++] = 93
+    bytes[at++] = closeBracket
   }
+
   out.at = at
-  if (!first) out.byte(93)
+  if (!first) out.byte(closeBracket)
   return hasHistogram
 }
 
@@ -219,31 +235,32 @@ function writeColumn({ steps, values, presence }: Cells, base: number, out: Json
     else if (presence[base + k] !== absent) hasHistogram = true
   }
   if (!hasFloat) return hasHistogram
+
   out.ascii(',"column":[')
   for (let k = 0; k < steps; k++) {
-    if (k > 0) out.byte(44)
+    if (k > 0) out.byte(comma)
     const value = values[base + k]!
     if (presence[base + k] !== floatSample) out.ascii('null')
     else if (!Number.isFinite(value)) out.sample(value)
     else {
       out.room(sampleBytesMax)
-      // The value is written with quotes, which overwrite the byte before it and the one behind it. Both are written
-      // again
+      // writeSample adds quotes, which a column omits. Start one byte early, restore the byte that the opening quote
+      // has overwritten, and continue on top of the closing quote
       const before = out.bytes[out.at - 1]!
       const end = writeSample(out.bytes, out.at - 1, value)
       out.bytes[out.at - 1] = before
       out.at = end - 1
     }
   }
-  out.byte(93)
+  out.byte(closeBracket)
   return hasHistogram
 }
 
 let lastOpenings: Readonly<{ key: string; openings: PointOpenings }> | null = null
 
 /**
- * The panels of a dashboard have the same steps, and so few series that writing the times would take as long as writing
- * the values.
+ * Caches the last grid's openings. The panels of a dashboard have the same steps, and so few series that formatting the
+ * times would take as long as writing the values.
  */
 function openingsOf(startMs: number, stepMs: number, steps: number): PointOpenings {
   const key = `${startMs} ${stepMs} ${steps}`
@@ -260,14 +277,15 @@ class PointOpenings {
   readonly view: DataView
   readonly ends: Int32Array
   readonly bytesMax: number
+
   constructor(startMs: number, stepMs: number, steps: number) {
     const scratch = new JsonBytes()
     this.ends = new Int32Array(steps + 1)
     let most = 0
     for (let k = 0; k < steps; k++) {
-      scratch.byte(91)
+      scratch.byte(openBracket)
       scratch.timestamp(startMs + k * stepMs)
-      scratch.byte(44)
+      scratch.byte(comma)
       this.ends[k + 1] = scratch.length
       most = Math.max(most, scratch.length - this.ends[k]!)
     }
@@ -282,11 +300,11 @@ function writePoints({ times, values }: RawSeries, out: JsonBytes): void {
   for (let k = 0; k < times.length; k++) {
     out.ascii(k === 0 ? ',"values":[[' : ',[')
     out.timestamp(times[k]!)
-    out.byte(44)
+    out.byte(comma)
     out.sample(values[k]!)
-    out.byte(93)
+    out.byte(closeBracket)
   }
-  if (times.length > 0) out.byte(93)
+  if (times.length > 0) out.byte(closeBracket)
 }
 
 /** Returns a function that writes floats, whose times must be on the grid, as a column. */
@@ -310,28 +328,29 @@ function* samplesSteps(
   columnGrid: Grid | null,
 ): Steps<void> {
   const writeValues = columnGrid === null ? writePoints : columnWriter(columnGrid)
-  out.byte(91)
+  out.byte(openBracket)
   for (const [i, series] of all.entries()) {
     if (budget !== null) {
       budget.tick(seriesWork + (columnGrid?.steps ?? series.times.length) * valueWork)
       budget.answerBytes(out.length)
       if (budget.takePause()) yield
     }
-    if (i > 0) out.byte(44)
+
+    if (i > 0) out.byte(comma)
     out.ascii('{"metric":')
     out.labels(series.labels)
     writeValues(series, out)
     series.histograms.forEach((histogram, k) => {
       out.ascii(k === 0 ? ',"histograms":[[' : ',[')
       out.timestamp(series.histogramTimes[k]!)
-      out.byte(44)
+      out.byte(comma)
       writeHistogram(histogram, out)
-      out.byte(93)
+      out.byte(closeBracket)
     })
-    if (series.histograms.length > 0) out.byte(93)
-    out.byte(125)
+    if (series.histograms.length > 0) out.byte(closeBracket)
+    out.byte(closeBrace)
   }
-  out.byte(93)
+  out.byte(closeBracket)
 }
 
 const buckets = new BucketList()
@@ -352,14 +371,14 @@ function writeHistogram(histogram: Histogram, out: JsonBytes): void {
     out.ascii(first ? ',"buckets":[[' : ',[')
     first = false
     out.digits(buckets.inclusive[i]!)
-    out.byte(44)
+    out.byte(comma)
     out.sample(buckets.lower[i]!)
-    out.byte(44)
+    out.byte(comma)
     out.sample(buckets.upper[i]!)
-    out.byte(44)
+    out.byte(comma)
     out.sample(buckets.counts[i]!)
-    out.byte(93)
+    out.byte(closeBracket)
   }
-  if (!first) out.byte(93)
-  out.byte(125)
+  if (!first) out.byte(closeBracket)
+  out.byte(closeBrace)
 }

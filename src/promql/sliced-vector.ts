@@ -17,7 +17,9 @@ export type SlicedSeries = Readonly<{ labels: Labels; rows: SliceRow[] }>
 
 const sliceRowBytes = 64
 
-/** The series of a single slice keep their order. Others are sorted by labels, like those of blocks. */
+/**
+ * Groups the slices' rows by series. With one slice, series keep their order; with several, they are sorted by labels.
+ */
 export function* seriesOfSlices(slices: readonly Slice[], budget: Budget): Generator<SlicedSeries> {
   const found = new Map<string, SlicedSeries>()
   for (const { grid, vector } of slices) {

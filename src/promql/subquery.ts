@@ -1,4 +1,8 @@
-// Applies a range function to the result of a subquery.
+// Applies a range function to the result of a subquery, as in `max_over_time(expr[1h:1m])`. Each series of the
+// subquery's result is turned back into samples, over which the function runs as it does for a range selector.
+//
+// Input and output are lists of slices: vectors for consecutive parts of the steps (plan/slicing.ts). A query that is
+// not sliced has one slice.
 import { counterReset } from '../model/histogram.ts'
 import { withCounterReset } from '../model/histogram-arithmetic.ts'
 import type { Labels } from '../model/labels.ts'
@@ -44,31 +48,37 @@ export function subqueryCall(
   const times = { firstEndMs, stepMs, evalStartMs: grid.startMs, evalStepMs: grid.stepMs, steps: grid.steps }
   const call = { ...node.call, params, span: node.spans.list[0]! }
   const runner = new RangeRunner(call, times, { useStartTimestamps: false, typeAndUnitLabels }, annotations, budget)
-  const drops = traitsOf(call.func).keepsName !== true
+  const removesName = traitsOf(call.func).keepsName !== true
+
+  // Without slices, `out` is the result. With slices, it is a scratch row, from which each series is distributed
   const out = startVector(grid.steps, node.slices === null ? input[0]!.vector.length : 1, budget)
   const slices = node.slices?.map((own) => ({ grid: own, vector: emptyVector(own.steps) })) ?? [{ grid, vector: out }]
   for (const { vector } of slices) {
-    vector.namesPending = drops && !delayedNameRemoval
+    vector.namesPending = removesName && !delayedNameRemoval
     vector.distinctWithoutNames = input.length === 1 && input[0]!.vector.distinctWithoutNames
   }
+
   if (input.some(({ vector }) => vector.length > 0)) budget.reserve(node.of.grid.steps * rowBytesPerStep)
   const columns = new SampleColumns(16)
-  const moved: Labels[] = []
+  const slicedSeries: Labels[] = []
   for (const { labels, rows } of seriesOfSlices(input, budget)) {
     columns.clear()
     for (const row of rows) appendRow(row, columns)
     const base = nextRow(out, budget)
     const histograms = runner.run(columns, labels, out.values, out.presence, base)
     if (!rowHasSamples(out.presence, base, grid.steps)) continue
+
     if (node.slices === null)
-      pushRow(out, labels, histograms, dropsName(rows[0]!.vector, rows[0]!.row) || (drops && delayedNameRemoval))
+      pushRow(out, labels, histograms, dropsName(rows[0]!.vector, rows[0]!.row) || (removesName && delayedNameRemoval))
     else {
       moveToSlices(out, labels, histograms, slices, budget)
-      moved.push(labels)
+      slicedSeries.push(labels)
     }
   }
+
   // Series that become equal without their names are an error even if they are in different slices
-  if (moved.length > 1) withDistinctSeries({ ...slices[0]!.vector, labels: moved, length: moved.length }, budget, true)
+  if (slicedSeries.length > 1)
+    withDistinctSeries({ ...slices[0]!.vector, labels: slicedSeries, length: slicedSeries.length }, budget, true)
   return { slices, samples: runner.samples }
 }
 
@@ -80,6 +90,8 @@ function appendRow({ vector: input, row, grid: { startMs, stepMs } }: SliceRow, 
   columns.reserve(input.steps)
   const base = row * input.steps
   const { times, values } = columns
+
+  // Fast path: only floats
   if (columns.histograms === null && (input.histograms === null || input.histograms[row] === null)) {
     let n = columns.length
     for (let k = 0; k < input.steps; k++) {
@@ -90,6 +102,7 @@ function appendRow({ vector: input, row, grid: { startMs, stepMs } }: SliceRow, 
     columns.length = n
     return
   }
+
   for (let k = 0; k < input.steps; k++) {
     const kind = input.presence[base + k]!
     if (kind === floatSample) columns.push(startMs + k * stepMs, input.values[base + k]!)

@@ -1,5 +1,6 @@
-// Records which nodes were drained. Members keep no tombstones for such a node, so its groups may have been deleted
-// without a trace.
+// Records which nodes of a hive were drained (removed from it), for the replication of pushed groups. Members do not
+// keep tombstones for a drained node, so if it returns, it may have groups that were deleted meanwhile. It must then
+// reconcile: replace its groups by those of a member. Revisions of the hive's table order drains and reconciliations.
 //
 //   current ──a table lists the node as left──▶ drained ──a later table lists it as a member──▶ outdated ──reconciled──▶ current
 //
@@ -42,9 +43,10 @@ const format = {
 
 export class DrainRecord {
   readonly #deps: DrainRecordDependencies
+  /** By node: the newest revision of the table that is known to list it as left. */
   readonly #drains = new Map<NodeId, number>()
   /** This node's groups are not outdated by drains up to this revision of the table. */
-  #reconciled = 0
+  #reconciledRevision = 0
   #unsharedFrom: number | undefined
   #needsWrite = false
   #hasWriteFailed = false
@@ -54,14 +56,17 @@ export class DrainRecord {
     const stored = readState(disk, path, format)
     if (typeof stored === 'string')
       logger.warn({ file: path, err: stored }, 'The record of drained nodes is damaged: starting a new one')
+
     if (stored !== null && typeof stored !== 'string') {
       for (const { node, revision } of stored.drains) this.#drains.set(node, revision)
-      this.#reconciled = stored.reconciled
+      this.#reconciledRevision = stored.reconciled
       this.#unsharedFrom = stored.unsharedFrom
     } else if (!membership.wasDrained) {
-      // The groups may be those of a single server or a backup
+      // The groups may come from a single server or a backup, so assume that no member has any of them
       this.#unsharedFrom = 0
     }
+
+    // The node has just joined again, so date its drain before the current table
     if (membership.wasDrained) this.learn([{ node: membership.number, revision: membership.table.revision - 1 }])
   }
 
@@ -90,7 +95,7 @@ export class DrainRecord {
 
   /** Whether this node may have groups that were deleted while it was drained. */
   get isOutdated(): boolean {
-    return this.wasDrainedAfter(this.#reconciled)
+    return this.wasDrainedAfter(this.#reconciledRevision)
   }
 
   /** Whether this node was drained in a table that is at least as new as this revision. */
@@ -102,7 +107,7 @@ export class DrainRecord {
   /** Records that this node has compared its groups with those that the members had at this revision of the table. */
   markReconciled(revision: number): void {
     if (!this.isOutdated) return
-    this.#reconciled = revision
+    this.#reconciledRevision = revision
     this.#needsWrite = true
     this.#write()
   }
@@ -132,7 +137,7 @@ export class DrainRecord {
     try {
       writeState(disk, path, format, {
         drains: [...this.#listed()],
-        reconciled: this.#reconciled,
+        reconciled: this.#reconciledRevision,
         unsharedFrom: this.#unsharedFrom,
       })
       this.#needsWrite = this.#hasWriteFailed = false

@@ -47,8 +47,10 @@ export class Persistence {
   #needsRewrite = false
   /** The content of a damaged file, until it has been copied to another name. */
   #damaged: Uint8Array | null = null
+  /** Journal entries for the next write. */
   #queue: Uint8Array[] = []
-  #writing: Promise<void> | null = null
+  /** The write that will take `#queue`; null once it has started, so that later changes schedule another. */
+  #nextWrite: Promise<void> | null = null
   /** Writes are carried out one after the other. */
   readonly #changes = new Serial()
 
@@ -75,16 +77,19 @@ export class Persistence {
         'The persistence file is damaged: starting without its metrics',
       )
     }
+
     // The checksum of a damaged file cannot match, but the journal has whole groups, which are valid without the file
-    const isCurrent = changes.length >= headBytes && (this.#damaged !== null || uint32(changes, 0) === crc32c(stored))
-    if (isCurrent) this.#journalBytes = this.#replay(changes)
+    const isJournalValid =
+      changes.length >= headBytes && (this.#damaged !== null || uint32(changes, 0) === crc32c(stored))
+    if (isJournalValid) this.#journalBytes = this.#replay(changes)
+
     try {
       if (this.#damaged !== null) return await this.#rewrite()
       makeDurableDirectory(disk, directoryOf(path))
-      if (isCurrent) {
+      if (isJournalValid) {
         this.#openJournal().truncate(this.#journalBytes)
         await this.#openJournal().sync()
-      } else await this.#begin(stored)
+      } else await this.#startJournal(stored)
     } catch (thrown) {
       this.#needsRewrite = true
       logger.error(
@@ -105,7 +110,7 @@ export class Persistence {
   /**
    * Starts an empty journal for the present content of the file. A journal that belongs to another content is obsolete.
    */
-  async #begin(stored: Uint8Array): Promise<void> {
+  async #startJournal(stored: Uint8Array): Promise<void> {
     const journal = this.#openJournal()
     journal.truncate(0)
     await journal.writeSynced([uint32Bytes(crc32c(stored))], 0)
@@ -155,14 +160,14 @@ export class Persistence {
       versions ? [versions] : [],
     )
     this.#queue.push(uint32Bytes(change.length), uint32Bytes(crc32c(change)), change)
-    this.#writing ??= this.#changes.run(() => this.#write())
-    await this.#writing
+    this.#nextWrite ??= this.#changes.run(() => this.#write())
+    await this.#nextWrite
   }
 
   async #write(): Promise<void> {
     const parts = this.#queue
     this.#queue = []
-    this.#writing = null
+    this.#nextWrite = null
     if (this.#needsRewrite) return this.#rewrite()
     try {
       await this.#openJournal().writeSynced(parts, this.#journalBytes)
@@ -190,7 +195,7 @@ export class Persistence {
     // the journal belongs to the previous file until it has been restarted
     this.#needsRewrite = true
     await disk.syncNames(directoryOf(path))
-    await this.#begin(bytes)
+    await this.#startJournal(bytes)
     this.#needsRewrite = false
   }
 
@@ -218,6 +223,7 @@ export class Persistence {
   }
 }
 
+/** The journal's header: the checksum of the file. */
 const headBytes = 4
 
 function uint32(bytes: Uint8Array, at: number): number {
@@ -230,6 +236,7 @@ function uint32Bytes(value: number): Uint8Array {
   return bytes
 }
 
+/** The ids of the types in a gob, Go's binary encoding. Lower ids are reserved for built-in types. */
 const types = { groups: 65, group: 66, labels: 67, families: 68, timed: 69, time: 70, family: 71 } as const
 
 const isDeletion = ({ families, pushedMs, failedMs }: Group): boolean =>
@@ -257,11 +264,14 @@ export function writeGroups(groups: readonly Group[], versions: readonly GroupVe
   defineType(out, types.timed, { kind: 'struct', name: 'TimestampedMetricFamily', fields: timed })
   defineType(out, types.time, { kind: 'opaque', name: 'Time' })
   defineType(out, types.family, { kind: 'opaque', name: 'GobbableMetricFamily' })
+
+  // In a gob struct, uint(1) advances to the next field and uint(0) ends the struct. A map begins with its size
   out.message((into) => {
     into.int(types.groups).uint(0).uint(groups.length)
     for (const group of groups) {
       into.bytes(keyBytes(group.labels)).uint(1).uint(group.labels.size)
       for (const [name, value] of group.labels) into.text(name).text(value)
+
       const all: [string, PushedFamily, number][] = Array.from(group.families, ([name, { family, timeMs }]) => [
         name,
         family,
@@ -276,6 +286,7 @@ export function writeGroups(groups: readonly Group[], versions: readonly GroupVe
       into.uint(0)
     }
   })
+
   if (versions.length > 0) out.message((into) => void into.int(gobString).uint(0).text(JSON.stringify(versions)))
   return out.written()
 }

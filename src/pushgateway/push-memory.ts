@@ -12,8 +12,8 @@ const bytesPerCharacter = 5
 const bytesPerValueByte = 16
 
 /**
- * The same series take more bytes when their counts are higher, so a known group may grow by this share, a little
- * beyond the bound.
+ * The same series take more bytes as their counts rise. So an existing group may grow by this share, as long as the
+ * total exceeds the limit by no more than the same share.
  */
 const slackShare = 1 / 16
 
@@ -23,7 +23,7 @@ const textBytes = (text: string): number => fixedBytes.text + bytesPerCharacter 
 export function groupBytes(group: GroupLabels, families: readonly PushedFamily[]): number {
   const sharedBytes = [...group].reduce((sum, [name, value]) => sum + textBytes(name) + textBytes(value), 0)
   const isAdded = (name: string, value: string): boolean => group.has(name) || (name === 'instance' && value === '')
-  // The labels of the group are also those of its two times
+  // The group's labels count three times: for the group, push_time_seconds and push_failure_time_seconds
   let bytes = fixedBytes.group + 3 * sharedBytes
   for (const { name, help, unit, metrics } of families) {
     bytes += fixedBytes.family + textBytes(name) + textBytes(help) + textBytes(unit)
@@ -37,8 +37,8 @@ export function groupBytes(group: GroupLabels, families: readonly PushedFamily[]
 }
 
 /**
- * An owner is a tenant, or else a job. The end of the memory is kept for small owners, so that one careless job cannot
- * block all.
+ * Tracks memory by group and by owner: the group's tenant, or else its job. The last part of the memory is reserved for
+ * owners that use little, so that one careless job cannot block all others.
  */
 export class PushMemory {
   readonly #bytesMax: number
@@ -58,8 +58,11 @@ export class PushMemory {
   fits(key: string, owner: string, bytes: number): boolean {
     const before = this.#groups.get(key)?.bytes ?? 0
     const growth = bytes - before
-    if (growth <= 0 || (growth <= before * slackShare && this.#bytes + growth <= this.#bytesMax * (1 + slackShare)))
-      return true
+    if (growth <= 0) return true
+
+    const isWithinSlack = growth <= before * slackShare && this.#bytes + growth <= this.#bytesMax * (1 + slackShare)
+    if (isWithinSlack) return true
+
     return this.#bytes + growth <= limitForTenant(this.#bytesMax, (this.#bytesByOwner.get(owner) ?? 0) + growth)
   }
 

@@ -7,6 +7,10 @@
 // A node that was drained (drains.ts) gives its groups to nobody until it is a member again and has reconciled them: it
 // takes a member's groups in place of its own, and keeps only the changes that it has acknowledged while it could not
 // reach any member.
+//
+// A digest is the checksum of a group's versions (versions.ts), and `total` is the sum of a node's digests. A tombstone
+// is the versions of a deleted group: its `names` are empty. To offer groups is to ask another node to pull them. A
+// change is unshared if it was acknowledged although no other member has stored it.
 import { otherNodes } from '../../protocols/http/node-states.ts'
 import type { PushgatewayRequest, PushgatewayStep } from '../../protocols/bus/peer-message.ts'
 import type { PeerResponse, PushgatewayResponses, SendToPeer } from '../../protocols/bus/peer-responses.ts'
@@ -116,6 +120,7 @@ export class PushReplication {
     )
     const keys = groups.map(groupKey)
     for (const [i, key] of keys.entries()) this.#versions.set(key, changed[i]!)
+
     const offer = { version: smallest(changed.map(lastVersion)) }
     this.#offering.add(offer)
     const reachable = this.#others().filter(({ number }) => !this.#unreachable.has(number))
@@ -124,6 +129,7 @@ export class PushReplication {
     )
     this.#offering.delete(offer)
     if (stored.includes(true)) return
+
     this.checkMember()
     this.#unsharedChanges++
     record.unsharedFrom = Math.min(record.unsharedFrom ?? Infinity, offer.version)
@@ -180,16 +186,19 @@ export class PushReplication {
     const { number: from, table } = peers.membership
     const { revision } = table
     const expired = [...this.#versions].filter(([, versions]) => this.#isExpired(versions))
-    const unsharedChanges = this.#unsharedChanges
-    // No sum is negative, so every current Pushgateway responds with its list
+    const unsharedChangesBefore = this.#unsharedChanges
+    // A node lists its digests only if its total differs. No total is negative, so −1 forces the list
     const total = record.isOutdated || record.unsharedFrom !== undefined ? -1 : totalOf(this.#digests())
+
     // Transfers take turns, so that a new node fetches each group only once
     const transfers = new Serial()
+    /** Resolves with whether the exchange with the node was completed. */
     const compare = async (node: number): Promise<boolean> => {
       const { groups, drains } = await this.#request(node, { step: 'digests', from, total }, responseDeadlineMs)
       record.learn(drains)
       this.#unreachable.delete(node)
       if (groups === null) return true
+
       // Release 0.4 reports no drains and accepts groups from any node, while this node's table may be from before a
       // freeze
       if (drains === undefined) await peers.learnTable(node)
@@ -199,12 +208,15 @@ export class PushReplication {
         if (record.isOutdated) await this.#reconcile(theirs, revision)
         await this.#pull(node, this.#differing(theirs))
         if (!(await this.#offer(node, this.#differing(theirs), transferDeadlineMs))) return false
-        if (unsharedChanges === this.#unsharedChanges) record.unsharedFrom = undefined
+        // The node now has the unshared changes, unless more were made during the exchange
+        if (unsharedChangesBefore === this.#unsharedChanges) record.unsharedFrom = undefined
         return true
       })
     }
+
     const compared = await Promise.all(this.#others().map((node) => this.#attempt(node, () => compare(node.number))))
     if (compared.includes(false)) return
+
     // If this node is still outdated, the members have the same groups, or none of them has a current Pushgateway
     record.markReconciled(revision)
     for (const [key, versions] of expired) if (this.#versions.get(key) === versions) this.#versions.delete(key)
@@ -226,6 +238,7 @@ export class PushReplication {
       if (versions === undefined || versions.names.length === 0) return []
       return writtenBy({ group: store.find(new Map(versions.labels)), versions }, peers.membership.number, keptFrom)
     })
+
     const gone = reduced.filter(
       ({ group, versions }) => group === null && !theirs.has(groupKey(new Map(versions.labels))),
     )
@@ -236,6 +249,7 @@ export class PushReplication {
         'This node was drained: it drops pushed groups that the hive lacks',
       )
     }
+
     await Promise.all(reduced.map((one) => this.#set(one)))
     record.markReconciled(revision)
   }

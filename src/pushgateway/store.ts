@@ -16,6 +16,7 @@ export type Group = Readonly<{
   families: ReadonlyMap<string, TimedFamily>
   /** Time of the last successful push; 0: never. */
   pushedMs: number
+  /** Time of the last failed push; 0: never. */
   failedMs: number
 }>
 
@@ -24,12 +25,12 @@ export const pushFailureName = 'push_failure_time_seconds'
 const reserved: ReadonlySet<string> = new Set([pushTimeName, pushFailureName])
 
 /** The family that has a series, and the key of its group. All its series share this object. */
-type Known = Readonly<{ group: string; family: PushedFamily }>
+type SeriesHolder = Readonly<{ group: string; family: PushedFamily }>
 
 export class PushStore {
   readonly #groups = new Map<string, Group>()
-  /** By the name of the family, then by labels. */
-  readonly #known = new Map<string, Map<string, Known>>()
+  /** The holder of each series, by family name and then by labels. Finds conflicts between groups. */
+  readonly #holders = new Map<string, Map<string, SeriesHolder>>()
   /**
    * The problems of malformed families from the persistence file. These are not exposed, so that the others can be
    * scraped.
@@ -42,6 +43,7 @@ export class PushStore {
 
   /**
    * @param ownType returns the type of one of the Pushgateway's own metrics, otherwise null.
+   * @param isChecked whether pushes are checked for consistency with other metrics.
    * @param tenantLabel returns the label whose values are the tenants; '' if there are none.
    * @param bytesMax the memory for all groups. Restored groups count, but are never refused.
    */
@@ -90,8 +92,9 @@ export class PushStore {
     const next = new Map(isReplacing ? [] : [...(before?.families ?? [])].filter(([name]) => !given.has(name)))
     const fits = (all: readonly PushedFamily[]): boolean =>
       this.#memory.fits(key, this.#ownerOf(labels), groupBytes(labels, all))
+
     try {
-      // Before every series gets a copy of the group's labels
+      // Check the size first: adding the group's labels to every series takes memory itself
       if (!fits([...familiesIn(next), ...given.values()])) throw this.#memory.refusal()
       const pushed = Array.from(given.values(), (family) => inGroup(family, labels))
       for (const family of pushed) next.set(family.name, { family, timeMs: nowMs })
@@ -99,7 +102,7 @@ export class PushStore {
         const problem = familyProblem(family)
         if (problem !== null) refuse(problem)
         if (!this.#isChecked) continue
-        this.#check(family, key)
+        this.#checkConsistency(family, key)
         this.#checkSuffixes(family, key, next)
       }
     } catch (thrown) {
@@ -118,7 +121,7 @@ export class PushStore {
   /** Deletes a group if it exists. */
   delete(labels: GroupLabels): void {
     const key = groupKey(labels)
-    this.#forget(key)
+    this.#unindex(key)
     this.#groups.delete(key)
     this.#memory.set(key, '', 0)
   }
@@ -126,7 +129,7 @@ export class PushStore {
   wipe(): void {
     for (const key of this.#groups.keys()) this.#memory.set(key, '', 0)
     this.#groups.clear()
-    this.#known.clear()
+    this.#holders.clear()
   }
 
   /** Adds a stored group without comparing it with the others. */
@@ -155,10 +158,12 @@ export class PushStore {
         byTenant.set(key, known)
       }
     }
+
     for (const group of groups) {
       for (const timed of group.families.values()) if (!this.#malformed.has(timed)) add(timed)
     }
     for (const family of distinctTimes(groups)) add({ family, timeMs: 0 })
+
     const families = Array.from(byTenant.values(), ({ latest: { family }, metrics }) => ({ ...family, metrics }))
     return Array.from(Map.groupBy(families, ({ name, type }) => `${type} ${name}`).values(), joinTenants).sort(
       (a, b) => compareText(a.name, b.name) || compareText(a.type, b.type),
@@ -170,27 +175,27 @@ export class PushStore {
   }
 
   #set(key: string, group: Group): Group {
-    this.#forget(key)
+    this.#unindex(key)
     this.#groups.set(key, group)
     this.#memory.set(key, this.#ownerOf(group.labels), groupBytes(group.labels, familiesIn(group.families)))
     for (const { family } of group.families.values()) {
-      let known = this.#known.get(family.name)
-      if (known === undefined) this.#known.set(family.name, (known = new Map<string, Known>()))
+      let known = this.#holders.get(family.name)
+      if (known === undefined) this.#holders.set(family.name, (known = new Map<string, SeriesHolder>()))
       const holder = { group: key, family }
       for (const { labels } of family.metrics) known.set(labelsKey(labels), holder)
     }
     return group
   }
 
-  #forget(key: string): void {
+  #unindex(key: string): void {
     for (const { family } of this.#groups.get(key)?.families.values() ?? []) {
-      const known = this.#known.get(family.name)
+      const known = this.#holders.get(family.name)
       if (known === undefined) continue
       for (const { labels } of family.metrics) {
         const series = labelsKey(labels)
         if (known.get(series)?.group === key) known.delete(series)
       }
-      if (known.size === 0) this.#known.delete(family.name)
+      if (known.size === 0) this.#holders.delete(family.name)
     }
   }
 
@@ -199,12 +204,14 @@ export class PushStore {
    */
   #checkSuffixes(family: PushedFamily, key: string, groupFamilies: Group['families']): void {
     const { name, type, metrics } = family
+    // The names that can collide: x_sum, x_count and x_bucket for a histogram x, and x for a plain metric x_sum
     const related = hasSumAndCount(type) ? suffixedNames(family) : (/^.+(?=_(?:sum|count|bucket)$)/.exec(name) ?? [])
     for (const otherName of related) {
       const others = this.#familiesNamed(otherName, key, groupFamilies).filter((other) =>
         hasSumAndCount(type) ? !hasSumAndCount(other.type) : suffixedNames(other).includes(name),
       )
       if (others.length === 0) continue
+
       // A further bucket corrupts a histogram, whatever its bound is.
       const isBucket = name === `${otherName}_bucket` || otherName === `${name}_bucket`
       const seriesOf = ({ labels }: PushedMetric): string =>
@@ -218,23 +225,26 @@ export class PushStore {
 
   /** The families of this name in all groups, if the group `key` had `groupFamilies`. */
   #familiesNamed(name: string, key: string, groupFamilies: Group['families']): PushedFamily[] {
-    const holders = new Set(Array.from(this.#known.get(name)?.values() ?? [], ({ group }) => group)).add(key)
+    const holders = new Set(Array.from(this.#holders.get(name)?.values() ?? [], ({ group }) => group)).add(key)
     return [...holders].flatMap(
       (holder) => (holder === key ? groupFamilies : this.#groups.get(holder)?.families)?.get(name)?.family ?? [],
     )
   }
 
   /** Throws if a family contradicts itself or other groups. */
-  #check(family: PushedFamily, key: string): void {
+  #checkConsistency(family: PushedFamily, key: string): void {
     const { name, type, metrics } = family
     if (metrics.some((metric) => valuesOf(metric).timeMs !== 0)) refuse('pushed metrics must not have timestamps')
-    const known = this.#known.get(name)
+
+    const known = this.#holders.get(name)
     const label = this.#tenantLabel()
+    // By tenant: a different type with which another group has pushed this name
     const otherTypes = new Map<string, FamilyType>()
     for (const other of new Set(known?.values())) {
       if (other.group === key || other.family.type === type) continue
       for (const { labels } of other.family.metrics) otherTypes.set(labelValue(labels, label), other.family.type)
     }
+
     const own = this.#ownType(name)
     const seen = new Set<string>()
     for (const metric of metrics) {
@@ -322,9 +332,10 @@ export function timesOf({ labels, pushedMs, failedMs }: Group): PushedFamily[] {
   ]
 }
 
-/** Metric {gauge {value}}. */
+/** Encodes the protobuf message Metric {gauge {value}}. */
 function gaugeMetric(value: number): PushedMetric {
   const rest = Buffer.alloc(11)
+  // The tag of `gauge`, its length, and the tag of `value`
   rest.set([18, 9, 9])
   rest.writeDoubleLE(value, 3)
   return { labels: [], rest: rest.toString('latin1') }

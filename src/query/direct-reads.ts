@@ -1,5 +1,7 @@
 // The fast path of a node whose single storage worker has all series: a lone node, or a node of a hive with a replica
 // of every shard.
+// The worker then answers a request from start to end. A result of null makes the caller fall back to the general path,
+// which runs a query in stages (query-service.ts).
 import { PromhiveError } from '../base/errors.ts'
 import { releasePages } from '../base/memory/shared-pages.ts'
 import { reservationOf } from '../base/query-memory/reservation.ts'
@@ -10,6 +12,7 @@ import type { FinalResponse } from '../storage/shared/query-protocol.ts'
 import { LabelLists } from './label-lists.ts'
 import type { DirectReads } from './queryable.ts'
 
+/** For a node outside a hive. Falls back if the storage has lost samples, because the response then needs a warning. */
 export function loneReads(workers: StorageWorkers): DirectReads {
   const lists = new LabelLists(workers)
   return {
@@ -18,32 +21,35 @@ export function loneReads(workers: StorageWorkers): DirectReads {
   }
 }
 
-/** Whatever is wrong with the replicas is left to the path in stages, which tries other nodes and adds warnings. */
+/**
+ * For a node of a hive. Falls back if a replica cannot be read: the general path tries other nodes and adds warnings.
+ */
 export function replicaReads(workers: StorageWorkers, holders: SeriesHolders): DirectReads {
   return {
     async query(query, { signal, index }) {
       const read = await holders.prepareLocal!({ isolation: query.isolation ?? [], index })
       if (read === null) return null
+
       let response: FinalResponse | null = null
       try {
         response = await workers.requestOnly(operations.query, query, signal, read.shards)
         await read.verify()
         return response
       } catch (thrown) {
+        // If the replicas failed verification after the query, free the response and the worker's unsent rest of it
         if (response !== null && 'data' in response) {
           releasePages(response.data)
           if (!response.isLast) await workers.request(0, operations.queryDrop, { id: reservationOf(signal)!.slot })
         }
-        if (
-          signal.aborted ||
-          !(thrown instanceof PromhiveError) ||
-          !['UNAVAILABLE', 'STORAGE_CORRUPT'].includes(thrown.code)
-        )
-          throw thrown
+
+        const canFallBack =
+          !signal.aborted && thrown instanceof PromhiveError && ['UNAVAILABLE', 'STORAGE_CORRUPT'].includes(thrown.code)
+        if (!canFallBack) throw thrown
         return null
       }
     },
-    // A list has no read index, so it is cheaper to ask the leaders
+    // Unlike a query, a list does not know the log offsets that local replicas must have reached (the read index).
+    // Asking the shard leaders for the list is cheaper than fetching those
     list: async () => null,
   }
 }

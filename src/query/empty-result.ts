@@ -40,6 +40,12 @@ const needTwoSamples = new Set([
 const isSeries = (expr: Expr): boolean => ['vector', 'matrix'].includes(valueType(expr))
 const filter = (message: string): QueryDiagnosis => ({ cause: 'filter', message })
 
+/** The range whose lack of samples explains why `expr` is empty although its inputs have series, if there is one. */
+function rangeNeedingSamples(expr: Expr, inputs: readonly Expr[]): Expr | undefined {
+  if (valueType(expr) === 'matrix') return expr
+  return expr.kind === 'call' && needTwoSamples.has(expr.func) ? inputs[0] : undefined
+}
+
 /** Serves one request. */
 export class EmptyResult {
   readonly #deps: EmptyResultDependencies
@@ -54,18 +60,16 @@ export class EmptyResult {
     if (expr.kind === 'paren') return this.explain(expr.expr)
     if (!isSeries(expr) || (await this.#aggregate('count', expr)) !== undefined) return null
     if (expr.kind === 'selector') return this.#ofSelector(expr)
+
     const inputs = expr.kind === 'matrix' ? [expr.selector] : childrenOf(expr).filter(isSeries)
     for (const input of inputs) {
       const inner = await this.explain(input)
       if (inner !== null) return inner
     }
+
+    // All inputs have series, so this operation is the cause
     if (expr.kind === 'binary') return this.#ofBinary(expr, inputs)
-    const range =
-      valueType(expr) === 'matrix'
-        ? expr
-        : expr.kind === 'call' && needTwoSamples.has(expr.func)
-          ? inputs[0]
-          : undefined
+    const range = rangeNeedingSamples(expr, inputs)
     if (range !== undefined)
       return {
         cause: 'range',
@@ -84,10 +88,11 @@ export class EmptyResult {
     const { message, lastSampleMs } = isCurrent
       ? { message: `${text} has ended.`, lastSampleMs: await stored.lastSampleMs(selector) }
       : await diagnose(stored, selector)
-    if (
+
+    const hasLaterSamples =
       (isCurrent && (await stored.existsAt(selector, stored.nowMs))) ||
       (await stored.hasSamples(selector, timeMs - msOf(offset) + 1))
-    )
+    if (hasLaterSamples)
       return { cause: 'selector', message: `${text} has no sample at this time, but has later ones.` }
     return { cause: 'selector', message, ...(lastSampleMs !== null && { lastSampleMs }) }
   }
@@ -97,6 +102,7 @@ export class EmptyResult {
     const operator = printOperator(expr)
     if (expr.op === 'unless')
       return filter(`Every series on the left of ${operator} has a match on the right, which removes it.`)
+
     if (inputs.length === 1) {
       const [count, min, max] = await Promise.all(['count', 'min', 'max'].map((op) => this.#aggregate(op, inputs[0]!)))
       const [low, high] = [min, max].map((value = NaN) => String(Number(value.toPrecision(6))))
@@ -105,12 +111,14 @@ export class EmptyResult {
         inputs[0] === expr.left ? `${operator} ${printExpr(expr.right)}` : `${printExpr(expr.left)} ${operator}`
       return filter(`${printExpr(inputs[0]!)} has ${count} series, and none passes ${condition}: ${values}.`)
     }
+
     if (comparisons.has(expr.op) && (await this.#aggregate('count', { ...expr, returnBool: true })) !== undefined)
       return filter(`Both sides of ${operator} have matching series, but the comparison holds for none.`)
     const message = `Both sides of ${operator} have series, but no two with the same labels. on (…) or ignoring (…) says which labels count.`
     return { cause: expr.op === 'and' ? 'filter' : 'join', message }
   }
 
+  /** Queries `op(expr)`. Undefined if the expression has no series. */
   async #aggregate(op: string, expr: Expr): Promise<number | undefined> {
     if (++this.#queries > queriesMax)
       throw new PromhiveError('TOO_LARGE', `cannot examine more than ${queriesMax} parts of an expression`)

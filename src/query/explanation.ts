@@ -1,4 +1,8 @@
-// Describes where the operations of a query have run, and counts the bytes that its stages have moved.
+// Builds the explanation of a query: a tree that shows where each operation has run, and how many bytes were moved.
+//
+// Leaves, which read samples, run on the shards. One worker, the coordinator, combines their results. A leaf's `chain`
+// lists further operations that were pushed down to the shards (`links`), and a final aggregation (`top`). `kept` names
+// an operation that stayed on the coordinator instead, with the reason.
 import { encodePeerMessage } from '../../protocols/bus/peer-message.ts'
 import type { PlanNode, QueryPlan, Transfer } from '../../protocols/http/query-plan.ts'
 import { printDuration } from '../model/duration.ts'
@@ -24,6 +28,7 @@ export class Explanation {
   readonly #query: string
   /** What the coordinator has received from the last run of each leaf, by the index of the leaf. */
   readonly #received = new Map<number, Transfer>()
+  /** The vector operands that were sent to the shards, by the operation that needed them. */
   readonly #sent = new Map<Node, Transfer>()
   readonly #totals = { workers: 1, stages: 0, bytesToShards: 0, bytesToCoordinator: 0 }
 
@@ -47,6 +52,7 @@ export class Explanation {
     this.#received.set(index, received)
     this.#totals.bytesToCoordinator += received.bytes
     this.#totals.bytesToShards += encodePeerMessage(leaf).length * workers
+
     for (const [i, { operands }] of (leaf.pushdown?.operations ?? []).entries())
       for (const operand of operands)
         if (operand !== null && !(operand instanceof Float64Array))
@@ -70,6 +76,7 @@ export class Explanation {
         add(node, { runsOn: 'shards', ...(this.#sent.has(node) && { toShards: this.#sent.get(node)! }) })
       add(nodes.at(-1)!, { toCoordinator: this.#received.get(index)! })
     }
+
     const describe = (node: Node): PlanNode => {
       if (node.kind === 'constant' || isCheck(node)) return describe(childrenOf(node)[0]!)
       if (node.kind !== 'leaf')
@@ -79,16 +86,20 @@ export class Explanation {
           inputs: inputsOf(node).map(describe),
           ...details.get(node),
         }
+
       const { leaf, params } = this.#plan.leaves[node.leaf]!
+      // If the leaf has a chain, the transfer is shown at the chain's last operation
       const toCoordinator = (tasks[node.leaf]?.chain ?? null) === null ? this.#received.get(node.leaf) : undefined
       return {
         ...this.#leafNode(leaf, node.part, params.map(describe)),
         ...(toCoordinator !== undefined && { toCoordinator }),
       }
     }
+
     return { root: describe(this.#plan.root), ...this.#totals }
   }
 
+  /** @param part the index of the leaf's aggregation; negative for its series. */
   #leafNode({ span, work, operations = [], aggregates }: Leaf, part: number, params: readonly PlanNode[]): PlanNode {
     const onShards = (operation: string, inputs: readonly PlanNode[]): PlanNode => ({
       operation,
@@ -105,6 +116,7 @@ export class Explanation {
   }
 }
 
+/** Whether the planner has added the node to check for duplicate series. The query's text has no such call. */
 function isCheck(node: Node): boolean {
   return node.kind === 'call' && checkFunctions.has(node.func)
 }

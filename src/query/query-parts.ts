@@ -9,6 +9,7 @@ export function queryParts(expr: Expr): QueryParts {
   return { whole: partOf(expr, limitedText()), comparison: comparisonOf(expr) }
 }
 
+/** @param counted returns its argument, and enforces a limit on the total size of the texts. */
 function partOf(expr: Expr, counted: (text: string) => string): QueryPart {
   const part = (name: string, parts: readonly Expr[]): QueryPart => ({
     text: counted(printExpr(expr)),
@@ -53,6 +54,7 @@ const mirrored: Readonly<Record<string, string>> = {
   '!=': '!=',
 }
 
+/** Splits `x > 5` or `5 < x` into expression, operator and threshold. Null for any other form. */
 function comparisonOf(expr: Expr): QueryParts['comparison'] {
   if (expr.kind === 'paren') return comparisonOf(expr.expr)
   if (expr.kind !== 'binary' || expr.returnBool || !(expr.op in mirrored)) return null

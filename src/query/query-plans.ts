@@ -18,12 +18,14 @@ const bytesPerCharacter = { tree: 30, plan: 40 }
 /** @param poll throws to end the planning. @param slices see `PlanOptions`. */
 export function planOf(request: QueryRequest, poll: () => void, slices = 1): Plan {
   const { query, promql, external, scope, lookbackMs, plainLeaves } = request
+  // Rules request the form `vector`. Their cached plan only has to be moved to the new evaluation time
   const options = request.form === 'vector' ? JSON.stringify([promql, external, scope, lookbackMs, plainLeaves]) : null
-  const known = options === null ? undefined : rulePlans.get(query)
-  if (known !== undefined && known.options === options) return movedPlan(known.plan, request.startMs)
-  const key = `${Number(promql.experimentalFunctions)}${Number(promql.binopFillModifiers)}${query}`
-  const expr = trees.get(key) ?? parsed(request)
-  const made = plan(
+  const cached = options === null ? undefined : rulePlans.get(query)
+  if (cached !== undefined && cached.options === options) return movedPlan(cached.plan, request.startMs)
+
+  const treeKey = `${Number(promql.experimentalFunctions)}${Number(promql.binopFillModifiers)}${query}`
+  const expr = trees.get(treeKey) ?? parsed(request)
+  const newPlan = plan(
     external === undefined ? expr : withExternalLabels(expr, external.labels, new Set(external.hidden)),
     {
       startMs: request.startMs,
@@ -38,15 +40,17 @@ export function planOf(request: QueryRequest, poll: () => void, slices = 1): Pla
       poll,
     },
   )
-  if (options !== null && known === undefined && made.isMovable)
+
+  // Cache the plan if it can be reused, and otherwise the syntax tree
+  if (options !== null && cached === undefined && newPlan.isMovable)
     threadCaches.compiled.keep(
       rulePlans,
       query,
-      { options, plan: made },
+      { options, plan: newPlan },
       query.length * bytesPerCharacter.plan + options.length,
     )
-  else if (!trees.has(key)) threadCaches.compiled.keep(trees, key, expr, query.length * bytesPerCharacter.tree)
-  return made
+  else if (!trees.has(treeKey)) threadCaches.compiled.keep(trees, treeKey, expr, query.length * bytesPerCharacter.tree)
+  return newPlan
 }
 
 function parsed({ query, promql }: QueryRequest): Expr {

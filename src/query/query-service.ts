@@ -77,11 +77,9 @@ export type QueryServiceOptions = Readonly<{
 
 export type QueryAnswer = Readonly<{
   data: readonly Uint8Array[]
-  /**
-   * Only with `isStreamed`: the bytes that follow `data`; then the memory of a large response, which the caller must
-   * release.
-   */
+  /** Only with `isStreamed`: the bytes that follow `data`. */
   rest?: AsyncIterable<Uint8Array>
+  /** Only with `isStreamed`: the memory of a large response, which the caller must release. */
   hold?: ResponseHold
   truncated: boolean
   warnings: readonly string[]
@@ -115,16 +113,18 @@ export type QueryInput = Readonly<{
  * Records one part of a query's duration in the two metrics that show it. The series of the histogram appears with the
  * first query.
  */
-class Slice {
+class PhaseMetrics {
   readonly #duration: ReturnType<SummaryMetric['labels']>
   readonly #histograms: HistogramMetric
   readonly #name: string
   #histogram: ReturnType<HistogramMetric['labels']> | null = null
+
   constructor(durations: SummaryMetric, histograms: HistogramMetric, name: string) {
     this.#duration = durations.labels(name)
     this.#histograms = histograms
     this.#name = name
   }
+
   observe(ms: number): void {
     this.#duration.observe(ms / 1000)
     this.#histogram ??= this.#histograms.labels(this.#name)
@@ -139,17 +139,18 @@ export class QueryService {
   readonly #slots: QuerySlots
   /** Rules are counted separately, so that a tenant's dashboards do not delay its alerts. */
   readonly #tenantSlots: Readonly<Record<'rules' | 'clients', TenantSlots>>
+  /** Counts queries in stages, to choose their coordinators round-robin. */
   #turn = 0
   readonly #active: Numbers
-  readonly #queued: Slice
-  readonly #prepared: Slice
-  readonly #evaluated: Slice
-  readonly #sorted: Slice
+  readonly #queued: PhaseMetrics
+  readonly #prepared: PhaseMetrics
+  readonly #evaluated: PhaseMetrics
+  readonly #sorted: PhaseMetrics
   readonly #samplesTotal: Numbers
   readonly #samplesRead: Numbers
   /** Null if the feature query-cost is off. */
   readonly #cost: CostMetrics | null
-  /** Counts partial responses. Null on a standalone server without a bucket, whose own data is always complete. */
+  /** Counts partial responses. */
   readonly #partial: Numbers
 
   constructor(options: QueryServiceOptions) {
@@ -187,7 +188,7 @@ export class QueryService {
     this.#cost = options.costLimits() === null ? null : new CostMetrics(metrics)
     const partialHelp = 'Queries that could not read all samples, those of rules included.'
     this.#partial = metrics.counter('promhive_partial_responses_total', partialHelp)
-    const slice = (name: string): Slice => new Slice(durations, histograms, name)
+    const slice = (name: string): PhaseMetrics => new PhaseMetrics(durations, histograms, name)
     this.#queued = slice('queue_time')
     this.#prepared = slice('prepare_time')
     this.#evaluated = slice('inner_eval')
@@ -357,9 +358,9 @@ export class QueryService {
     const { clientIp: clientIP, method, path, span } = origin
     const { clock } = this.#options
     const cancel = new Cancel()
-    const gone = (): void => cancel.cancel()
-    if (signal.aborted) gone()
-    else signal.addEventListener('abort', gone, { once: true })
+    const onDisconnect = (): void => cancel.cancel()
+    if (signal.aborted) onDisconnect()
+    else signal.addEventListener('abort', onDisconnect, { once: true })
     const id = this.running.enter(request.query, clientIP, clock.nowMs(), cancel)
     try {
       return await this.#run<T>(
@@ -368,7 +369,7 @@ export class QueryService {
         cancel,
       )
     } finally {
-      signal.removeEventListener('abort', gone)
+      signal.removeEventListener('abort', onDisconnect)
       this.running.leave(id, clock.nowMs())
     }
   }
@@ -384,10 +385,11 @@ export class QueryService {
     const priority = priorityOf(request, origin)
     const demand = { priority, signal, timeoutMs: request.timeoutMs, advice: adviceFor(request) }
     /** When the last attempt began to run; null if none has. */
-    let entered = null as number | null
-    const queued = (): number => entered! - receivedMs
+    let startedMs = null as number | null
+    const queued = (): number => startedMs! - receivedMs
     const quotas = (request.scope && this.#options.quotasOf?.(request.scope)) ?? []
     let leaveTenants: (() => void) | null = null
+
     this.#active.inc()
     try {
       if (quotas.length > 0) {
@@ -398,12 +400,13 @@ export class QueryService {
         )
         demand.timeoutMs -= clock.monotonicMs() - receivedMs
       }
+
       const response = await workers.queryMemory.run(demand, async (reservation) => {
         const leftMs = (): number => request.timeoutMs - (clock.monotonicMs() - receivedMs)
         const leave =
           this.#slots.tryEnter(request.query, priority) ??
           (await this.#slots.wait(request.query, priority, leftMs(), reservation))
-        entered = clock.monotonicMs()
+        startedMs = clock.monotonicMs()
         const attempt = { ...request, queuedMs: queued(), timeoutMs: request.timeoutMs - queued() }
         return this.#respond<T>(attempt, leave, reservation, origin).catch((thrown: unknown) => {
           if (request.batch === undefined) throw thrown
@@ -412,6 +415,7 @@ export class QueryService {
           return failedBatch as T
         })
       })
+
       const queuedMs = queued()
       for (const [i, one] of partsOf(response).entries()) {
         const query = request.batch?.[i] ?? request.query
@@ -427,13 +431,13 @@ export class QueryService {
       }
       return response
     } catch (thrown) {
-      if (entered === null) throw thrown
+      if (startedMs === null) throw thrown
       this.#queued.observe(queued())
       this.#cost?.failed(thrown, this.#options.costLimits() ?? noCostLimits, request.timeoutMs)
       // As in Prometheus, a query that cannot be parsed is neither logged nor counted
       if (!(thrown instanceof PromhiveError && thrown.code === 'PROMQL_PARSE')) {
         const queuedMs = queued()
-        const evalMs = clock.monotonicMs() - entered
+        const evalMs = clock.monotonicMs() - startedMs
         this.#log(request, origin, messageOf(thrown), { queuedMs, prepareMs: 0, evalMs, sortMs: 0 }, noSamples)
         if (origin?.span)
           traceQuery(origin.span, request.query, receivedMs, clock.monotonicMs(), {
@@ -470,6 +474,7 @@ export class QueryService {
       })
       if (reservation.aborted) canceled()
       else reservation.addEventListener('abort', canceled)
+
       const release = reservation.retain()
       const end = (): void => {
         timer.cancel()
@@ -477,6 +482,7 @@ export class QueryService {
         leave()
         release()
       }
+
       this.#evaluate<T>(request, reservation, origin).then(
         (response) => {
           if (!reservation.aborted)
@@ -521,6 +527,7 @@ export class QueryService {
     const read = new Read(signal, origin?.span ?? null)
     read.isOfRule = origin !== null && 'ruleGroup' in origin
     if (direct === null) return this.#inStages<T>(queryable, request, signal, read, isolate)
+
     const visibility = await isolate()
     read.index = visibility.index
     const response = await direct.query({ ...request, isolation: visibility.isolation }, read)
@@ -535,6 +542,7 @@ export class QueryService {
     return { ...response, data: [], rest: responseStream(this.#options.workers, worker, response.data, reservation) }
   }
 
+  /** Runs the leaves that the coordinator asks for and gives it their results, until it returns the response. */
   async #inStages<T>(
     queryable: Queryable,
     request: QueryRequest,
@@ -547,8 +555,11 @@ export class QueryService {
     const pushdownFromMs = await queryable.pushdownFromMs(request)
     const isolating = isolate()
     let stage = await workers.request(coordinator, operations.queryStart, { ...request, pushdownFromMs }, signal)
+    /** Identifies the unfinished query in the coordinator, which must drop it after a failure; otherwise null. */
     let id: number | null = null
+    /** False once a source has added a warning or an info, or has replaced or hidden steps of a result. */
     let canBatch = true
+
     try {
       while (stage.kind === 'leaves') {
         id = stage.id
@@ -565,11 +576,13 @@ export class QueryService {
         }
         const { results, overlays, hidden } = await signal.handOver(() => queryable.leaves(leaves, request, read))
         read.check(request)
+
         // Sources warn, and decide to read the bucket, for a whole stage. That must not affect the other queries of a
         // batch.
         canBatch &&= read.warnings.length + read.infos.length + overlays.length + hidden.length === 0
         if (!canBatch && request.batch !== undefined) return failedBatch as T
         if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
+
         stage = await workers.request(
           coordinator,
           operations.queryProvide,
@@ -578,6 +591,7 @@ export class QueryService {
           columnBuffers([...plainResults(results).flat(), ...overlays.flatMap((overlay) => overlay.results)]),
         )
       }
+
       id = null
       const answer = this.#withStream(stage.answer, coordinator, signal)
       const { lacks, warnings, infos } = read
@@ -596,6 +610,7 @@ export class QueryService {
   }
 }
 
+/** An empty response makes the caller run the batch's queries one by one. */
 const failedBatch: BatchResponse = { vectors: [] }
 
 function partsOf(response: FinalResponse): readonly Exclude<FinalResponse, BatchResponse>[] {

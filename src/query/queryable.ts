@@ -84,12 +84,13 @@ export interface Queryable extends RawReads {
   statistics(): Promise<Readonly<{ oldestMs: number; totals: HeadTotals | null }>>
 }
 
-/** One request's passage through the sources. It collects what they have to say about the result. */
+/** The context of one request, which is passed to every source. It collects their warnings and infos. */
 export class Read {
   readonly signal: Cancellation
   readonly span: Span | null
+  /** In a hive: the log offsets that replicas must have applied before they serve this request. */
   index: ReadIndex | undefined
-  /** See GapsOptions. */
+  /** Whether a rule group reads. This affects which missing samples are reported (see GapsOptions). */
   isOfRule = false
   readonly #lacks = new Set<string>()
   readonly #warnings = new Set<string>()

@@ -9,14 +9,15 @@ import type { Queryable } from './queryable.ts'
 /** @param scope undefined: all series may be read. */
 export function withScope(inner: Queryable, scope: readonly Matcher[] | undefined): Queryable {
   if (scope === undefined) return inner
-  const one = <T extends RangeRequest>(request: T): T => ({
+  const scopeSelector = <T extends RangeRequest>(request: T): T => ({
     ...request,
     matchers: narrowedSelector(request.matchers, scope),
   })
-  const each = <T extends Pick<SelectRequest, 'matchers'>>(request: T): T => ({
+  const scopeSelectors = <T extends Pick<SelectRequest, 'matchers'>>(request: T): T => ({
     ...request,
     matchers: narrowedSelectors(request.matchers, scope),
   })
+
   return {
     direct() {
       const direct = inner.direct()
@@ -24,22 +25,22 @@ export function withScope(inner: Queryable, scope: readonly Matcher[] | undefine
         direct && {
           // The worker makes the leaves, so it has to add the scope
           query: (query, read) => direct.query({ ...query, scope }, read),
-          list: (request, read) => direct.list(each(request), read),
+          list: (request, read) => direct.list(scopeSelectors(request), read),
         }
       )
     },
     pushdownFromMs: (query) => inner.pushdownFromMs(query),
-    leaves: (stage, query, read) => inner.leaves({ ...stage, leaves: stage.leaves.map(one) }, query, read),
-    series: (selection, read) => inner.series(each(selection), read),
-    labelTexts: (name, selection, read) => inner.labelTexts(name, each(selection), read),
-    latest: (request, read) => inner.latest(each(request), read),
+    leaves: (stage, query, read) => inner.leaves({ ...stage, leaves: stage.leaves.map(scopeSelector) }, query, read),
+    series: (selection, read) => inner.series(scopeSelectors(selection), read),
+    labelTexts: (name, selection, read) => inner.labelTexts(name, scopeSelectors(selection), read),
+    latest: (request, read) => inner.latest(scopeSelectors(request), read),
     // A query without selectors has no exemplars
     exemplars: (request, read) =>
-      request.matchers.length === 0 ? Promise.resolve([]) : inner.exemplars(each(request), read),
-    lastFloats: (request, read) => inner.lastFloats(one(request), read),
-    samples: (request, read) => inner.samples(one(request), read),
-    chunks: (request, read) => inner.chunks(one(request), read),
-    cardinality: (request, read) => inner.cardinality({ ...request, scope: each(request.scope) }, read),
+      request.matchers.length === 0 ? Promise.resolve([]) : inner.exemplars(scopeSelectors(request), read),
+    lastFloats: (request, read) => inner.lastFloats(scopeSelector(request), read),
+    samples: (request, read) => inner.samples(scopeSelector(request), read),
+    chunks: (request, read) => inner.chunks(scopeSelector(request), read),
+    cardinality: (request, read) => inner.cardinality({ ...request, scope: scopeSelectors(request.scope) }, read),
     statistics: async () => ({ oldestMs: (await inner.statistics()).oldestMs, totals: null }),
   }
 }

@@ -1,4 +1,6 @@
-// Reads the shards: those of this node's storage workers, or those of a whole hive.
+// The innermost Queryable: it sends each read to the `holders` of the shards. On a single server, the holders are this
+// node's storage workers (`holders === workers`); in a hive, they are the nodes with replicas. Samples that cannot be
+// read are collected as gaps, and become warnings.
 import { largest, smallest } from '../base/extremes.ts'
 import { copiedBytes } from '../base/query-memory/estimate.ts'
 import { reservationOf } from '../base/query-memory/reservation.ts'
@@ -20,20 +22,22 @@ export function shardsQueryable({
     if (!gaps.isEmpty) read.note({ lacks: gaps.warnings() })
     return responses
   }
-  const stored = <Q extends Readonly<{ startMs: number }>, A>(
+  const readRange = <Q extends Readonly<{ startMs: number }>, A>(
     operation: Operation<Q, A>,
     request: Q,
     read: Read,
   ): Promise<A[]> =>
     requestAll(operation, request, new Gaps({ startMs: request.startMs, isOfRule: read.isOfRule }), read)
   const direct = holders === workers ? loneReads(workers) : replicaReads(workers, holders)
+
   return {
-    latest: (request, read) => stored(operations.latest, request, read),
-    lastFloats: (request, read) => stored(operations.lastFloats, request, read),
-    samples: (request, read) => stored(operations.samples, request, read),
-    chunks: (request, read) => stored(operations.chunks, request, read),
-    exemplars: (request, read) => stored(operations.exemplars, request, read),
+    latest: (request, read) => readRange(operations.latest, request, read),
+    lastFloats: (request, read) => readRange(operations.lastFloats, request, read),
+    samples: (request, read) => readRange(operations.samples, request, read),
+    chunks: (request, read) => readRange(operations.chunks, request, read),
+    exemplars: (request, read) => readRange(operations.exemplars, request, read),
     direct: () => (workers.count === 1 && (holders === workers || holders.holdsAll?.() === true) ? direct : null),
+    // `plainLeaves` means that the hive has older nodes, which cannot run a pushdown
     pushdownFromMs: async ({ plainLeaves }) => (plainLeaves === true ? Infinity : -Infinity),
     async leaves(stage, query, read) {
       return {
@@ -43,8 +47,8 @@ export function shardsQueryable({
       }
     },
     async series(selection, read) {
-      const responses = await stored(operations.series, selection, read)
-      // For the label sets as arrays, and for sorting them
+      const responses = await readRange(operations.series, selection, read)
+      // Reserve the estimated memory for unpacking the label sets into arrays, and for sorting them
       for (const { strings, refs, ends } of responses)
         reservationOf(read.signal)?.reserve(copiedBytes(strings) + refs.length * 20 + ends.length * 120)
       return responses.flatMap(unpackLabels)
@@ -52,8 +56,8 @@ export function shardsQueryable({
     async labelTexts(name, selection, read) {
       const responses =
         name === null
-          ? stored(operations.labelNames, selection, read)
-          : stored(operations.labelValues, { ...selection, name }, read)
+          ? readRange(operations.labelNames, selection, read)
+          : readRange(operations.labelValues, { ...selection, name }, read)
       return (await responses).flat()
     },
     cardinality({ scope, ...request }, { signal }) {

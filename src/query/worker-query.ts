@@ -3,6 +3,10 @@
 // evaluates the rest on their results.
 //
 //   main ─queryStart─▶ coordinator ─leaves─▶ main ─runLeaves─▶ every worker ─results─▶ main ─queryProvide─▶ coordinator ─▶ … ─▶ response
+//
+// Functions named `…Steps` are generators, which yield so that the worker can do other work. A batch is several queries
+// of rules that share their requests. A request's `form` selects the response: `json` or `columns` for clients,
+// `vector` for rules, `cost` for an estimate, and `plan` for an explanation.
 import type { WorkerState, WorkerResponse, Handlers, RequestContext } from '../storage/worker/state.ts'
 import { PromhiveError } from '../base/errors.ts'
 import type { MemoryAccount } from '../base/query-memory/account.ts'
@@ -76,7 +80,7 @@ type Timing = { startedMs: number; preparedMs: number; evaluatedMs: number }
  * response.
  */
 type Coordinated = {
-  /** The slot of its reservation, which only the queries of one batch share. */
+  /** Identifies its memory reservation. Only the queries of one batch have the same id. */
   id: number
   request: QueryRequest
   planned: Plan
@@ -84,7 +88,7 @@ type Coordinated = {
   budget: Budget
   memory: MemoryAccount
   pages: SharedPages
-  /** Null unless the query runs in stages and is evaluated. */
+  /** Chooses the leaves of each stage. Null if the query does not run in stages, or is only a cost estimate. */
   schedule: LeafSchedule | null
   /** Null unless the form is `plan`. */
   explanation: Explanation | null
@@ -109,6 +113,7 @@ type Coordinated = {
 
 export type QueryOperation = 'query' | 'queryStart' | 'runLeaves' | 'queryProvide' | 'queryMore' | 'queryDrop'
 
+/** Runs the leaves of one stage on this worker's shards. */
 function* stageSteps(
   state: WorkerState,
   { leaves, starts, mayEncode, request, remote, flat, localFromMs, isolation }: LeavesRequest,
@@ -125,6 +130,7 @@ function* stageSteps(
     const local = sourceOf()
     const packed: ReturnType<typeof packLeafResult>[] = []
     for (const [i, leaf] of leaves.entries()) {
+      // `starts` has the first leaf of each query in a batch, and each query has its own limits
       if (i > 0 && starts?.includes(i)) budget = budgetOf(request, context.memory, view, context)
       queried.queried(leaf.matchers)
       const elsewhere = flat?.[i]?.map((series) => flatPart(series, total, isMeant)) ?? []
@@ -136,6 +142,7 @@ function* stageSteps(
       packed.push(packLeafResult(coverage === null ? result : { ...result, coverage }))
       if (budget.takePause()) yield
     }
+
     const messages = packed.map(({ message }) => message)
     if (
       mayEncode === true &&
@@ -146,7 +153,8 @@ function* stageSteps(
       budget.reserve(bytes.length)
       return { body: bytes, transfer: [bytes.buffer] }
     }
-    // Unlike columns, these are copied to the main thread
+
+    // Columns are transferred to the main thread, but labels and raw samples are copied
     for (const { message } of packed) budget.reserve(copiedBytes(message.labels) + copiedBytes(message.result.raw))
     return { body: messages, transfer: packed.flatMap(({ transfer }) => transfer) }
   } finally {
@@ -271,21 +279,23 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
         evaluation.count(i, [yield* leafSteps(leaf, source, budget)])
       return { body: costResponse(request, evaluation, timing, context) }
     }
-    // A query with losses is repeated in stages, which add the warnings.
-    const demandAll = (): void =>
+
+    // Fail if the storage has lost samples in the range. The caller then repeats the query in stages, with warnings
+    const throwIfSamplesLost = (): void =>
       refuseLosses(
         affecting(
           state.manifests.losses,
           planned.leaves.map(({ leaf }) => leaf),
         ),
       )
-    demandAll()
+    throwIfSamplesLost()
+
     const slices = yield* leavesSteps(planned, query.evaluation, source, budget)
     if (slices !== null) {
       restartInSlices(query, slices)
       yield* leavesSteps(query.planned, query.evaluation, source, budget)
     }
-    demandAll()
+    throwIfSamplesLost()
     if (request.batch === undefined) view.close()
     return yield* responseSteps(query)
   }
@@ -301,8 +311,8 @@ function scheduleOf({
 }
 
 /**
- * Each slice would count its series towards the limits of query-cost, and send its own requests to a bucket or a remote
- * server.
+ * Whether the query may be divided into slices of time (src/promql/plan/slicing.ts). It may not if it has limits of
+ * query-cost, or reads a bucket or a remote server: each slice would count its series, and send its requests, again.
  */
 function maySlice(
   { form, seriesMax, samplesReadMax, pushdownFromMs = -Infinity }: QueryRequest,
@@ -332,8 +342,7 @@ function* provideSteps(
   results: ProvideRequest['results'],
   overlays: LeafOverlay[],
 ): Steps<WorkerResponse<StageResponse>> {
-  // The lists are emptied, because the request would keep the results alive until it ends, although they have been
-  // merged
+  // `splice` empties the request's lists, so that merged results can be collected before the request ends
   const lists = results
     .splice(0)
     .map((one) => (one instanceof Uint8Array ? (codec.unpack(one) as PackedLeafResult[]) : [...one]))
@@ -348,8 +357,14 @@ function* provideSteps(
   return yield* nextSteps(queries, [])
 }
 
+/**
+ * Gives a stage's results to the query.
+ * @param results by worker, then by leaf.
+ * @param overlays by leaf: results from the bucket, which replace some steps.
+ */
 function* mergeSteps(query: Coordinated, results: PackedLeafResult[][], overlays: LeafOverlay[]): Steps<void> {
   const all = results.flat().map(({ result }) => result)
+  // If a leaf stops at sparse series, the next stage is a survey, after which the query starts again
   if (query.stoppedSparsity !== null)
     return restartInSlices(query, surveyedSliceCount(query.planned, query.stoppedSparsity, all, query.budget))
   query.stoppedSparsity = all.find(({ sparsity }) => sparsity !== undefined)?.sparsity ?? null
@@ -392,9 +407,11 @@ function* nextSteps(queries: readonly Coordinated[], sampled: readonly Leaf[]): 
     if (request.batch === undefined) return { ...response, body: { kind: 'answer', answer: response.body } }
     query.vector = response.body as VectorResponse
   }
+
   const first = queries[0]!
   first.continues = leaves.length > 0
   if (first.continues) return { body: { kind: 'leaves', id: first.id, leaves, starts } }
+
   // The queries of a batch have waited for each other, so its time is divided by their costs
   const vectors = queries.map(({ vector }) => vector!)
   const msPerCost =
@@ -478,10 +495,12 @@ function* responseSteps(query: Coordinated): Steps<WorkerResponse<FinalResponse>
   const { warnings, infos } = result.annotations.print(request.query, annotationsMax)
   const prepareMs = timing.preparedMs - timing.startedMs
   const evalMs = timing.evaluatedMs - timing.preparedMs
+
   if (query.explanation !== null) {
     const plan = JSON.stringify(query.explanation.result(query.schedule?.tasks ?? []))
     return { body: { plan, warnings, prepareMs, evalMs, sortMs: 0, samples: sampleCounts(request, result) } }
   }
+
   if (request.form === 'vector') {
     const { value } = result
     if (value.kind !== 'vector' && value.kind !== 'scalar')
@@ -502,6 +521,7 @@ function* responseSteps(query: Coordinated): Steps<WorkerResponse<FinalResponse>
     }
     return { body }
   }
+
   const { value, truncated } = limited(result.value, request.limit)
   const samples = sampleCounts(request, result)
   const isStreamed = request.isStreamed === true
@@ -522,6 +542,7 @@ function* responseSteps(query: Coordinated): Steps<WorkerResponse<FinalResponse>
     if (request.estimate !== null) writeCost(out, request.estimate, result.stats)
     out.byte(125)
   })
+
   if (isStreamed) query.budget.answerBytes(labelTextBytes(value))
   const piece = yield* pieceSteps(query)
   return { ...piece, body: { ...piece.body, truncated, warnings, infos, prepareMs, evalMs, sortMs: sortMs(), samples } }

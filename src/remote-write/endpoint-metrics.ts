@@ -16,7 +16,7 @@ const recordTypes = ['series', 'samples', 'exemplars', 'histogram_samples'] as c
 export class EndpointMetrics {
   readonly all: RemoteWriteMetrics
   readonly pending: Readonly<Record<SampleKind, Cell>>
-  readonly #own: readonly [name: string, url: string]
+  readonly #nameAndUrl: readonly [name: string, url: string]
   readonly #total: Readonly<Record<SampleKind, Cell>>
   readonly #dropped = new Map<DropReason, Readonly<Record<SampleKind, Cell>>>()
   readonly #read: Record<SampleKind, number>
@@ -35,24 +35,26 @@ export class EndpointMetrics {
   highestSentMs = 0
 
   /**
-   * @param isSecond true for remote write 2.0, which counts samples with metadata. Version 1 counts separately sent
+   * @param isVersion2 true for remote write 2.0, which counts samples with metadata. Version 1 counts separately sent
    * metadata.
    */
-  constructor(all: RemoteWriteMetrics, name: string, url: string, isSecond = false) {
+  constructor(all: RemoteWriteMetrics, name: string, url: string, isVersion2 = false) {
     this.all = all
-    this.#own = [name, url]
+    this.#nameAndUrl = [name, url]
     this.#read = all.begin(name, url)
     this.pending = byKind((kind) => all.pending[kind].labels(name, url))
     this.#total = byKind((kind) => all.total[kind].labels(name, url))
+
+    // `labels` creates a series, so that it is exposed as 0 before its first change
     for (const kind of kinds) {
       all.failed[kind].labels(name, url)
       all.retried[kind].labels(name, url)
     }
     for (const one of [all.bytes, all.enqueueRetries]) one.labels(name, url)
-    if (!isSecond)
+    if (!isVersion2)
       for (const one of [all.metadata, all.metadataFailed, all.metadataRetried, all.metadataBytes])
         one.labels(name, url)
-    this.#described = isSecond
+    this.#described = isVersion2
       ? [all.described.samples, all.described.histograms].flatMap((one) =>
           metadataFields.map((field) => one.labels(name, url, field)),
         )
@@ -67,7 +69,7 @@ export class EndpointMetrics {
 
   /** This endpoint's row of a metric. */
   of(metric: Numbers): Cell {
-    return metric.labels(...this.#own)
+    return metric.labels(...this.#nameAndUrl)
   }
 
   /**
@@ -99,18 +101,18 @@ export class EndpointMetrics {
   }
 
   failedToRead(): void {
-    this.all.watcher.decodeFailures.labels(this.#own[0]).inc()
+    this.all.watcher.decodeFailures.labels(this.#nameAndUrl[0]).inc()
   }
 
   /** Sets the number of the segment that is being read. */
   showSegment(segment: number): void {
-    this.all.segment.labels(this.#own[0]).set(segment)
+    this.all.segment.labels(this.#nameAndUrl[0]).set(segment)
   }
 
   drop(counts: SampleCounts, reason: DropReason): void {
     let cells = this.#dropped.get(reason)
     if (cells === undefined) {
-      cells = byKind((kind) => this.all.dropped[kind].labels(...this.#own, reason))
+      cells = byKind((kind) => this.all.dropped[kind].labels(...this.#nameAndUrl, reason))
       this.#dropped.set(reason, cells)
     }
     for (const kind of kinds) cells[kind].inc(counts[kind])
@@ -119,11 +121,15 @@ export class EndpointMetrics {
 
   /** Counts an attempt, successful or not. */
   sent(tookMs: number, bytes: number): void {
-    this.all.duration.labels(...this.#own).observe(tookMs / 1000)
+    this.all.duration.labels(...this.#nameAndUrl).observe(tookMs / 1000)
     this.of(this.all.bytes).inc(bytes)
   }
 
-  /** Counts the metadata of a request, whether or not it succeeds. `described`: see WriteRequestBuilder. */
+  /**
+   * Counts the metadata of a request, whether or not it succeeds.
+   * @param described counts by the set of fields that were sent (bit 0: type, 1: unit, 2: help): eight entries for
+   * samples, then eight for histograms.
+   */
   describe(described: Uint32Array): void {
     for (const [i, cell] of this.#described.entries()) {
       const bit = 1 << (i % 3)
@@ -138,6 +144,7 @@ export class EndpointMetrics {
     for (const kind of kinds) this.#total[kind].inc(counts[kind])
     this.out += counts.samples + counts.histograms
     this.outMs += tookMs
+
     if (newestMs <= this.highestSentMs) return
     this.highestSentMs = newestMs
     const row = this.of(this.all.highestSent)
@@ -161,9 +168,11 @@ export class EndpointMetrics {
   /** Must be called when the endpoint has been removed. */
   remove(): void {
     const { all } = this
-    const [name, url] = this.#own
+    const [name, url] = this.#nameAndUrl
     for (const metric of this.#shares.keys()) this.share(metric, 0)
+    // The series stay while another sender of the hive's shards uses them
     if (!all.end(name, url)) return
+
     for (const kind of kinds) {
       for (const metric of [all.total, all.failed, all.retried, all.pending]) metric[kind].remove(name, url)
       for (const reason of this.#dropped.keys()) all.dropped[kind].remove(name, url, reason)

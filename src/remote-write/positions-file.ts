@@ -2,10 +2,9 @@
 // ‹data›/promhive/remote-write:
 //
 //   places.json             the progress of all endpoints, written every few seconds
-//   now-‹endpoint›.json,    notes with the progress of one endpoint, written before each request. They allow a request
-//                           that was in flight
-//   now-‹endpoint›-2.json   to be resent unchanged: a receiver that already has some of a request's samples would
-//                           reject the others too
+//   now-‹endpoint›.json,    notes with the progress of one endpoint, written before each request. They allow a
+//   now-‹endpoint›-2.json   request that was in flight to be resent unchanged: a receiver that already has some of
+//                           a request's samples would reject the others too
 //   base-‹shard›-‹offset›   a base: the series refs of a shard that are valid after this record of its log
 //                           (announced.ts). A reader can start there
 //   sent-‹shard›.json       in a hive, the progress of a shard when this node shut down
@@ -28,6 +27,7 @@ export const baseMagic = 0x31425250
 const headBytes = 32
 /** Stands in place of a record's length, and marks the start of the next publisher. */
 const nextPublisher = 0xffffffff
+/** A row for each write shard, with two numbers for each log: an offset, and an entry within that record. */
 const rowsShape = list(list(integer))
 const entryShape = object({ key: text, turn: count, done: rowsShape, sending: rowsShape, section: sectionShape })
 const fileShape = object({ version: count, endpoints: list(entryShape) })
@@ -62,6 +62,7 @@ export class PositionsFile implements PositionStore {
   readonly #directory: string
   readonly #logger: Logger
   readonly #onLost: () => void
+  /** The progress in places.json as text, to skip writes that would change nothing. */
   #written = ''
   /** A sequence number for stored progress: of two entries for an endpoint, the one with the higher number is newer. */
   #turn = 0
@@ -79,7 +80,7 @@ export class PositionsFile implements PositionStore {
   /** The progress by endpoint. If the file can't be read, logs this, and endpoints begin with new samples. */
   read(shards: number): Map<string, Progress> {
     const found = new Map<string, ReturnType<typeof entryShape>>()
-    const take = (entry: ReturnType<typeof entryShape>): void => {
+    const keepIfNewest = (entry: ReturnType<typeof entryShape>): void => {
       const rows = [...entry.done, ...entry.sending]
       if (
         entry.done.length === 0 ||
@@ -90,11 +91,12 @@ export class PositionsFile implements PositionStore {
       this.#turn = Math.max(this.#turn, entry.turn)
       if (entry.turn >= (found.get(entry.key)?.turn ?? 0)) found.set(entry.key, entry)
     }
+
     const parsed = (name: string): unknown => JSON.parse(utf8Text(this.#disk.read(`${this.#directory}/${name}`)))
     for (const name of this.#disk.list(this.#directory)) {
       try {
-        if (name === 'places.json') fileShape(parsed(name), '').endpoints.forEach(take)
-        else if (/^now-.*\.json$/.test(name)) take(entryShape(parsed(name), ''))
+        if (name === 'places.json') fileShape(parsed(name), '').endpoints.forEach(keepIfNewest)
+        else if (/^now-.*\.json$/.test(name)) keepIfNewest(entryShape(parsed(name), ''))
       } catch (thrown) {
         if (isShortage(thrown)) throw thrown
         // A note is incomplete if the machine crashed while it was written. Its request was not sent then.
@@ -106,6 +108,7 @@ export class PositionsFile implements PositionStore {
         this.#onLost()
       }
     }
+
     const columns = (rows: readonly (readonly number[])[]): Float64Array[] => rows.map((row) => Float64Array.from(row))
     return new Map(
       Array.from(found, ([key, { done, sending, section }]) => [
@@ -176,9 +179,11 @@ export class PositionsFile implements PositionStore {
     const path = this.#sentOf(shard)
     return this.#disk.exists(path) ? this.#disk.read(path) : null
   }
+
   writeSent(shard: number, sent: Uint8Array): Promise<void> {
     return this.#replace(`sent-${shard}.json`, sent)
   }
+
   #sentOf(shard: number): string {
     return `${this.#directory}/sent-${shard}.json`
   }
@@ -206,20 +211,23 @@ export class PositionsFile implements PositionStore {
       this.#logger.error({ path }, 'a file of remote write is damaged')
       return null
     }
+
     let records: Uint8Array[] = []
     const publishers: AnnouncedBefore[] = []
-    const begin = (at: number): void =>
+    const beginPublisher = (at: number): void =>
       void publishers.push({
         publisher: view.getFloat64(at, true),
         sequence: view.getFloat64(at + 8, true),
         records: (records = []),
       })
-    if (view.getFloat64(16, true) >= 0) begin(16)
+
+    // The first publisher is part of the header
+    if (view.getFloat64(16, true) >= 0) beginPublisher(16)
     for (let at = headBytes; at < bytes.length;) {
       const length = view.getUint32(at, true)
       at += 4
       if (length === nextPublisher) {
-        begin(at)
+        beginPublisher(at)
         at += 16
         continue
       }
@@ -232,7 +240,7 @@ export class PositionsFile implements PositionStore {
   async writeBase(shard: number, { offset, publishers }: Base, takenMs: number): Promise<void> {
     const out = new ByteWriter(headBytes)
     out.u32(baseMagic)
-    out.u32(0)
+    out.u32(0) // the checksum, which is set below
     out.f64(takenMs)
     if (publishers.length === 0) {
       out.f64(-1)
@@ -247,6 +255,7 @@ export class PositionsFile implements PositionStore {
         out.raw(record)
       }
     }
+
     out.view.setUint32(4, crc32c(out.bytes, 8, out.length), true)
     await this.#replace(`base-${shard}-${offset}`, out.written())
   }

@@ -51,8 +51,9 @@ export class DocumentReplication implements Sharing {
   readonly folder: DocumentFolder
   readonly #deps: ReplicationDependencies
   readonly #locks = new Map<string, DocumentLock & Readonly<{ untilMs: number }>>()
-  readonly #endings: readonly (() => void)[]
+  readonly #unsubscribers: readonly (() => void)[]
   #timer: Timer | null = null
+  /** When the next poll is due; Infinity if none is scheduled. */
   #pollAtMs = Infinity
   #isStopped = false
 
@@ -60,7 +61,7 @@ export class DocumentReplication implements Sharing {
     const { folder, membership, bus } = (this.#deps = deps)
     this.folder = folder
     const own = this.#subjectsOf(membership.number)
-    this.#endings = [
+    this.#unsubscribers = [
       serveBytes(bus, own.digests, (all) => encodeJsonBytes(all === digestOf(this.#digests()) ? [] : this.#digests())),
       serveBytes(bus, own.versions, (uid) => encodeJsonBytes(folder.history.versions(uid))),
       serveBytes(bus, own.text, ({ uid, hash }) => folder.history.read(uid, hash)),
@@ -83,9 +84,10 @@ export class DocumentReplication implements Sharing {
   stop(): void {
     this.#isStopped = true
     this.#timer?.cancel()
-    for (const end of this.#endings) end()
+    for (const end of this.#unsubscribers) end()
   }
 
+  /** Runs `change` on the document `uid` as a save (see the head of this file). Throws UNAVAILABLE. */
   async exclusively<T>(uid: string, change: () => Promise<T>, lockName: string): Promise<T> {
     const { membership, random } = this.#deps
     const lock = { uid: lockName, token: randomId(random), holder: membership.number }
@@ -99,8 +101,10 @@ export class DocumentReplication implements Sharing {
           'UNAVAILABLE',
           `cannot change the ${this.folder.kind.noun}: no other node of the hive responds, and two nodes must store it`,
         )
+
       await Promise.all(others.map((node) => this.#pull(uid, node)))
       const result = await change()
+
       const acks = await Promise.allSettled(
         others.map((node) =>
           this.#request(this.#subjectsOf(node).pull, { uid, from: membership.number }, pullDeadlineMs),
@@ -124,6 +128,7 @@ export class DocumentReplication implements Sharing {
     const { clock, membership } = this.#deps
     const untilMs = clock.monotonicMs() + lockWaitMs
     while (clock.monotonicMs() < untilMs) {
+      // False: another save holds the lock. Null: no response
       const isGranted =
         node === membership.number
           ? this.#grant(lock)
@@ -139,10 +144,12 @@ export class DocumentReplication implements Sharing {
     )
   }
 
+  /** Grants this node's lock unless another save holds it. First drops expired locks, and those of dead nodes. */
   #grant(lock: DocumentLock): boolean {
     const nowMs = this.#deps.clock.monotonicMs()
     for (const [uid, { holder, untilMs }] of this.#locks)
       if (untilMs < nowMs || !this.#liveNodes().includes(holder)) this.#locks.delete(uid)
+
     if ((this.#locks.get(lock.uid)?.token ?? lock.token) !== lock.token) return false
     this.#locks.set(lock.uid, { ...lock, untilMs: nowMs + leaseMs })
     return true
@@ -168,10 +175,12 @@ export class DocumentReplication implements Sharing {
         if (!(thrown instanceof PromhiveError) || !['NOT_FOUND', 'STORAGE_CORRUPT'].includes(thrown.code)) throw thrown
       }
     }
+
     if (this.#isStopped) throw new PromhiveError('UNAVAILABLE', 'cannot store a document: this node is stopping')
     this.folder.merge(uid, versions, texts)
   }
 
+  /** Schedules a poll, unless one is due sooner. */
   #pollWithin(delayMs: number): void {
     const { clock } = this.#deps
     if (this.#isStopped || this.#pollAtMs <= clock.monotonicMs() + delayMs) return

@@ -8,7 +8,7 @@ import { readExpression } from '../rules/expression.ts'
 import type { RuleOptions, RulePairs } from '../rules/options.ts'
 import type { KeyPath } from '../yaml/list-edit.ts'
 
-/** Null if the rule is replaced as a whole. */
+/** The paths of the YAML keys that have changed; null if the rule is replaced as a whole. */
 export function changedFields(
   before: RuleOptions | undefined,
   after: RuleOptions,

@@ -1,6 +1,10 @@
 // Keeps the records of rules and the uptime in a file, and on every node of a hive. Nodes exchange them in the same way
 // as the state of their embedded Alertmanagers, so a rule can continue without NATS, and without any replica of its
 // series.
+//
+// A rule's record has its alerts and the hashes of its series (docs/internals/rules.md). The uptime lists the periods
+// in which any node was working, that is, scraping and storing samples. The gaps between them are downtimes, which do
+// not count towards an alert's `for`. RuleStore (src/rules/environment.ts) documents the methods that rules call.
 import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import { nodeOf } from '../../protocols/bus/cluster-table.ts'
@@ -44,6 +48,7 @@ const refusedMsMax = 300_000
 /** A server that crashes has run for a little longer than its file says. */
 const unrecordedMsMin = 2 * uptimeEveryMs
 const sweepEveryMs = 3_600_000
+/** Replaces the response of a node whose release has no rule records. */
 const absent: GossipResponse = { name: '', parts: [] }
 
 export class DurableRuleStore implements RuleStore, GossipedState {
@@ -63,14 +68,15 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   #state: 'discovering' | 'working' | 'ended' = 'discovering'
   /** The last poll, by both clocks, because the monotonic one stops while a machine sleeps. */
   #polled = { wallMs: -Infinity, monotonicMs: -Infinity }
-  /** These are on the monotonic clock. */
+  // The next five times are on the monotonic clock.
   #startedMs = 0
   #publishedMs = -Infinity
   #sweptMs = 0
   /** Until when some node may depend on the uptime of others, because it does not work or receive samples itself. */
   #sharesUntilMs = -Infinity
+  /** When a scrape last failed to be stored; −Infinity once one has been stored. */
   #refusedMs = -Infinity
-  /** The downtime in which another program has worked. */
+  /** The original extent of a downtime that `noteEarlierWork` has shortened, because another program ran during it. */
   #shortened: Downtime | undefined
   #exchanging: Promise<void> | undefined
   /** The last write of a record, until it has ended. */
@@ -111,8 +117,8 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   }
 
   /**
-   * Such a node stores no samples. If it recorded its times as work, they would seem to come again once its clock is
-   * corrected.
+   * A node with a wrong clock stores no samples, and must not record uptime. Otherwise correcting its clock would look
+   * like a step back into a time that already has samples.
    */
   get #hasWrongClock(): boolean {
     return (this.#deps.hive?.membership.clocks.problem ?? null) !== null
@@ -137,6 +143,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   clockProblem(slotMs: number): string | null {
     const { clock, hive } = this.#deps
     if (this.#hasWrongClock) return hive!.membership.clocks.problem
+
     // The clock may have been set since the last poll
     if (this.#isWorking) this.uptime.extend()
     const [, untilMs] = this.uptime.repeated.find(([fromMs, toMs]) => clock.nowMs() >= fromMs && slotMs <= toMs) ?? []
@@ -146,6 +153,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
 
   whenDurable(task: () => void): void {
     if (this.#writing === null && this.#waiting === null) return task()
+
     const timeout = Promise.withResolvers<void>()
     const timer = this.#deps.clock.after(syncMsMax, timeout.resolve)
     const waiting = (this.#waiting = Promise.all([this.#waiting, Promise.race([this.#writing, timeout.promise])])
@@ -162,7 +170,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   unrecorded(): Period | null {
     const last = this.uptime.downtimes().at(-1)
     if (last === undefined) return null
-    // Other groups may have shortened it
+    // Use the downtime's original start if another rule group has since shortened it
     const { startMs } = this.#shortened !== undefined && last.startMs < this.#shortened.endMs ? this.#shortened : last
     return startMs === -Infinity ? null : [startMs + unrecordedMsMin, last.endMs]
   }
@@ -171,7 +179,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     const downtime = this.uptime.noteEarlierWork(untilMs)
     if (downtime === undefined) return
     this.#shortened ??= { ...downtime, endMs: Math.min(downtime.endMs, this.#deps.clock.nowMs()) }
-    // That program has not recorded whether samples came
+    // The earlier program has not recorded whether it received samples, so assume that it did
     if (this.#deps.hasReceivers) this.uptime.receivedMs = Math.max(this.uptime.receivedMs, untilMs)
   }
 
@@ -251,7 +259,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     void this.#open().append(bytes)
   }
 
-  /** While all nodes work, each has the same periods without hearing from the others. */
+  /** Broadcasts the uptime for a while. That is not needed while all nodes work, because each has the same periods. */
   #shareUptime(): void {
     const nowMs = this.#deps.clock.monotonicMs()
     if (nowMs > this.#sharesUntilMs) this.#publishedMs = -Infinity
@@ -271,15 +279,19 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     const { wallMs, monotonicMs } = (this.#polled = { wallMs: clock.nowMs(), monotonicMs: clock.monotonicMs() })
     this.#timer?.cancel()
     this.#timer = clock.after(untilSecond(clock, pollEveryMs), () => this.#poll())
+
     if (this.#state === 'discovering' && (hasTargets() || monotonicMs - this.#startedMs >= discoveryMsMax))
       this.#state = 'working'
     if (this.#isWorking) this.uptime.extend()
     else this.#shareUptime()
+
     if (hasStalled) this.resumedMs = wallMs
     if (hasStalled && this.#peer !== null) this.#exchanging ??= this.#exchange(this.#peer)
     this.#peer?.poll(Infinity)
+
     this.records.publishAfterUpgrade()
     if (monotonicMs - this.#publishedMs >= uptimeEveryMs - pollEveryMs / 2) this.#publishUptime()
+
     if (monotonicMs - this.#sweptMs < sweepEveryMs) return
     this.#sweptMs = monotonicMs
     this.records.sweep(wallMs - sweepEveryMs)

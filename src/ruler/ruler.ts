@@ -62,6 +62,7 @@ export function rulerBackend(deps: RulerDependencies): RulerBackend {
     await deps.refreshRules()
     return version
   }
+
   return {
     list: async (tenant) => (await groups.list(tenant)).map(({ data }) => data),
     async printed(tenant, namespace) {
@@ -84,12 +85,15 @@ export function rulerBackend(deps: RulerDependencies): RulerBackend {
     async saveRule(change, text, replaced) {
       const { name, rules } = (await parse(deps, change, text)).group
       if (rules.length > 1) throw refusal('expected a single rule')
+
+      // `replaced` is the index of the rule to replace; null appends the rule. `current` is null for a new group
       let index = 0
       const edit = async (current: string | null): Promise<CheckedGroup> => {
         const { rules: present, labels } =
           current === null ? { rules: [], labels: [] } : (await parse(deps, change, current)).group
         if (replaced === null && present.some((rule) => rule.name === rules[0]!.name))
           throw refusal(`it already has a rule ${quote(rules[0]!.name)}. Choose another name, or edit that rule`)
+
         index = Math.min(replaced ?? Infinity, present.length)
         const changed = changedFields(present[index], rules[0]!, labels, deps.settings.promql)
         const next =
@@ -98,6 +102,7 @@ export function rulerBackend(deps: RulerDependencies): RulerBackend {
           throw refusal('this rule cannot be changed alone, because of YAML anchors. Edit the whole group')
         return withinLimits(deps, change, await parse(deps, change, next))
       }
+
       const version = await apply(change, name, edit)
       return { name, version, index }
     },
@@ -120,6 +125,7 @@ async function parse(
   const { group, problems } = checked
   if (group === null || problems.length > 0)
     throw refusal(problems.slice(0, problemsShown).map(printProblem).join('\n'))
+
   // Both become segments of a URL
   for (const name of [namespace, group.name])
     if (/^\.{0,2}$/.test(name) || !name.isWellFormed() || name.length > nameCharsMax)

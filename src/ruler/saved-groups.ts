@@ -1,5 +1,5 @@
 // The rule groups that were saved by API, each a document named `‹namespace›/‹group›`. A group was valid when it was
-// saved, but flags and files may have changed since. It is then left out and reported, and affects no other.
+// saved, but flags and files may have changed since. An invalid group is left out and reported, and affects no other.
 import type { SavedGroupData } from '../../protocols/http/saved-rules.ts'
 import type { Logger } from '../base/logger.ts'
 import { SliceQueue, type SliceClock } from '../base/slices.ts'
@@ -70,6 +70,7 @@ export class SavedGroups {
     }
     try {
       const version = await this.store.change({ ...change, edit: remembering })
+      // Cache the document's group while `#saving` still has the parsed text
       const document = this.store.get(change)
       if (document !== null) await this.#groupOf(document)
       return version
@@ -92,11 +93,13 @@ export class SavedGroups {
     const { owner: tenant, text, version, conflict = '' } = document
     const [namespace = '', name = ''] = splitName(document.name)
     const saved = { tenant, namespace, version }
+
     const checks = this.#checks
     const scopeLabel = this.#scopeLabel
     const checked = this.#saving.get(text)
     const { group, printed, problems } =
       checked?.checks === checks ? checked : await this.inSlices(parseRuleGroup(text, name, checks))
+
     const lacksLabel = tenant !== '' && scopeLabel === ''
     const problem = lacksLabel
       ? 'it belongs to a tenant, but --web.access.file has no scope_label'
@@ -106,6 +109,7 @@ export class SavedGroups {
       this.#logger.error({ tenant, namespace, group: name, err: problem }, 'A saved rule group is not evaluated')
       return { data, printed, group: null }
     }
+
     // Without a slash, because the nodes of a hive identify a file by its base name
     const file = ['saved', tenant, namespace].map((part) => part.replace(/[%/:;]/g, encodeURIComponent)).join(':')
     return {

@@ -56,10 +56,12 @@ export class TeamRules {
       this.#deps.notices.remove(unrestrictedNotice)
     }
     this.#label = label
+
     this.saved.configure(loaded.config.global.metricNameValidationScheme, label)
     const all = await this.saved.list()
     const valid = all.flatMap(({ group }) => group ?? [])
     this.#invalid = all.length - valid.length
+
     const groups = [...loaded.groups.map((group) => this.#restrict(group)), ...valid]
     const overLimits = resourcesOverLimits(groups, label, loaded.tenantLimits)
     for (const [file, err] of overLimits)
@@ -100,12 +102,14 @@ export class TeamRules {
     ]
   }
 
+  /** Gives a group of a PrometheusRule its namespace as tenant, unless that namespace is unrestricted. */
   #restrict(group: RuleGroup): RuleGroup {
     const { unrestricted } = this.#deps
     const { namespace, owner = [] } = group
     if (namespace === undefined || this.#label === '') return group
     if (unrestricted.length === 0 && labelValue(owner, this.#label) === '') this.#warn(namespace)
     if (unrestricted.length === 0 || unrestricted.includes('*') || unrestricted.includes(namespace)) return group
+
     if (!this.#restricted.has(group))
       this.#restricted.set(group, { ...group, owner: mergePairs(owner, [this.#label, namespace]), isLimited: true })
     return this.#restricted.get(group)!

@@ -25,6 +25,10 @@ import { mergePairs, overrideLabels } from '../model/label-changes.ts'
  * A result can also leave an alert unknown: when samples cannot be read, or a result during a warm-up lacks it. An
  * unknown alert keeps its state. It neither resolves nor comes closer to firing, and does not count against the limit.
  *
+ * A slot is the scheduled time of an evaluation. A warm-up is the period after a downtime in which queries still lack
+ * recent samples. A record is the rule's stored state, which survives restarts and moves between nodes. An alert's
+ * `replaced` is the resolved alert with the same labels, which returns if the new one ends without firing.
+ *
  * If the rule lacks memory, it forgets resolved alerts that were sent, then shortens annotations, and only then drops
  * new alerts.
  *
@@ -121,6 +125,8 @@ export class AlertingRule {
     const elapsedMs = Math.max(0, Math.min(intervalMs, timeMs - this.slotMs))
     this.slotMs = timeMs
     if (found.size + this.active.size === 0 && omissions.dropped === 0) return
+
+    // Refresh the alerts that are in the result, and add the new ones
     for (const [key, alert] of found) {
       const known = this.active.get(key)
       if (known !== undefined && known.state !== 'inactive') {
@@ -139,6 +145,8 @@ export class AlertingRule {
         this.changes++
       }
     }
+
+    // Advance each alert: it is present, unknown or absent
     let count = omissions.dropped
     for (const [key, alert] of this.active) {
       if (found.has(key)) {
@@ -154,6 +162,7 @@ export class AlertingRule {
       this.#age(alert, timeMs)
       count++
     }
+
     if (limit > 0 && count > limit) {
       this.active.clear()
       throw new PromhiveError('PROMQL_EXECUTION', `exceeded limit of ${limit} with ${count} alerts`, {
@@ -169,14 +178,14 @@ export class AlertingRule {
    */
   load(alerts: readonly Alert[], slotMs: number): void {
     const loaded = new Map(alerts.map((alert) => [labelsKey(alert.labels), alert]))
-    // A pending alert leaves no trace when it ends, so only the later slot can tell
+    // A pending alert leaves no trace when it ends, so one that a newer record lacks has ended
     for (const [key, { state }] of this.active)
       if (state === 'pending' && slotMs > this.slotMs && !loaded.has(key)) this.active.delete(key)
     for (const [key, alert] of loaded) {
       const known = this.active.get(key)
       const isNewer =
         known === undefined ? alert.state !== 'pending' || slotMs >= this.slotMs : supersedes(alert, known)
-      // A record is written before its alerts are sent, so they may never have been
+      // A record is written before its alerts are sent, so they may be unsent
       if (isNewer) this.active.set(key, { ...alert, lastSentAtMs: null })
       // The other node may have sent its outdated state to the Alertmanagers
       else if (known !== undefined && known.state !== alert.state) known.lastSentAtMs = null
@@ -270,6 +279,7 @@ export class AlertingRule {
     return true
   }
 
+  /** Makes a pending alert of each element of a result, as far as the memory allows. */
   async #alertsOf(
     vector: QueryVector,
     evaluation: AlertEvaluation,
@@ -277,6 +287,8 @@ export class AlertingRule {
     const { memory } = this
     const texts = new AlertTexts(this.options.name, vector, evaluation, memory.totalBytes)
     const elements = await this.#elementsOf(vector, texts)
+
+    // Existing alerts get memory first, and new ones share the rest
     const staysUnseen = ({ state }: Alert): boolean =>
       vector.lacks !== undefined || (state === 'firing' && this.options.keepFiringForMs > 0)
     const known = [...this.active].filter(
@@ -292,6 +304,8 @@ export class AlertingRule {
     const { count, bytes: leastBytes } = admission
     // Rules that are evaluated at the same time must not all take the same free memory
     memory.use(Math.max(memory.usedBytes(), leastBytes))
+
+    // Expand the annotations, each within its share of the memory
     const found = new Map<string, Alert>()
     let bytes = 0
     for (const [key, { labels, index }] of elements) {
@@ -301,6 +315,7 @@ export class AlertingRule {
       const value = (vector.histograms?.[index] ?? null) === null ? vector.values[index]! : 0
       found.set(key, pendingAlert(labels, annotations, value, evaluation.timeMs))
     }
+
     const charactersMax = this.#charactersMax(count, leastBytes)
     for (const [key, alert] of known)
       if (!found.has(key))
@@ -450,7 +465,7 @@ export class AlertingRule {
   }
 }
 
-/** An alert that seems to begin in the future is from before the clock was set back. */
+/** Whether the warm-up keeps an alert from ending. One that began in the future is from before a clock change. */
 function isWarmingUp({ beganAtMs }: Alert, { keepsBeforeMs, timeMs }: AlertEvaluation): boolean {
   return keepsBeforeMs !== undefined && (beganAtMs < keepsBeforeMs || beganAtMs > timeMs)
 }

@@ -1,4 +1,8 @@
 // What rule groups need of the server or tool that runs them.
+//
+// A slot is the scheduled time of an evaluation. A record is a rule's stored state: its alerts, and hashes of its
+// series. A downtime is a period in which no node scraped, and a warm-up is the period after it, in which queries still
+// lack recent samples. See docs/internals/rules.md.
 import type { Alert, Period, RecordEntry } from '../../protocols/bus/rule-records.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Tracer } from '../base/span.ts'
@@ -54,7 +58,7 @@ export interface RuleStore {
   /** Runs tasks in order, each when all records so far are durable. A slow or failing disk delays them only briefly. */
   whenDurable(task: () => void): void
   /**
-   * The last downtime, in which no rule can have written samples if all records were stored; null if there was none.
+   * The last downtime; null if there was none. If a rule has samples in it, the rule has run without being recorded.
    */
   unrecorded(): Period | null
   /** Notes that a program without records has evaluated rules until this time. */
@@ -85,7 +89,7 @@ export type RuleEnvironment = Readonly<{
   store?: RuleStore
   /** Default: there are no warm-ups. */
   warmUpAt?: ((timeMs: number) => WarmUp | null) | undefined
-  /** That of queries. Default: 0. */
+  /** The lookback of queries. Default: 0. */
   lookbackMs?: number | undefined
   ownAlertmanager?: StoredAlerts | undefined
   /** Names a group in the same way on all nodes. Default: by its file and name. */

@@ -1,5 +1,9 @@
 // The alerts of one rule group: applies the results of queries to them, records them, and sends them to the notifier.
 // group.ts runs the queries and writes the samples.
+//
+// A slot is the scheduled time of an evaluation. A record is a rule's stored state (group-records.ts). An alert is
+// unknown if a result can neither confirm nor end it, and then keeps its state. A heartbeat is a rule that reads no
+// series, such as `vector(1)`, and shows that alerting works. The environment has `isMoving` only in a hive.
 import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { pathOf } from '../base/url-path.ts'
@@ -63,6 +67,7 @@ export class GroupAlerts {
     // A hive evaluates missed slots for the sake of recording rules. Alerts skip such a slot if they have seen a later
     // one, or if nothing was scraped at that time.
     const wasDown = store !== undefined && slotMs < store.resumedMs && store.uptime.downMs(slotMs - 1, slotMs) > 0
+    // The last slot that the alerts have seen. One in the future is from before the clock was set back, and is ignored.
     const doneMs = store === undefined || alerting.slotMs > nowMs() + clockSetMs ? -Infinity : alerting.slotMs
     if (wasDown || slotMs < doneMs) return null
 
@@ -89,7 +94,7 @@ export class GroupAlerts {
     return alerting.samples()
   }
 
-  /** Why the result of an alerting rule says nothing, although its query has succeeded; null if it does. */
+  /** Why the result of an alerting rule cannot be trusted although its query has succeeded; null if it can. */
   async doubtOf(rule: Rule, slotMs: number): Promise<string | null> {
     const { store, isMoving, selectLast } = this.#environment
     const problem = store?.clockProblem(slotMs) ?? null

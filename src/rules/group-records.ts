@@ -1,4 +1,8 @@
 // Loads the rules of a running group from their records (records.ts), and writes the records when the rules change.
+//
+// A record is a rule's stored state: its alerts, and hashes of the series that it has written. It lets the rule
+// continue after a restart, a reload or a move to another node. A rule finds its record by its address, which describes
+// the rule and its place in the configuration. A slot is the scheduled time of an evaluation.
 import { unpackRecord, type RecordEntry, type RuleAddress, type RuleRecord } from '../../protocols/bus/rule-records.ts'
 import { shifted, type Alert } from './alerting-rule.ts'
 import type { RuleEnvironment, RuleStore } from './environment.ts'
@@ -18,7 +22,7 @@ const outdatedMsMin = 240_000
 const largeBytes = 256 << 10
 const bytesPerMsMax = 20
 
-/** What a rule has last loaded or written. */
+/** What a rule has last loaded or written. `changes` is `changesOf` at that time; −1 marks the rule as changed. */
 type Saved = Readonly<{ entry: RecordEntry; changes: number; slotMs: number }>
 
 /** A number that changes with everything that must be recorded at once. */
@@ -62,6 +66,7 @@ export class GroupRecords {
   load(): void {
     const { store, nameOf } = this.#environment
     if (store === undefined) return
+
     const name = nameOf?.(this.#group) ?? this.#group.name
     if (name !== this.#addresses?.name) {
       this.#addresses = {
@@ -79,12 +84,14 @@ export class GroupRecords {
     const saved = this.#saved.get(rule)
     const entry = this.#environment.store!.records.find(address, this.#idOf(rule))
     if (entry === undefined || entry === saved?.entry) return
+
     const record = unpackRecord(entry.body)
     if (rule.alerting !== null && this.#isOutdated({ slotMs: rule.alerting.slotMs, refreshMs: this.#refreshMs }))
       rule.alerting.active.clear()
     this.apply(rule, record.alerts.length > 0 && this.#isOutdated(record) ? { ...record, alerts: [] } : record)
     rule.incompleteUntilMs = entry.incompleteUntilMs ?? 0
-    // If the rule had a state of its own, the record lacks that
+
+    // The record must be rewritten if the rule had state of its own, or if its place or expression has changed
     const isSame =
       changesOf(rule) === 0 &&
       saved === undefined &&
@@ -93,18 +100,21 @@ export class GroupRecords {
     this.#saved.set(rule, { entry, changes: isSame ? changesOf(rule) : -1, slotMs: record.slotMs })
   }
 
+  /** Merges a record into the rule's state. */
   apply(rule: Rule, { slotMs, lackedMs, alerts, series }: Omit<RuleRecord, 'refreshMs'>): void {
     // A time in the future is from before the clock was set back, and must not hold back evaluations
     const aheadMs = slotMs - this.#environment.nowMs()
     const byMs = aheadMs > clockSetMs ? -aheadMs : 0
-    // Such alerts were seen before the step, so the next result that has them confirms them
+    // Backdate `seenAtMs`: these alerts were seen before the clock was set, so a new result has to confirm them
     const moved = (alert: Alert): Alert => ({
       ...shifted(alert, byMs),
       seenAtMs: alert.seenAtMs + byMs - this.#refreshMs,
     })
     rule.alerting?.load(byMs === 0 ? alerts : alerts.map(moved), slotMs + byMs)
+
     rule.lackedMs = Math.max(rule.lackedMs, lackedMs + byMs)
     rule.loadedMs = this.#environment.nowMs()
+    // These series get staleness markers if the next complete result lacks them
     if (series.length > 0) rule.left = rule.left.union(new Set(series))
   }
 
@@ -117,9 +127,12 @@ export class GroupRecords {
     const saved = this.#saved.get(rule)
     const isDue =
       saved !== undefined && (rule.alerting?.active.size ?? 0) > 0 && Math.abs(slotMs - saved.slotMs) >= this.#refreshMs
+
     const bytes = saved?.entry.body.length ?? 0
     const pauseMs = bytes < largeBytes ? 0 : Math.min(this.#refreshMs, bytes / bytesPerMsMax)
     const mayWrite = Math.abs(slotMs - (saved?.slotMs ?? -Infinity)) >= pauseMs
+
+    // Rules that read this rule's series must learn at once whether the series are incomplete
     const concernsReaders = rule.incompleteUntilMs !== (saved?.entry.incompleteUntilMs ?? 0)
     if ((saved?.changes !== changesOf(rule) && mayWrite) || isDue || concernsReaders) this.#write(rule, slotMs)
     this.#recordIncidents(rule)
@@ -154,7 +167,7 @@ export class GroupRecords {
     this.#saved.set(rule, { entry, changes: changesOf(rule), slotMs })
   }
 
-  /** Writes the latest times of alerts, and nothing after that. */
+  /** Writes the records a last time. Later saves have no effect. */
   close(): void {
     if (this.#isClosed) return
     // A node that was frozen must not replace what the others have recorded since

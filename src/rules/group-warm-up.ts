@@ -1,5 +1,7 @@
 // After a downtime, queries lack recent samples for a while, which could end alerts that should keep firing. This file
 // applies that period, the warm-up (warm-up.ts), to the rules of one group.
+//
+// A slot is the scheduled time of an evaluation. A rule's `lackedMs` is the last slot in which it lacked samples.
 import type { AlertEvaluation } from './alerting-rule.ts'
 import type { RuleEnvironment } from './environment.ts'
 import { lastWrittenMs } from './last-slot.ts'
@@ -44,9 +46,9 @@ export class GroupWarmUp {
   }
 
   /**
-   * The embedded Alertmanager pages a stored alert that was muted only when its rule has confirmed it. After a short
-   * downtime, the first results still show the samples from before it, and so confirm nothing. A page may be waiting,
-   * so that lasts at most two evaluations.
+   * Whether a result may still show the samples from before a short downtime, and so cannot confirm an alert. The
+   * embedded Alertmanager waits for that confirmation before it pages a stored alert that was muted. To limit the delay
+   * of such a page, results count as outdated for at most two evaluations.
    */
   #mayBeOutdated({ downtime: { startMs, endMs }, untilMs }: WarmUp, timeMs: number): boolean {
     const { lookbackMs = 0, ownAlertmanager } = this.#environment
@@ -69,9 +71,9 @@ export class GroupWarmUp {
   }
 
   /**
-   * Whether the group must run now, because a downtime has left its last slot without samples, and alerts that read
-   * them would end before its next one. That is decided once, late in the warm-up, when there are new scrapes to read.
-   * Never rejects.
+   * Whether the group needs an extra evaluation now: a downtime has left its recording rules without samples for the
+   * last slot, and alerts that read those series would end before the next slot. This is decided once, late in the
+   * warm-up, when there are new scrapes to read. Never rejects.
    */
   async hasMissed(lastSlotMs: number, signal: AbortSignal): Promise<boolean> {
     const { selectLast, nowMs } = this.#environment

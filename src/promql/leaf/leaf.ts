@@ -4,6 +4,10 @@
 //   selector → lookback | range function | raw samples      per series, decoded once
 //            → operators with scalars, and functions
 //            → rows of a vector | partial aggregate
+//
+// A vector has a row for each series, and a row has a cell for each step; `base` is the index of a row's first cell.
+// Probes are a few of the selected series, which are evaluated to estimate the whole result. The query's Budget counts
+// work (`tick`), memory (`reserve`, `release`) and samples (`take`, `give`).
 import type { SampleColumns, SeriesSource, StepWindows, SummaryKind } from '../../model/samples.ts'
 import { returnColumns, takeColumns } from '../../model/samples.ts'
 import { firstAfter, newestSamples } from '../../kernels/window.ts'
@@ -89,13 +93,13 @@ export type Leaf = Readonly<{
   /** If a source has more series than this, the result has only their number. */
   countsAbove?: number
   /**
-   * `stop`: returns only their sparsity if the series are sparse. `sliced`: this is a slice, in which few of them may
-   * have samples.
+   * `stop`: if most cells are empty, the leaf returns only the sparsity (sparsity.ts), so that the query can be divided
+   * into slices of time. `sliced`: the leaf belongs to such a slice, in which most series may have no samples.
    */
   sparse?: 'stop' | 'sliced'
-  /** Whether the result has only `cells`. */
+  /** Whether the result has only `cells`, an estimate of its size (survey.ts). */
   isSurvey?: boolean
-  /** Whether the storage adds `coverage` to the result. */
+  /** Whether the storage adds `coverage` to the result, which shows the steps that may lack samples (windows.ts). */
   notesCoverage?: boolean
   /** Position of the selector in the query. */
   span: Span
@@ -128,6 +132,8 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   const { steps } = leaf.grid
   const stats: LeafStats = { samples: budget.stepColumn(steps), read: budget.stepColumn(steps), peak: 0, series: 0 }
   const result: LeafResult = { vector: null, parts: [], kept: [], raw: null, annotations: annotations.entries, stats }
+
+  // Select the series, with hints that let the source skip what the leaf does not need
   const { matchers, startMs, endMs, work } = leaf
   const newestOnly = work.kind === 'lookback' && work.mode !== 'smoothed' && (steps === 1 || leaf.fixedMs !== null)
   const inAnyOrder = work.kind !== 'raw' && !keepsRows(leaf)
@@ -135,7 +141,7 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   const isClassic = leaf.features.nativeAsClassic === true
   const countsOnly = work.kind === 'range' && steps === 1 && !isClassic && countingFunctions.has(work.call.func)
   const summary = isClassic ? null : summaryKindOf(leaf)
-  // Both of these make a sample depend on earlier ones, which may lie between the windows
+  // Conversion to classic histograms and `statsOnly` need earlier samples, which may lie between the windows
   const windows = isClassic || leaf.statsOnly ? null : separateWindows(leaf)
   const from = isClassic ? withNativeAsClassic(source, budget) : source
   const tick = (work: number, mayPause: boolean): void => budget.tick(work, mayPause)
@@ -157,6 +163,7 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
     tick,
     reserve,
   })
+
   const columns = takeColumns()
   const close = (): LeafResult => {
     returnColumns(columns)
@@ -164,7 +171,8 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
     budget.release(setBytes)
     return result
   }
-  const held = budget.current
+
+  const samplesBefore = budget.current
   stats.series = set.length
   budget.checkSeries(set.length)
   if (leaf.isSurvey === true) {
@@ -173,39 +181,44 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
     return close()
   }
   if (set.length > (leaf.countsAbove ?? Infinity)) return close()
-  const read = leaf.sampledMax > 0 ? Math.min(leaf.sampledMax, set.length) : set.length
+
+  // Estimate a large result before building it: it may be sparse, or need more memory
+  const seriesToRead = leaf.sampledMax > 0 ? Math.min(leaf.sampledMax, set.length) : set.length
   reserve(set.length * selectedSeriesBytes)
-  const isEstimated = read === set.length && mayBeLarge(leaf, read) && !isSequential(set)
+  const isEstimated = seriesToRead === set.length && mayBeLarge(leaf, seriesToRead) && !isSequential(set)
   const estimate = isEstimated ? yield* estimateSteps(set, probeRunner(leaf, budget)) : null
-  const stop = (sparsity: number): LeafResult => {
-    budget.give(budget.current - held)
+  const stopAsSparse = (sparsity: number): LeafResult => {
+    budget.give(budget.current - samplesBefore)
     return { ...close(), sparsity }
   }
   if (estimate !== null) {
-    if (leaf.sparse === 'stop' && estimate.sparsity !== null) return stop(estimate.sparsity)
+    if (leaf.sparse === 'stop' && estimate.sparsity !== null) return stopAsSparse(estimate.sparsity)
     budget.expect(estimate.bytes)
   }
+
   if (work.kind === 'raw') {
-    result.raw = yield* rawSteps(leaf, work, set, read, columns, stats, budget)
+    result.raw = yield* rawSteps(leaf, work, set, seriesToRead, columns, stats, budget)
   } else {
-    const rows = new LeafRows(leaf, read, estimate?.rows ?? null, annotations, stats, budget)
+    const rows = new LeafRows(leaf, seriesToRead, estimate?.rows ?? null, annotations, stats, budget)
     const buckets = (columns.reusedBuckets = new ReusedBuckets())
     const isInOrder = isAll && (!inAnyOrder || set.isInCreationOrder === true)
-    for (let i = 0; i < read; i++) {
+    for (let i = 0; i < seriesToRead; i++) {
       buckets.reset()
       set.read(i, columns)
       if (columns.length > 0) rows.add(set.labels(i), columns, isInOrder ? null : (set.createdUs?.(i) ?? null))
       else budget.tick(16)
       const sparsity = leaf.sparse === 'stop' ? rows.sparsity() : null
-      if (sparsity !== null) return stop(sparsity)
+      if (sparsity !== null) return stopAsSparse(sparsity)
       if (windows !== null) budget.tick(steps * workOfWindow)
       if (budget.takePause()) yield
     }
     rows.finish(result)
   }
-  if (read < set.length) for (let k = 0; k < steps; k++) result.stats.read[k]! *= set.length / read
+
+  // A cost estimate extrapolates from the series that were read
+  if (seriesToRead < set.length) for (let k = 0; k < steps; k++) result.stats.read[k]! *= set.length / seriesToRead
   stats.peak = budget.peak
-  budget.give(budget.current - held)
+  budget.give(budget.current - samplesBefore)
   return close()
 }
 
@@ -288,17 +301,21 @@ class LeafRows {
   readonly #stats: LeafStats
   readonly #budget: Budget
   readonly #vector: Vector
+  /** One for each aggregation; null for topk and bottomk, which choose among the finished rows. */
   readonly #accumulators: (Accumulator | null)[]
   readonly #keepsRows: boolean
+  /** Null unless the leaf applies a range function. */
   readonly #runner: RangeRunner | null
   readonly #changes: readonly RowChange[]
   readonly #dropsName: boolean
-  readonly #at: Int32Array
-  readonly #first: number
-  readonly #step: number
-  readonly #series: number
+  /** The current series' newest sample at each step; negative if there is none within the lookback. */
+  readonly #sampleIndexByStep: Int32Array
+  readonly #firstMs: number
+  readonly #stepMs: number
+  readonly #seriesCount: number
   readonly #sparsity = new SparsityCheck()
-  #typed = false
+  #hasTypeOrUnit = false
+
   constructor(
     leaf: Leaf,
     series: number,
@@ -313,22 +330,25 @@ class LeafRows {
     this.#stats = stats
     this.#budget = budget
     const { firstMs, stepMs } = lookTimes(leaf)
-    this.#first = firstMs
-    this.#step = stepMs
+    this.#firstMs = firstMs
+    this.#stepMs = stepMs
     budget.reserve(grid.steps * Int32Array.BYTES_PER_ELEMENT)
-    this.#at = new Int32Array(grid.steps)
+    this.#sampleIndexByStep = new Int32Array(grid.steps)
+
     this.#changes = operations.map((operation) => rowChangeOf(operation, annotations))
     this.#dropsName =
       operations.some(removesName) ||
       (work.kind === 'range'
         ? traitsOf(work.call.func).keepsName !== true
         : work.kind === 'lookback' && (work.mode === 'time' || work.mode === 'startTime'))
+
     this.#keepsRows = keepsRows(leaf)
-    this.#series = series
+    this.#seriesCount = series
     const rowsAtFirst = leaf.sparse === 'sliced' ? 0 : Math.max(16, Math.floor(cellsAtFirst / grid.steps))
     const rows = this.#keepsRows ? Math.min(series, expectedRows ?? rowsAtFirst) : 1
     this.#vector = startVector(grid.steps, rows, budget)
-    // Series with only some of their labels share them with others
+
+    // If only some labels are read, several series share one label set
     const isShared = !this.#keepsRows && namesLookedAt(leaf) !== null
     this.#accumulators = aggregates.map((aggregate) =>
       isRanking(aggregate)
@@ -342,6 +362,7 @@ class LeafRows {
             budget,
           ),
     )
+
     const times: WindowTimes = {
       firstEndMs: firstMs,
       stepMs,
@@ -356,27 +377,31 @@ class LeafRows {
     const vector = this.#vector
     const { steps } = this.#leaf.grid
     if (this.#leaf.statsOnly && columns.histograms !== null) stripBuckets(columns)
-    const base = nextRow(vector, this.#budget, this.#series)
+    const base = nextRow(vector, this.#budget, this.#seriesCount)
     let row: HistogramRow | null
     if (this.#runner !== null) row = this.#runner.run(columns, labels, vector.values, vector.presence, base)
     else row = this.#lookback(columns, labels, base)
     if (!rowHasSamples(vector.presence, base, steps)) return
+
     // Also counted if the row is not kept: --query.max-samples limits the samples that a query works through, as in
     // Prometheus
     let points = 0
     for (let i = base; i < base + steps; i++) if (vector.presence[i] === floatSample) points++
     if (row !== null) for (const histogram of row) if (histogram !== undefined) points += histogramSize(histogram)
     this.#budget.take(points)
+
     if (this.#changes.length > 0) {
       for (const change of this.#changes) row = change(vector, base, row)
       this.#budget.tick(steps * this.#changes.length)
       if (!rowHasSamples(vector.presence, base, steps)) return
     }
-    if (this.#leaf.sameName && !this.#typed) this.#typed = hasTypeOrUnit(labels)
+
+    if (this.#leaf.sameName && !this.#hasTypeOrUnit) this.#hasTypeOrUnit = hasTypeOrUnit(labels)
     const delayed = this.#leaf.features.delayedNameRemoval
     for (const accumulator of this.#accumulators)
       if (accumulator !== null)
         accumulator.add(labels, this.#dropsName && delayed, vector.values, vector.presence, base, row, createdUs)
+
     if (!this.#keepsRows) {
       vector.presence.fill(0, base, base + steps)
       return
@@ -400,9 +425,10 @@ class LeafRows {
     if (mode === 'smoothed') return this.#smoothed(columns, labels, base)
     const { steps } = grid
     const { values, presence } = this.#vector
-    const at = this.#at
-    newestSamples(columns.times, columns.length, this.#first, this.#step, lookbackMs, steps, at)
+    const at = this.#sampleIndexByStep
+    newestSamples(columns.times, columns.length, this.#firstMs, this.#stepMs, lookbackMs, steps, at)
     this.#budget.tick(columns.length + steps)
+
     const { times, bits, histograms, startTimes } = columns
     const source = mode === 'value' ? columns.values : mode === 'startTime' ? startTimes : times
     const { samples, read } = this.#stats
@@ -446,7 +472,8 @@ class LeafRows {
     let row: HistogramRow | null = null
     for (let k = 0; k < grid.steps; k++) {
       this.#budget.tick(16)
-      const t = this.#first + k * this.#step
+      const t = this.#firstMs + k * this.#stepMs
+      // Within the lookback on either side of t lie the floats [a, b) and the histograms [ha, hb)
       const a = firstAfter(times, 0, length, t - lookbackMs)
       const b = firstAfter(times, a, length, t + lookbackMs)
       const ha = series === null ? 0 : firstAfter(series.times, 0, series.length, t - lookbackMs)
@@ -456,6 +483,7 @@ class LeafRows {
         this.#annotations.mixedFloatsHistograms(noting.name, span)
         continue
       }
+
       if (ha < hb) {
         const histogram = smoothedHistogram(series!, ha, hb, t, noting)
         if (histogram === null) continue
@@ -464,6 +492,7 @@ class LeafRows {
         presence[base + k] = histogramSample
         continue
       }
+
       const i = firstAtOrBeyond(times, a, b, t)
       if (i === a && (i === b || times[i] !== t)) continue
       if (i < b && times[i] === t) values[base + k] = own[i]!
@@ -482,7 +511,7 @@ class LeafRows {
       result.stats.read = this.#runner.read
     }
     vector.namesPending = this.#dropsName && !features.delayedNameRemoval
-    vector.distinctWithoutNames = sameName && !this.#typed
+    vector.distinctWithoutNames = sameName && !this.#hasTypeOrUnit
     if (wantsVector) result.vector = vector
     aggregates.forEach((aggregate, i) => {
       const accumulator = this.#accumulators[i]!
@@ -510,6 +539,7 @@ function isRanking(aggregate: LeafAggregate): boolean {
   return aggregate.op === 'topk' || aggregate.op === 'bottomk'
 }
 
+/** The value at time `t` from the histograms [a, b); null if all are later, or if they cannot be interpolated. */
 function smoothedHistogram(
   series: { times: Float64Array; histograms: Histogram[] },
   a: number,
@@ -550,10 +580,12 @@ function* rawSteps(
     budget.tick(columns.length + 16)
     if (budget.takePause()) yield
     if (columns.length === 0) continue
+
     if (leaf.statsOnly && columns.histograms !== null) stripBuckets(columns)
     const series = columns.histograms === null ? null : splitHistograms(columns)
     const count = removeStale(columns)
     const { times, values } = columns
+    // The range has the floats [a, b) and the histograms [ha, hb)
     const a = firstAfter(times, 0, count, startMs - reach)
     const b = firstAfter(times, a, count, work.smoothed ? firstMs + reach : firstMs)
     const ha = series === null ? 0 : firstAfter(series.times, 0, series.length, startMs - reach)
@@ -561,6 +593,7 @@ function* rawSteps(
       series === null ? 0 : firstAfter(series.times, ha, series.length, work.smoothed ? firstMs + reach : firstMs)
     if (ha < hb && reach > 0)
       throw executionError(`${work.anchored ? 'anchored' : 'smoothed'} modifier is not supported with histograms`)
+
     const raw: RawSeries =
       reach > 0 && a < b
         ? extended(set.labels(i), times, values, a, b, startMs, firstMs, work.smoothed)
@@ -571,6 +604,7 @@ function* rawSteps(
             histogramTimes: series === null ? new Float64Array(0) : series.times.slice(ha, hb),
             histograms: series === null ? [] : series.histograms.slice(ha, hb),
           }
+
     let size = raw.times.length
     for (const histogram of raw.histograms) size += histogramSize(histogram)
     if (size === 0) continue
@@ -601,6 +635,7 @@ function extended(
     histogramTimes: new Float64Array(0),
     histograms: [],
   }
+
   let last = b - 1
   let first = Math.max(a, firstAfter(times, a, last, startMs) - 1)
   if (smoothed) last = firstAtOrBeyond(times, a, last, endMs)
@@ -613,6 +648,7 @@ function extended(
     smoothed && last > a && times[last]! > endMs
       ? interpolated(times[last - 1]!, values[last - 1]!, times[last]!, values[last]!, endMs, false)
       : values[last]!
+
   if (times[first]! <= startMs) first++
   if (times[last]! >= endMs) last--
   return {

@@ -1,6 +1,7 @@
-// The shard's part of a pushdown: it applies the operations that follow a leaf to its own series only. This gives a
-// part of the whole result unless series of different shards get equal labels, which the coordinator finds out from
-// fingerprints (../leaf-schedule.ts).
+// A pushdown moves operations that follow a leaf from the coordinator (the worker that combines a query's results) to
+// the shards. This file is the shard's part: it applies the operations to its own series only. The outcome is a valid
+// part of the whole result unless series of different shards get equal labels. The coordinator detects that case from
+// fingerprints, which are hashes of the labels (../leaf-schedule.ts).
 //
 //   rows of the leaf → label_replace, join with a vector from the coordinator, … → rows | partial aggregate
 import { PromhiveError } from '../../base/errors.ts'
@@ -28,6 +29,7 @@ export type PushedOperation = Readonly<{
   /** Whether series may get equal labels here, so that the result needs fingerprints. */
   isChecked: boolean
 }>
+/** A scalar's value at each step, or a vector whose labels are packed for the transfer. */
 export type PackedOperand = Float64Array | Readonly<{ vector: Vector; labels: PackedLabels }>
 
 /** @param labels replace those of the vector. */
@@ -53,8 +55,8 @@ export function* pushdownSteps(leaf: ExtendedLeaf, plain: LeafResult, budget: Bu
 }
 
 /**
- * Without the feature type-and-unit-labels, the planner assumes that series of one name stay distinct when they lose
- * it.
+ * Whether series have type or unit labels although the feature type-and-unit-labels is off. The planner has then
+ * wrongly assumed that series of one name stay distinct when name, type and unit are removed.
  */
 function hasUnexpectedTypes({ sameName, features }: Leaf, vector: Vector): boolean {
   return sameName && !features.typeAndUnitLabels && !vector.distinctWithoutNames
@@ -66,11 +68,12 @@ function* operationSteps(
   plain: LeafResult,
   budget: Budget,
 ): Steps<LeafResult> {
-  const annotated: (readonly Annotation[])[] = [plain.annotations]
+  const annotationLists: (readonly Annotation[])[] = [plain.annotations]
   const fingerprints: Float64Array[] = []
-  // Operations remove pending names in place, and the coordinator would not check a plain result whose names are gone
+  // Copy the labels: operations remove metric names in place, and `plain` must stay intact in case one fails
   let vector = { ...plain.vector!, labels: plain.vector!.labels.slice() }
-  const columns = new Set([vector.values])
+  const columnsToRelease = new Set([vector.values])
+
   for (const { operation, operands, isChecked } of operations) {
     if (budget.takePause()) yield
     const annotations = new Annotations()
@@ -84,20 +87,21 @@ function* operationSteps(
       onMatch: (labels) => matches.push(labels),
     })
     if (isChecked) fingerprints.push(fingerprintsOf(matches.length > 0 ? matches : vector.labels, budget))
-    annotated.push(annotations.entries)
-    columns.add(vector.values)
+    annotationLists.push(annotations.entries)
+    columnsToRelease.add(vector.values)
   }
+
   const result: LeafResult = {
     ...plain,
     vector: null,
     parts: [],
     kept: [],
-    pushdown: { fingerprints, annotations: annotated },
+    pushdown: { fingerprints, annotations: annotationLists },
   }
   if (aggregate === null) {
     result.vector = vector
-    result.annotations = annotated.pop()!
-    columns.delete(vector.values)
+    result.annotations = annotationLists.pop()!
+    columnsToRelease.delete(vector.values)
   } else {
     const annotations = new Annotations()
     const { op, grouping, without, exprSpan, k } = aggregate
@@ -106,7 +110,8 @@ function* operationSteps(
     result.kept.push(isRanking ? keepExtremes(vector, aggregate, k, annotations, budget, null) : null)
     result.annotations = annotations.entries
   }
-  for (const { length } of columns) budget.release(length * cellBytes)
+
+  for (const { length } of columnsToRelease) budget.release(length * cellBytes)
   return result
 }
 

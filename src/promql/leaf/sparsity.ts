@@ -3,7 +3,7 @@
 // its last.
 
 export const sparsityMin = 8
-/** Fewer cells take so little memory that they are not worth another start. */
+/** Fewer cells take so little memory that restarting the query with slices does not pay. */
 const sparseCellsMin = 1 << 19
 
 /** Rows of cells, of which the empty ones have a presence of 0. */
@@ -18,7 +18,7 @@ export function usedCellsOf({ steps, presence }: Rows, row: number): number {
   return end - first
 }
 
-/** Null if it is too low for slices. */
+/** The sparsity of the rows; null if it is below `sparsityMin`. */
 export function sparsityOf(rows: Rows): number | null {
   let used = 0
   for (let row = 0; row < rows.length; row++) used += usedCellsOf(rows, row)
@@ -30,6 +30,7 @@ export function sparsityOf(rows: Rows): number | null {
 export class SparsityCheck {
   #nextCells = sparseCellsMin
 
+  /** The sparsity; null if the rows are not sparse, or if no measurement is due. */
   of(rows: Rows): number | null {
     const cells = rows.length * rows.steps
     if (cells < this.#nextCells) return null

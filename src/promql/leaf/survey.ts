@@ -1,6 +1,8 @@
-// Estimates the cells of a leaf's result from series all over its selection. A leaf that stops at sparse series has
-// seen only its first ones, and nothing of the other leaves, so a survey of all leaves decides whether the query is
-// sliced (plan/slicing.ts).
+// A survey estimates the size of a leaf's result in cells (rows × steps). It evaluates only probes: a few series that
+// are spread over the whole selection.
+//
+// Surveys of all leaves decide whether a query is divided into slices of time (plan/slicing.ts). The leaf that noticed
+// sparse series cannot decide that alone: it has seen only its first series, and nothing of the other leaves.
 import type { Steps } from '../../base/steps.ts'
 import { labelsKey, metricNameLabel, valuesKey, withoutLabels, type Labels } from '../../model/labels.ts'
 import type { SeriesSet } from '../../model/samples.ts'
@@ -17,6 +19,7 @@ type ResultShape = Readonly<{ steps: number; aggregates: readonly Groups[] | nul
 /** Limits the memory of the probes, because a subquery may have very many steps. */
 const probedCellsMax = 1 << 19
 
+/** Estimates `all` cells of the result, and the `used` ones: those from a row's first sample to its last. */
 export function* surveySteps(
   set: SeriesSet,
   { steps, aggregates }: ResultShape,
@@ -31,6 +34,7 @@ export function* surveySteps(
   let used = 0
   for (let row = 0; row < vector.length; row++) {
     for (const shareOf of shares) {
+      // The number of rows in the whole result that this probe represents
       const rows = (shareOf(vector.labels[row]!) * set.length) / probes.length
       all += rows * steps
       used += rows * usedCellsOf(vector, row)
@@ -39,7 +43,7 @@ export function* surveySteps(
   return { all, used }
 }
 
-/** The series of a group share one row. Returns the part of it that a probe stands for. */
+/** The series of a group share one row. Returns a function that gives a probe's share: 1 / the size of its group. */
 function shareOfGroup(
   set: SeriesSet,
   probes: SeriesSet,

@@ -1,5 +1,6 @@
-// The time that each step of a leaf reads, and how far a source's samples cover these windows. A server of a pair uses
-// this to find the steps for which it was down, so that its partner's samples are fetched only for those.
+// A step's window is the range of time that the step reads. This file maps between steps and windows, and records a
+// leaf's coverage: a byte of flags for each step, which says whether samples fill its window. A server of an HA pair
+// uses the coverage to find the steps for which it was down, and fetches its partner's samples only for those.
 import type { SampleColumns, SeriesSource } from '../../model/samples.ts'
 import { isStaleAt } from '../../model/staleness.ts'
 import type { Leaf } from './leaf.ts'
@@ -21,8 +22,9 @@ export function rangeOfSteps(leaf: Leaf, from: number, to: number): Readonly<{ s
   return { startMs: leaf.startMs + from * stepMs, endMs: leaf.endMs - (leaf.grid.steps - to) * stepMs }
 }
 
-/** Flags of a step: some series has samples throughout its window; some series has a gap in it. */
+/** Coverage flag: some series begins before the step's window and ends after it. */
 const spanned = 1
+/** Coverage flag: some series has a gap in the step's window. */
 const interrupted = 2
 /** A distance of more than this many scrape intervals is a gap. */
 const gapIntervals = 1.5
@@ -66,7 +68,9 @@ function noteCoverage(leaf: Leaf, { times, values, bits, length }: SampleColumns
   const mark = (flag: number, from: number, to: number): void => {
     for (let k = from; k < to; k++) coverage[k]! |= flag
   }
-  /** The time between sample `i` and the one before it. */
+  /**
+   * The time between sample `i` and the one before it. Beyond the ends: Infinity, or the default for a short series.
+   */
   const distanceAt = (i: number): number => {
     if (i > 0 && i < length) return times[i]! - times[i - 1]!
     return length > 2 ? Infinity : intervalMsDefault
@@ -91,6 +95,7 @@ function noteCoverage(leaf: Leaf, { times, values, bits, length }: SampleColumns
       ? stepsReading(leaf, times[0]!, Infinity)[0]
       : stepsReading(leaf, -Infinity, times[0]! - marginMs)[1]
   const hasEndedStale = last < length - 1
+  // The steps [late, end) read beyond the end of the series
   const [late, end] = stepsReading(leaf, times[last]! + (hasEndedStale ? 1 : marginMs), Infinity)
   mark(spanned, from, late < end ? late : steps)
 }

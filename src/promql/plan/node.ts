@@ -1,4 +1,5 @@
-// The parts of a plan: nodes, with the times at which they are evaluated, and leaves.
+// The types of a query plan. Leaves read samples, and run next to the data. Nodes form the expression that combines the
+// leaves' results. Each node has a grid: the times at which it is evaluated. A node's input is called `of`.
 import type { Matcher } from '../../model/matcher.ts'
 import type { AggregateOp, BinaryOp, PromqlFeatures, Span, ValueType, VectorMatching } from '../ast.ts'
 import type { RangeCall } from '../functions/range.ts'
@@ -8,7 +9,10 @@ export type NodeBody =
   | Readonly<{ kind: 'number'; value: number }>
   | Readonly<{ kind: 'time' }>
   | Readonly<{ kind: 'string'; value: string }>
-  /** A result of a leaf: its series (part −1), one of its aggregations, or raw samples. */
+  /**
+   * A result of `Plan.leaves[leaf]`. `part` is the index of one of its aggregations, or −1 for its series or raw
+   * samples.
+   */
   | Readonly<{ kind: 'leaf'; leaf: number; part: number }>
   /** Evaluated at one step, because the value is the same at all steps. */
   | Readonly<{ kind: 'constant'; of: Node }>
@@ -18,7 +22,9 @@ export type NodeBody =
       call: RangeCall
       params: readonly Node[]
       of: Node
+      /** The end of the first step's window. */
       firstEndMs: number
+      /** The distance between windows; 0 with `@`. */
       stepMs: number
       offsetMs: number
       /** The slices into which its result is divided; null: none. */
@@ -79,7 +85,7 @@ export type Plan = Readonly<{
   stages: readonly (readonly number[])[]
   grid: Grid
   isInstant: boolean
-  /** Whether this is an instant query all of whose times move with its own (move.ts). */
+  /** Whether this is an instant query whose plan can be reused at another time by shifting all its times (move.ts). */
   isMovable: boolean
   type: ValueType
   features: PromqlFeatures

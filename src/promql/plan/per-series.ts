@@ -23,16 +23,17 @@ export function hasOneName({ matchers }: VectorSelector): boolean {
 }
 
 /**
- * Known scalars are computed before the query has reserved memory, and are copied to each shard, so a query gets only
- * this many values for them. The coordinator evaluates the remaining operations.
+ * A known scalar depends on no samples, so the planner computes its value at each step. That happens before the query
+ * has reserved memory, and the values are copied to each shard, so their number is limited. Beyond the limit, the
+ * coordinating worker evaluates the operations.
  */
 const knownValuesMax = 1 << 20
-/** Planning cannot be cancelled during a search, so it applies operators only this often. */
+/** Limits the arithmetic for known scalars, because planning cannot be cancelled during a search. */
 const knownOperationsMax = 1 << 22
 
 /** Searches the expressions of one query. */
 export class PerSeriesFinder {
-  /** The planner tries the operands of these next, and would search a chain once for each of its operators. */
+  /** Expressions that do not qualify. The planner asks for each operand in turn, which would take quadratic time. */
   readonly #rejected = new Set<Expr>()
   readonly #scalars = new Map<Expr, Readonly<{ grid: Grid; values: Float64Array }>>()
   #valuesLeft = knownValuesMax
@@ -49,22 +50,25 @@ export class PerSeriesFinder {
   }
 
   #find(expr: Expr, grid: Grid): PerSeries | null {
-    const followed = (inner: Expr, operationOf: (found: PerSeries) => RowOperation | null): PerSeries | null => {
+    /** The result for `inner` with one more operation; null if `inner` or the operation does not qualify. */
+    const withOperation = (inner: Expr, operationOf: (found: PerSeries) => RowOperation | null): PerSeries | null => {
       const found = this.of(inner, grid)
       const operation = found && operationOf(found)
       return operation && { base: found!.base, operations: [...found!.operations, operation] }
     }
+
     switch (expr.kind) {
       case 'selector':
         // With `@`, the planner evaluates a selector once for all steps
         return hasOneName(expr) && expr.at === null ? { base: expr, operations: [] } : null
       case 'unary':
-        return expr.op === '+' ? this.of(expr.expr, grid) : followed(expr.expr, () => ({ kind: 'negate' }))
+        return expr.op === '+' ? this.of(expr.expr, grid) : withOperation(expr.expr, () => ({ kind: 'negate' }))
       case 'binary': {
         const { op, returnBool, left, right, span } = expr
+        // Swapped: the scalar is on the left, as in `8 * x`
         const isSwapped = valueType(right) !== 'scalar'
         if (isSwapped && valueType(left) !== 'scalar') return null
-        return followed(isSwapped ? right : left, () => {
+        return withOperation(isSwapped ? right : left, () => {
           const scalar = this.#knownScalar(isSwapped ? left : right, grid)
           return scalar && { kind: 'operator', op, returnBool, scalar, isSwapped, span }
         })
@@ -76,8 +80,9 @@ export class PerSeriesFinder {
           return func !== 'absent_over_time' && this.of(range.selector, grid) !== null
             ? { base: expr, operations: [] }
             : null
+
         if (!isRowFunction(func) || args.length === 0) return null
-        return followed(args[0]!, (found) => {
+        return withOperation(args[0]!, (found) => {
           // These functions remove the name but keep type and unit, which a leaf cannot do
           if (histogramFunctions.has(func) && !isWithoutName(found)) return null
           const params = args.slice(1).map((arg) => this.#knownScalar(arg, grid))
@@ -97,8 +102,10 @@ export class PerSeriesFinder {
     const { startMs, stepMs, steps } = grid
     const known = this.#scalars.get(expr)
     if (known?.grid === grid) return known.values
+
     const scalar = steps > this.#valuesLeft ? null : functionOfTime(expr)
     if (scalar === null || steps * scalar.operators > this.#operationsLeft) return null
+
     this.#valuesLeft -= steps
     this.#operationsLeft -= steps * scalar.operators
     this.hasUsedTime ||= scalar.usesTime

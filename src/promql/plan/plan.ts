@@ -3,8 +3,11 @@
 // shared, and the work that can be done next to the data is separated into leaves.
 //
 //   sum by (job) (rate(x[5m]) * 8) / 2  →  binary ( leaf 0 part 0 , number 2 )
-//                                          leaf 0 = selector x, range call rate, operations [* 8], aggregates [sum by
-//                                          (job)]
+//
+//   leaf 0 = selector x, range call rate, operations [* 8], aggregates [sum by (job)]
+//
+// A grid is the list of times at which a node is evaluated. The last argument of `PlanGraph.node` is a key by which
+// equal nodes are recognized and shared.
 //
 // Source of the rules: prometheus promql/engine.go PreprocessExpr, promql/durations.go.
 import { appendAll } from '../../base/append-all.ts'
@@ -96,10 +99,10 @@ function gridOf(startMs: number, endMs: number, stepMs: number): Grid {
 }
 
 /**
- * Aggregations and operators that need no more of a histogram than those who use their result. All others need the
- * buckets.
+ * Aggregations and operators that need the buckets of a histogram only if the enclosing expression does. All others
+ * always need them.
  */
-const histogramsPass: ReadonlySet<string> = new Set([
+const bucketNeutralOps: ReadonlySet<string> = new Set([
   'sum',
   'avg',
   'count',
@@ -134,7 +137,7 @@ class PlanBuilder {
    * needs more.
    */
   #statsSuffice = false
-  #subqueries = 0
+  #subqueryDepth = 0
   #expressions = 0
 
   constructor(options: PlanOptions, graph: PlanGraph) {
@@ -145,7 +148,9 @@ class PlanBuilder {
     this.#invariance = new InvarianceFinder(this.#times)
   }
 
-  /** Whether the nodes so far contain times, or values of times, besides the grid and the ranges of leaves. */
+  /**
+   * Whether the nodes depend on the query's time beyond grids and ranges, so that the plan cannot be shifted in time.
+   */
   get hasOwnTimes(): boolean {
     return this.#hasSubquery || this.#times.hasReturnedTime || this.#perSeries.hasUsedTime
   }
@@ -166,8 +171,10 @@ class PlanBuilder {
       const { invariant, wrap } = this.#invariance.of(expr)
       if (invariant && wrap) return this.#constant(expr, grid)
     }
+
     const found = this.#options.plainLeaves === true ? null : this.#perSeries.of(expr, grid)
     if (found !== null && found.operations.length > 0) return this.#pushedDown(found, grid)
+
     switch (expr.kind) {
       case 'number':
         return this.#number(expr.value, grid)
@@ -193,20 +200,22 @@ class PlanBuilder {
     }
   }
 
+  /** Builds one leaf that evaluates `base` and all the operations that follow it. */
   #pushedDown({ base, operations }: PerSeries, grid: Grid): Node {
-    const before = this.#statsSuffice
+    const outerStatsSuffice = this.#statsSuffice
     for (const operation of operations.toReversed()) {
       if (operation.kind === 'function') this.#enterCall(operation.func)
-      else if (operation.kind === 'operator' && !histogramsPass.has(operation.op)) this.#statsSuffice = false
+      else if (operation.kind === 'operator' && !bucketNeutralOps.has(operation.op)) this.#statsSuffice = false
     }
     const node =
       base.kind === 'call'
         ? this.#call(base, grid, operations)
         : this.#checked(this.#lookback(base, grid, base.smoothed ? 'smoothed' : 'value', operations), 'merged')
-    this.#statsSuffice = before
+    this.#statsSuffice = outerStatsSuffice
     return node
   }
 
+  /** Updates `#statsSuffice` for the arguments of a function. The caller restores it. */
   #enterCall(func: string): void {
     const { histograms } = traitsOf(func)
     if (histograms !== 'pass') this.#statsSuffice = histograms === 'stats'
@@ -258,7 +267,7 @@ class PlanBuilder {
       lookbackMs: this.#options.lookbackMs,
       wantsVector: false,
       aggregates: [],
-      statsOnly: this.#statsSuffice && this.#subqueries === 0,
+      statsOnly: this.#statsSuffice && this.#subqueryDepth === 0,
       features: this.#features,
       sameName: hasOneName(expr),
       selectors: 1,
@@ -276,17 +285,19 @@ class PlanBuilder {
     const args = expr.args.map(withoutParens)
     if (traits.isOfQuery === true) return this.#number(this.#times.secondsOf(func), grid)
     if (func === 'time') return this.#graph.node(grid, 'scalar', { kind: 'time' }, '')
+
     const first = args[0]
     if ((func === 'timestamp' || func === 'start_timestamp') && first !== undefined && first.kind === 'selector') {
       if (func === 'start_timestamp' && !this.#features.useStartTimestamps) return this.#plainCall(expr, args, grid)
       return this.#checked(this.#lookback(first, grid, func === 'timestamp' ? 'time' : 'startTime'), 'merged')
     }
+
     const rangeAt = args.findIndex((arg) => arg.kind === 'matrix' || arg.kind === 'subquery')
-    const before = this.#statsSuffice
+    const outerStatsSuffice = this.#statsSuffice
     this.#enterCall(func)
     const node =
       rangeAt < 0 ? this.#plainCall(expr, args, grid) : this.#rangeCall(expr, args, rangeAt, grid, operations)
-    this.#statsSuffice = before
+    this.#statsSuffice = outerStatsSuffice
     return node
   }
 
@@ -307,6 +318,7 @@ class PlanBuilder {
       if (nodes.length === 0 && traitsOf(func).dependsOnTime === true)
         nodes = [this.#graph.node(grid, 'scalar', { kind: 'time' }, '')]
     }
+
     const spans = { list: [expr.span, ...args.map((arg) => arg.span)] }
     const key = JSON.stringify([func, nodes.map((node) => node.id), strings, matchers])
     return this.#graph.node(grid, valueType(expr), { kind: 'call', func, args: nodes, strings, matchers, spans }, key)
@@ -341,6 +353,7 @@ class PlanBuilder {
       range.kind === 'matrix'
         ? this.#selectorCall(call, range, others, grid, operations)
         : this.#subqueryCall(call, range, others, grid)
+
     if (func !== 'absent_over_time') return this.#checked(node, 'distinct')
     const matchers = range.kind === 'matrix' ? range.selector.matchers : []
     return this.#graph.node(
@@ -425,16 +438,19 @@ class PlanBuilder {
     const fallback = typeof defaultSubqueryStepMs === 'number' ? defaultSubqueryStepMs : defaultSubqueryStepMs(rangeMs)
     const stepMs = written > 0 ? written : Math.max(1, fallback)
     const selectorTimes = this.#times.shifted(expr.at, offsetMs, grid)
+
     // Steps are multiples of the step. The first one is the first multiple in the left-open range
     const low = selectorTimes.firstMs - rangeMs
+    // Adding 0 turns −0 into 0
     let startMs = stepMs * Math.trunc(low / stepMs) + 0
     if (startMs <= low) startMs += stepMs
     const inner = gridOf(startMs, grid.steps === 0 ? startMs - 1 : selectorTimes.lastMs, stepMs)
+
     this.#hasSubquery = true
-    this.#subqueries++ // inside of subqueries, counter resets must be found among all samples
+    this.#subqueryDepth++ // inside of subqueries, counter resets must be found among all samples
     const invariant = inner.steps > 1 && this.#invariance.of(expr.expr).invariant
     const of = invariant ? this.#constant(withoutParens(expr.expr), inner) : this.buildSliced(expr.expr, inner)
-    this.#subqueries--
+    this.#subqueryDepth--
     return { of, rangeMs, selectorTimes, offsetMs }
   }
 
@@ -456,6 +472,7 @@ class PlanBuilder {
       if (!positive) all.push({ name: metricNameLabel, kind: '=~', value: '.+_info' })
       appendAll(all, names)
     }
+
     const { fixed, ms } = sharedReference(expr, this.#times) ?? { fixed: false, ms: 0 }
     const selectorTimes = fixed
       ? { shiftMs: 0, fixedMs: ms, firstMs: ms, lastMs: ms }
@@ -486,8 +503,9 @@ class PlanBuilder {
     const { op, without } = expr
     const inner = withoutParens(expr.expr)
     const grouping = [...expr.grouping].sort()
-    const before = this.#statsSuffice
-    if (!histogramsPass.has(op)) this.#statsSuffice = false
+    const outerStatsSuffice = this.#statsSuffice
+    if (!bucketNeutralOps.has(op)) this.#statsSuffice = false
+
     let label = ''
     let param: Node | null = null
     if (expr.param !== null) {
@@ -498,7 +516,8 @@ class PlanBuilder {
       } else param = this.build(written, grid)
     }
     const of = this.build(inner, grid)
-    this.#statsSuffice = before
+    this.#statsSuffice = outerStatsSuffice
+
     const spans = { list: [expr.span, inner.span, param === null ? expr.span : withoutParens(expr.param!).span] }
     const body = { kind: 'aggregate', op, of, param, label, grouping, without, spans } as const
     const key = JSON.stringify([op, of.id, param === null ? -1 : param.id, label, grouping, without])
@@ -506,11 +525,11 @@ class PlanBuilder {
   }
 
   #binary(expr: Binary, grid: Grid): Node {
-    const before = this.#statsSuffice
-    if (!histogramsPass.has(expr.op)) this.#statsSuffice = false
+    const outerStatsSuffice = this.#statsSuffice
+    if (!bucketNeutralOps.has(expr.op)) this.#statsSuffice = false
     const left = this.build(expr.left, grid)
     const right = this.build(expr.right, grid)
-    this.#statsSuffice = before
+    this.#statsSuffice = outerStatsSuffice
     const { op, returnBool, matching } = expr
     return this.#graph.node(
       grid,

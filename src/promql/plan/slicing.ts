@@ -10,6 +10,8 @@
 // Operators work on each slice as on any vector. The alternative, rows of different lengths, would slow down all of
 // their loops. Each slice selects its series again, so queries are sliced only when a leaf finds that it saves much
 // (leaf/sparsity.ts), and a survey of all leaves confirms that (leaf/survey.ts).
+//
+// Sparsity is the number of all cells divided by the used ones: those from a row's first sample to its last.
 import type { Budget } from '../budget.ts'
 import { standaloneLeaves } from '../cost.ts'
 import type { Grid, Leaf, LeafResult } from '../leaf/leaf.ts'
@@ -77,13 +79,14 @@ export function surveyedSliceCount(
   const overall = all / used
   if (overall < overallSparsityMin) return 1
 
-  // Each slice decodes and matches the lasting series again. With this many slices, these have most of the cells, so
-  // more save little
+  // Each slice decodes and matches the long-lived series again. At 2 × overall slices, those series already have most
+  // of the cells, so more slices would save little
   return sliceCount(plan, Math.min(sparsity, 2 * overall))
 }
 
 /** Ideally, a slice is as long as a series lives. */
 function sliceCount({ root, leaves }: Plan, sparsity: number): number {
+  // Nodes are numbered from 0, so the root's id gives the size of the plan
   let count = Math.min(sparsity, slicesMax, nodesMax / (root.id + 1))
   // Each slice reads the range before its first step. That may triple the samples to decode, but no more
   for (const { work, grid, startMs, endMs } of leaves.map(({ leaf }) => leaf))

@@ -1,6 +1,9 @@
-// Series of another server in a few long columns. A trial sends the same series to the storage workers at each
-// evaluation of a rule, and copying objects for each series between threads would take several times as long as the
-// query. The samples stay in their chunks, which take about an eighth of the memory of decoded samples.
+// Stores series of another server in a few long columns. A trial (src/trial/) sends the same series to the storage
+// workers at each evaluation of a rule, and copying objects for each series between threads would take several times as
+// long as the query. The samples stay in their chunks, which take about an eighth of the memory of decoded samples.
+//
+// Series i has the labels labelIds[labelStarts[i] … labelStarts[i + 1]), which are indexes into `texts`, and the chunks
+// [chunkStarts[i], chunkStarts[i + 1]). Chunk k has the bytes [byteStarts[k], byteStarts[k + 1]).
 import type { ChunkedSeries, ReadChunk } from '../../../protocols/remote/read-chunks.ts'
 import { IdList, LabelIds } from '../../model/label-ids.ts'
 import { labelsKey, labelValue, metricNameLabel, type Labels } from '../../model/labels.ts'
@@ -70,8 +73,11 @@ function nameId(labels: Labels, ids: LabelIds): number {
   return name === '' ? 0 : ids.of(name)
 }
 
-/** Like `remotePart`. The series may have samples outside of a query's range. */
-export function flatPart(series: FlatSeries, shardsTotal: number, isMeant: (shard: number) => boolean): SeriesPart {
+/**
+ * Presents the series as a part of a worker's data, so that queries merge them with local series.
+ * @param servesShard whether this worker reads the series of a shard.
+ */
+export function flatPart(series: FlatSeries, shardsTotal: number, servesShard: (shard: number) => boolean): SeriesPart {
   const { texts, labelIds, nameIds, hashes, labelStarts, chunkStarts } = series
   const { encodings, minTimes, maxTimes, byteStarts, bytes } = series.chunks
   return {
@@ -87,10 +93,11 @@ export function flatPart(series: FlatSeries, shardsTotal: number, isMeant: (shar
         return false
       }
 
+      // The other server has applied the matchers, but classic and native histograms must still be told apart by name
       const ofName = matchers.filter(({ name }) => name === metricNameLabel)
       const found = [...hashes.keys()].filter(
         (i) =>
-          isMeant(hashes[i]! & (shardsTotal - 1)) &&
+          servesShard(hashes[i]! & (shardsTotal - 1)) &&
           hasChunk(i) &&
           ofName.every((matcher) => matcher.matches(texts[nameIds[i]!]!)),
       )
@@ -100,6 +107,7 @@ export function flatPart(series: FlatSeries, shardsTotal: number, isMeant: (shar
         length: found.length,
         labels: (index) => Array.from(idsOf(index), (id) => texts[id]!),
         idReader(ids) {
+          // Maps indexes of `texts` to the reader's ids; 0: not looked up yet
           const known = new Uint32Array(texts.length)
           return (index, into) => {
             for (const id of idsOf(index)) into.push((known[id] ||= ids.of(texts[id]!)))

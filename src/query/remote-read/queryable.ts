@@ -8,8 +8,8 @@ import { hintsOf } from './hints.ts'
 import type { RemoteRead } from './reader.ts'
 
 /**
- * A leaf also gets the native histograms that it shows as classic ones, unless older nodes (`isPlain`) would return
- * them unconverted.
+ * The selectors to request for a leaf: its own, and one for the native histograms that it shows as classic ones.
+ * @param isPlain whether the hive has older nodes, which would return native histograms unconverted.
  */
 export function selectorsOf(leaf: LeavesRequest['leaves'][number], isPlain: boolean): AskedQuery[] {
   const { matchers, startMs, endMs, features } = leaf
@@ -25,9 +25,12 @@ export function withRemoteRead(inner: Queryable, remote: Pick<RemoteRead, 'isOn'
     pushdownFromMs: async (query) => (remote.isOn ? Infinity : inner.pushdownFromMs(query)),
     async leaves(stage, query, read) {
       if (!remote.isOn) return inner.leaves(stage, query, read)
+
       const wanted = stage.leaves.map((leaf) => selectorsOf(leaf, query.plainLeaves === true))
       const { series, warnings } = await remote.read(wanted.flat(), read.signal, read.span)
       read.note({ warnings })
+
+      // `series` has a list for each selector. Regroup the lists by leaf
       let next = 0
       const found = wanted.map((selectors, i) =>
         selectors.flatMap(() => series[next++]!).concat(stage.remote?.[i] ?? []),
@@ -36,6 +39,7 @@ export function withRemoteRead(inner: Queryable, remote: Pick<RemoteRead, 'isOn'
     },
     async series(selection, read) {
       if (!remote.isOn) return inner.series(selection, read)
+
       const { startMs, endMs } = selection
       const wanted = selection.matchers.map((matchers) => ({ matchers, startMs, endMs, stepMs: 0, func: 'series' }))
       const [own, { series, warnings }] = await Promise.all([

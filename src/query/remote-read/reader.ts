@@ -33,6 +33,7 @@ export type RemoteReadDependencies = Readonly<{
   localStartMs: () => Promise<number>
 }>
 
+/** `series` has a list for each requested selector. */
 export type RemoteSeries = Readonly<{ series: readonly (readonly SeriesColumns[])[]; warnings: readonly string[] }>
 
 /** Limit of the size of a response. */
@@ -99,6 +100,7 @@ export class RemoteRead {
       }
     })
     for (const { name, url } of this.#endpoints) this.#inFlight.labels(name, url).inc(0)
+
     const close = (): Promise<unknown> => Promise.allSettled(before.map(({ client }) => client.close()))
     // Running reads still need the old clients, and a reload must not wait for a slow server
     if (this.#reads.size > 0) void Promise.allSettled(this.#reads).then(close)
@@ -115,7 +117,7 @@ export class RemoteRead {
     const reads = Promise.all(
       this.#endpoints.map(async (endpoint) => {
         try {
-          const asked = await this.#askedOf(endpoint, wanted)
+          const asked = await this.#queriesFor(endpoint, wanted)
           if (asked.length === 0) return
           const results = await this.#request(endpoint, asked, signal, within)
           results.forEach((found, i) => appendAll(series[asked[i]!.index]!, found))
@@ -130,6 +132,7 @@ export class RemoteRead {
         }
       }),
     )
+
     this.#reads.add(reads)
     await reads.finally(() => this.#reads.delete(reads))
     return { series, warnings }
@@ -139,17 +142,17 @@ export class RemoteRead {
    * The leaves to request from an endpoint: those that have its `required_matchers`, and need samples that this server
    * may lack.
    */
-  async #askedOf(
+  async #queriesFor(
     { options }: Endpoint,
     wanted: readonly AskedQuery[],
   ): Promise<(AskedQuery & { index: number; added: Set<string> })[]> {
     const required = Object.entries(options.requiredMatchers)
     const localStartMs = options.readRecent ? Infinity : await this.#localStartMs()
     return wanted.flatMap((leaf, index) => {
-      const isMeant = required.every(([name, value]) =>
+      const hasRequiredMatchers = required.every(([name, value]) =>
         leaf.matchers.some((matcher) => matcher.kind === '=' && matcher.name === name && matcher.value === value),
       )
-      if (!isMeant || leaf.startMs > localStartMs) return []
+      if (!hasRequiredMatchers || leaf.startMs > localStartMs) return []
       return [{ ...leaf, endMs: Math.min(leaf.endMs, localStartMs), index, added: new Set<string>() }]
     })
   }
@@ -170,6 +173,7 @@ export class RemoteRead {
   ): Promise<SeriesColumns[][]> {
     const { options, name, url, external, client } = endpoint
     const { clock, userAgent } = this.#deps
+
     // Series that were sent to the other server carry the external labels, but local ones do not. So these labels are
     // added to the matchers, and removed from the results.
     const added = asked.map(({ matchers }) =>
@@ -187,6 +191,7 @@ export class RemoteRead {
       'user-agent': userAgent,
       'x-prometheus-remote-read-version': '0.1.0',
     }
+
     const startedMs = clock.monotonicMs()
     const inFlight = this.#inFlight.labels(name, url)
     const reservation = reservationOf(signal)
@@ -210,6 +215,7 @@ export class RemoteRead {
           throw new PromhiveError('UNAVAILABLE', `error sending request: ${messageOf(thrown)}`, {}, thrown)
         })
       into?.checkComplete()
+
       const contentType = response.headers['content-type'] ?? ''
       const isChunked = contentType.startsWith(chunkedContentType)
       const kind = isChunked ? 'chunked' : contentType.startsWith('application/x-protobuf') ? 'sampled' : 'unsupported'
@@ -220,6 +226,7 @@ export class RemoteRead {
       this.#total.labels(name, url, kind, String(response.status)).inc()
       this.#durations.labels(name, url, kind).observe((clock.monotonicMs() - startedMs) / 1000)
       if (kind === 'unsupported') throw new PromhiveError('DECODE', `unsupported content type: ${contentType}`)
+
       const results: (readonly SeriesColumns[])[] = isChunked
         ? decodeFrames(response.body, queries.length, options.chunkedReadLimitBytes).map((found, i) =>
             found.map((one) => decodeSeries(one, queries[i]!)),
@@ -227,6 +234,7 @@ export class RemoteRead {
         : decodeReadResponse(response.body, responseBytesMax)
       if (results.length !== queries.length)
         throw new PromhiveError('DECODE', `responses: want ${queries.length}, got ${results.length}`)
+
       return results.map((found, i) => {
         const names = new Set(added[i]!.map(([label]) => label))
         return found.map((one) => ({ ...one, labels: withoutLabels(one.labels, names) }))

@@ -10,19 +10,21 @@ import type { RemoteColumns } from '../../storage/shared/query-protocol.ts'
 
 const labelBytes = new ByteWriter(1024)
 
+/** The hash that assigns a series to a shard. */
 export function hashOf(labels: Labels): number {
   labelBytes.length = 0
   encodeLabels(labels, labelBytes)
   return placementHash(labelBytes)
 }
 
-/** @param isMeant whether this worker serves a shard. A series is read by the worker that has its local samples. */
+/** @param servesShard whether this worker serves a shard. A series is read by the worker that has its local samples. */
 export function remotePart(
   all: readonly RemoteColumns[],
   shardsTotal: number,
-  isMeant: (shard: number) => boolean,
+  servesShard: (shard: number) => boolean,
 ): SeriesPart {
-  const own = all.filter(({ labels, times }) => times.length > 0 && isMeant(hashOf(labels) & (shardsTotal - 1)))
+  const own = all.filter(({ labels, times }) => times.length > 0 && servesShard(hashOf(labels) & (shardsTotal - 1)))
+
   // Two servers may have the same series
   const byLabels = new Map<string, RemoteColumns[]>()
   for (const one of own) {
@@ -31,6 +33,7 @@ export function remotePart(
     if (alike === undefined) byLabels.set(key, [one])
     else alike.push(one)
   }
+
   return {
     isElsewhere: true,
     minTime: smallest(own.map(({ times }) => times[0]!)),
@@ -61,6 +64,7 @@ export function columnsOf({ times, values, histograms, weights = null }: RemoteC
   const columns = new SampleColumns(times.length)
   columns.length = times.length
   columns.times.set(times)
+  // Copy bits rather than floats, to preserve staleness markers
   columns.bits.set(new Uint32Array(values.buffer, values.byteOffset, values.length * 2))
   columns.histograms = histograms === null ? null : [...histograms]
   columns.weights = weights === null ? null : weights.slice()

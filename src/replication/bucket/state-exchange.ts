@@ -1,6 +1,8 @@
-// Shares the history's state (state.ts) between the nodes of a hive. It needs no consensus: deletions are only ever
-// added, and an old coverage is still true of the sources that it names. A node pulls when another one announces a
-// change, and at regular intervals.
+// Shares the state of the bucket's history (HistoryState) between the nodes of a hive. The state has the deletions of
+// series, and the coverage: the recorded comparison of the bucket with local blocks.
+//
+// No consensus is needed: deletions are only ever added, and an old coverage remains true for the blocks that it names.
+// A node pulls the state when another node announces a change, and at regular intervals.
 import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
@@ -34,10 +36,10 @@ export class StateExchange {
     const { number } = deps.membership
     this.#deps = deps
     this.#subscriptions = [
-      this.#serve(subjects.historySummary(number), async (check) => ({
+      this.#serve(subjects.historySummary(number), async (checksum) => ({
         target: state.target,
         revision: state.coverage.revision,
-        deletions: check === this.#deletionsCheck() ? [] : state.deletions,
+        deletions: checksum === this.#deletionsChecksum() ? [] : state.deletions,
       })),
       this.#serve(subjects.historyCoverage(number), async () => ({ target: state.target, coverage: state.coverage })),
       this.#serve(subjects.historyPull(number), async (from) => (await this.pull([from]), null)),
@@ -50,9 +52,9 @@ export class StateExchange {
    */
   async pull(nodes = this.#others()): Promise<void> {
     const { state } = this.#deps
-    const check = this.#deletionsCheck()
+    const checksum = this.#deletionsChecksum()
     const summaries = await Promise.all(
-      nodes.map((node) => this.#request(subjects.historySummary(node), check, deadlinesMs.summary)),
+      nodes.map((node) => this.#request(subjects.historySummary(node), checksum, deadlinesMs.summary)),
     )
     for (const [i, summary] of summaries.entries()) {
       if (summary === null) continue
@@ -75,7 +77,8 @@ export class StateExchange {
     for (const unsubscribe of this.#subscriptions) unsubscribe()
   }
 
-  #deletionsCheck(): number {
+  /** Sent with a request, so that a node with the same deletions can omit them from its response. */
+  #deletionsChecksum(): number {
     return crc32c(utf8Bytes(JSON.stringify(this.#deps.state.deletions.map(({ id }) => id).sort())))
   }
 

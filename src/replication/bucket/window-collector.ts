@@ -39,9 +39,10 @@ export async function collectWindow(
 ): Promise<string[]> {
   disk.remove(directory)
   makeDurableDirectory(disk, directory)
+
   const found: string[] = []
   const total = membership.table.rows.length
-  for (const [node, shards] of sharesOf(membership, startMs)) {
+  for (const [node, shards] of shardsByNode(membership, startMs)) {
     const request: WindowRequest = { kind: 'window', shards, total, startMs, endMs }
     const target = `${directory}/${node}`
     let files: FileTransfer['files']
@@ -58,6 +59,7 @@ export async function collectWindow(
       }
       files = transfer.files
     }
+    // A file's name begins with the directory of its block
     appendAll(found, new Set(files.map(({ name }) => `${node}/${name.split('/')[0]}`)))
   }
   return found
@@ -74,9 +76,10 @@ export async function collectedBlocks({
   peers,
   own,
 }: Pick<WindowCollectorDependencies, 'membership' | 'peers' | 'own'>): Promise<BlockLists> {
+  // `isLookedUp`: each replica first catches up with the end of its log
   const about = { total: membership.table.rows.length, isLookedUp: true, isLastAttempt: false }
   const done = new Cancel()
-  const lists = Array.from(sharesOf(membership, Infinity), async ([node, shards]) => {
+  const lists = Array.from(shardsByNode(membership, Infinity), async ([node, shards]) => {
     if (shards.length === 0) return []
     const request = operationRequest(operations.blocks, null, { shards, offsets: shards.map(() => 0), ...about })
     return node === membership.number ? own.respond(request, done) : peers.request(node, request, requestDeadlineMs)
@@ -84,7 +87,10 @@ export async function collectedBlocks({
   return (await Promise.all(lists).finally(() => done.cancel())).flat()
 }
 
-/** The disk space that each shard has on one of its live in-sync replicas. Shards without a report do not count. */
+/**
+ * The disk space for collecting a window: for each shard, the most free bytes on a live in-sync replica; and of those,
+ * the minimum. Shards without a report do not count.
+ */
 export function collectingBytes(membership: WindowCollectorDependencies['membership']): number {
   return smallest(
     membership.table.rows.map(({ ready }) => mostFreeBytes(membership, ready)).filter((bytes) => bytes >= 0),
@@ -103,7 +109,7 @@ function mostFreeBytes(membership: WindowCollectorDependencies['membership'], no
  * more disk space. The remaining live nodes get an empty list, and a request too, because a node fails the request
  * while it has spooled records, which may have samples of the window.
  */
-function sharesOf(
+function shardsByNode(
   membership: WindowCollectorDependencies['membership'],
   startMs: number,
 ): ReadonlyMap<number, number[]> {
@@ -111,6 +117,7 @@ function sharesOf(
   const shares = new Map<number, number[]>()
   for (const node of table.nodes)
     if (node.number === own || (!hasLeft(node) && membership.isAlive(node.number))) shares.set(node.number, [])
+
   table.rows.forEach(({ ready }, shard) => {
     const live = ready.filter((one) => shares.has(one))
     const roomy = live.filter(

@@ -21,7 +21,7 @@ export type DiskRoomDependencies = Readonly<{
   disk: Disk
   clock: Clock
   dataDirectory: string
-  /** See `DiskReport`. */
+  /** The retention's size limit; 0: none. */
   limitBytes: () => number
   imports: Pick<BlockImports, 'pendingSizes'>
 }>
@@ -32,7 +32,9 @@ const rememberMs = 600_000
 export class DiskRoom {
   readonly #deps: DiskRoomDependencies
   readonly #measuring = new Serial()
+  /** Null until the first measurement. */
   #sizes: Pick<DiskReport, 'replicas' | 'shards' | 'pending'> | null = null
+  /** The last measurement. `inputs` describes the table, replicas and imports; a change causes a new measurement. */
   #measured = { inputs: '', atMs: -Infinity }
   readonly #rejected = new Map<ShardId, Readonly<{ bytes: number; atMs: number }>>()
   #timer: Timer | null = null

@@ -20,7 +20,9 @@ export class SyncTimer {
   /** The duration of the last operation, or of the current one if that is longer; 0 if there was none recently. */
   get durationMs(): number {
     const nowMs = this.#clock.monotonicMs()
-    return Math.max(nowMs - this.#last.endMs < validMs ? this.#last.durationMs : 0, nowMs - (this.#startMs ?? nowMs))
+    const lastMs = nowMs - this.#last.endMs < validMs ? this.#last.durationMs : 0
+    const runningMs = nowMs - (this.#startMs ?? nowMs)
+    return Math.max(lastMs, runningMs)
   }
 
   async time(operation: () => Promise<void>): Promise<void> {

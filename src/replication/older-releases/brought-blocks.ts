@@ -37,6 +37,7 @@ export function distributeBroughtBlocks(deps: BroughtBlocksDependencies): () => 
   const { peers, membership, disk, clock, logger, dataDirectory, give } = deps
   const directory = broughtDirectory(dataDirectory)
   if (!disk.exists(directory)) return () => {}
+
   const files = transferredFiles(disk, directory, `${directory}/blocks`)
   const markerOf = (node: NodeId): string => `${directory}/told-${node}`
   const notifying = new Set<NodeId>()
@@ -53,15 +54,19 @@ export function distributeBroughtBlocks(deps: BroughtBlocksDependencies): () => 
     }
     notifying.delete(node)
   }
+
   const poll = (): void => {
+    // Once all members can import blocks, no node needs a copy
     const nodes = allRead(membership.table, recordFormats.repairs) ? [] : currentNodes(membership.table)
     const missing = nodes.filter(({ number }) => !disk.exists(markerOf(number)))
     for (const { number } of missing) if (!notifying.has(number) && membership.isAlive(number)) void notify(number)
     if (missing.length > 0) return
+
     stop()
     disk.remove(directory)
     logger.info({}, 'The hive has the samples that this node has brought along')
   }
+
   const stop = every(clock, slowRetryMs, poll)
   give(broughtTransferId, directory, files)
   poll()
@@ -80,6 +85,7 @@ export function broughtBlocksReceiver(
   return (offered, from) =>
     serial.run(async () => {
       const directory = `${dataDirectory}/promhive/incoming/${broughtTransferId}-${from}`
+      // Names are blocks/‹ULID›/…. Skip the blocks that this node already has
       const files = offered.filter(({ name }) => !disk.exists(`${dataDirectory}/${name.split('/')[1]}`))
       await fetcher.fetchGiven(from, { copy: broughtTransferId, files }, directory)
       fetcher.placeBlocks(directory)

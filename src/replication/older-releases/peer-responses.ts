@@ -1,4 +1,6 @@
 // Gives the responses of older nodes today's form (`OlderResponses` in protocols/bus/peer-responses.ts).
+// An older node omits newer fields, which get defaults here, and gives an empty response to a request that it does not
+// know. On the wire, `look` requests a node's view of some shards, and `early` sends hinted records.
 import type { PeerRequest, PeerView } from '../../../protocols/bus/peer-message.ts'
 import type { OlderResponses, PeerResponse } from '../../../protocols/bus/peer-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'

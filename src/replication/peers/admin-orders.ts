@@ -10,11 +10,11 @@ import { longDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { Peers } from './peers.ts'
 
 /**
- * Returns the responses by node name, and throws if a node fails. Unresponsive nodes are skipped. But `cleanTombstones`
- * must erase deleted samples from every disk, so it fails while a node is down. A snapshot or backup fails unless the
- * live nodes, this one included, have all shards between them. A backup and a verification tolerate nodes that fail,
- * for example with a full disk: the result has the error in place of such a node's response. A verification also
- * returns an error for each node that is down.
+ * Returns the responses by node name. By default, it skips unresponsive nodes and throws if a node fails. Exceptions:
+ * - `cleanTombstones` must erase deleted samples from every disk, so it fails while a node is down.
+ * - A snapshot or backup fails unless the live nodes, this one included, have all shards between them.
+ * - A backup or verification tolerates nodes that fail: the result has the error in place of the node's response.
+ * - A verification also returns an error for each node that is down.
  * @param only the name of the only node that gets the request, even if it is unresponsive. Used to read the files of a
  * backup from the node that has them.
  * @param own this node's work on the same order.
@@ -26,39 +26,44 @@ export async function orderOthers<Order extends AdminOrder>(
   peers: Pick<Peers, 'request'>,
   own: Promise<unknown> = Promise.resolve(),
 ): Promise<Map<string, PeerResponse<Order> | Error>> {
-  const before = membership.table
-  const recipients = currentNodes(before).filter(({ number, name }) =>
+  const tableBefore = membership.table
+  const recipients = currentNodes(tableBefore).filter(({ number, name }) =>
     only === undefined
       ? ['cleanTombstones', 'verify'].includes(order.kind) || membership.isAlive(number)
       : name === only,
   )
   const failures = new Map<number, string>()
-  const demandAllShards = (): void => {
+
+  const checkAllShardsCovered = (): void => {
     if (order.kind !== 'snapshot' && order.kind !== 'startBackup') return
     // One node must have the shard both before and after the command. Nodes take their snapshots at different times, so
     // a shard that moves may reach its new node after that node's snapshot, and leave the old node before the old
     // node's.
-    const isKept = (node: number, shard: number): boolean =>
+    const coversShard = (node: number, shard: number): boolean =>
       !failures.has(node) &&
       recipients.some(({ number }) => number === node) &&
       membership.table.rows[shard]!.ready.includes(node)
     // If a split has created the shard meanwhile, its series were in the replicas of the shard that it came from.
-    const readyBefore = (shard: number): readonly number[] => before.rows[shardOfHash(shard, before.rows.length)]!.ready
-    const shard = membership.table.rows.findIndex((_, i) => !readyBefore(i).some((node) => isKept(node, i)))
+    const readyBefore = (shard: number): readonly number[] =>
+      tableBefore.rows[shardOfHash(shard, tableBefore.rows.length)]!.ready
+    const shard = membership.table.rows.findIndex((_, i) => !readyBefore(i).some((node) => coversShard(node, i)))
     if (shard < 0) return
+
     const why =
       readyBefore(shard)
         .flatMap((node) => failures.get(node) ?? [])
         .join('; ') || `no living node has shard ${shard}, or it has just moved`
     throw new PromhiveError('UNAVAILABLE', `cannot create a complete snapshot: ${why}`, { shard })
   }
+
   const outcomeOf = <Response>(node: number, work: Promise<Response>): Promise<Response | Error> =>
     work.catch((thrown: unknown) => {
       if (order.kind !== 'startBackup' && order.kind !== 'verify') throw thrown
       failures.set(node, messageOf(thrown))
       return thrown as Error
     })
-  demandAllShards()
+
+  checkAllShardsCovered()
   const others = recipients.filter(({ number }) => number !== membership.number)
   const responses = await Promise.all(
     others.map(
@@ -67,6 +72,7 @@ export async function orderOthers<Order extends AdminOrder>(
     ),
   )
   await outcomeOf(membership.number, own)
-  demandAllShards()
+
+  checkAllShardsCovered()
   return new Map(responses)
 }

@@ -2,6 +2,10 @@
 // node, but file transfers are served here. A transfer is a directory under ‹data›/promhive/outgoing with hard links to
 // a replica's files, or with a block to upload. The other node gets the transfer's id and list of files, reads the
 // files in pieces, and then releases the transfer, which removes the directory.
+//
+// Some names on the wire differ: `ask` runs a storage operation, `early` brings hinted records, `look` requests this
+// node's view of shards, and the field `copy` is a transfer's id. `isLookedUp` makes a replica catch up with the end of
+// its log before it is read.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { every, type Clock } from '../../ports/clock.ts'
@@ -77,7 +81,7 @@ type StorageRequest = Exclude<PeerRequest, { kind: 'gossip' | 'rules' | 'inciden
  * An open transfer. `names`: the files that may be read. `usedMs`: when it was created or last read; Infinity if it
  * never expires.
  */
-type Given = { readonly directory: string; readonly names: ReadonlySet<string>; usedMs: number }
+type OpenTransfer = { readonly directory: string; readonly names: ReadonlySet<string>; usedMs: number }
 
 /** Operations that other nodes may request. */
 export const peerOperations = new Map<string, Operation<unknown, unknown>>(
@@ -115,7 +119,7 @@ const heldBytesMin = 1 << 20
 
 export class PeerResponder {
   readonly #deps: PeerResponderDependencies
-  readonly #given = new Map<string, Given>()
+  readonly #transfers = new Map<string, OpenTransfer>()
   readonly #startMs: number
   readonly stop: () => void
 
@@ -125,7 +129,7 @@ export class PeerResponder {
     deps.disk.remove(this.#root)
     // Remove abandoned transfers, because their hard links would keep deleted blocks on the disk.
     this.stop = every(deps.clock, abandonedMs, () => {
-      for (const [transferId, { usedMs }] of this.#given)
+      for (const [transferId, { usedMs }] of this.#transfers)
         if (deps.clock.monotonicMs() - usedMs > abandonedMs) this.#release(transferId)
     })
   }
@@ -135,7 +139,7 @@ export class PeerResponder {
    * the directory.
    */
   give(transferId: string, directory: string, files: readonly CopiedFile[]): void {
-    this.#given.set(transferId, { directory, names: new Set(files.map(({ name }) => name)), usedMs: Infinity })
+    this.#transfers.set(transferId, { directory, names: new Set(files.map(({ name }) => name)), usedMs: Infinity })
   }
 
   get #root(): string {
@@ -254,6 +258,7 @@ export class PeerResponder {
 
   /**
    * Writes a shard's samples in a range as a block, and offers it as a transfer to a replica that lacks the samples.
+   * With `key`, the samples come from that foreign block instead. `lacking` has the ranges that this node lacks too.
    */
   async extract({ shard, total, offset, span, key }: ExtractRequest): Promise<ExtractResponse> {
     const { own, workers, disk, membership } = this.#deps
@@ -270,7 +275,8 @@ export class PeerResponder {
         })
         lacking = responses.find((one) => one !== null) ?? [span]
       } else {
-        // A foreign block gets its deletions from the log of any replica on this node.
+        // A foreign block gets its deletions from the log of any replica on this node. So first let one replica catch
+        // up, by a request whose result is not needed.
         const { table, number } = membership
         const shards = [...table.rows.keys()].filter((one) => table.rows[one]!.ready.includes(number)).slice(0, 1)
         await own.request(operations.lacking, null, { shards, total: totalOf(table), offsets: [0], ...caughtUp })
@@ -286,8 +292,8 @@ export class PeerResponder {
    * transfer itself.
    */
   take(transferId: string, directory: string): void {
-    this.#deps.disk.rename(this.#given.get(transferId)!.directory, directory)
-    this.#given.delete(transferId)
+    this.#deps.disk.rename(this.#transfers.get(transferId)!.directory, directory)
+    this.#transfers.delete(transferId)
   }
 
   async #newTransfer(write: (directory: string) => Promise<readonly CopiedFile[]>): Promise<FileTransfer> {
@@ -299,7 +305,7 @@ export class PeerResponder {
       disk.remove(directory)
       throw thrown
     })
-    this.#given.set(transferId, {
+    this.#transfers.set(transferId, {
       directory,
       names: new Set(files.map(({ name }) => name)),
       usedMs: clock.monotonicMs(),
@@ -309,11 +315,11 @@ export class PeerResponder {
 
   #read({ copy: transferId, name, position, bytesMax }: Extract<PeerRequest, { kind: 'read' }>): Uint8Array {
     const { disk, clock } = this.#deps
-    const given = this.#given.get(transferId)
-    if (given === undefined || !given.names.has(name))
+    const transfer = this.#transfers.get(transferId)
+    if (transfer === undefined || !transfer.names.has(name))
       throw new PromhiveError('NOT_FOUND', `the transfer has no file ${name}`, { copy: transferId })
-    given.usedMs = Math.max(given.usedMs, clock.monotonicMs())
-    const file = disk.open(`${given.directory}/${name}`, 'read')
+    transfer.usedMs = Math.max(transfer.usedMs, clock.monotonicMs())
+    const file = disk.open(`${transfer.directory}/${name}`, 'read')
     try {
       const bytes = new Uint8Array(Math.min(bytesMax, file.size() - position))
       return bytes.subarray(0, file.read(bytes, position))
@@ -323,9 +329,9 @@ export class PeerResponder {
   }
 
   #release(transferId: string): void {
-    const given = this.#given.get(transferId)
-    if (given === undefined) return
-    this.#given.delete(transferId)
-    this.#deps.disk.remove(given.directory)
+    const transfer = this.#transfers.get(transferId)
+    if (transfer === undefined) return
+    this.#transfers.delete(transferId)
+    this.#deps.disk.remove(transfer.directory)
   }
 }

@@ -69,6 +69,9 @@ function targetsOfAll(lists: Lists<ActiveTarget>): ActiveTarget[] {
   )
 }
 
+/**
+ * Nodes count a moving target separately from their sums, so that it can be counted once although two nodes have it.
+ */
 function countsOfAll(lists: Lists<TargetCount>): TargetCount[] {
   const { true: sums = [], false: single = [] } = Object.groupBy(lists.flat(), ({ moving }) => String(!moving))
   return sums.concat(
@@ -145,6 +148,7 @@ export function requestEveryone({
       piecesOf(await request(channel, payload)),
     ),
   )
+
   const requestOther = async (
     node: number,
     channel: Channel<unknown, readonly unknown[]>,
@@ -167,13 +171,16 @@ export function requestEveryone({
     }
     return items
   }
+
   return {
     async request<Q, A>(channel: Channel<Q, A>, payload: Q, onMissing?: OnMissing): Promise<A> {
       const shared = hiveChannels.get(channel.name)
       if (shared === undefined) return request(channel, payload)
+
       const members = otherNodes(membership.table, membership.number)
       const others = members.filter(({ number }) => membership.isAlive(number))
       for (const member of members) if (!others.includes(member)) onMissing?.(member.name, false)
+
       const own = request(shared.channel, payload)
       return shared.merge(
         await Promise.all([

@@ -1,5 +1,6 @@
-// Fetches another node's report of its unfinished appends: through NATS, or else by HTTP, because a node without NATS
-// keeps scraping and sends its records to the replicas as hints.
+// Fetches another node's report of its unfinished appends, which a query hides so that it never sees half a scrape. The
+// request goes through NATS, or else by HTTP, because a node without NATS keeps scraping and sends its records directly
+// to the replicas.
 //
 // A rule waits longer than a client, because half a scrape can fire a false alert. The wait is bounded, and is not
 // repeated while the node stays unresponsive, so that real outages still page.
@@ -38,8 +39,11 @@ export class AppendReports {
   readonly #deps: AppendReportsDependencies
   /** Reports that have kept a rule waiting, by the rule's timestamp. */
   readonly #late = new Map<number, HiddenAppends>()
+  /** NATS is not used for this node before this time. */
   #busFromMs = -Infinity
+  /** Queries of clients skip this node before this time. */
   #clientsFromMs = -Infinity
+  /** `unresponsive`: the last HTTP request failed after a long wait. `retrying`: another one has since been started. */
   #state: 'responsive' | 'unresponsive' | 'retrying' = 'responsive'
 
   constructor(node: NodeId, deps: AppendReportsDependencies) {
@@ -91,8 +95,8 @@ export class AppendReports {
   }
 
   /**
-   * An unresponsive node gets one request at a time, which continues after `unresponsiveWaitMs`, so that a late
-   * response counts too.
+   * An unresponsive node gets one request at a time. The caller waits only `unresponsiveWaitMs` for it, but the request
+   * continues, so that a late response still marks the node as responsive.
    */
   async #byHttp(unresponsiveWaitMs: number): Promise<HiddenAppends | null> {
     // A node without heartbeats may still be working behind a partition, but is more likely dead

@@ -9,6 +9,13 @@
 // respond too, if they have every record that any node knows of. If that fails as well, it reads a partial replica.
 // Unreadable shards and possibly missing samples are reported to the caller as gaps (src/storage/shared/gaps.ts). While
 // NATS is known to be down, a query begins with the poll.
+//
+// Terms:
+// - Read index: for each shard, the newest offset that any node knew of when the query began (isolation-source.ts).
+// - Loss: a time range in which a replica knows that it may lack samples.
+// - Partial replica: one that was built from the log alone, and lacks older samples.
+// - `ready`, in a row of the table: the nodes with in-sync replicas of the shard.
+// - `quietMs`: for how long JetStream has not responded to this node.
 import { appendAll } from '../../base/append-all.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -42,20 +49,21 @@ import { SettledLeaders } from './settled-leaders.ts'
 import { UnavailableShards } from './unavailable-shards.ts'
 
 /** The delay before the poll for the last attempt. Most broken connections are restored within this time. */
-const againMs = 250
+const lastAttemptDelayMs = 250
 /** How long a query waits for the check whether NATS responds. */
 const probeMs = 500
 
-/**
- * The shards to request from one node. `isOptional`: for some shards, the node was preferred to a leader that could
- * have responded.
- */
+/** The shards to request from one node. */
 type Share = {
   readonly node: NodeId
   readonly shards: ShardId[]
+  /** Whether the node must fetch the end of each log from NATS, and catch up with it, before it responds. */
   isLookedUp: boolean
+  /** Whether, for some shard, the node was preferred to a leader that could have responded. */
   isOptional?: boolean
+  /** Losses that the query tolerates. A replica refuses the request if it has another loss in the query's range. */
   accepted?: Loss[]
+  /** If set, the node catches up to this read index, and need not ask NATS. */
   index?: ReadIndex | undefined
 }
 
@@ -125,15 +133,16 @@ export class HiveHolders implements SeriesHolders {
     return table.rows.every(({ ready }) => ready.includes(number)) && this.#membership.slowPartOf(number) === undefined
   }
 
+  /** Prepares a read of all shards from this node's own replicas. Null if the query must use `requestAll` instead. */
   async prepareLocal({ isolation, index }: Visibility): Promise<LocalRead | null> {
     const membership = this.#membership
     if (index === undefined) return null
     if (this.#own.quietMs > partitionedMs) await this.#probe()
 
     const shards = [...membership.table.rows.keys()]
-    const isWhole = (): boolean =>
+    const hasAllSamples = (): boolean =>
       membership.fence === null && shards.every((shard) => owedUntilMs(membership, shard) === -Infinity)
-    if (!this.#mayReadFollowers || this.#isSplitting || !this.#leaders.isValidIndex(index, shards) || !isWhole())
+    if (!this.#mayReadFollowers || this.#isSplitting || !this.#leaders.isValidIndex(index, shards) || !hasAllSamples())
       return null
 
     const about = { shards, total: totalOf(membership.table), offsets: index.offsets, isIndexed: true }
@@ -141,7 +150,7 @@ export class HiveHolders implements SeriesHolders {
       const read = await this.#own.prepare({ ...about, isLookedUp: false, isLastAttempt: false }, isolation)
       const verify = async (): Promise<void> => {
         await read.verify()
-        if (!isWhole()) throw new PromhiveError('UNAVAILABLE', 'other nodes may have samples that this one lacks')
+        if (!hasAllSamples()) throw new PromhiveError('UNAVAILABLE', 'other nodes may have samples that this one lacks')
       }
       return { shards, verify }
     } catch (thrown) {
@@ -165,15 +174,16 @@ export class HiveHolders implements SeriesHolders {
   ): Promise<A[]> {
     const responses: A[] = []
     /** Shards for which no in-sync replica responds. */
-    const lost: number[] = []
-    let why: PromhiveError | null = null
+    const unreadable: number[] = []
+    let unreadableError: PromhiveError | null = null
+    /** The nodes that are not tried again, with their error messages. */
     const failures = new Map<number, string>()
     const losses = new QueryLosses(gaps)
-    const hasFailed = (shard: ShardId): boolean =>
+    const haveAllReplicasFailed = (shard: ShardId): boolean =>
       this.#membership.table.rows[shard]!.ready.every((node) => failures.has(node))
     /** Shards that have yet to be read. */
-    let open = this.#membership.table.rows.map((_, shard) => shard)
-    let total = open.length
+    let pending = this.#membership.table.rows.map((_, shard) => shard)
+    let knownShardCount = pending.length
 
     /**
      * Adds the children of unread shards that have split. A shard that was read before its split has already returned
@@ -181,107 +191,126 @@ export class HiveHolders implements SeriesHolders {
      */
     const followSplits = (): boolean => {
       const { length } = this.#membership.table.rows
-      if (total === length) return false
-      for (; total < length; total++)
-        for (const shards of [open, lost]) if (shards.includes(parentOf(total))) shards.push(total)
-      if (gaps !== undefined) gaps.shards = total
+      if (knownShardCount === length) return false
+      for (; knownShardCount < length; knownShardCount++)
+        for (const shards of [pending, unreadable])
+          if (shards.includes(parentOf(knownShardCount))) shards.push(knownShardCount)
+      if (gaps !== undefined) gaps.shards = knownShardCount
       return true
     }
 
+    // Do not wait again for shards that earlier queries have found unavailable.
     if (gaps !== undefined) {
-      gaps.shards = open.length
+      gaps.shards = pending.length
       if (this.#unavailable.size > 0) await this.#unavailable.ping()
       appendAll(
-        lost,
-        open.filter((shard) => this.#unavailable.has(shard)),
+        unreadable,
+        pending.filter((shard) => this.#unavailable.has(shard)),
       )
-      open = open.filter((shard) => !lost.includes(shard))
+      pending = pending.filter((shard) => !unreadable.includes(shard))
     }
 
     if (this.#own.quietMs > partitionedMs && !this.#isWithoutLogs) await this.#probe()
     const needsView = this.#isWithoutLogs || (gaps !== undefined && (await this.#needsView()))
     let view: HiveView | null = null
-    let hasRetried = false
-    const read = new Set<ShardId>()
-    while (open.length > 0) {
+    let hasBegunLastAttempt = false
+    const readShards = new Set<ShardId>()
+
+    // Each round is one attempt. Shards whose request fails become pending again.
+    while (pending.length > 0) {
       // A replica that has split refuses requests that assume the old number of shards, so the earlier failures may no
       // longer apply.
       if (followSplits()) {
         failures.clear()
         view = null
-        hasRetried = false
+        hasBegunLastAttempt = false
       }
-      if (gaps !== undefined) open = open.filter((shard) => !this.#isOwed(shard, gaps))
+      if (gaps !== undefined) pending = pending.filter((shard) => !this.#isOwed(shard, gaps))
 
-      if (!hasRetried && failures.size > 0 && open.some(hasFailed)) {
-        hasRetried = true
+      // Poll the nodes if all replicas of a shard have failed, if NATS cannot be relied on, or to learn of a split.
+      if (!hasBegunLastAttempt && failures.size > 0 && pending.some(haveAllReplicasFailed)) {
+        hasBegunLastAttempt = true
         this.#hasFailedWhileSpooling = this.#own.isSpooling
-        if (!this.#membership.isPartitioned) await this.#clock.sleep(againMs)
-        view = await this.#prepareLastAttempt(open, failures, gaps)
-      } else if (view === null && needsView) view = await this.#prepareLastAttempt(open, failures, gaps)
-      else if (this.#isSplitting && open.some(hasFailed)) await this.#poller.poll(open)
-      if (total < this.#membership.table.rows.length) continue
+        if (!this.#membership.isPartitioned) await this.#clock.sleep(lastAttemptDelayMs)
+        view = await this.#prepareLastAttempt(pending, failures, gaps)
+      } else if (view === null && needsView) view = await this.#prepareLastAttempt(pending, failures, gaps)
+      else if (this.#isSplitting && pending.some(haveAllReplicasFailed)) await this.#poller.poll(pending)
+      // A poll may have brought a table with more shards.
+      if (knownShardCount < this.#membership.table.rows.length) continue
 
-      const { shares, without } = this.#shares(open, failures, view, losses, index, signal)
+      const { shares, without } = this.#assignShards(pending, failures, view, losses, index, signal)
       if (without.length > 0) {
-        why = this.#unreadable(without[0]!, failures)
-        if (gaps === undefined) throw why
+        unreadableError = this.#unreadable(without[0]!, failures)
+        if (gaps === undefined) throw unreadableError
         for (const shard of without) this.#unavailable.add(shard)
-        appendAll(lost, without)
+        appendAll(unreadable, without)
       }
 
-      open = []
-      const outcomes = await this.#timed(shares, (share) => this.#request(share, operation, request, { view, signal }))
+      pending = []
+      const outcomes = await this.#sendAll(shares, (share) =>
+        this.#request(share, operation, request, { view, signal }),
+      )
       outcomes.forEach((outcome, i) => {
-        const { node, shards, isOptional = false } = shares[i]!
-        if (outcome.status === 'fulfilled') {
-          // NATS may have lost a log during the request, so that a shard must now be skipped (see `#isOwed`). The
-          // response covers all shards of the request together, so discard it and request the other shards again.
-          const owed = gaps === undefined ? [] : shards.filter((shard) => this.#isOwed(shard, gaps))
-          if (owed.length > 0) return appendAll(open, shards)
-          for (const shard of shards) {
-            assert(!read.has(shard), 'a query has read a shard twice, and would count its series twice')
-            read.add(shard)
-          }
-          if (gaps !== undefined) for (const shard of shards) view?.noteGaps(gaps, shard, node)
-          return appendAll(responses, outcome.value)
+        const share = shares[i]!
+        const { node, shards } = share
+        if (outcome.status === 'rejected') {
+          const isLoss = losses.note(node, outcome.reason)
+          if (!isLoss) this.#noteFailure(share, outcome.reason, failures, signal)
+          return appendAll(pending, shards)
         }
 
-        const reason: unknown = outcome.reason
-        if (losses.note(node, reason)) return appendAll(open, shards)
-        // Older releases fail with STORAGE_CORRUPT instead of reporting a loss.
-        if (
-          signal?.aborted === true ||
-          !(reason instanceof PromhiveError) ||
-          !['UNAVAILABLE', 'STORAGE_CORRUPT'].includes(reason.code)
-        )
-          throw reason
+        // NATS may have lost a log during the request, so that a shard must now be skipped (see `#isOwed`). The
+        // response covers all shards of the request together, so discard it and request the other shards again.
+        const owed = gaps === undefined ? [] : shards.filter((shard) => this.#isOwed(shard, gaps))
+        if (owed.length > 0) return appendAll(pending, shards)
 
-        if (isOptional) this.#leadersOnlyUntilMs = this.#clock.monotonicMs() + absentPeerMs
-        // `node` in the error's detail means that the request itself failed (peers.ts), rather than a replica refusing
-        // it. A node that was preferred to the leader and only refused is not excluded, because it may still answer for
-        // the shards that it leads.
-        if (!isOptional || 'node' in reason.detail) failures.set(node, reason.message)
-        if ('node' in reason.detail) this.#poller.noteUnreached(node)
-        appendAll(open, shards)
+        for (const shard of shards) {
+          assert(!readShards.has(shard), 'a query has read a shard twice, and would count its series twice')
+          readShards.add(shard)
+        }
+        if (gaps !== undefined) for (const shard of shards) view?.noteGaps(gaps, shard, node)
+        appendAll(responses, outcome.value)
       })
     }
 
+    // As a last resort, read partial replicas.
     followSplits()
-    if (gaps !== undefined && lost.length > 0)
-      appendAll(responses, await this.#requestPartial(lost, operation, request, gaps, signal))
+    if (gaps !== undefined && unreadable.length > 0)
+      appendAll(responses, await this.#requestPartial(unreadable, operation, request, gaps, signal))
 
     // A fenced process must not answer: a newer incarnation of its node may have more samples. No poll would reveal
     // those samples, because both processes have the same node number.
     if (this.#membership.fence !== null)
       throw new PromhiveError('UNAVAILABLE', `cannot read samples: ${this.#membership.fence.why}`)
     if (responses.length === 0)
-      throw why ?? new PromhiveError('UNAVAILABLE', 'cannot read anything: no node that has samples answers')
+      throw (
+        unreadableError ?? new PromhiveError('UNAVAILABLE', 'cannot read anything: no node that has samples answers')
+      )
     return responses
   }
 
+  /** Records a failed request for the next attempt. Rethrows an error that another replica would not avoid. */
+  #noteFailure(
+    { node, isOptional = false }: Share,
+    reason: unknown,
+    failures: Map<NodeId, string>,
+    signal: Cancellation | undefined,
+  ): void {
+    if (signal?.aborted === true || !(reason instanceof PromhiveError)) throw reason
+    // Older releases fail with STORAGE_CORRUPT instead of reporting a loss.
+    if (!['UNAVAILABLE', 'STORAGE_CORRUPT'].includes(reason.code)) throw reason
+
+    if (isOptional) this.#leadersOnlyUntilMs = this.#clock.monotonicMs() + absentPeerMs
+
+    // `node` in the error's detail means that the request itself failed (peers.ts), rather than a replica refusing it.
+    const isUnreached = 'node' in reason.detail
+    // A node that was preferred to the leader and only refused may still answer for the shards that it leads.
+    if (!isOptional || isUnreached) failures.set(node, reason.message)
+    if (isUnreached) this.#poller.noteUnreached(node)
+  }
+
   /** Sends the requests of one attempt, and notes which nodes are slow. */
-  async #timed<A>(shares: readonly Share[], send: (share: Share) => Promise<A>): Promise<PromiseSettledResult<A>[]> {
+  async #sendAll<A>(shares: readonly Share[], send: (share: Share) => Promise<A>): Promise<PromiseSettledResult<A>[]> {
     const startMs = this.#clock.monotonicMs()
     const parts: { node: NodeId; shards: number; ms: number }[] = []
     const timed = async (share: Share): Promise<A> => {
@@ -349,6 +378,7 @@ export class HiveHolders implements SeriesHolders {
     request: Q,
     { view, signal, partial }: Attempt,
   ): Promise<A[]> {
+    // The offset that each replica must have applied. One that cannot catch up is read as it is.
     const offsets = shards.map((shard) => {
       const stuckAt = view?.stuckAt(shard, node)
       return stuckAt ?? Math.max(this.#own.written(shard), view?.endOf(shard) ?? 0, index?.offsets[shard] ?? 0)
@@ -401,7 +431,7 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /** Chooses a node for each shard. `without` lists the shards whose in-sync replicas have all failed. */
-  #shares(
+  #assignShards(
     shards: readonly ShardId[],
     failures: ReadonlyMap<number, string>,
     view: HiveView | null,
@@ -415,6 +445,7 @@ export class HiveHolders implements SeriesHolders {
     const hasChoice = view === null && failures.size === 0 && this.#mayReadFollowers
     const isIndexed = hasChoice && this.#leaders.isValidIndex(index, shards)
 
+    // Find each shard's default node, usually its leader, and the replicas that could be read in its place.
     const defaults = new Map<ShardId, NodeId>()
     const candidates = new Map<ShardId, readonly NodeId[]>()
     for (const shard of shards) {
@@ -451,7 +482,9 @@ export class HiveHolders implements SeriesHolders {
       if (accepted.length > 0) share.accepted = [...(share.accepted ?? []), ...accepted]
       share.shards.push(shard)
       if (node !== best) share.isOptional = true
-      // The poll has just asked NATS for the end of the log, and the gaps say what follows if it has not responded
+
+      // Decide how the replica catches up. A settled leader need not. Nor is NATS asked again after a poll that accepts
+      // gaps: the poll has just asked, and a missing response is reported as a gap.
       if (this.#leaders.isLeader(shard, node) || view?.acceptsGaps === true) continue
       if (isIndexed) share.index = index
       else share.isLookedUp = true

@@ -1,5 +1,14 @@
-// What the nodes that respond know about some shards, when NATS cannot say: where the logs end, and which records a
-// replica may lack.
+// Interprets a poll of the nodes (view-poller.ts), which a query makes when it cannot rely on NATS. From the nodes'
+// responses, their views, it derives where the logs end, which replica is best to read, and what that replica may lack.
+//
+// A view has these flags for each shard:
+//
+//   isSure        NATS has just confirmed the end of the log to that node
+//   isLost        NATS has lost the log, and the node has yet to find where its replica continues
+//   isForgotten   the node has crashed and not reached NATS since, so it may not know its own last records
+//
+// In a view, `places` are the positions of the node's replicas, and `isCutOff` means partitioned from NATS. Spooled
+// records wait on their writer's disk for NATS. A replica is current if it is not far behind its log.
 //
 // A client is warned whenever samples may be missing. A rule is not, once the responding nodes do the work of all
 // others: it then evaluates on what they have, like the survivor of a pair of Prometheus servers. Waiting for certainty
@@ -40,12 +49,13 @@ export const farBehindRecords = 200
 export class HiveView {
   readonly acceptsGaps: boolean
   readonly #poll: PollResult
-  readonly #positions: ReadonlyMap<ShardId, number>
+  /** Each shard's index in the lists of a view. */
+  readonly #indexOfShard: ReadonlyMap<ShardId, number>
 
   constructor(poll: PollResult) {
     this.acceptsGaps = poll.acceptsGaps
     this.#poll = poll
-    this.#positions = new Map(Array.from(poll.shards.keys(), (shard, i) => [shard, i]))
+    this.#indexOfShard = new Map(Array.from(poll.shards.keys(), (shard, i) => [shard, i]))
   }
 
   /** Whether a replica of a responding node lacks spooled records. */
@@ -56,7 +66,7 @@ export class HiveView {
 
   /** The highest offset that a query may already have seen. */
   endOf(shard: ShardId): Offset {
-    const at = this.#positions.get(shard)!
+    const at = this.#indexOfShard.get(shard)!
     return Math.max(0, largest(this.#poll.views.values().map(({ ends }) => ends[at]!)))
   }
 
@@ -84,10 +94,11 @@ export class HiveView {
       (node) => views.get(node)?.isCutOff !== true,
       (node) => sure.includes(node),
     ]
+    // In order of importance, each preference narrows the choice, unless no node would remain
     return preferences.reduce((left, isBetter) => (left.some(isBetter) ? left.filter(isBetter) : left), nodes)
   }
 
-  /** Notes what a shard may lack that was read from a node. */
+  /** Adds to `gaps` the samples that may be missing after the shard was read from this node. */
   noteGaps(gaps: Gaps, shard: ShardId, node: NodeId): void {
     if (this.#lacksSpooled(shard, node) && !(gaps.isOfRule && this.#isBacklogUnreadable(shard)))
       gaps.lacksSpooled(shard)
@@ -95,6 +106,7 @@ export class HiveView {
 
     // Another replica may have more records of a lost log, even a replica that the table no longer lists
     if (this.#nodesWith('isLost', shard).length > 0) return gaps.lacksLog(shard)
+    // The end of the log is confirmed, so there are no unknown records
     if (this.#nodesWith('isSure', shard).length > 0) return
     if (this.#isForgotten(shard)) gaps.lacksNewest(shard)
     else if (this.#isOutdated(shard) || this.stuckAt(shard, node) !== undefined)
@@ -113,8 +125,8 @@ export class HiveView {
   }
 
   /**
-   * Whether the log works, and no current replica has all spooled records. A node then returns from a long partition,
-   * and the rules that have run without it must not stop for its backlog.
+   * Whether the log works, but no current replica has all spooled records. That happens when a writer returns from a
+   * long partition. Rules have run without that writer, and must not stop for its backlog.
    */
   #isBacklogUnreadable(shard: ShardId): boolean {
     const lacks = (node: NodeId): boolean => this.#lacksSpooled(shard, node) || this.#isFarBehind(shard, node)
@@ -127,7 +139,7 @@ export class HiveView {
 
   /** Infinity if the node has not reported the position of its replica. */
   #offsetOf(shard: ShardId, node: NodeId): Offset {
-    return this.#poll.views.get(node)?.places[this.#positions.get(shard)!]?.offset ?? Infinity
+    return this.#poll.views.get(node)?.places[this.#indexOfShard.get(shard)!]?.offset ?? Infinity
   }
 
   #lacksSpooled(shard: ShardId, node: NodeId): boolean {
@@ -152,11 +164,11 @@ export class HiveView {
 
   /** The wall time until which a replica had received all records. */
   #completeMs(shard: ShardId, node: NodeId): number {
-    return this.#poll.views.get(node)?.completeMs[this.#positions.get(shard)!] ?? 0
+    return this.#poll.views.get(node)?.completeMs[this.#indexOfShard.get(shard)!] ?? 0
   }
 
   #nodesWith(flag: 'isSure' | 'isLost' | 'isForgotten', shard: ShardId): NodeId[] {
-    const at = this.#positions.get(shard)!
+    const at = this.#indexOfShard.get(shard)!
     return [...this.#poll.views].flatMap(([node, view]) => (view[flag][at] === true ? [node] : []))
   }
 }

@@ -1,7 +1,7 @@
 // Collects the appends that a query must not see (src/storage/shared/isolation.ts). In a hive, every node writes, so
 // each query requests a list of unfinished appends from every node. A list that was published in advance would hide
 // samples that have been acknowledged since. The responses also say how far the logs have come, which gives the query a
-// read index without another request.
+// read index (the offsets that replicas must have applied) without another request.
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
@@ -18,7 +18,8 @@ import { AppendReports } from './append-reports.ts'
 type Hive = Readonly<{ bus: Bus; membership: Membership; holders: SeriesHolders; metrics: MetricsRegistry }>
 
 /**
- * Serves the other nodes until the bus is closed. The returned function never rejects.
+ * Returns a function that a query calls when it begins, and that never rejects. Only rules pass a timestamp to it. Also
+ * serves this node's list to the other nodes, until the bus is closed.
  * @param hive null for a lone node.
  */
 export function isolationSource(
@@ -27,6 +28,7 @@ export function isolationSource(
   hive: Hive | null,
 ): (ruleTimeMs?: number) => Promise<Visibility> {
   if (hive === null) return async () => ({ isolation: [own()] })
+
   const { bus, membership, holders, metrics } = hive
   const report = (): AppendReport => ({
     ...own(),
@@ -34,6 +36,7 @@ export function isolationSource(
     ...(holders.hasBacklog?.() && { hasBacklog: true }),
   })
   serve(bus, subjects.appends(membership.number), report)
+
   const waited = metrics.counter(
     'promhive_cluster_isolation_wait_seconds_total',
     'Time that queries of rules have waited for other nodes to list their unfinished appends.',
@@ -42,6 +45,7 @@ export function isolationSource(
     'promhive_cluster_isolation_failures_total',
     'Queries of rules that may have seen a part of a scrape, because a live node did not list its unfinished appends.',
   )
+
   const deps = { bus, membership, clock, requestByHttp: holders.appendsOf!.bind(holders) }
   const peers: AppendReports[] = []
   return async (ruleTimeMs) => {
@@ -49,6 +53,7 @@ export function isolationSource(
     const { table } = membership
     // Older nodes ignore isolation, so disable it until all are upgraded
     if (!allRead(table, recordFormats.isolation)) return { isolation: [] }
+
     const startMs = clock.monotonicMs()
     const requests = table.nodes.map(async ({ number, state }) => {
       if (number === membership.number || (state === 'left' && !membership.isAlive(number)))
@@ -59,15 +64,16 @@ export function isolationSource(
     const reports = new Map(await Promise.all(requests))
     if (reports.values().some((one) => one?.hasBacklog === true)) holders.noteBacklog!()
     reports.set(membership.number, report())
+
     if (isRule) {
       waited.inc((clock.monotonicMs() - startMs) / 1000)
-      if (
-        table.nodes.some(
-          ({ number, state }) => state !== 'left' && reports.get(number) === null && !membership.isTakenOver(number),
-        )
+      const lacksReport = table.nodes.some(
+        ({ number, state }) => state !== 'left' && reports.get(number) === null && !membership.isTakenOver(number),
       )
-        missed.inc()
+      if (lacksReport) missed.inc()
     }
+
+    // Only rules wait for records without an ack (unacked-wait.ts)
     const isolation = [...reports.values()]
       .filter((one) => one !== null)
       .map(({ progress: _progress, hasBacklog: _hasBacklog, unacked, ...hidden }) => ({

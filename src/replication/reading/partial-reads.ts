@@ -1,5 +1,5 @@
 // A query's last resort: reads from partial replicas the shards whose in-sync replicas are all down, and records the
-// gaps.
+// gaps. A partial replica is built from the log alone, so it lacks older samples.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Gaps } from '../../storage/shared/gaps.ts'
@@ -34,6 +34,7 @@ export async function readPartialReplicas<A>(lost: readonly ShardId[], query: Pa
 async function readNode<A>(node: NodeId, shards: ShardId[], query: PartialRead<A>): Promise<A[]> {
   const { gaps, signal, read, lacking } = query
   try {
+    // A query that needs its whole range skips the replicas that begin too late
     const before = gaps.needsWholeRange ? await lacking(node, shards) : new Map<number, number>()
     const used = shards.filter((shard) => (before.get(shard) ?? -Infinity) <= gaps.startMs)
     const found = used.length === 0 ? [] : await read(node, used)

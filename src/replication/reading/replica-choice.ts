@@ -41,23 +41,26 @@ export class ReplicaChoice {
     const isQuick = (node: NodeId): boolean =>
       this.#membership.slowPartOf(node) === undefined && nowMs >= (this.#slowUntilMs.get(node) ?? -Infinity)
     const isNear = (node: NodeId): boolean => zone !== '' && nodeOf(table, node)?.zone === zone
-    let open = [...candidates].flatMap(([shard, all]) =>
+
+    let unassigned = [...candidates].flatMap(([shard, all]) =>
       all.length === 0 ? [] : { shard, nodes: prefer(prefer(all, isQuick), isNear) },
     )
-    const chosen = new Map(open.map(({ shard, nodes }) => [shard, nodes[0]!]))
+    const chosen = new Map(unassigned.map(({ shard, nodes }) => [shard, nodes[0]!]))
+
     // Of equally good peers, each node picks the next by number after itself, so that not all nodes pick the same peer
     const distance = (node: NodeId): number => (node - number) >>> 0
-    while (wantsFewNodes && open.length > 0) {
+    // Greedy set cover: take this node, then repeatedly the node with the most unassigned shards
+    while (wantsFewNodes && unassigned.length > 0) {
       const replicas = Map.groupBy(
-        open.flatMap(({ nodes }) => nodes),
+        unassigned.flatMap(({ nodes }) => nodes),
         (node) => node,
       )
       const [most] = [...replicas.keys()].sort(
         (a, b) => replicas.get(b)!.length - replicas.get(a)!.length || distance(a) - distance(b),
       )
       const next = replicas.has(number) ? number : most!
-      for (const { shard, nodes } of open) if (nodes.includes(next)) chosen.set(shard, next)
-      open = open.filter(({ nodes }) => !nodes.includes(next))
+      for (const { shard, nodes } of unassigned) if (nodes.includes(next)) chosen.set(shard, next)
+      unassigned = unassigned.filter(({ nodes }) => !nodes.includes(next))
     }
     return chosen
   }

@@ -35,6 +35,9 @@ export interface OwnReplicas {
   prepare(about: ReadOptions, isolation: Isolation): Promise<LocalRead>
   /** Offset of the last record this node has written to a shard. */
   written(shard: ShardId): Offset
+  /**
+   * The offsets that this node knows and the shards that it leads, for a query's read index; null if unreliable now.
+   */
   progress(): ShardProgress | null
   /** How long JetStream has not responded or has accepted no records. */
   readonly quietMs: number
@@ -42,7 +45,7 @@ export interface OwnReplicas {
   readonly areLogsDown: boolean
   /** Whether some records wait for NATS. */
   readonly isSpooling: boolean
-  /** See Spool. */
+  /** Whether the spool has a backlog of records (`Spool.hasBacklog`). */
   readonly hasBacklog: boolean
   /** Requests the end of a log to check whether NATS responds. Never rejects. */
   probe(): Promise<void>
@@ -127,6 +130,7 @@ export class ReplicaResponder implements OwnReplicas {
       shards.some((shard) => hiveLog.writer(shard).hasHints || replicas.isSplitting(shard))
     )
       return null
+
     const isSteady = (shard: ShardId): boolean =>
       replicas.isInUse(shard) && !replicas.isMoving(shard) && workers.isFollowing(shard)
     const led = shards.filter(
@@ -145,13 +149,15 @@ export class ReplicaResponder implements OwnReplicas {
     const read = await this.prepare(about, isolationOf(operation, request) ?? [])
     const isRefused = ({ shard, id }: Loss): boolean =>
       shards.includes(shard) && !accepted.some((one) => one.shard === shard && one.id === id)
-    const demandAll = (losses: readonly Loss[]): void =>
+    const throwIfSamplesLost = (losses: readonly Loss[]): void =>
       refuseLosses(affecting(losses, spansOf(operation.name, request)).filter(isRefused))
-    demandAll(workers.losses.all)
+
+    // Check before and after the read, which may itself find damage
+    throwIfSamplesLost(workers.losses.all)
     const [responses, losses] = await workers.losses.during(() =>
       workers.requestAbout(shards, operation, request, signal),
     )
-    demandAll(losses)
+    throwIfSamplesLost(losses)
     await read.verify()
     return responses
   }
@@ -164,19 +170,24 @@ export class ReplicaResponder implements OwnReplicas {
     const { isPartitioned } = membership
     // A partitioned node misses other nodes' writes, so its replicas are used only in the caller's last attempt.
     if (isPartitioned && !isLastAttempt) throw new PromhiveError('UNAVAILABLE', 'this node is partitioned from NATS')
+
     const isSplitting = (): boolean => shards.some((shard) => replicas.isSplitting(shard))
     const isSwitching = (): boolean => shards.some((shard) => replicas.isSwitching(shard))
     const waitMs = isLastAttempt && !isPartitioned ? lastAttemptWaitMs : appliedWaitMs
     if (isSplitting()) await this.#waitWhile(isSplitting, waitMs)
     if (isLastAttempt && !isPartitioned && isSwitching()) await this.#waitWhile(isSwitching, appliedWaitMs)
+
     const moves = shards.map((shard) => replicas.movesOf(shard))
     const received = shards.map((shard) => workers.receivedTo(shard))
     workers.sendDeferred(shards)
+
+    // The offset that each replica must reach. `isLookedUp`: the caller demands the end of the log. `isIndexed`:
+    // `offsets` already cover all acked records.
     const needed = await Promise.all(
       shards.map(async (shard, i) => {
         const { ready, partial = [] } = membership.table.rows[shard] ?? { ready: [] as number[] }
-        const isNamed = ready.includes(membership.number) || (isPartial && partial.includes(membership.number))
-        if (!isNamed || !replicas.isInUse(shard) || replicas.isMoving(shard))
+        const isListed = ready.includes(membership.number) || (isPartial && partial.includes(membership.number))
+        if (!isListed || !replicas.isInUse(shard) || replicas.isMoving(shard))
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no in-sync replica`, {
             shard,
           })
@@ -184,6 +195,7 @@ export class ReplicaResponder implements OwnReplicas {
         // a new log.
         if (!isLastAttempt && !workers.isFollowing(shard))
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: NATS has lost its log`, { shard })
+
         const end = log.end(shard)
         const isBehind = !isLastAttempt && end - received[i]! > behindMax
         const needsEnd = isLookedUp || (!isLastAttempt && !isIndexed && this.#mayLack(shard))
@@ -196,6 +208,7 @@ export class ReplicaResponder implements OwnReplicas {
     )
     await this.#untilApplied(shards, needed, waitMs)
     await this.#unacked.wait(isolation, shards)
+
     const verify = async (): Promise<void> => {
       // If a replica was dropped or replaced during the query, the result may be incomplete.
       const moved = shards.find((shard, i) => replicas.movesOf(shard) !== moves[i])
@@ -203,6 +216,7 @@ export class ReplicaResponder implements OwnReplicas {
         throw new PromhiveError('UNAVAILABLE', `the replica of shard ${moved} was moved in the meantime`, {
           shard: moved,
         })
+
       // The caller's number of shards (`total`) determines which series it expects in each shard. A replica with
       // another modulus has other series, because of a split. The caller learns of the split from the table, and then
       // requests both parent and child.
@@ -252,6 +266,7 @@ export class ReplicaResponder implements OwnReplicas {
       const confirmed = confirm().catch(() => applied)
       return Promise.race([confirmed, clock.sleep(replyMs).then(() => applied)])
     })
+
     const { here } = membership
     const found = await Promise.all(ends)
     return {

@@ -1,5 +1,9 @@
-// Sends a node only the part of a query's isolation that concerns the shards that it reads. Sending everything to every
-// node would grow as nodes² × shards.
+// A query's isolation lists the appends that it must not see: for each publisher (a node's appender), a sequence number
+// for every shard, and the unfinished records. This file sends a node only the part for the shards that it reads,
+// because sending everything to every node would grow as nodes² × shards.
+//
+// A request's `question` is the argument of its storage operation. There, `sequences` is indexed by shard; in
+// `shardIsolation`, it follows the order of the request's `shards`.
 import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
 import type { OperationRequest } from '../../../protocols/bus/peer-message.ts'
 import type { Isolation } from '../../storage/shared/isolation.ts'

@@ -1,6 +1,6 @@
-// An append also finishes without acks: when its records are spooled, or when the acks are overdue. Queries then no
-// longer hide it, although it may not have reached every replica. So before a replica answers a rule, it waits for such
-// records.
+// Makes a rule's query wait until the local replicas have the records of appends that finished without an ack. That
+// happens when records are spooled on the writer's disk, or when acks are overdue. Queries no longer hide such an
+// append, although only some shards may have it, so the rule could see half a scrape.
 import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { ShardId } from '../../model/ids.ts'
 import type { Clock } from '../../ports/clock.ts'

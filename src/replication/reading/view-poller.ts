@@ -1,5 +1,9 @@
 // Polls the nodes over HTTP for their views (hive-view.ts), and remembers which of them do not respond. A request to a
 // dead machine takes seconds to fail, so queries must not repeat it.
+//
+// A view is what one node knows about the table and the logs of some shards. Queries need views when NATS is down, or
+// when records wait in a writer's spool. On the wire, `look` requests a view, and `kept` has a node's newest spooled
+// records. `early` without records asks which shards lack the records in `after`.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { absentPeerMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
@@ -70,8 +74,8 @@ export class ViewPoller {
   }
 
   /**
-   * Also adopts the newest table, because this node may have missed changes. With `onlyOwnSpool`, the view ignores the
-   * records that other nodes have spooled.
+   * Collects the views of all members that are worth polling. Also adopts the newest table, because this node may have
+   * missed changes. With `onlyOwnSpool`, the view ignores the records that other nodes have spooled.
    */
   async poll(
     shards: readonly ShardId[],
@@ -155,6 +159,7 @@ export class ViewPoller {
     return new Map(await Promise.all(table.nodes.map((one) => request(one.number))))
   }
 
+  /** The shard's in-sync replicas. Records the time if one has been removed since the last call. */
   #replicasOf(shard: ShardId): InSyncReplicas {
     const { membership, clock } = this.#deps
     const { ready } = membership.table.rows[shard]!

@@ -1,6 +1,10 @@
 // Tracks the foreign blocks of a hive until they are divided into shards (docs/internals/repair.md#imports). A node
 // announces each foreign block that it has, every replica notes the block as a loss, and replica-repair.ts fetches the
 // replica's series from the block. The node then removes the block.
+//
+// A foreign block has series of all shards, for example from Prometheus or a backup. A loss is a time range in which a
+// replica lacks samples; for an import, its `id` is the block's key. If the imports would exceed the retention's size
+// limit, they wait for room: for more nodes, or for an operator's consent.
 import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
@@ -41,13 +45,16 @@ const idleMs = 60_000
 /** How long imports that would displace older samples wait for the next node to join. */
 const growingMs = 15 * 60_000
 /**
- * Leaves room for the head to grow until more nodes have joined: a node that keeps a day of samples gains 1 % in
- * `growingMs`.
+ * The share of the size limit that may be full after measured imports. The rest lets the head grow until more nodes
+ * have joined: a node that keeps a day of samples gains 1 % in `growingMs`.
  */
 const limitShare = 0.99
 /** Shards differ in size, so an estimate needs more room. */
 const estimateShare = 0.9
-/** The backup of a full hive is a little larger than its limit, because its heads have become blocks with an index. */
+/**
+ * Imports above this multiple of the room come from a larger hive. It exceeds 1 because the backup of a full hive is a
+ * little larger than its limit: its heads have become blocks with an index.
+ */
 const excessShare = 1.05
 const nothing = { blocks: [], deletions: [] }
 
@@ -59,7 +66,9 @@ export class BlockImports {
   readonly #blocks = new Map<NodeId, ReadonlyMap<string, readonly ForeignBlock[]>>()
   /** By key of an imported or pending block: since when no member has had the block. */
   #goneSinceMs = new Map<string, number>()
+  /** The end of the pause (`idleMs`); −Infinity forces the next exchange. */
   #idleUntilMs = -Infinity
+  /** The number of nodes in the table, and when it last rose. */
   #grown = { nodes: 0, atMs: -Infinity }
   /** See `waitMs`. */
   #waitMs = 0
@@ -116,6 +125,7 @@ export class BlockImports {
     const { logger } = this.#deps
     const waitMs = await this.#roomWaitMs()
     if (waitMs === 'measuring') return true
+
     if (!this.isOn || waitMs <= 0) this.#hasWarned = false
     // While replicas move, the room is not known yet
     else if (!this.#hasWarned && !this.#isMoving) {
@@ -125,6 +135,7 @@ export class BlockImports {
         'Foreign blocks may not fit: their import waits for more nodes or a higher retention size. See promhive cluster status',
       )
     }
+
     if (waitMs < 0 && this.#waitMs > 0)
       logger.warn({}, 'No node has joined: foreign blocks are imported, and retention deletes the oldest')
     this.#waitMs = this.isOn ? Math.max(0, waitMs) : 0
@@ -156,26 +167,29 @@ export class BlockImports {
       this.#fitting.parts.clear()
       return 0
     }
+
     const held = [...membership.table.rows.keys()].filter((shard) => workers.holds(shard))
     const parts = new Set([...held.map(String), ...pending.map(({ shard, id }) => `${shard} ${id}`)])
     // The decision stands until all imports have ended, because in between the samples that two blocks share would
     // count as both stored and pending.
     if (limitBytes >= this.#fitting.limitBytes && parts.isSubsetOf(this.#fitting.parts)) return 0
+
     const added = pending.map((loss) => this.#addedBy(loss))
     const addedBytes = added.reduce((sum, { bytes }) => sum + bytes, 0)
     const sizes = (await workers.requestAll(operations.replicaSizes, null)).flat()
     const { rows, nodes, copies } = membership.table
     const ownBytes = sizes.reduce((sum, [, size]) => sum + size, 0)
-    // The planner sees only empty replicas, and may give this node more of them.
+
+    // The planner sees only empty replicas, and may give this node more of them. So scale the room down to the present
+    // replicas' part of all those that this node can expect.
     const share = this.#isMoving ? 1 : Math.min(1, copies / nodes.filter(({ state }) => state === 'member').length)
     const roomBytes = limitBytes / Math.max(1, (share * rows.length) / sizes.length)
-    if (
-      ownBytes + addedBytes <=
-      (added.every(({ kind }) => kind === 'measured') ? limitShare : estimateShare) * roomBytes
-    ) {
+    const usableShare = added.every(({ kind }) => kind === 'measured') ? limitShare : estimateShare
+    if (ownBytes + addedBytes <= usableShare * roomBytes) {
       this.#fitting = { limitBytes, parts }
       return 0
     }
+
     if (added.some(({ kind }) => kind === 'bound')) return 'measuring'
     return addedBytes > excessShare * roomBytes ? Infinity : this.#grown.atMs + growingMs - clock.monotonicMs()
   }
@@ -205,6 +219,7 @@ export class BlockImports {
   #addedBy({ id, shard }: Loss): AddedSize {
     const { length: shards } = this.#deps.membership.table.rows
     const { bytes, sizes } = this.holders(id)[0]!.block
+    // Undefined: the block's node does not measure sizes. Null, or another number of shards: it is still measuring.
     if (sizes === undefined) return { kind: 'estimated', bytes: bytes / modulusOf(shard, shards) }
     if (sizes?.shards !== shards) return { kind: 'bound', bytes }
     return { kind: 'measured', bytes: sizes.bytes.find(([its]) => its === shard)?.[1] ?? 0 }
@@ -273,21 +288,25 @@ export class BlockImports {
     if (state.blocks.length + state.deletions.length > 0) this.#idleUntilMs = -Infinity
   }
 
+  /** Exchanges states with all members, forgets blocks that are gone, and removes this node's fully imported blocks. */
   async poll(): Promise<void> {
     const { membership, workers, clock } = this.#deps
     const { length: nodes } = membership.table.nodes
     if (nodes > this.#grown.nodes) this.#grown = { nodes, atMs: clock.monotonicMs() }
+
     const pending = workers.losses.all.filter(({ isImport }) => isImport).map(({ id }) => id)
     const hasReplicas = membership.table.rows.some((_, shard) => workers.holds(shard))
     if (membership.table.nodes.some(({ number, state }) => state === 'draining' && this.#isNeeded(number)))
       this.#idleUntilMs = -Infinity
     if (!this.isOn || (hasReplicas && pending.length === 0 && clock.monotonicMs() < this.#idleUntilMs)) return
+
     const isDue = this.#idleUntilMs === -Infinity
     const state = await this.#update(nothing)
     void this.#sizes.measure(state.blocks)
     const keys = new Set(keysOf(state))
     this.#idleUntilMs = keys.size === 0 ? clock.monotonicMs() + idleMs : -Infinity
     if (keys.size === 0 && !isDue) return
+
     const others = this.#others
     const states = await this.#exchangeWith(others, state)
     // A member that is down may return with a replica that has not imported a block, or with the block itself.
@@ -298,6 +317,7 @@ export class BlockImports {
       )
       await this.#forget([...keys].filter((key) => !held.has(key)))
     }
+
     // A drain must not wait for a member that is down.
     if (haveAllResponded || this.#isAboutToLeave)
       await this.#drop(state.blocks.filter(({ key }) => this.#isImported(key)))
@@ -336,6 +356,9 @@ export class BlockImports {
     logger.info({ blocks: blocks.map(({ ulid }) => ulid) }, 'Foreign blocks are divided into shards')
   }
 
+  /**
+   * Passes announced blocks, deletions and the keys to forget to the storage workers. Returns this node's new state.
+   */
   async #update(
     { blocks, deletions }: Pick<ImportState, 'blocks' | 'deletions'>,
     gone: readonly string[] = [],

@@ -1,6 +1,9 @@
 // Compares the blocks of two replicas, to find a loss that has left no damaged file behind, such as a loss from before
 // manifests existed. Replicas usually have the same blocks, which their summaries show. Samples are counted only in the
 // ranges where the summaries differ.
+//
+// A loss is a time range in which a replica may lack samples. A replica's `settled` range is the time whose samples are
+// all in blocks: after what retention has removed, and before the head.
 import { totalOf } from '../../../protocols/bus/cluster-table.ts'
 import type { BlockSummary, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 import { operationRequest } from '../peers/operation-request.ts'
@@ -51,6 +54,7 @@ export class ReplicaComparison {
     const known = this.#harmless.get(`${shard} ${node}`)
     const harmless = new Set(found.map(({ blocks }) => blocks).filter((blocks) => known?.has(blocks)))
     this.#harmless.set(`${shard} ${node}`, harmless)
+
     for (const { blocks, ...span } of found.toReversed()) {
       if (harmless.has(blocks)) continue
       const isComparable = ({ deletions, settled, losses }: ReplicaSummary): boolean => {
@@ -61,6 +65,7 @@ export class ReplicaComparison {
         )
       }
       if (!isComparable(before)) continue
+
       // The other replica counts first. When the local replica counts, it then has all records that the other had, and
       // no deletion that the other lacked.
       const other = await this.#request(node, repairOperations.countSamples, { shard, span })

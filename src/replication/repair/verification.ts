@@ -1,5 +1,9 @@
 // One node's part of `promhive cluster verify`. It runs in the background, because it may take longer than any request
 // may.
+//
+// It checks the checksums of all stored samples, and repairs the losses (ranges in which samples may be missing) from
+// other replicas and from the bucket. With `acceptLosses`, it then gives up on the losses that remain. `uncovered`
+// losses are those that affect queries.
 import type { ReplicaRepair } from './replica-repair.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { printLosses } from '../../storage/shared/losses.ts'
@@ -43,7 +47,8 @@ export class StorageVerification {
     const { uncovered } = this.#workers.losses
     const remaining = printLosses(uncovered)
     const accepted = printLosses(this.#acceptedLosses)
-    // Clients take what was found and is not listed for repaired, so losses that share a text must count once
+    // Clients compute the repaired losses as `found` minus the listed ones. `printLosses` merges losses that differ
+    // only by shard into one text, so reduce `found` by as many
     const merged = uncovered.length - remaining.length + this.#acceptedLosses.length - accepted.length
 
     return {
@@ -58,16 +63,19 @@ export class StorageVerification {
     const workers = this.#workers
     const { losses } = workers
     const accepted: string[] = []
+    // `losses.found` is a running total. Losses that are still open, except imports, count as found by this run too
     const foundBefore = losses.found - losses.all.filter(({ isImport }) => isImport !== true).length
     let error = ''
     this.#acceptedLosses = []
     this.#last = { isRunning: true, error, found: 0, accepted }
+
     try {
       await workers.requestAll(repairOperations.scrub, { shard: null })
       if (acceptsLosses && (await this.#repair?.imports.stopWaiting()))
         accepted.push('retention deletes the imported samples that do not fit')
       await this.#repair?.now()
       this.#bucketLosses = await this.#repairFromBucket()
+
       for (const loss of acceptsLosses ? losses.uncovered : []) {
         // An import from an intact block only waits for its turn.
         if (this.#repair?.imports.holders(loss.id)[0]?.block.isDamaged === false) continue
@@ -77,6 +85,7 @@ export class StorageVerification {
     } catch (thrown) {
       error = messageOf(thrown)
     }
+
     this.#last = { isRunning: false, error, found: losses.found - foundBefore + this.#bucketLosses.length, accepted }
   }
 }

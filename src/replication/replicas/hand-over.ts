@@ -52,30 +52,43 @@ export async function handOver(
   isWanted: () => boolean,
 ): Promise<HandedOver> {
   const span = await workers.requestOwner(shard, operations.since, { shard, offset })
-  const own = (await workers.requestAbout([shard], operations.status, { withLedger: true })).flatMap(
+
+  // A ledger lists the deletions that a replica has applied. Repeat those that the current log lacks
+  const ownLedger = (await workers.requestAbout([shard], operations.status, { withLedger: true })).flatMap(
     ({ ledger = [] }) => ledger,
   )
-  const isMeant = descendsFrom(shard, workers)
-  for (const entry of own)
+  const isTargetShard = descendsFrom(shard, workers)
+  for (const entry of ownLedger)
     if (entry.offset > offset && entry.request !== undefined)
-      await appender.appendDeletion(await sparingLaterSamples(entry, { shard, offset }, { holders, logger }), isMeant)
-  const applied = requestsOf(own.filter((entry) => entry.offset < Infinity))
+      await appender.appendDeletion(
+        await sparingLaterSamples(entry, { shard, offset }, { holders, logger }),
+        isTargetShard,
+      )
+
+  const applied = requestsOf(ownLedger.filter((entry) => entry.offset < Infinity))
   const handles = new Map<string, SeriesHandle>()
   let samples = 0
+
+  /** Appends series, without the samples of deletions that the hive's `ledger` has and this replica has missed. */
   const write = async (
     series: readonly SeriesColumns[],
     times: TimeSpan,
     ledger: readonly BatchDeletion[],
   ): Promise<void> => {
-    const requests = requestsOf([...own, ...ledger].filter((entry) => overlaps(entry, times)))
+    const requests = requestsOf([...ownLedger, ...ledger].filter((entry) => overlaps(entry, times)))
     const missed = requests.filter((request) => !applied.some((one) => implies(one, request)))
     const deleted: DeletedTimes = (labels) => missed.filter((request) => seriesTest(request)(labels))
-    // A deletion may reach the log after the ledger was read, and before these samples
+    // A deletion may reach the log after the ledger was read, and before these samples. The guard makes the shard apply
+    // such deletions again
     const guard = reapplying({ ...times, known: requests.map(({ id }) => id) })
+
     while (isWanted()) {
       try {
         const lateMs = clock.nowMs() - span.fromMs + spanMs
-        await Promise.all([append(appender, handles, series, deleted, lateMs), appender.appendDeletion(guard, isMeant)])
+        await Promise.all([
+          append(appender, handles, series, deleted, lateMs),
+          appender.appendDeletion(guard, isTargetShard),
+        ])
         return
       } catch (thrown) {
         if (!(thrown instanceof PromhiveError)) throw thrown
@@ -83,6 +96,7 @@ export async function handOver(
       }
     }
   }
+
   try {
     for (let startMs = span.fromMs; startMs <= span.toMs && isWanted(); startMs += spanMs) {
       const times = { startMs, endMs: startMs + spanMs - 1 }
@@ -117,15 +131,16 @@ async function append(
   deleted: DeletedTimes,
   lateMs: number,
 ): Promise<void> {
-  const length = series.reduce(
+  const floatCount = series.reduce(
     (sum, { times, histograms }) => sum + times.length - (histograms?.filter((one) => one !== null).length ?? 0),
     0,
   )
-  const handles = new Uint32Array(length)
-  const values = new Float64Array(length)
-  const times = new Float64Array(length)
-  const startTimes = series.some((one) => one.startTimes !== undefined) ? new Float64Array(length) : null
+  const handles = new Uint32Array(floatCount)
+  const values = new Float64Array(floatCount)
+  const times = new Float64Array(floatCount)
+  const startTimes = series.some((one) => one.startTimes !== undefined) ? new Float64Array(floatCount) : null
   const histograms: HistogramSample[] = []
+
   let at = 0
   for (const one of series) {
     const key = labelsKey(one.labels)

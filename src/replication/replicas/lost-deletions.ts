@@ -1,6 +1,6 @@
 // Repeats the deletions that were lost with a shard's log. Each deletion goes to all shards, so another shard's ledger
-// usually lists a lost deletion, even if the replica that had applied it never returns (hand-over.ts). A shard ignores
-// a repeated deletion that it has already applied.
+// (its list of applied deletions) usually lists a lost deletion, even if the replica that had applied it never returns
+// (hand-over.ts). A shard ignores a repeated deletion that it has already applied.
 import { toleranceMs } from '../../../actors/membership/clock-check.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -39,11 +39,12 @@ export async function repeatLostDeletions(
 ): Promise<void> {
   const { workers, holders, appender, clock } = deps
   const nowMs = clock.nowMs()
-  const isMeant = descendsFrom(shard, workers)
+  const isTargetShard = descendsFrom(shard, workers)
   const repeated = new Set<string>()
   const { toMs: newestMs } = await workers.requestOwner(shard, operations.since, { shard, offset: 0 })
   const mayBeLost = (atMs: number): boolean =>
     atMs > Math.min(newestMs, nowMs) - spooledMsMax && atMs < nowMs + toleranceMs
+
   for (const waitMs of waitsMs) {
     await clock.sleep(waitMs)
     if (!isWanted()) return
@@ -51,7 +52,10 @@ export async function repeatLostDeletions(
       for (const entry of await readLedgers(holders)) {
         const id = entry.request?.id
         if (id === undefined || repeated.has(id) || !mayBeLost(ulidTimeMs(id))) continue
-        await appender.appendDeletion(await sparingLaterSamples(entry, { shard, offset: first - 1 }, deps), isMeant)
+        await appender.appendDeletion(
+          await sparingLaterSamples(entry, { shard, offset: first - 1 }, deps),
+          isTargetShard,
+        )
         repeated.add(id)
       }
     } catch (thrown) {
@@ -61,9 +65,9 @@ export async function repeatLostDeletions(
 }
 
 /**
- * The repeat of a lost deletion. Samples that the shard has got since the loss may have been written after the
- * deletion. A shard knows only how old they are at most (src/storage/worker/arrivals.ts), so the repeat ends there, and
- * the operator decides about the rest.
+ * Returns the entry that repeats a lost deletion. Samples that the shard has received after `since.offset` may have
+ * been written after the deletion, and must survive. A shard knows only the oldest timestamp among them
+ * (src/storage/worker/arrivals.ts), so the repeat ends before that time. A warning leaves the rest to the operator.
  */
 export async function sparingLaterSamples(
   deletion: BatchDeletion,
@@ -75,6 +79,7 @@ export async function sparingLaterSamples(
   const { oldestMs = Infinity, ledger = [] } = statuses.find((status) => status.since !== undefined)?.since ?? {}
   const [missing] = missingFrom(requestsOf(ledger), requestsOf([deletion]))
   if (missing === undefined || oldestMs > repeat.endMs) return repeat
+
   const selector = missing.matchers.map(({ name, kind, value }) => `${name}${kind}${JSON.stringify(value)}`).join(',')
   logger.warn(
     {
@@ -85,6 +90,8 @@ export async function sparingLaterSamples(
     },
     'A deletion was lost with a log, and samples of its time were written since: they are kept unless you send delete_series again',
   )
+
+  // If no time remains to delete, only enter the deletion in the ledger
   return oldestMs > missing.startMs ? { ...repeat, endMs: oldestMs - 1 } : recordOnly(missing)
 }
 

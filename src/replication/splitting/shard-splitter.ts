@@ -3,6 +3,8 @@
 // when it reaches that record (replica-split.ts), and one of their nodes then adds the child to the table
 // (log-changes.ts). A marker has no effect on a replica that already has its modulus, so any node may safely repeat a
 // marker.
+//
+// Shard `s` has the series whose hash is `s` modulo the shard's modulus. The child is the new shard, which takes half.
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { nextToSplit, wantedShards } from '../../../cluster/placement/plan-splits.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
@@ -49,14 +51,14 @@ export class ShardSplitter {
 
   constructor(deps: ShardSplitterDependencies) {
     this.#deps = deps
-    this.#later()
+    this.#schedulePoll()
   }
 
-  #later(): void {
+  #schedulePoll(): void {
     if (!this.#stopped)
       this.#timer = this.#deps.clock.after(
         untilSecond(this.#deps.clock, pollEveryMs),
-        () => void this.#poll().finally(() => this.#later()),
+        () => void this.#poll().finally(() => this.#schedulePoll()),
       )
   }
 
@@ -77,6 +79,7 @@ export class ShardSplitter {
     const { rows, nodes } = membership.table
     const down = currentNodes(membership.table).filter(({ number }) => !membership.isAlive(number))
     if (down.length > 0) return `waiting until ${down.map(({ name }) => name).join(' and ')} responds or is drained`
+
     const { ready, learning, partial = [] } = rows[shard]!
     const space = diskSpaceOf(membership)
     const full = nodes.filter(({ number }) => ready.includes(number) && !space.fitsSplit(number, rows.length))
@@ -114,6 +117,7 @@ export class ShardSplitter {
         if (isAtEnd && (workers.modulusOf(shard) ?? Infinity) < modulusOf(shard, total))
           await this.#mark(shard, modulusOf(shard, total))
       }
+
       const shard = nextToSplit(table)
       const isDue = shard !== null && this.#isAnnounced() && this.#obstacle(shard) === null
       if (isDue && leaderOf(membership, shard) === number && replicas.isInUse(shard) && workers.isFollowing(shard)) {

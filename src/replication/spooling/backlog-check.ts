@@ -24,7 +24,7 @@ export function checkBacklog(deps: BacklogCheckDependencies): () => void {
   }
 
   return every(clock, pollEveryMs, () => {
-    // A small spool does not begin the state, but the rest of a large one extends it
+    // Only a large spool makes the node backlogged, but the checks then continue while the spool shrinks
     const isDue = spool.hasBacklog || backloggedNodes.has(number)
     if (!isDue || isChecking || membership.isPartitioned || own.areLogsDown) return
 

@@ -6,6 +6,8 @@
 // A node loses its latest hints when it restarts. So each request names, in `after`, the last record of each shard that
 // was delivered to that node. If the node no longer has that record, sending starts over, after the records that the
 // node has kept in blocks.
+//
+// On the wire, a request with hints has the kind `early`. Its response lists the shards whose hints were refused.
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { HintRequest, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { SendToPeer } from '../../../protocols/bus/peer-responses.ts'
@@ -36,14 +38,15 @@ const requestBytesMax = 4 << 20
 type Delivered = SpooledId & Readonly<{ offset: Offset }>
 /**
  * The state of sending to one node. A delivery is a series of requests that sends the node all spooled records that it
- * lacks. Only one delivery runs at a time. `delivered` is by shard. Callers that arrive during a delivery share the
- * following delivery, and wait for `next`. `send` waits only for a `current` node: not after a failed attempt, nor
- * while the node gets a backlog.
+ * lacks. Only one delivery runs at a time.
  */
 type Recipient = {
+  /** By shard. */
   readonly delivered: Map<number, Delivered>
+  /** Resolves after the next delivery. All callers that arrive during the present delivery share it. */
   next: PromiseWithResolvers<void> | null
   isSending: boolean
+  /** `send` waits only for a `current` node: not after a failed attempt, nor while the node gets a backlog. */
   state: 'current' | 'unresponsive' | 'catchingUp'
 }
 
@@ -69,9 +72,9 @@ export class HintSender {
       return membership.isAlive(node) && this.#recipients.get(node)!.state === 'current' ? [delivered] : []
     })
     this.#pollLater()
-    const patience = Promise.withResolvers<void>()
-    const timer = clock.after(replyMs, patience.resolve)
-    await Promise.race([Promise.all(deliveries), patience.promise])
+    const timeout = Promise.withResolvers<void>()
+    const timer = clock.after(replyMs, timeout.resolve)
+    await Promise.race([Promise.all(deliveries), timeout.promise])
     timer.cancel()
   }
 
@@ -173,19 +176,23 @@ export class HintSender {
     const { spool, membership, clock } = this.#deps
     const shards = this.#spooledShardsOf(node).filter((shard) => !skipped.has(shard))
     if (shards.length === 0) return false
+
     const records: HintRequest['records'][number][] = []
     const after: SpooledId[] = []
-    const lasts = new Map<number, Delivered>()
+    const lastByShard = new Map<number, Delivered>()
+    /** The shards whose replica is assumed to have a preceding record from the log. */
     const assumed = new Set<ShardId>()
     let bytes = 0
+
     for (const shard of shards) {
       const last = delivered.get(shard) ?? (await this.#lastKept(node, shard))
       if (last !== undefined) {
         after.push(last)
-        lasts.set(shard, last)
+        lastByShard.set(shard, last)
       }
       for await (const { offset, ...record } of spool.unapplied(shard, last?.offset ?? 0)) {
-        const unsent = skippedBefore(record, lasts.get(shard))
+        // The publisher's previous record, if that went through the log instead of the spool
+        const unsent = skippedBefore(record, lastByShard.get(shard))
         let announcements: HintedRecord[] = []
         if (unsent !== null && behind.has(shard))
           announcements = await this.#missingAnnouncements(node, { shard, ...unsent }, record)
@@ -197,21 +204,24 @@ export class HintSender {
           records.push({ shard, record: hint })
           bytes += hint.bytes.length
         }
-        lasts.set(shard, { shard, offset, publisher: record.publisher, sequence: record.sequence })
+        lastByShard.set(shard, { shard, offset, publisher: record.publisher, sequence: record.sequence })
         if (bytes > requestBytesMax) break
       }
       if (bytes > requestBytesMax) break
     }
+
     const startMs = clock.monotonicMs()
     const lacking = await this.#request(node, { kind: 'early', records, after })
-    // Another node that gets a backlog may also be applying the log, and has rules to evaluate
+    // After a full and slow request, pause as long again: the node must also apply the log and evaluate rules
     const durationMs = clock.monotonicMs() - startMs
     if (bytes > requestBytesMax && node !== membership.number && durationMs > slowRequestMs)
       await clock.sleep(durationMs)
-    for (const [shard, last] of lasts) if (!lacking.includes(shard)) delivered.set(shard, last)
+
+    for (const [shard, last] of lastByShard) if (!lacking.includes(shard)) delivered.set(shard, last)
     // `lacking` lists the shards whose hints the node refused. If the node had accepted earlier hints of a shard, it
     // has lost them, so start over. If it had accepted none, it has yet to open its replica, so skip the shard until
     // the next delivery.
+    // If the request relied on an assumption, try again with the shard marked as behind.
     const rewound = lacking.filter((shard) => assumed.has(shard) || delivered.delete(shard))
     for (const shard of rewound) if (assumed.has(shard)) behind.add(shard)
     for (const shard of lacking) if (!rewound.includes(shard)) skipped.add(shard)

@@ -44,8 +44,9 @@ const lateWindowMs = 7 * dayMs
 /** Scrapes give a shard this many records in about three minutes. */
 export const backlogRecordsMin = 100
 
+/** While it sends a backlog, the spool pauses for the replicas whenever it has shrunk by this many records. */
 const recordsPerPause = 16
-/** A replica may have to cut blocks before it applies more records. */
+/** The longest wait for replicas. A replica may have to cut blocks before it applies more records. */
 const applyMsMax = 10_000
 /** The pause, relative to the wait before it. It is short, because the spool must shrink while new records arrive. */
 const idleShare = 0.25
@@ -100,21 +101,21 @@ export class Spool {
   readonly #positions: ShardPosition[] = []
   readonly #sending = new Set<number>()
   /** Why the last attempt to send failed. */
-  #why = ''
+  #lastFailure = ''
   #hasWarned = false
-  #isWatched = false
+  #isWarningScheduled = false
   #stopped = false
 
   constructor(deps: SpoolDependencies) {
     this.#deps = deps
-    for (let shard = 0; shard < deps.shards; shard++) this.#of(shard)
+    for (let shard = 0; shard < deps.shards; shard++) this.#positionOf(shard)
   }
 
   /**
    * A shard's position, created on first use because splits add shards. Creating a position starts sending what an
    * earlier run left on disk.
    */
-  #of(shard: ShardId): ShardPosition {
+  #positionOf(shard: ShardId): ShardPosition {
     const { log } = this.#deps
     for (let next = this.#positions.length; next <= shard; next++) {
       const before = log.first(next) - 1
@@ -130,7 +131,7 @@ export class Spool {
         generation: 0,
         newest,
       })
-      if (this.#waits(next)) this.#begin(next)
+      if (this.#hasUnsent(next)) this.#startSending(next)
     }
     return this.#positions[shard]!
   }
@@ -140,26 +141,26 @@ export class Spool {
    * in order.
    */
   holds(shard: ShardId): boolean {
-    return this.#of(shard).coming > 0 || this.#waits(shard)
+    return this.#positionOf(shard).coming > 0 || this.#hasUnsent(shard)
   }
 
-  #waits(shard: ShardId): boolean {
-    return this.#of(shard).sent < this.#deps.log.end(shard)
+  #hasUnsent(shard: ShardId): boolean {
+    return this.#positionOf(shard).sent < this.#deps.log.end(shard)
   }
 
   /** Whether replicas have applied all spooled records of a shard. */
   isSettled(shard: ShardId): boolean {
-    return this.#of(shard).applied === this.#deps.log.end(shard)
+    return this.#positionOf(shard).applied === this.#deps.log.end(shard)
   }
 
   /** Whether all spooled records of a shard have been removed, so that none can be sent again. */
   isTrimmed(shard: ShardId): boolean {
-    return this.#of(shard).trimmed === this.#deps.log.end(shard)
+    return this.#positionOf(shard).trimmed === this.#deps.log.end(shard)
   }
 
   /** Whether NATS has accepted all records of all shards. They may still be on disk. */
   get isEmpty(): boolean {
-    return !this.#positions.some((_, shard) => this.#waits(shard))
+    return !this.#positions.some((_, shard) => this.#hasUnsent(shard))
   }
 
   /** Whether so many records are unapplied that a replica may need long to get them, also as hints. */
@@ -186,21 +187,25 @@ export class Spool {
   ): Promise<AppendOutcome> {
     const { log, bytes, bytesMax } = this.#deps
     if (bytes() > bytesMax) return { kind: 'full', why: `NATS is down, and ${bytes()} bytes are spooled` }
+
     // Other nodes may write newer samples to the shard while this record waits, so allow its samples to arrive out of
     // order.
     markSpooled(record, lateWindowMs)
-    const position = this.#of(shard)
+    const position = this.#positionOf(shard)
     const { generation } = position
     if (taken === null) position.coming++
     const outcome = await log.append(shard, record, id)
     if (taken === null) position.coming--
     if (outcome.kind !== 'ok') return outcome
+
+    // A record that NATS already has need not be sent, if it directly follows the sent records of the same log.
     if (taken !== null && position.generation === generation && position.sent === outcome.offset - 1) {
       this.#accepted(shard, outcome.offset, taken)
     } else {
       this.#warnLater()
-      this.#begin(shard)
+      this.#startSending(shard)
     }
+
     await this.#deps.show(shard)
     position.newest = Promise.resolve({ publisher: id.publisher, sequence: id.sequence })
     return outcome
@@ -211,13 +216,13 @@ export class Spool {
    * parent's records are not removed until the copy is complete, so waiting for room could take forever.
    */
   async keepCopy(shard: ShardId, { bytes, publisher, sequence }: HintedRecord): Promise<AppendOutcome> {
-    const position = this.#of(shard)
+    const position = this.#positionOf(shard)
     const record = bytes.slice()
     markSpooled(record, lateWindowMs)
     const outcome = await this.#deps.log.append(shard, record, { publisher, sequence })
     if (outcome.kind !== 'ok') return outcome
     position.newest = Promise.resolve({ publisher, sequence })
-    this.#begin(shard)
+    this.#startSending(shard)
     return outcome
   }
 
@@ -231,22 +236,22 @@ export class Spool {
    * applied all.
    */
   async newest(shard: ShardId): Promise<RecordId | null> {
-    return this.isSettled(shard) ? null : this.#of(shard).newest
+    return this.isSettled(shard) ? null : this.#positionOf(shard).newest
   }
 
   /** The spooled records that no replica has applied, limited to those after the spool offset `after`. */
   unapplied(shard: ShardId, after: number): AsyncIterable<LogRecord> {
-    return this.#deps.log.read(shard, Math.max(after, this.#of(shard).applied) + 1)
+    return this.#deps.log.read(shard, Math.max(after, this.#positionOf(shard).applied) + 1)
   }
 
-  /** The spool offsets of the first and the last of these records. */
+  /** The spool offsets of the first and the last record that no replica has applied. */
   unappliedRange(shard: ShardId): Readonly<{ first: Offset; last: Offset }> {
-    return { first: this.#of(shard).applied + 1, last: this.#deps.log.end(shard) }
+    return { first: this.#positionOf(shard).applied + 1, last: this.#deps.log.end(shard) }
   }
 
   /** Notes that NATS has accepted the record at `spoolOffset`, and has given it `offset` in the shared log. */
   #accepted(shard: ShardId, spoolOffset: number, offset: Offset): void {
-    const position = this.#of(shard)
+    const position = this.#positionOf(shard)
     position.sent = spoolOffset
     position.taken.push({ spoolOffset, offset })
     this.applied(shard, position.acked)
@@ -254,10 +259,11 @@ export class Spool {
 
   /** Handles an ack up to `offset` of the shared log, and trims the spool accordingly after `recentMs`. */
   applied(shard: ShardId, offset: Offset): void {
-    const position = this.#of(shard)
+    const position = this.#positionOf(shard)
     const { taken } = position
     position.acked = Math.max(position.acked, offset)
     if (taken.length === 0 || taken[0]!.offset > offset) return
+
     const after = taken.findIndex((one) => one.offset > offset)
     position.applied = taken.splice(0, after < 0 ? taken.length : after).at(-1)!.spoolOffset
     const { applied, generation } = position
@@ -269,7 +275,7 @@ export class Spool {
 
   async #trim(shard: ShardId, offset: Offset): Promise<void> {
     const { log, logger } = this.#deps
-    const position = this.#of(shard)
+    const position = this.#positionOf(shard)
     if (offset <= position.trimmed) return
     position.trimmed = offset
     await log
@@ -282,7 +288,7 @@ export class Spool {
    * Called when a log is lost, because the replicas may have crashed before they wrote these records to disk.
    */
   unapply(shard: ShardId): void {
-    const position = this.#of(shard)
+    const position = this.#positionOf(shard)
     position.applied = position.trimmed
   }
 
@@ -291,28 +297,28 @@ export class Spool {
    * been superseded.
    */
   again(shard: ShardId): void {
-    const position = this.#of(shard)
+    const position = this.#positionOf(shard)
     position.sent = position.applied
     position.taken = []
     position.acked = 0
     position.generation++
-    if (this.#waits(shard)) this.#begin(shard)
+    if (this.#hasUnsent(shard)) this.#startSending(shard)
   }
 
   /** Warns only if NATS stays down: a lost response or a JetStream leader election needs no message. */
   #warnLater(): void {
-    if (this.#isWatched) return
-    this.#isWatched = true
+    if (this.#isWarningScheduled) return
+    this.#isWarningScheduled = true
     const { clock, logger } = this.#deps
     clock.after(logAfterMs, () => {
-      this.#isWatched = false
+      this.#isWarningScheduled = false
       if (this.isEmpty || this.#hasWarned || this.#stopped) return
       this.#hasWarned = true
-      logger.warn({ why: this.#why }, 'NATS accepts no records: this node spools new samples on its disk')
+      logger.warn({ why: this.#lastFailure }, 'NATS accepts no records: this node spools new samples on its disk')
     })
   }
 
-  #begin(shard: ShardId): void {
+  #startSending(shard: ShardId): void {
     if (this.#sending.has(shard)) return
     this.#sending.add(shard)
     this.#send(shard)
@@ -329,12 +335,12 @@ export class Spool {
 
   async #send(shard: ShardId): Promise<void> {
     const { log, send, clock } = this.#deps
-    const position = this.#of(shard)
+    const position = this.#positionOf(shard)
     const unsent = (): number => log.end(shard) - position.sent
-    /** Null until NATS accepts a record. */
+    /** The number of unsent records at the last pause; null until NATS accepts a record. */
     let unsentAtPause: number | null = null
 
-    while (this.#waits(shard)) {
+    while (this.#hasUnsent(shard)) {
       const { generation } = position
       for await (const { offset, bytes, publisher, sequence } of log.read(shard, position.sent + 1)) {
         let taken: number | null = null
@@ -344,7 +350,7 @@ export class Spool {
           const outcome = await send(shard, bytes, { publisher, sequence })
           if (outcome.kind === 'ok') taken = outcome.offset
           else {
-            this.#why = outcome.kind === 'tooBig' ? whyTooBig(bytes, outcome.bytesMax) : outcome.why
+            this.#lastFailure = outcome.kind === 'tooBig' ? whyTooBig(bytes, outcome.bytesMax) : outcome.why
             unsentAtPause = null
             await clock.sleep(retryMs)
           }
@@ -356,7 +362,7 @@ export class Spool {
         }
         this.#accepted(shard, offset, taken!)
 
-        // New records do not count, so that the spool shrinks however long the pauses are
+        // Pause by how much the spool has shrunk, not by how much was sent, so that it shrinks despite new records
         unsentAtPause ??= unsent() + 1
         if (unsentAtPause - unsent() < recordsPerPause) continue
         unsentAtPause = unsent()
@@ -374,7 +380,7 @@ export class Spool {
    */
   async #waitForReplicas(shard: ShardId, offset: Offset): Promise<void> {
     const { clock } = this.#deps
-    const position = this.#of(shard)
+    const position = this.#positionOf(shard)
     const startMs = clock.monotonicMs()
     const appliedBefore = position.applied
 

@@ -42,9 +42,10 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   readonly status: LogStatus
   readonly spool: Spool
   readonly #deps: HiveLogDependencies
-  readonly #shared: ShardWriterDependencies
+  readonly #writerDeps: ShardWriterDependencies
   readonly #shards: ShardState[] = []
   #announcer: Announcer | null = null
+  /** The publisher id that `resendAs` has set; otherwise null. */
   #alias: number | null = null
   #hasRemoteWrite = true
 
@@ -59,7 +60,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     const spool = (this.spool = new Spool({ ...deps.spool, shards: logStarts.length, send, clock, logger }))
     const spoolSplit = new SpoolSplit({ spool, saveSeries, clock, logger })
     this.status = status
-    this.#shared = {
+    this.#writerDeps = {
       log,
       status,
       spool,
@@ -79,7 +80,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
   #of(shard: ShardId): ShardState {
     return (this.#shards[shard] ??= {
-      writer: new ShardWriter(shard, this.#shared),
+      writer: new ShardWriter(shard, this.#writerDeps),
       replicaNeeds: undefined,
       remoteWriteNeeds: 0,
       listener: null,
@@ -114,7 +115,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   async newestSpooled(shards: readonly ShardId[]): Promise<SpooledId[]> {
     // Until this node has followed a split, the records of the child are in the spool of its parent.
     const sourceOf = (shard: ShardId): ShardId =>
-      this.writer(shard).logStart === null || this.#shared.spoolSplit.isPending(shard)
+      this.writer(shard).logStart === null || this.#writerDeps.spoolSplit.isPending(shard)
         ? sourceOf(parentOf(shard))
         : shard
     const ids = await Promise.all(shards.map((shard) => this.spool.newest(sourceOf(shard))))

@@ -1,6 +1,8 @@
 // Lets one node of a hive run the elections of HA pairs (src/pairs/election/), because the writes of a pair may arrive
 // at any node. The elector is the live node with the lowest number. A node that cannot reach the elector runs the
 // election itself, so that writes never depend on NATS.
+//
+// An HA pair is two servers that send the same targets. An election decides whose samples are kept for a target.
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import type { Claim, Timeline } from '../../../protocols/bus/pair-claims.ts'

@@ -57,11 +57,12 @@ export class ReceivedRecords {
   readonly #lasts = new Map<number, number>()
   /** By shard: the last offset that a snapshot covers. */
   readonly #saved = new Map<number, number>()
+  /** Two buffers that swap roles: `#next` collects entries while `#spare` is being written. */
   #next = emptyPart()
   #spare = emptyPart()
   #open: Open | null = null
-  #number = 0
-  #isWaiting = false
+  #lastFileNumber = 0
+  #isWriteScheduled = false
   #hasFailed = false
   #writing: Promise<void> = Promise.resolve()
   #soon: Promise<void> | null = null
@@ -78,7 +79,7 @@ export class ReceivedRecords {
     const { disk, directory } = deps
     makeDurableDirectory(disk, directory)
     for (const name of disk.list(directory).filter((name) => name.endsWith('.records'))) {
-      this.#number = Math.max(this.#number, Number.parseInt(name, 10) || 0)
+      this.#lastFileNumber = Math.max(this.#lastFileNumber, Number.parseInt(name, 10) || 0)
       const written = { path: `${directory}/${name}`, lasts: this.#lastsOf(`${directory}/${name}`) }
       for (const [shard, offset] of written.lasts) this.#lasts.set(shard, Math.max(offset, this.#lasts.get(shard) ?? 0))
       this.#files.push(written)
@@ -116,10 +117,10 @@ export class ReceivedRecords {
   }
 
   #writeLater(): void {
-    if (this.#isWaiting) return
-    this.#isWaiting = true
+    if (this.#isWriteScheduled) return
+    this.#isWriteScheduled = true
     this.#deps.clock.after(this.#hasFailed ? pollEveryMs : writeEveryMs, () => {
-      this.#isWaiting = false
+      this.#isWriteScheduled = false
       void this.write()
     })
   }
@@ -140,23 +141,25 @@ export class ReceivedRecords {
   async #write(): Promise<void> {
     const part = this.#next
     if (part.length === partHeadBytes) return
+
     this.#next = this.#spare
     this.#spare = part
     const bytes = part.written()
     part.view.setUint32(0, part.length - partHeadBytes, true)
     part.view.setUint32(4, crc32(bytes.subarray(partHeadBytes)), true)
+
     try {
-      const open = (this.#open ??= await this.#begin())
+      const open = (this.#open ??= await this.#openFile())
       await this.writeTimer.time(() => open.file.writeSynced([bytes], open.size))
       open.size += part.length
       for (const { shard, offset } of entriesIn(bytes, partHeadBytes))
         if (offset > (this.#saved.get(shard) ?? 0)) open.written.lasts.set(shard, offset)
-      if (open.size > (this.#deps.fileBytes ?? fileBytesDefault)) this.#end()
+      if (open.size > (this.#deps.fileBytes ?? fileBytesDefault)) this.#closeFile()
       this.#hasFailed = false
       part.length = partHeadBytes
     } catch (thrown) {
       // Readers stop at a torn write, so the next write must go to a new file.
-      this.#end()
+      this.#closeFile()
       if (!this.#hasFailed)
         this.#deps.logger.warn(
           { err: messageOf(thrown) },
@@ -172,9 +175,9 @@ export class ReceivedRecords {
     }
   }
 
-  async #begin(): Promise<Open> {
+  async #openFile(): Promise<Open> {
     const { disk, directory } = this.#deps
-    const path = `${directory}/${String(++this.#number).padStart(8, '0')}.records`
+    const path = `${directory}/${String(++this.#lastFileNumber).padStart(8, '0')}.records`
     const written = { path, lasts: new Map<number, number>() }
     const file = disk.open(path, 'create')
     this.#files.push(written)
@@ -191,7 +194,7 @@ export class ReceivedRecords {
     return { file, size: head.length, written }
   }
 
-  #end(): void {
+  #closeFile(): void {
     this.#open?.file.close()
     this.#open = null
   }
@@ -255,7 +258,7 @@ export class ReceivedRecords {
 
   async close(): Promise<void> {
     await this.write()
-    this.#end()
+    this.#closeFile()
   }
 }
 

@@ -10,6 +10,12 @@
 // The spool (spool.ts) resends its records through `send`. Records that do not fit into the spool stay unacked, and are
 // resent from memory. Announcements of the node's open series go first, because the replica that a new log continues
 // from may not know their refs.
+//
+// A record's sequence in the log derives from the appender's sequence n:
+//
+//   2n           the record itself
+//   2n + 1       its spooled copy, which must not be dropped as a duplicate (see `append`)
+//   fractions    announcements that are repeated before a record (see `announcementsFor`)
 import type { AppendOutcome, SharedLog } from '../../../cluster/ports.ts'
 import { isRepeatable, type LimitsOf } from '../../../protocols/bus/write-batch.ts'
 import { assert } from '../../base/assert.ts'
@@ -147,6 +153,7 @@ export class ShardWriter {
     const shard = this.#shard
     if (spoolSplit.isPending(shard) && !(await spoolSplit.whenCopied(shard)))
       return { kind: 'full', why: 'spooled records wait for free space on this disk, because their shard has split' }
+
     // Sequence numbers are doubled, which leaves the odd numbers for spooled copies (see below).
     const record = { publisher, sequence: sequence * 2, bytes }
     const startMs = clock.monotonicMs()
@@ -166,6 +173,7 @@ export class ShardWriter {
       if (clock.monotonicMs() + waitMs - startMs > spoolAfterMs) break
       await clock.sleep(waitMs)
     }
+
     // A record that NATS can never take would block all later records in the spool.
     if (bytes.length > log.recordBytesMax) return { kind: 'tooBig', bytesMax: log.recordBytesMax }
     void this.spoolUnacked()
@@ -298,6 +306,7 @@ export class ShardWriter {
     const startMs = clock.monotonicMs()
     const isOwn = record.publisher === announcer()?.publisher
     const publisher = isOwn ? (alias() ?? record.publisher) : record.publisher
+
     if (!isOwn) {
       // The spool lacks the records that went straight to NATS. They may have announced series, and have been lost with
       // the log.
@@ -305,6 +314,7 @@ export class ShardWriter {
       if (sequence > this.#earlierSequence + 1) this.announceAgain()
       this.#earlierSequence = sequence
     }
+
     const failed = this.#announcedPublisher === record.publisher ? null : await this.#announce(record, publisher)
     const outcome = failed ?? (await log.append(this.#shard, record.bytes, { publisher, sequence: record.sequence }))
     status.noteAppend(outcome, startMs)

@@ -25,6 +25,7 @@ export type SlowServersDependencies = Readonly<{
   logger: Logger
 }>
 
+/** Appends are examined in windows of this length. A server must be the suspect of two windows in a row. */
 const windowMs = 4_000
 const lookupEveryMs = 60_000
 /**
@@ -52,7 +53,7 @@ type Trial = Readonly<{ server: string; atMs: number; isWitnessed: boolean }>
 
 export class SlowServers {
   readonly #deps: SlowServersDependencies
-  readonly #endings: readonly (() => void)[]
+  readonly #unsubscribers: readonly (() => void)[]
   /** By shard: the quickest append of the current window. */
   readonly #quickestMs = new Map<ShardId, number>()
   /** By shard: the last server that has responded as its leader. */
@@ -60,6 +61,7 @@ export class SlowServers {
   #lookedUpMs = -Infinity
   #suspect: Suspect | null = null
   #trial: Trial | null = null
+  /** The last server that any node has found slow. */
   #found = { server: '', atMs: -Infinity }
   /** Set from the first append of a window until it has been examined. */
   #timer: Timer | null = null
@@ -67,7 +69,7 @@ export class SlowServers {
 
   constructor(deps: SlowServersDependencies) {
     this.#deps = deps
-    this.#endings = [
+    this.#unsubscribers = [
       subscribe(deps.bus, subjects.slowServer, (server) => this.#remember(server)),
       subscribe(deps.bus, subjects.suspectedServer, (server) => this.#noteTrial(server)),
     ]
@@ -88,7 +90,7 @@ export class SlowServers {
   stop(): void {
     this.#isStopped = true
     this.#timer?.cancel()
-    for (const end of this.#endings) end()
+    for (const end of this.#unsubscribers) end()
   }
 
   async #endWindow(): Promise<void> {
@@ -97,7 +99,7 @@ export class SlowServers {
     if (this.#isStopped) return
 
     if (suspect !== null && suspect.server === before?.server)
-      await (suspect.isSoleLeader ? this.#tryMoving(suspect) : this.#relieve(suspect))
+      await (suspect.isSoleLeader ? this.#beginTrial(suspect) : this.#moveFromSlowServer(suspect))
     else if (this.#quickestMs.values().every((durationMs) => durationMs <= slowMs)) this.#endTrial()
     this.#quickestMs.clear()
     this.#timer = null
@@ -130,7 +132,7 @@ export class SlowServers {
     return servers
   }
 
-  async #tryMoving({ server, shards }: Suspect): Promise<void> {
+  async #beginTrial({ server, shards }: Suspect): Promise<void> {
     const last = this.#trial
     const sinceMs = this.#deps.clock.monotonicMs() - (last?.atMs ?? -Infinity)
     if (sinceMs < (last?.server === server ? pauseMs : failedTrialMs)) return
@@ -162,7 +164,7 @@ export class SlowServers {
     this.#announce(subjects.slowServer, server)
   }
 
-  async #relieve({ server, shards }: Suspect): Promise<void> {
+  async #moveFromSlowServer({ server, shards }: Suspect): Promise<void> {
     if (this.#deps.clock.monotonicMs() - this.#found.atMs < (server === this.server ? pauseMs : nextServerMs)) return
     const level = this.server === null ? 'warn' : 'debug'
     this.#remember(server)
