@@ -53,7 +53,11 @@ export function sourcesOf(dashboard: Json): SourceOf {
 /** @param type the id of Grafana's plugin; '' if the file does not name it. */
 function classify(type: string, uid: string, name: string): Source {
   if (prometheusTypes.test(type)) return { kind: 'own', name }
-  if (type !== '') return { kind: 'other', name: names[type] ?? type.replace(/^grafana-|-datasource$/g, '') }
+  if (type !== '')
+    return {
+      kind: 'other',
+      name: Object.hasOwn(names, type) ? names[type]! : type.replace(/^grafana-|-datasource$/g, ''),
+    }
 
   // older files have the user's name for the data source
   const named = Object.keys(names).find((one) => uid.toLowerCase().includes(one))

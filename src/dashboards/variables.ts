@@ -29,7 +29,8 @@ export const keepsSavedValues = (from: Json, sourceOf: SourceOf): boolean =>
 /** Null for an unknown kind of variable, and for filters of other data sources. */
 export function variableOf(from: Json, sourceOf: SourceOf): VariableData | null {
   const isElsewhere = sourceOf(from['datasource']).kind === 'other'
-  const found = kinds[textOf(from['type'])]
+  const typeName = textOf(from['type'])
+  const found = Object.hasOwn(kinds, typeName) ? kinds[typeName] : undefined
   const isSaved = keepsSavedValues(from, sourceOf)
   const kind = isSaved ? 'custom' : found
   const name = textOf(from['name'])

@@ -129,7 +129,7 @@ async function describeServer(
     externalUrl: (flags?.['web.external-url'] ?? '').replace(/\/$/, ''),
     resendDelayMs: resendDelay.problem === null ? resendDelay.ms : defaultRuleFlags.resendDelayMs,
     groups: rules?.groups ?? [],
-    isHive: (flags?.['cluster.nats'] ?? '') !== '',
+    isHive: ['cluster.nats', 'cluster.secret-file'].some((name) => (flags?.[name] ?? '') !== ''),
     source,
     async diagnose(query: string, timeMs: number) {
       const parameters = Object.entries({ query, time: secondsText(timeMs) })

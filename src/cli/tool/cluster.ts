@@ -288,7 +288,7 @@ class Hive {
       if (!(thrown instanceof PromhiveError) || thrown.detail['httpStatus'] !== 404) throw thrown
       throw new PromhiveError(
         'NOT_FOUND',
-        'this server is not a member of a hive: it runs without --cluster.nats',
+        'this server is not a member of a hive: it runs without --cluster.nats or --cluster.secret-file',
         {},
         thrown,
       )

@@ -142,10 +142,7 @@ export class RemoteRead {
    * The leaves to request from an endpoint: those that have its `required_matchers`, and need samples that this server
    * may lack.
    */
-  async #queriesFor(
-    { options }: Endpoint,
-    wanted: readonly AskedQuery[],
-  ): Promise<(AskedQuery & { index: number; added: Set<string> })[]> {
+  async #queriesFor({ options }: Endpoint, wanted: readonly AskedQuery[]): Promise<(AskedQuery & { index: number })[]> {
     const required = Object.entries(options.requiredMatchers)
     const localStartMs = options.readRecent ? Infinity : await this.#localStartMs()
     return wanted.flatMap((leaf, index) => {
@@ -153,7 +150,7 @@ export class RemoteRead {
         leaf.matchers.some((matcher) => matcher.kind === '=' && matcher.name === name && matcher.value === value),
       )
       if (!hasRequiredMatchers || leaf.startMs > localStartMs) return []
-      return [{ ...leaf, endMs: Math.min(leaf.endMs, localStartMs), index, added: new Set<string>() }]
+      return [{ ...leaf, endMs: Math.min(leaf.endMs, localStartMs), index }]
     })
   }
 

@@ -1,5 +1,6 @@
 // Runs backtests for the HTTP API: replays rules on past samples, to show which alerts and notifications they would
 // have caused. Their queries count as a client's, for limits, memory and the query log.
+import { isInHive } from './settings.ts'
 import type { AlertmanagerConnection } from '../../../actors/notifier/notifier.ts'
 import type { Backtest } from '../../../protocols/http/backtest.ts'
 import type { BacktestBackend, BacktestRequest } from '../../api/prometheus/backtest-routes.ts'
@@ -123,7 +124,7 @@ export class ServerBacktests implements BacktestBackend {
       externalUrl,
       resendDelayMs: flags['rules.alert.resend-delay'],
       groups: running.filter(({ owner }) => owner === undefined || (request.scope?.includes(owner) ?? true)),
-      isHive: flags['cluster.nats'] !== '',
+      isHive: isInHive(flags),
       source: this.#source(request, signal),
       diagnose: (query, timeMs) =>
         diagnoseQuery(this.#deps, { query, timeMs, scope: request.scope ?? null, origin: request.origin }, signal),

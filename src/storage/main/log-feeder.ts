@@ -260,7 +260,7 @@ export class LogFeeder {
         // Otherwise the records are lost, and the shard continues with what the log has
         if (why.kind === 'regressed') {
           logger.error(
-            { shard, log: logDirectory, applied: from - 1, ...why },
+            { shard, log: logDirectory, applied: last, ...why },
             'the log ends before what a shard has applied: its newest records are lost',
           )
           noteApplied(held, why.last)
@@ -270,7 +270,7 @@ export class LogFeeder {
         }
 
         const until = why.kind === 'truncated' ? why.first - 1 : why.offset
-        if (why.kind === 'truncated') this.recordsLost += why.first - from
+        if (why.kind === 'truncated') this.recordsLost += until - last
         else {
           this.recordsLost++
           this.recordsCorrupt++

@@ -35,8 +35,8 @@ export default function ClusterPage() {
         <PageHeader title="Hive" />
         {flags !== null && !isHive(flags) && (
           <Empty icon={Hexagon} title="This server is not part of a hive.">
-            Start several servers with <code>--cluster.nats</code>, and they share their work and replicate their
-            samples.
+            Join several servers with <code>promhive cluster invite</code>, and they share their work and replicate
+            their samples.
           </Empty>
         )}
       </>

@@ -208,7 +208,7 @@ export function Panel(props: Props) {
       {answer?.problems.map((text) => (
         <Problem key={text} text={text} />
       ))}
-      {answer?.isCut === true && <p class={styles.remark}>The first 1,000 series are shown.</p>}
+      {answer?.isCut === true && <p class={styles.remark}>Only the first series are shown.</p>}
       {content()}
     </section>
   )
