@@ -31,6 +31,7 @@ import styles from './main.module.css'
 /** The title of this server. */
 const serverTitle = document.title
 
+/** Tenants do not see pages about the whole server. Only pages with a `group` are listed in the navigation. */
 const allowedPages = Object.entries(pages).filter(([, { wholeServer }]) => !isTenant || wholeServer !== true)
 
 type Dialog = Readonly<{ Body: ComponentType<{ close: () => void }> }>
@@ -38,6 +39,7 @@ type Dialog = Readonly<{ Body: ComponentType<{ close: () => void }> }>
 function App() {
   const { page, parameters } = useAddress()
   const name = page in pages ? page : 'status'
+  /** The page whose code was loaded last. It lags behind `name` while the next one loads. */
   const [shown, setShown] = useState<Readonly<{ name: string; Body: ComponentType }> | null>(null)
   const [problem, setProblem] = useState('')
   const [dialog, setDialog] = useState<Dialog | null>(null)
@@ -60,6 +62,7 @@ function App() {
 
   const loadedFlags = useApiState<Flags>(serves === 'prometheus' ? 'api/v1/status/flags' : '')
   const flags = loadedFlags.answer?.data ?? null
+  // `caller` is the signed-in user. Without one, the account menu is not loaded
   const account = useLoadState(caller && 'account', () => import('./shell/account.tsx'))
   const Account = account.answer?.Account ?? null
 

@@ -168,8 +168,8 @@ function* convertDocument(
     return depth > depthMax ? fail(offset, `yaml: more than ${depthMax} lists and maps within each other`) : offset
   }
 
-  /** Most nodes are not collections, and a generator for each would be slow. */
-  const leaf = (node: Node | null, at: number, depth: number): Converted => {
+  /** Converts a scalar or an alias. This is no generator, because one for each of these many nodes would be slow. */
+  const convertLeaf = (node: Node | null, at: number, depth: number): Converted => {
     if (node === null) return { node: nullAt(at), size: 1 }
     const offset = offsetOf(node, at, depth)
     if (isAlias(node)) {
@@ -195,13 +195,14 @@ function* convertDocument(
     ) as readonly (Node | null)[]
     const items: YamlNode[] = []
     const pairs: YamlPair[] = []
+    /** In a map, the key that waits for its value. */
     let key: YamlNode | null = null
     let size = 1
     for (const child of children) {
-      const near: number = key?.at ?? offset
+      const fallbackOffset: number = key?.at ?? offset
       const converted: Converted = isCollection(child)
-        ? yield* collection(child, near, depth + 1)
-        : leaf(child, near, depth + 1)
+        ? yield* collection(child, fallbackOffset, depth + 1)
+        : convertLeaf(child, fallbackOffset, depth + 1)
       size += converted.size
       if (!isMap(node)) items.push(converted.node)
       else if (key === null) key = converted.node
@@ -220,17 +221,23 @@ function* convertDocument(
   }
 
   try {
-    const { node, size } = isCollection(contents) ? yield* collection(contents, 0, 0) : leaf(contents, 0, 0)
-    const repeated = size - written
-    // The ratio of aliases that go-yaml allows: small documents may consist almost only of aliases, large ones may not
-    const allowed = size <= 400_000 ? 0.99 : size >= 4_000_000 ? 0.1 : 0.99 - (0.89 * (size - 400_000)) / 3_600_000
-    if (repeated > 100 && size > 1000 && repeated / size > allowed)
-      report(0, 'yaml: document contains excessive aliasing')
+    const { node, size } = isCollection(contents) ? yield* collection(contents, 0, 0) : convertLeaf(contents, 0, 0)
+    if (hasExcessiveAliasing(size, size - written)) report(0, 'yaml: document contains excessive aliasing')
     return node
   } catch (thrown) {
     if (thrown !== stop) report(0, `yaml: ${thrown instanceof RangeError ? 'exceeded max depth' : messageOf(thrown)}`)
     return null
   }
+}
+
+/**
+ * go-yaml's guard against documents that aliases blow up. Aliases may make up 99% of the nodes of a small document. The
+ * limit falls linearly to 10% for large ones.
+ * @param size the number of nodes with all aliases written out, of which `repeated` come from aliases.
+ */
+function hasExcessiveAliasing(size: number, repeated: number): boolean {
+  const allowed = size <= 400_000 ? 0.99 : size >= 4_000_000 ? 0.1 : 0.99 - (0.89 * (size - 400_000)) / 3_600_000
+  return repeated > 100 && size > 1000 && repeated / size > allowed
 }
 
 function scalarOf(node: Scalar, at: number, report: Report): YamlScalar {
@@ -256,6 +263,7 @@ function merged(pairs: YamlPair[], version: 2 | 3, report: Report): YamlPair[] {
       return
     }
 
+    // A merged pair replaces an earlier explicit one only in version 2
     const explicitIndex = fromMerge ? out.findIndex(({ key }) => key.text === pair.key.text) : -1
     if (explicitIndex >= 0) {
       if (version === 2) out[explicitIndex] = pair

@@ -3,6 +3,9 @@
 //
 // A rule over a day selects the same series from dozens of blocks at each evaluation, so the union of unchanged
 // selections is cached.
+//
+// A set is the selection from one block or head. Sets with the same `selectionId` have the same series in the same
+// order. `reservePeak` reserves query memory up to the given total, and throws if there is not enough.
 import { firstCapacity, growTo } from '../../base/grow-column.ts'
 import type { ReservePeak } from '../../base/query-memory/peak.ts'
 import { threadCaches } from '../../base/memory/thread-caches.ts'
@@ -14,6 +17,7 @@ import { LabelSets } from '../../model/label-sets.ts'
  * have the entries 0 to 3, and those of b are 1 and 2. A union has no reference to the sets, and is never changed.
  */
 export type SeriesUnion = Readonly<{
+  /** The table of ids that stand for the labels in `merged`. */
   ids: LabelIds
   /** The distinct series, in the order of their first entries. */
   merged: LabelSets
@@ -68,7 +72,7 @@ function buildUnion(sets: readonly PartSet[], reservePeak: ReservePeak): SeriesU
   let total = 0
   for (const set of sets) total += set.length
   const seriesMin = sets.reduce((most, { length }) => Math.max(most, length), 0)
-  // A union that cannot fit fails now, instead of leaving garbage as large as a query may be
+  // Reserves the least possible size first, so that a union that cannot fit fails before it allocates anything
   reservePeak(total * Uint32Array.BYTES_PER_ELEMENT + seriesMin * seriesBytesMin)
 
   const ids = new LabelIds()
@@ -90,6 +94,7 @@ function buildUnion(sets: readonly PartSet[], reservePeak: ReservePeak): SeriesU
 
       const countBefore = merged.count
       const series = merged.add(list)
+      // Appends the entry to the list of a known series, or begins the list of a new one
       if (series < countBefore) next[last[series]!] = entry
       else {
         if (series === first.length) {

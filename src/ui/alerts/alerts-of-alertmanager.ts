@@ -86,6 +86,7 @@ export function deadReceivers(history: HistoryResponse | undefined): readonly De
     // The newest decisions come first
     const lastSuccessIndex = all.findIndex(({ decision }) => decision === 'sent')
     const failed = lastSuccessIndex < 0 ? all : all.slice(0, lastSuccessIndex)
+    // One decision may stand for several equal ones: `times` counts them
     const tries = failed.reduce((sum, { times = 1 }) => sum + times, 0)
     if (tries < 2) return null
 

@@ -32,8 +32,8 @@ export type Section = Readonly<{
 const panelsMax = 500
 
 /**
- * A row with its panels, and with the rows and tabs inside it. `at` numbers all rows, and `index` only those that the
- * editor counts.
+ * A row with its panels, and with the rows and tabs inside it. `at` numbers all rows, and makes keys unique. `index` is
+ * the number by which edits address the row, and skips the rows of Grafana's new format that have no header.
  */
 type Group = Readonly<{ at: number; index: number; row: PanelData | null; panels: PanelData[]; inner: Group[] }>
 
@@ -48,9 +48,10 @@ function rowTreeOf(panels: readonly PanelData[]): Group {
       continue
     }
 
-    // The editor does not count rows of the new format that have no header
+    // Only rows of the new format have a `depth`: the number of rows around them. A transparent row has no header
     const isCounted = panel.depth === undefined || !panel.isTransparent
     const group = { at: last.at + 1, index: last.index + Number(isCounted), row: panel, panels: [], inner: [] }
+    // Shortens the path so that it ends at the new row's parent
     path.splice(1 + (panel.depth ?? 0))
     path.at(-1)!.inner.push(group)
     path.push(group)
@@ -77,12 +78,14 @@ export function arranged(
       .map((copy) => ({ key: outer.key + copy.key, scope: { ...outer.scope, ...copy.scope } }))
       .filter((copy, i) => (isEdited ? i === 0 : isShown(panel?.condition, { ...scope, ...copy.scope })))
 
+  /** Adds a section for each copy of a row, each followed by those of its inner rows. Stops at `panelsMax`. */
   const addSections = (group: Group, outer: Copy): void => {
     for (const copy of copiesWithin(outer, group.row)) {
       isCut ||= sections.length > panelsMax
       if (isCut) return
 
       const all = group.panels.flatMap((panel) => placesOf(panel, copiesWithin(copy, panel)))
+      // Closes vertical gaps, and moves overlapping panels down
       const placed = compacted(all.slice(0, panelsMax - panelCount))
       isCut = placed.length < all.length
       panelCount += placed.length
@@ -111,6 +114,7 @@ type Copy = Readonly<{ key: string; scope: Scope }>
 
 /** A copy for each value of the variable; a single one if nothing is repeated. */
 function copiesFor(name: string, scope: Scope): readonly Copy[] {
+  // A string is a built-in variable, which has only one value. `$__all` is the choice "All"
   const held = scope[name]
   if (held === undefined || typeof held === 'string') return [{ key: '', scope: {} }]
   const values = held.chosen[0] === '$__all' ? held.options.map(({ value }) => value) : held.chosen

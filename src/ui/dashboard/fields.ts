@@ -28,11 +28,11 @@ function overrideApplies({ matcher, match, value }: OverrideData, field: Field, 
     case 'byFrameRefID':
       return first === frame.ref
     case 'byValue':
-      return value !== null && compares(reduced(field.values, value.reducer), value.op, value.value)
+      return value !== null && meetsComparison(reduced(field.values, value.reducer), value.op, value.value)
   }
 }
 
-function compares(value: Cell, op: string, other: number): boolean {
+function meetsComparison(value: Cell, op: string, other: number): boolean {
   // The reducers `allIsZero` and `allIsNull` need no comparison
   if (value === 'true' || value === 'false') return value === 'true'
   if (typeof value !== 'number') return op === 'neq'
@@ -239,6 +239,7 @@ export type Item = Readonly<{
   display: FieldData
   name: string
   shortName: string
+  /** The position among the numeric fields, which chooses a colour of the palette. 0 for other fields. */
   index: number
 }>
 
@@ -248,6 +249,7 @@ export function itemsOf(panel: PanelData, frames: readonly Frame[]): readonly It
   return frames.flatMap((frame) =>
     frame.fields.flatMap((field): readonly Item[] => {
       const display = displayOf(panel, field, frame)
+      // A configured name is a template, in which `ofRow` replaces references such as `${__field.labels.pod}`
       const own = nameOf(field, frame)
       const name =
         display.displayName === undefined
@@ -280,7 +282,7 @@ export type Single = Readonly<{ name: string; shortName: string; value: Cell; it
 /** Grafana's default limit for a panel that shows each row. */
 const rowsMax = 25
 
-/** As many as a query returns series. */
+/** Equal to the limit of series in the response to a range query. */
 const singlesMax = 1_000
 
 /** @param fields the panel's choice of fields: a name or a pattern. Without it, all numbers are shown. */
@@ -290,7 +292,8 @@ const isSelected = (fields: string | undefined, { field, frame, name }: Item): b
     : fields === name || tests(fields, name) || tests(fields, nameOf(field, frame))
 
 /**
- * The texts of a row, and the name of the column if the row has other numbers.
+ * Names one cell of a table: by the configured template, or else by the texts in its row. The column's name is added if
+ * the row has no text, or has other numbers.
  * @param columns all items of the frame.
  */
 function rowName(item: Item, columns: readonly Item[], row: number, ownName: string): string {
@@ -312,7 +315,10 @@ function rowName(item: Item, columns: readonly Item[], row: number, ownName: str
   )
 }
 
-/** `count` and `total`, the sum of positive values, include the values beyond the limit. */
+/**
+ * The values that a panel shows: each row of the selected fields (`showsRows`), or else the results of its reducers
+ * (`calcs`). `count` and `total`, the sum of positive values, include the values beyond the limit.
+ */
 export function singlesOf(
   panel: PanelData,
   frames: readonly Frame[],

@@ -46,7 +46,9 @@ export async function findMarks(
     limit: '1000',
   }
   const [starts, running, alerts, record] = await Promise.all([
+    // The newest start time of each target's process
     queryRange(`max by (${targetLabels.join()}) (${startTimes} or max_over_time(${startTimes}[${steps.step}s]))`),
+    // 1 for a version that runs at the step; 0 for one that ran only since the previous step
     queryRange(`${byVersion} (${versions}) or 0 * ${byVersion} (last_over_time(${versions}[${steps.step}s]))`),
     queryRange(`${firingAlerts} or last_over_time(${firingAlerts}[${steps.step}s])`),
     // The samples fill the gaps of the record, so its warnings are left out
@@ -70,6 +72,8 @@ const targetText = ({ job = '', instance = '' }: LabelSet): string =>
   [job, instance].filter((part) => part !== '').join(' ')
 
 /**
+ * Marks for restarts and new versions.
+ * @param starts the start times of processes, in seconds.
  * @param running has 1 at the steps at which a version ran, and 0 if it ran only between that step and the previous
  * one.
  */
@@ -125,7 +129,7 @@ function versionChanges(series: Series): VersionChange[] {
     // Versions that run now and are new. After a short-lived version, a known one counts too: it is a rollback
     const begun = all.filter(({ version, isLast }) => isLast && (shortLived.length > 0 || !known.has(version)))
 
-    // The first version seen of a target is no change
+    // The first versions seen of a target are no change, unless they have replaced a short-lived one
     for (const { version } of known.size > 0 ? [...shortLived, ...begun] : shortLived.length > 0 ? begun : [])
       changes.push({ previous, step, version })
 
@@ -154,7 +158,8 @@ export function alertMarks(incidents: readonly ListedIncident[], samples: Series
     fromMs: firedMs!,
     toMs: endMs ?? Infinity,
   }))
-  // A series of ALERTS may have the added labels or not, so incidents are indexed both ways
+  // `addedLabels` come from external labels and relabelling. A series of ALERTS may have them or not, so incidents are
+  // indexed both ways
   const indexes = [
     Map.groupBy(recorded, ({ ofRule }) => alertKey(ofRule)),
     Map.groupBy(recorded, ({ labels }) => alertKey(labels)),

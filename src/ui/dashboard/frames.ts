@@ -26,7 +26,7 @@ export type Field = Readonly<{
   display?: FieldData
   /** For the times of a series: all steps of its query. */
   steps?: readonly number[]
-  /** Grafana calculates with the empty cells of some transformations as with 0, and with all others as with NaN. */
+  /** Whether calculations read empty cells as 0 instead of NaN, as Grafana does after some transformations. */
   isEmptyZero?: boolean
 }>
 export type Frame = Readonly<{ /** Letter of its query. */ ref: string; fields: readonly Field[] }>
@@ -214,7 +214,10 @@ export function legendOf(
   return seriesText(metric)
 }
 
-/** The name of a column or line. If a frame has equal names, they are numbered, as overrides expect. */
+/**
+ * The name of a column or line. It is the title or legend, or else is made from the labels. Equal names within a frame
+ * are numbered (`job 1`, `job 2`), because Grafana's dashboards refer to them that way.
+ */
 export function nameOf(field: Field, frame: Frame): string {
   if (field.title || field.legend) return field.title || field.legend
 

@@ -28,6 +28,7 @@ export function drawMarks(plot: uPlot, marks: readonly Mark[], colors: PageColor
 
     // A range is faint, because it lies behind the graph's lines
     ctx.globalAlpha = kind === 'firing' ? 1 : toMs > fromMs ? 0.12 : 0.8
+    // `visible` adjusts a colour to the given contrast ratio against the theme's background
     ctx.fillStyle = {
       restart: colors.quiet,
       version: colors.main,

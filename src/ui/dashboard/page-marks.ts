@@ -17,7 +17,8 @@ export function usePageMarks(shown: Shown, isOn: boolean): FoundMarks {
   // About 250 steps, in whole seconds
   const stepMs = Math.max(15_000, Math.ceil((shown.endMs - shown.startMs) / 250 / 1000) * 1000)
   const { startMs, endMs } = shown
-  // Marks are loaded again when this text changes, which for a long range is not at every refresh
+  // Marks are loaded again when this text changes: when the start has moved by a step, or the end by a twentieth of a
+  // step but at least 15 s. So a long range does not load them at every refresh
   const tick = `${stepMs} ${Math.floor(startMs / stepMs)} ${Math.floor(endMs / Math.max(15_000, stepMs / 20))}`
   const load = async (signal: AbortSignal) =>
     (await import('./find-marks.ts')).findMarks(startMs, endMs, stepMs, signal)

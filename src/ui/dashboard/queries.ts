@@ -1,4 +1,7 @@
 // The queries of a panel: expressions with all variables replaced, and the time range.
+//
+// `scope` has the values of the variables. `inExpression`, `inSettings` and `readable` insert them into PromQL,
+// settings and visible text. `filtered` adds the user's ad hoc filters to each selector.
 import type { PanelData, QueryData } from '../../../protocols/http/dashboards.ts'
 import { filtered } from './variables/filters.ts'
 import { stepsOf, stepVariables } from './steps.ts'
@@ -34,6 +37,7 @@ export function timeOfPanel(
   const shift = inSettings(timeShift, scope).trim()
   const { nowMs = page.endMs, isRelative } = page
 
+  // `timeFrom` replaces the page's range by one that ends now. `timeShift` then moves either range into the past
   const ownStartMs = own === '' || !isRelative ? nowMs : before(nowMs, own, false)
   const [startMs, endMs] = ownStartMs < nowMs ? [ownStartMs, nowMs] : [page.startMs, page.endMs]
   return { startMs: before(startMs, shift, false), endMs: before(endMs, shift, true), isRelative }

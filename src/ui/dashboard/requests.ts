@@ -12,6 +12,7 @@ type Request = {
   parameters: Parameters
   /** The number of callers that share the request and have not cancelled. */
   users: number
+  /** Aborts the HTTP request once all callers have cancelled. */
   own: AbortController
   answer: Promise<QueryResponse<unknown>>
   /** Sends the request. Called when it is its turn. */
@@ -45,6 +46,7 @@ export function responseOf(request: PanelRequest, signal: AbortSignal): Promise<
           end: seconds(endMs),
           step: seconds(stepMs),
           limit: linesMax,
+          // Promhive's compact format: one value for each step, without timestamps
           columns: '1',
         },
         signal,

@@ -55,7 +55,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   const leaveKiosk = (): void => setParameters({ kiosk: null })
   const mode = useDisplayMode(parameters, leaveKiosk)
 
-  // Wall displays and embedded panels show what their address says
+  // Only the normal page takes over the time range from the previous page. Other modes follow their URL
   const [range, setRange] = useTimeRange(dashboard, mode === '')
   const { from, to } = range
   const refresh = parameters.get('refresh') ?? dashboard.refresh
@@ -70,6 +70,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
 
   /** The variables that depend on the one that the user changed last. */
   const changed = useRef<ReadonlySet<string>>(new Set())
+  /** Null while loading. `held` lists the variables with their chosen values, and `scope` has them by name. */
   const state = useVariables(dashboard, parameters, shown, `${from} ${to}`, changed)
   // Loads while the options are requested
   const Control = useLater(
@@ -102,10 +103,12 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
     hasMarks,
     setMarks: (isOn: boolean) => setParameters({ marks: isOn ? null : 'false' }),
   }
+  /** The panel that is shown alone; '' for all. */
   const viewed = (mode === 'solo' ? parameters.get('panelId') : null) ?? parameters.get('viewPanel') ?? ''
 
   const zone = parameters.get('timezone') ?? ''
-  // The viewer has not chosen the zone of the file, and would take the times for local ones
+  // Beside the title: the variables' values if their controls are hidden, and the file's time zone, without which
+  // viewers would take the times for local ones
   const aside = [mode === 'kiosk' && choices, dashboard.calendar.zone && `Times are in ${zoneText()}`]
     .filter(Boolean)
     .join(', ')

@@ -87,6 +87,7 @@ async function loadRange(subject: Subject, whole: Range, signal: AbortSignal) {
       ? []
       : await query(`{__name__=~"${eventMetrics}", ${matcherFor('job')}, ${matcherFor('instance')}}[${span}]`)
 
+  // The list has the newest incidents first. If it has a next page, older ones are missing
   const oldestListedMs = list.next === null ? -Infinity : list.incidents.at(-1)!.startMs
   return {
     events: [...targetEvents(series, range), ...alertEvents(list.incidents, subject, range)],

@@ -29,6 +29,7 @@ function withDeployments(
 /** Says which part of a long incident was not searched for nearby events. */
 function skippedTimeNotes(incident: Incident, now: number): string[] {
   const { startMs, endMs } = incident
+  // Of a long incident, only the beginning and the end are searched. An active one has no second range
   const [first, last] = rangesAround(incident)
   if ((endMs ?? now) <= first!.endMs) return []
 

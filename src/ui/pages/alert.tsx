@@ -50,10 +50,10 @@ export default function AlertPage() {
   const { __at: at = '', __from: _from, __to: _to, ...labels } = Object.fromEntries(useAddress().parameters)
   const stored = useStoredLabels(labels)
 
-  const isLinked = /^\d+$/.test(at)
+  const linksToIncident = /^\d+$/.test(at)
   const filter = { 'match[]': selectorOf(stored ?? {}), ...inSeconds({ startMs: Number(at), endMs: Number(at) }) }
-  const linked = useApi<IncidentList>(isLinked && stored !== null ? incidentsApi : '', filter)
-  // Other alerts may have the same labels and more
+  const linked = useApi<IncidentList>(linksToIncident && stored !== null ? incidentsApi : '', filter)
+  // The selector also matches alerts with further labels, so the incident with the fewest labels is meant
   const id = linked.answer?.data.incidents.toSorted((a, b) => labelCount(a) - labelCount(b))[0]?.id
   useEffect(() => void (id !== undefined && goTo(incidentLink(id), true)), [id])
 
@@ -66,11 +66,11 @@ export default function AlertPage() {
         </Empty>
       </>
     )
-  if (isLinked && (linked.state === 'loading' || id !== undefined)) return null
+  if (linksToIncident && (linked.state === 'loading' || id !== undefined)) return null
 
   return (
     <>
-      {isLinked && isReliable(linked) && (
+      {linksToIncident && isReliable(linked) && (
         <Notice kind="info">The incident of this link is no longer kept. This is the alert as it is now.</Notice>
       )}
       <Alert labels={labels} stored={stored} />
@@ -89,9 +89,11 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
   const alertingRules = (rules.answer?.data.groups ?? [])
     .flatMap((group) => group.rules)
     .filter((rule) => rule.type === 'alerting')
+  /** All active alerts of this name. */
   const siblings = alertingRules.flatMap(({ alerts }) => alerts ?? [])
 
-  // links of an Alertmanager also contain external labels
+  // A link from an Alertmanager also has external labels. So this takes the alert with the most labels that are all in
+  // the URL, and then removes the other labels from the URL
   const alert = siblings.filter((one) => hasLabels(labels, one.labels)).sort((a, b) => labelCount(b) - labelCount(a))[0]
   const hasExtraLabels = alert !== undefined && labelCount(alert) < labelCount({ labels })
   useEffect(() => {
@@ -119,11 +121,14 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
   /** The period that the graph is to include. */
   const around = latest ?? (alert && { startMs: Date.parse(alert.activeAt), endMs: null })
   const unit = useUnit(rule === undefined ? [] : [rule.query])
+
+  // `known` has the Alertmanager's alerts and silences. `hasAlerts` says that its list of alerts has been loaded
   const { known, hasAlerts, isAcknowledged, reload } = useKnown()
   const sent = finderOf(known.alerts)(labels)
 
   const kind = stateKind(state, labels, rule?.health)
   const isStateKnown = state !== null || (isReliable(rules) && list.state !== 'loading')
+  /** No source knows the alert, so the side cards would be empty. `isReliable` means current and complete. */
   const isUneventful = isStateKnown && isReliable(list) && (alert ?? latest ?? sent) === undefined
   const figures = [
     ...timesOf(latest),

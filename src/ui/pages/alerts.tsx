@@ -56,13 +56,11 @@ export default function AlertsPage() {
 
   // Grouping by name needs no headings, because `AlertLines` folds such alerts itself. The key '' has no heading
   const labelNames = [...new Set(all.flatMap(({ alert }) => Object.keys(alert.labels)))].sort()
-  const groups = Map.groupBy(shown, ({ alert, sent: own }) =>
-    groupBy === byName || groupBy === ''
-      ? ''
-      : groupBy === byReceiver
-        ? receiversOf(own)
-        : (alert.labels[groupBy] ?? `No ${groupBy}`),
-  )
+  const groups = Map.groupBy(shown, ({ alert, sent }) => {
+    if (groupBy === byName || groupBy === '') return ''
+    if (groupBy === byReceiver) return receiversOf(sent)
+    return alert.labels[groupBy] ?? `No ${groupBy}`
+  })
 
   return (
     <>

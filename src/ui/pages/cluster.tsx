@@ -56,6 +56,7 @@ export default function ClusterPage() {
 
   const { natsServers = [], machineLoss } = status
   const natsTroubled = troubledNatsServers(status).length
+  // Other nodes do the work of a node that is slow, or that cannot reach its targets
   const hasHandedOverWork = members.some(({ slow, scrapes }) => slow !== undefined || scrapes === 'handed-over')
   const isDegraded = down.length > 0 || healthy < shards.length || natsTroubled > 0 || hasHandedOverWork
   const liveReplicas = replicas.filter(({ node }) => members.some(({ number, alive }) => number === node && alive))

@@ -28,7 +28,7 @@ const dashboardsMax = 12
 export default function OverviewPage() {
   const [chosen, choose] = useTimeRange({ from: 'now-1h', to: 'now' })
   const { startMs, endMs } = resolveRange(chosen, nowMs())
-  // The graphs of a long range cost more, and change more slowly
+  // Graphs of more than six hours are refreshed less often: they cost more, and change more slowly
   const range = useSampledRange(chosen, choose, useNow(endMs - startMs > 6 * 3_600_000 ? 120_000 : 30_000))
 
   const alerts = useAlerts()
@@ -36,7 +36,7 @@ export default function OverviewPage() {
   const sites = useSites()
   const machines = useMachines(alerts.firing)
 
-  // The first load has only what the headline needs
+  // The code of these sections is loaded separately, so that the summary appears sooner
   const Changes = useLater(true, async () => (await import('./overview/changes.tsx')).Changes)
   const Services = useLater(true, async () => (await import('./overview/services.tsx')).Services)
 

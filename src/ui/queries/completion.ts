@@ -21,6 +21,7 @@ function needsCompletion(typed: string, suggestions: readonly Completion[]): boo
   const beginsLabelOrValue = /(\{|[=~]\s*["'])$/.test(typed)
   if (beginsLabelOrValue) return true
 
+  // A name is incomplete unless it already equals one of the suggestions
   const word = /[\p{L}\d_:.]*$/u.exec(typed)![0]
   const isName = /^[\p{L}_]/u.test(word)
   return isName && !suggestions.some(({ label }) => label.length >= word.length && typed.endsWith(label))

@@ -21,8 +21,8 @@ const tokens =
 const variables = /"(?:\\.|[^"\\\n])*"?|'(?:\\.|[^'\\\n])*'?|`[^`]*`?|#.*|((?:\$\{[^}]*\}\w*|\$\w+|\[\[\w+\]\]\w*)+)/g
 
 /**
- * Replaces each variable by a duration, a number or a name of its length. `isGuess`: one of them may stand for
- * anything.
+ * Replaces each variable by a duration, a number or a name of its length. `isGuess`: a variable was replaced by a name,
+ * but may stand for any syntax, so errors in the result mean nothing.
  */
 function withoutVariables(query: string): Readonly<{ text: string; isGuess: boolean }> {
   let isGuess = false
@@ -45,12 +45,13 @@ function withoutVariables(query: string): Readonly<{ text: string; isGuess: bool
 export function inOlderWords(text: string): string {
   return withoutVariables(text).text.replace(tokens, (token) => {
     if (/^["'`#]/.test(token)) return token
+    // Numbers such as `0x1_F` and `1.` get a zero in place of the underscore or the trailing dot
     if (/^0x/i.test(token)) return `0x${token.slice(2).replaceAll('_', '0')}`
     if (/^\d/.test(token)) return token.replace('.', '0')
     // The older grammar treats the result of pi() as a vector, and refuses it where a number is needed
     if (/^pi\s*\(/.test(token)) return '3.14'.padEnd(token.length)
     if (/^(step|range|min_of|max_of)$/i.test(token)) return token.toLowerCase()
-    // No keyword or function has a z, so the result is always a name
+    // Dots and non-ASCII letters in names become z. No keyword or function has a z, so the result is always a name
     return token.replace(/[^\w:]/g, 'z')
   })
 }

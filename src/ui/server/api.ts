@@ -3,6 +3,7 @@ import { caller } from './caller.ts'
 import { syncClock } from './clock.ts'
 
 export class ApiFailure extends Error {
+  /** The server's `errorType`, or else `unreachable`, `starting`, `unauthorized`, `broken` (cut off) or `error`. */
   readonly kind: string
   constructor(kind: string, message: string) {
     super(message)
@@ -96,7 +97,7 @@ export function errorMessageOf(parsed: unknown): string {
 
 /**
  * Loads the page again, which the server redirects to the login. Not right after a load, because nodes that disagree
- * would cause a loop.
+ * about the session would cause a loop.
  */
 function signInAgain(): void {
   if (performance.now() > reloadAfterMs) location.reload()

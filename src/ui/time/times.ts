@@ -92,7 +92,9 @@ export const zoneOffsetMs = (ms: number): number =>
 
 /** Applies `change` to the calendar and clock of the chosen time zone, which it gets as the UTC fields of a date. */
 function onCalendar(ms: number, change: (at: Date) => void): number {
+  // Skips NaN and times that are thousands of years away, whose zone offset may not be computable
   if (!(Math.abs(ms) < 1e14)) return ms
+
   const at = new Date(ms + zoneOffsetMs(ms))
   change(at)
   const localMs = at.getTime()
@@ -134,6 +136,7 @@ function edgeOf(ms: number, unit: string, isEnd: boolean, isFiscal: boolean): nu
 
   const { weekStart, fiscalMonth } = pageCalendar()
   const edge = onCalendar(ms, (at) => {
+    // Goes back to the start of the day, and from there to that of the week, month, quarter or year
     at.setUTCHours(0, 0, 0, 0)
     if (unit === 'w') at.setUTCDate(at.getUTCDate() - ((at.getUTCDay() + 7 - weekStart) % 7))
     if (unit in monthsOf)

@@ -29,6 +29,7 @@ export function DashboardSheet({
   data: { dashboard, text },
   close,
 }: SheetProps & Readonly<{ uid: string }>) {
+  /** Whether the confirmation dialog, `Sure`, is open. */
   const [isDeleting, setDeleting] = useState(false)
   const [problem, setProblem] = useState('')
   const deleteDashboard = (): void =>

@@ -2,6 +2,9 @@
 //
 // The draft is the unsaved dashboard. The server applies its edits, and `draft.settled()` waits for the pending ones. A
 // sheet is a side pane. `useLater` loads its code when it is needed, and returns null until then.
+//
+// A panel is identified by its `path` in the dashboard's JSON. A section is a row with its panels. `draft.base` is the
+// saved version on which the edits began, by which the server detects conflicts.
 import { Plus, Rows3, Settings, Undo2 } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useState } from 'preact/hooks'
@@ -24,7 +27,7 @@ import { RowTools } from './row-tools.tsx'
 import { newPanelTitle, titledRows } from './titles.ts'
 import { PanelTools } from './tools.tsx'
 
-/** What the sheet shows: the selected panel, the dashboard, or the row with this number. */
+/** What the sheet shows: the selected panel, the dashboard, or the row with this number. Null while it is closed. */
 type Subject = 'panel' | 'dashboard' | number | null
 
 type Props = Readonly<{ uid: string; parameters: URLSearchParams; close: () => void }>
@@ -61,12 +64,14 @@ export function Editor({ uid, parameters, close }: Props) {
   if (data === null || dashboard === undefined) return <Problem text={draft.problem} waits />
 
   const rows = titledRows(sections)
+  /** Adds an empty graph, and opens its sheet. */
   const addPanel = (section?: Section): void => {
     const into = section && { row: section.index, place: freePlace(section.panels.map(({ place }) => place)) }
     draft.apply({ kind: 'add', title: newPanelTitle, type: 'timeseries', unit: '', exprs: [''], into })
     void draft.settled().then((isAdded) => isAdded && setSheet('panel'))
   }
 
+  /** Appends a row, and opens its sheet. Rows count from 1, so the new row's number is the count of rows. */
   const addRow = (): void => {
     draft.apply({ kind: 'addRow', title: `Row ${rows.length + 1}` })
     void draft

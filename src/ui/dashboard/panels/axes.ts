@@ -16,7 +16,10 @@ const axisOf = (colors: PageColors): uPlot.Axis => ({
   gap: 6,
 })
 
-/** Less would leave nothing between the axes. See also `.frame` in panel-plot.module.css. */
+/**
+ * At least 40 px, because the time axis would otherwise leave no room for data. See also `.frame` in
+ * panel-plot.module.css.
+ */
 export const plotHeightPx = (box: HTMLElement): number => Math.max(40, box.clientHeight)
 
 export const valueAxis = (colors: PageColors): uPlot.Axis => ({
@@ -43,6 +46,7 @@ export function timeAxis(colors: PageColors, { startMs, endMs, isRelative }: Sho
   }
 }
 
+/** Makes all plots of the page show their cursor at the same time. */
 export const sharedCursor = (): uPlot.Cursor => ({
   y: false,
   drag: { x: true, y: false },
@@ -55,6 +59,7 @@ export const sharedCursor = (): uPlot.Cursor => ({
   },
 })
 
+/** The position of a plot's cursor in the viewport, for the tooltip. */
 export function pointerOf({ over, cursor: { left = 0, top = 0 } }: uPlot): Pointer {
   const { x, y } = over.getBoundingClientRect()
   return { x: x + left, y: y + top }

@@ -43,6 +43,7 @@ export default function BarChartPanel(props: PanelProps) {
   if (orientation !== 'horizontal' && names.length > 0 && items.length > 0 && (kind === 'times' || neededPx <= widthPx))
     return <VerticalBars {...props} groups={groups} />
 
+  // Horizontal bars are one flat list. If each group stands for a series, only that series has a value in it
   const bars = names.flatMap((name, i) =>
     (kind === 'series' ? [items[i]!] : items).map((item, _, { length }) => ({
       name: length > 1 ? `${name} ${item.shortName}` : name,
@@ -61,6 +62,7 @@ function VerticalBars({ panel, linking, widthPx, groups }: PanelProps & Readonly
   latestLinking.current = linking
 
   const all = useMemo(() => linesOf(groups.items, colors.theme), [groups, colors.theme])
+  // A click in the legend shows one series alone. `only` is its index, or null
   const { only, choose } = useOnlyLine(all.lines)
   const drawn = useMemo(() => (only === null ? all : linesOf([all.lines[only]!.item], colors.theme)), [all, only])
   const { names } = groups
@@ -165,9 +167,12 @@ function nameAxis({ names, kind }: BarGroups, colors: PageColors): uPlot.Axis {
     ...valueAxis(colors),
     grid: { show: false },
     size: 24,
+    // Labels the middle group of each run of `groupsPerLabel` groups, unless the label would overhang the right edge
     splits(plot) {
-      const every = kind === 'times' ? Math.ceil(namePxOf(names) / groupPx(plot)) : 1
-      return [...names.keys()].filter((i) => i % every === Math.floor(every / 2) && i + every / 2 <= names.length)
+      const groupsPerLabel = kind === 'times' ? Math.ceil(namePxOf(names) / groupPx(plot)) : 1
+      return [...names.keys()].filter(
+        (i) => i % groupsPerLabel === Math.floor(groupsPerLabel / 2) && i + groupsPerLabel / 2 <= names.length,
+      )
     },
     values(plot, ticks) {
       const lengthMax = kind === 'times' ? Infinity : Math.max(2, Math.floor(groupPx(plot) / characterPx))

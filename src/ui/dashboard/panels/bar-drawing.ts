@@ -2,6 +2,9 @@
 //
 // A line is a series, as in graphs. A group is the bars above one name of the axis, and has a slot for each stack and
 // for each series that is not stacked.
+//
+// A line's `values` are the original numbers, and its `column` has the heights after stacking. `below` is the index of
+// the line on which it is stacked, or -1.
 import type uPlot from 'uplot'
 import { axisFont } from '../../graphs/canvas.ts'
 import { ratios, visible } from '../colors.ts'

@@ -1,4 +1,7 @@
 // Draws bars with their names: for the newest values, for the rows of a table, or for a histogram of values.
+//
+// A "single" is one value to show: a reduced series, or a cell of a table. Its `item` is that series or column with its
+// display settings.
 import { largest } from '../../graphs/extremes.ts'
 import { palettes, ratios, visible } from '../colors.ts'
 import { hasOwnName, rangeOf, shownValue, singlesOf, type Item } from '../fields.ts'

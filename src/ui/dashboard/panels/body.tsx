@@ -57,7 +57,7 @@ export function useBody(kind: PanelKind, isWanted: boolean): Body | null {
 
 /**
  * Whether the panel shows a text of its own, such as `DOWN`, for an empty result. A failed query is no such result.
- * Grafana gave all old stats the text `N/A`, which says less than the reason why there is no data.
+ * An uncoloured `N/A` does not count: it was Grafana's default, and says less than the reason why there is no data.
  */
 export const mapsNoData = ({ kind, field }: PanelData, { problems }: PanelAnswer): boolean =>
   ['stat', 'gauge', 'bars'].includes(kind) &&

@@ -45,7 +45,7 @@ export function cellsOf(area: Size, count: number, aspect: number, least: Size):
 
 /** The minimum size of a compact cell, relative to the usual minimum. */
 const compactShare = 0.7
-/** More values are usually those of machines, whose names need the usual width. */
+/** Panels with more values are never compact: they usually list machines, whose names need the full width. */
 const compactCountMax = 6
 
 /** Like `cellsOf`, but accepts smaller cells if all of them are then in view. Nobody scrolls within a small panel. */

@@ -29,10 +29,12 @@ export type PanelAnswer = Readonly<{
 /** `time` is the range as the user chose it, which a refresh does not change. */
 export type PanelInput = Readonly<{
   panel: PanelData
+  /** The time range in ms, which moves with each refresh. */
   shown: Shown
   time: string
   widthPx: number
   scrapeMs: number
+  /** The values of the variables by name. */
   scope: Scope
 }>
 

@@ -80,6 +80,7 @@ const titleOf = ({ value, timeMs, style: { display } }: Point): string =>
 export function ExemplarPoints({ requests, place, linking }: ExemplarProps & Readonly<{ place: ExemplarPlace }>) {
   const load = (signal: AbortSignal) =>
     Promise.all(requests.map(async (one) => ({ ref: one.query.ref, ...(await exemplarsOf(one, signal)) })))
+  // A change of the tick reloads the exemplars, while the previous ones stay visible
   const tick = JSON.stringify(requests.map(({ startMs, endMs }) => [startMs, endMs]))
   const { answer, problem } = useLoadState(JSON.stringify(requests.map(({ expr }) => expr)), load, { tick })
 
@@ -136,6 +137,7 @@ function Details({ point, linking: { scope, time } }: Readonly<{ point: Point; l
     labels,
     cells: Object.entries(labels).map(([name, text]) => ({ name, text })),
   }
+  // `followed` fills in a link's variables, and returns null for one that must not be opened
   const links = (style.display.links ?? []).flatMap((link) => followed(link, scope, time, row) ?? [])
   return (
     <>

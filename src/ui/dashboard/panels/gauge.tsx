@@ -113,12 +113,12 @@ function rim(
   range: Range,
 ): readonly Readonly<{ from: number; to: number; color: string }>[] {
   const steps = thresholds?.steps ?? []
-  const share = (value: number | null): number =>
-    value === null
-      ? 0
-      : thresholds?.isPercentage === true
-        ? value / 100
-        : (value - range.min) / (range.max - range.min || 1)
+  const share = (value: number | null): number => {
+    if (value === null) return 0
+    if (thresholds?.isPercentage === true) return value / 100
+    return (value - range.min) / (range.max - range.min || 1)
+  }
+
   return steps
     .map(({ value, color }, i) => ({
       from: i === 0 ? 0 : Math.max(0, share(value)),

@@ -59,6 +59,8 @@ export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>):
   const { times, columns, fields } = joined([...new Set(items.map(({ frame }) => frame))])
   const seconds = times.map((ms) => ms / 1000)
   const unit = panel.options.yUnit ?? items[0]?.display.unit
+
+  // With this option, the series have raw values instead of the counts of buckets
   if (panel.options.countsItself === true) return countedValues(columns, seconds, unit)
 
   // Each series is a bucket
@@ -76,6 +78,7 @@ export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>):
     }
   })
 
+  // Prometheus' `le` buckets include all lower ones. The query format `heatmap` asks to subtract these
   const hasBounds = rows.every(({ edge }) => !Number.isNaN(edge))
   if (hasBounds) rows.sort(byEdge)
   const isCumulative =

@@ -20,13 +20,16 @@ export type Line = Readonly<{
   values: readonly (Cell | undefined)[]
   /** The values as they are drawn. */
   column: readonly (number | null | undefined)[]
+  /** The key of its axis in `scales`. */
   scale: string
   /** Index of the line on which this one is stacked, or -1. */
   below: number
 }>
 export type Lines = Readonly<{
+  /** In seconds. */
   times: readonly number[]
   lines: readonly Line[]
+  /** The settings of each axis, which are those of its first line. */
   scales: ReadonlyMap<string, FieldData>
 }>
 
@@ -46,6 +49,7 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
   const shown = fields.flatMap(({ field }, at): Series[] => {
     const item = itemByField.get(field)
     if (item === undefined || item.display.isHidden === true) return []
+    // A constant series is drawn as a horizontal line at its first value
     if (item.display.isConstant !== true) return [{ item, values: columns[at]! }]
     return [{ item, values: new Array<Cell>(times.length).fill(reduced(field.values, 'firstNotNull')) }]
   })
@@ -61,6 +65,7 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
     if (!scales.has(scale))
       scales.set(scale, display.stacking === 'percent' ? { ...display, unit: 'percent', min: 0, max: 100 } : display)
 
+    // Mirrors the values or converts them to percentages, if wanted. Values that cannot be drawn become gaps
     const sign = display.isNegative === true ? -1 : 1
     const total = display.stacking === 'percent' ? totals.get(stackKeyOf(item, values)) : undefined
     let column = values.map((value, i) => {
@@ -103,6 +108,7 @@ function percentTotals(shown: readonly Series[], length: number): ReadonlyMap<st
   return totals
 }
 
+/** A line has one colour: from the palette by default, and by its last value if the colour depends on values. */
 function colorOf({ display, field, index }: Item, theme: Theme): string {
   const range = display.colorMode?.startsWith('continuous') === true ? rangeOf(display, [field]) : { min: 0, max: 100 }
   const lacksThresholds = display.colorMode === 'thresholds' && display.thresholds === undefined

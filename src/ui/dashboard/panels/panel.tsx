@@ -1,5 +1,8 @@
 // A panel with its title and menu. It sends its queries when it comes into view, and says which of its features are not
 // supported.
+//
+// `panel.missing` is the text about these features. A panel of the kind `none` cannot be drawn at all. `answer` has the
+// results of all queries of the panel, and `Body` is the component that draws them.
 import { Bell, CircleSlash, EllipsisVertical, History, Info, Minimize2, type IconNode } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useRef, useState } from 'preact/hooks'
@@ -26,6 +29,7 @@ import { Problem } from '../../design/notice.tsx'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'
 
 type Props = Readonly<{
+  /** The panel with its position in the grid and, if it is repeated, the variables of this copy. */
   placed: Placed
   /** The page's time range in ms. */
   shown: Shown
@@ -96,6 +100,7 @@ export function Panel(props: Props) {
   const isLoading = isInView && loaded.state !== 'current' && loaded.problem === ''
   const isStale = loaded.answer !== null && (loaded.state === 'outdated' || isOffline) && panel.queries.length > 0
 
+  // A click on a value calls `linking.choose`, which opens a menu of its data links at `anchor`
   const header = useRef<HTMLElement>(null)
   const [links, setLinks] = useState<Readonly<{ choice: LinkChoice; anchor: HTMLElement }> | null>(null)
   const linking: Linking = { scope, time, choose: (choice, anchor = header.current!) => setLinks({ choice, anchor }) }

@@ -11,6 +11,7 @@ const besidePxMin = 250
 
 export default function PiePanel({ panel, answer, linking, widthPx }: PanelProps) {
   const colors = usePageColors()
+  // One value for each series or table row. `count` and `total` include those that are too many to show
   const { singles, count, total } = singlesOf(panel, answer.frames)
   const slices = singles.flatMap(({ name, shortName, value, item }, i) => {
     if (typeof value !== 'number' || !(value > 0)) return []
@@ -22,6 +23,7 @@ export default function PiePanel({ panel, answer, linking, widthPx }: PanelProps
   if (sliceOrder === 'asc') slices.sort((a, b) => a.value - b.value)
   if (sliceOrder === 'desc') slices.sort((a, b) => b.value - a.value)
 
+  /** The share of the circle that the previous slices have taken. */
   let from = 0
   return (
     <div class={styles.pie} data-stacked={widthPx < besidePxMin || undefined}>

@@ -43,13 +43,14 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
     const context = { range: rangeOf(item), index: item.index, theme: colors.theme, kind: item.field.kind }
     const { text, color } = shownValue(value, item.display, context)
     const content = textMode === 'name' ? single.shortName : text
-    const large = textMode === 'none' ? '' : content
-    return { ...single, text: large.slice(0, 300), color: colorMode === 'none' ? '' : color }
+    const largeText = textMode === 'none' ? '' : content
+    return { ...single, text: largeText.slice(0, 300), color: colorMode === 'none' ? '' : color }
   })
 
   const isFlat = size.height < namedCell.height && size.width > 2 * namedCell.width
   // In a list, each name stands beside its value
   const isList = showsName && (stats.length > 1 ? orientation === 'horizontal' : isFlat)
+  // The last argument is a cell's minimum size. An infinite width forces a single column
   const cell = compactCellsOf(size, stats.length, cellAspect, {
     width: isList ? Infinity : namedCell.width,
     height: showsName && !isList ? namedCell.height : 24,
@@ -70,6 +71,7 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
   const style = {
     '--columns': String(cell.columns),
     '--cell': `${Math.floor(cell.height)}px`,
+    // The height on phones, from the number of columns and the height of a cell there
     '--stacked': stackedHeight(stats.length, isList ? 1 : 3, isList ? 24 : 56),
   }
 
@@ -79,6 +81,7 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
         {stats.map(({ name, shortName, value, item, text, color }, i) => {
           const ink = visible(color, colors.theme, fontPx >= largeTextPx ? ratios.largeText : ratios.text)
           const hasBackground = isFilled && color !== ''
+          // A text that is too wide wraps if two lines fit
           const isWrapped = textWidthPx(lengthOf(text), fontPx) > room.width && room.height > 2.3 * fontPx
           const hasSparkline = graphMode === 'area' && !isList && room.height >= 48 && item.field.values.length > 2
 
@@ -125,6 +128,7 @@ function changeText(values: readonly Cell[]): string {
   return values.length > 0 && Number.isFinite(change) ? `${change > 0 ? '+' : ''}${withUnit(change, 'percent')}` : ''
 }
 
+/** The size of a sparkline's view box, which is stretched to fit its cell. */
 const width = 100
 const height = 30
 

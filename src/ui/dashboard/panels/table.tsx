@@ -31,7 +31,7 @@ const unbrokenMax = 60
 
 /** Merges the frames of series into one table. Other frames stay separate tables, among which the user chooses. */
 function asTables({ transformations }: PanelData, frames: readonly Frame[]): readonly Frame[] {
-  // Grafana has a table for each series here, and shows one at a time
+  // `labelsToFields` leaves a table for each series. Grafana shows one at a time; here they are merged
   if (
     frames.length > 1 &&
     transformations.some(({ id, options }) => id === 'labelsToFields' && options['mode'] !== 'rows')
@@ -71,6 +71,7 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
   const tables = useMemo(() => asTables(panel, answer.frames), [answer])
   const [chosen, choose] = useState(panel.options.tableIndex ?? 0)
   const table = tables[Math.min(chosen, tables.length - 1)]
+  // `columns` includes hidden ones, to which links may refer. `items` are the visible ones
   const columns = useMemo(() => (table === undefined ? [] : itemsOf(panel, [table])), [table])
   const items = useMemo(() => columns.filter(({ display }) => display.isHidden !== true), [columns])
 
@@ -122,6 +123,7 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
       })),
     })
 
+  // Such a column is pinned, so that it stays in view while the labels scroll sideways
   const endsWithOnlyNumber =
     items.length > 1 && items.findIndex(({ field }) => field.kind === 'number') === items.length - 1
   return (

@@ -42,10 +42,12 @@ const sideOf = (side: unknown): string =>
 /** The column that a side names, or a column that repeats its constant. Undefined if it is neither. */
 function operandOf(side: unknown, frame: Frame): Field | undefined {
   const constant = Number.parseFloat(sideOf(side))
+  // A side with only `fixed` is a constant, even if a column has that name
   const field = 'fixed' in record(side) && !('matcher' in record(side)) ? undefined : shownAs(sideOf(side), frame)
   return field ?? (Number.isNaN(constant) ? undefined : columnOf('', rowsOf(frame), () => constant))
 }
 
+/** The column `left <operator> right`. Null if an operand is missing. */
 function binary(
   frame: Frame,
   left: Field | undefined,
@@ -138,14 +140,15 @@ export const calculateField: Transform = (frames, options) => {
 
   const operation = mode === 'binary' ? record(options['binary']) : {}
   const hasConstant = number(record(operation['right'])['fixed'] ?? operation['right']) !== null
-  const isForAllNumbers = record(record(operation['left'])['matcher'])['id'] === 'byType'
+  const appliesToAllNumbers = record(record(operation['left'])['matcher'])['id'] === 'byType'
 
   // Operands may come from different queries, so the series are first joined into one table
   const inputs = usesTime && !hasConstant ? joinedByTime(frames) : frames
   return inputs.flatMap((frame) => {
+    /** The time column, which stays even if the result replaces the other columns. A list of one or none. */
     const time = usesTime && mode !== 'index' ? frame.fields.filter(isTime).slice(0, 1) : []
     // Each numeric column is the left operand in turn
-    if (isForAllNumbers) {
+    if (appliesToAllNumbers) {
       const fields: Field[] = []
       for (const field of frame.fields) {
         if (!replaces && field !== time[0]) fields.push(field)

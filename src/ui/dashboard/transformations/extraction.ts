@@ -20,6 +20,7 @@ function partsOf(source: Cell, { format, regExp }: Options): readonly (readonly 
   if (format === 'regexp')
     return Object.entries(findsOf(text(regExp), words)[0]?.groups ?? {}).map(([name, part]) => [name, part ?? null])
 
+  // `kvp` means key-value pairs. Without a specific format, JSON is tried first, and then pairs
   if (format !== 'kvp') {
     try {
       const value = JSON.parse(words) as unknown

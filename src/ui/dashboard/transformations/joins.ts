@@ -157,7 +157,7 @@ export const joinByLabels: Transform = (frames, options) => {
 export const concatenate: Transform = (frames) => {
   if (frames.length < 2) return frames
   const longest = frames.map(rowsOf).reduce((a, b) => (b.length > a.length ? b : a))
-  // Unlike after a join, times are not numbered
+  // Setting the legend keeps the name `Time`. Equal names would otherwise be numbered, as they are after a join
   const fields = frames.flatMap((frame) =>
     frame.fields.map((field) => (isTime(field) ? { ...field, legend: field.name } : field)),
   )

@@ -30,9 +30,10 @@ export const groupBy: Transform = (frames, options) => {
     const groups = [...Map.groupBy(rowsOf(frame), keyOf).values()]
 
     const results = frame.fields.flatMap((field) => {
-      // Among several frames, Grafana does not use the legends here
+      // The name by which the options refer to the column. With several frames, Grafana ignores legends in it
       const name = frames.length > 1 ? field.title || field.name : nameOf(field, frame)
       const { operation, aggregations } = record(rules[name] ?? rules[field.name])
+      // A key column can be aggregated too, but only by counting the rows of each group
       const isWanted = operation === 'aggregate' || (operation === 'groupby' && texts(aggregations).join() === 'count')
       return texts(isWanted ? aggregations : []).map((reducer) =>
         columnOf(

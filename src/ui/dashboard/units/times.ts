@@ -27,6 +27,7 @@ function duration(inputUnit: Span, spans: readonly Span[], yearSeconds = year, y
       Math.abs(value) >= inInputUnit(one === 'year' ? yearsFromSeconds : secondsOf[one])
     const span = value === 0 ? inputUnit : (spans.findLast(isReached) ?? spans[0]!)
 
+    // For a span below the input unit, multiplying by a whole number avoids the float error of a division
     const size = inInputUnit(span === 'year' ? yearSeconds : secondsOf[span])
     const text = digits(
       size < 1 ? value * Math.round(1 / size) : value / size,

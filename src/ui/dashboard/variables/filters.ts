@@ -69,6 +69,7 @@ const keywords = /^(and|or|unless|atan2|bool|offset|inf|nan|group_left|group_rig
 /** Adds matchers to each selector: `up` becomes `up{job="a"}`. @param matchers result of `matchersOf`. */
 export function withMatchers(expr: string, matchers: string): string {
   if (matchers === '') return expr
+  // The callback's last argument has the named groups
   return expr.replace(pieces, (whole: string, ...rest: unknown[]) => {
     const {
       matchers: existing,

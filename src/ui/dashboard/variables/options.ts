@@ -2,6 +2,9 @@
 //
 // The pattern is the variable's regular expression. If it may be slow, it runs in a worker and finds nothing until
 // `settlePatterns` has waited for its results.
+//
+// `Finds` are the pattern's matches in one text. Each has its named `groups`, and `parts`: the whole match, then the
+// numbered groups.
 import type { VariableData } from '../../../../protocols/http/dashboards.ts'
 import { findsOf, settlePatterns, wholePattern, type Finds } from '../patterns/patterns.ts'
 import type { Option } from './variables.ts'
@@ -132,6 +135,7 @@ const numberIn = (text: string): number => Number(/\d+/.exec(text)?.[0] ?? -1)
  */
 function sorted(options: readonly Option[], sort: number): readonly Option[] {
   if (sort === 0) return options
+  // Without the direction: 1 alphabetical, 2 by the first number, 3 ignoring case, 4 natural
   const kind = Math.ceil(sort / 2)
   const compare = (a: string, b: string): number => {
     if (kind === 2) return numberIn(a) - numberIn(b)
@@ -170,12 +174,14 @@ export async function valuesForLabels(
   labels: Labels,
   labelValues: (label: string, selector: string) => Promise<readonly string[]>,
 ): Promise<readonly (readonly [name: string, value: string])[]> {
+  // The metric and label of each `label_values(metric, label)`. Any other variable stands for the label of its own name
   const sources = variables.map(({ name, kind, query, pattern }) => {
     const [, selector = '', label] = (kind === 'query' ? labelValuesQuery.exec(query.trim()) : null) ?? []
     const metric = /^\s*([\w:]+)\s*(?:\{|$)/.exec(selector)?.[1] ?? ''
     return { name, metric, label: label ?? name, pattern: label === undefined ? '' : pattern }
   })
 
+  /** The value of the label `wanted` in the metric's series that have the known labels, if it is unique. */
   const lookUp = async (metric: string, wanted: string): Promise<string | undefined> => {
     const known = sources.filter((one) => one.metric === metric && one.label in labels)
     if (metric === '' || known.length === 0) return undefined

@@ -71,6 +71,7 @@ export function useVariables(
 
   useEffect(() => {
     const controller = new AbortController()
+    // True if only time has passed since the last load, and the user has changed nothing
     const isReload =
       loaded.current?.dashboard === dashboard && loaded.current.given === given && loaded.current.range === range
 
@@ -103,7 +104,7 @@ export function useVariables(
             }
 
             const values = address.getAll(`var-${variable.name}`)
-            // A refresh must not switch to another machine because one has appeared or is down
+            // A reload keeps the selection. Otherwise a default such as the first option would change with the options
             const before =
               isReload && variable.kind === 'query' ? state?.held.find((one) => one.variable === variable) : undefined
             if (before !== undefined && before.chosen.length > 0 && state?.problems.length === 0)
@@ -158,6 +159,7 @@ function intervalsOf({ scrapeInterval }: DashboardData, rangeMs: number): Record
   return stepVariables(steps, rangeMs)
 }
 
+/** The options of one variable. A cached response is used if it is complete, and has the same query and version. */
 async function optionsFor(
   variable: VariableData,
   scope: Scope,

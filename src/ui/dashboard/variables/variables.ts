@@ -73,7 +73,10 @@ export function withAuto(held: Held, rangeMs: number): Held {
 export const valuesOf = ({ options, chosen }: Held): readonly string[] =>
   chosen[0] === allValue ? options.map(({ value }) => value) : chosen
 
-/** The filters of the dashboard and of these variables of sections, in the form of addresses. */
+/**
+ * The ad hoc filters that apply to a panel, each as `label|operator|value`. Those of a row or tab apply only inside it:
+ * `ofSections` names the variables of the rows and tabs around the panel.
+ */
 export const allFilters = (scope: Scope, ofSections: readonly string[]): readonly string[] =>
   Object.values(scope).flatMap((held) => {
     if (typeof held === 'string' || held.variable.kind !== 'filters') return []
@@ -165,6 +168,7 @@ function forRegex(held: Held, scope: Scope, quote: string): string {
   return values.length === 1 ? values[0]! : `(${values.join('|')})`
 }
 
+/** Removes a variable, so that a reference to it in its own expression for *All* cannot recurse. */
 const without = (scope: Scope, name: string): Scope =>
   Object.fromEntries(Object.entries(scope).filter(([one]) => one !== name))
 
@@ -203,7 +207,10 @@ const interpolated = (text: string, scope: Scope, quote: string): string =>
 /** Replaces variables in a regular expression, in which backslashes are not doubled, as in a raw string. */
 export const inPattern = (text: string, scope: Scope): string => interpolated(text, scope, '`')
 
-/** An unknown format is `glob` in Grafana, and public dashboards rely on that. The panel reports such a format. */
+/**
+ * The text for `${name:format}`. An unknown format is `glob` in Grafana, and public dashboards rely on that. The panel
+ * reports such a format.
+ */
 function formatted(name: string, format: string, scope: Scope): string {
   const held = scope[name]!
   const [id = '', ...parameters] = format.split(':')
@@ -219,12 +226,13 @@ function formatted(name: string, format: string, scope: Scope): string {
 
   const isAll = held.chosen[0] === allValue
   if (!isAll || held.variable.allValue === '') return write(valuesOf(held), isAll || held.variable.isMulti)
+  // The variable's own expression for *All* is inserted without formatting, except for percent-encoding
   const custom = inExpression(held.variable.allValue, without(scope, name))
   return id === 'percentencode' ? write([custom]) : custom
 }
 
 /**
- * Divides the variables into groups. Each variable depends only on earlier groups. Circular dependencies are ignored.
+ * Divides the variables into waves. Each variable depends only on earlier waves. Circular dependencies are ignored.
  */
 export function inOrder(variables: readonly VariableData[]): readonly (readonly VariableData[])[] {
   const left = new Map(variables.map((one) => [one.name, one]))

@@ -59,6 +59,7 @@ export function rowsOf(
     .sort((a, b) => a.place - b.place || b.sinceMs - a.sinceMs)
 }
 
+/** What `rankOf` gives for severities such as `info`. The worst severity has the rank 0. */
 const harmlessRank = 5
 
 /** The key by which rows are sorted. Each term outweighs all later ones. */

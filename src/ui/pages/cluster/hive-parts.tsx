@@ -20,6 +20,7 @@ export const Nodes = ({ status, replicas }: Props) => (
     <ul class={styles.nodes}>
       {status.nodes.map((node) => {
         const { name, number, state, zone, address, shards, copying, workPercent, disk } = node
+        /** Why other nodes do this node's work; undefined if they do not. */
         const fault = node.scrapes === 'handed-over' ? 'cannot scrape' : node.slow && 'slow'
         const kind = hasLeft(node) ? 'off' : isDown(node) ? 'bad' : state === 'draining' || fault ? 'waiting' : 'good'
         return (

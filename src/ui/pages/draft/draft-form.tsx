@@ -61,7 +61,8 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
   }
 
   const [submitted, setSubmitted] = useState(initialFields)
-  // All fields are stored together, because after a reload the server may divide the expression differently
+  // `useForm` keeps unsent changes across reloads. `change` stores all fields, not only the changed ones, because after
+  // a reload the server may divide the expression differently
   const [rule, keep, discard] = useForm(`rule ${JSON.stringify(initial)}`, submitted)
   const change = (changes: Partial<Fields>): void => keep({ ...rule, ...changes })
   const { query, operator, threshold } = rule

@@ -3,6 +3,7 @@ import MiniSearch, { type SearchOptions } from 'minisearch'
 import type { ManualSection } from '../../../../protocols/http/manual.ts'
 
 export type Hit = Readonly<{
+  /** The page and anchor, for `manualLink`. */
   target: string
   title: string
   /** Plain and matching pieces in turn, beginning with a plain one. */
@@ -36,7 +37,7 @@ export async function searchOf(sections: readonly ManualSection[]): Promise<Sear
 
   return (typed, { hitsMax, needsAllWords }) => {
     const query = typed.trim().slice(0, queryLengthMax).toLowerCase()
-    // The names of flags and metrics consist of common words, so their order matters
+    // The names of flags and metrics consist of common words, so a section with the exact query ranks higher
     const boosts = sections.map(
       ({ isGuide }, id) => (isGuide ? 1 : weights.notGuide) * (lowerTexts[id]!.includes(query) ? weights.verbatim : 1),
     )
@@ -47,6 +48,7 @@ export async function searchOf(sections: readonly ManualSection[]): Promise<Sear
       combineWith: 'AND',
     }
 
+    // Without results, tolerates typos, and then missing words
     let results = index.search(query, options)
     if (results.length === 0) results = index.search(query, { ...options, fuzzy: 0.2 })
     if (results.length === 0 && !needsAllWords) results = index.search(query, { ...options, combineWith: 'OR' })
@@ -67,5 +69,7 @@ function excerptOf(text: string, query: string, terms: readonly string[]): strin
   const start = text.lastIndexOf(' ', matchAt - excerptLeadLength) + 1
   const end = text.indexOf(' ', start + excerptLength)
   const excerpt = end < 0 ? text.slice(start) : `${text.slice(start, end)} …`
+
+  // Splitting by a pattern with a group keeps the matches, at the odd indexes
   return (start > 0 ? `… ${excerpt}` : excerpt).split(match)
 }

@@ -14,7 +14,7 @@ export function SearchResults({ query }: Readonly<{ query: string }>) {
   const search = useManualSearch(true)
   const hits = useMemo(() => search.answer?.(query, { hitsMax, needsAllWords: false }), [search.answer, query])
 
-  // The search field stays in view far down a page
+  // A search can be typed far down a page, where the best results would be out of view
   useEffect(() => {
     scrollTo(0, 0)
   }, [query])

@@ -64,6 +64,7 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
   const tab = tabOf(read('tab'), isEmpty)
   const { typed, version, write, replace, submit } = useTypedExpressions(prefix, exprs)
 
+  // Without a range in the URL, the one chosen on a previous page is carried over. Null if there is neither
   const [chosenRange, setRange] = useCarriedRange(readRange(read), (next, isReplaced) =>
     set(rangeValues(next, nowMs()), isReplaced),
   )
@@ -222,6 +223,7 @@ function useTypedExpressions(prefix: string, exprs: readonly string[]) {
     setVersion((count) => count + 1)
   }
 
+  // Follows changes of the URL that `submit` did not cause. Back and forward also restore the draft for that URL
   useEffect(() => {
     if (lastWritten.current === inUrl) return
     lastWritten.current = inUrl
@@ -242,6 +244,7 @@ function useTypedExpressions(prefix: string, exprs: readonly string[]) {
   return { typed, version, write, replace, submit }
 }
 
+/** A notice about dashboard variables such as `$job` in a failed query. Its code is loaded only if there is a `$`. */
 function Variables(props: ComponentProps<typeof DashboardVariables>) {
   const hasDollar = props.exprs.some((expr) => expr.includes('$'))
   const Notice = useLater(hasDollar, async () => (await import('./query-variables.tsx')).DashboardVariables)

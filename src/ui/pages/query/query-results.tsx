@@ -60,7 +60,7 @@ export function Results(props: {
         />
       )}
       {unshifted.map((answer) => (
-        <Rest key={answer.expr} answer={answer} zoom={zoom} isNamed={unshifted.length > 1} Table={Table} />
+        <OtherResults key={answer.expr} answer={answer} zoom={zoom} isNamed={unshifted.length > 1} Table={Table} />
       ))}
       {showsExemplars &&
         first.isRange &&
@@ -85,14 +85,14 @@ function Remarks({ answer: { expr, series, scalar, warnings, infos, isCut, endMs
             {text}
           </Notice>
         ))}
-      {isCut && <Cut expr={expr} timeMs={endMs} shown={series.length} />}
+      {isCut && <TruncationNotice expr={expr} timeMs={endMs} shown={series.length} />}
       {isEmpty && <NoData gaps={gapsIn(warnings)} expr={expr} timeMs={endMs} />}
     </>
   )
 }
 
 /** Says that the result was truncated, and requests the full number of series. */
-function Cut({ expr, timeMs, shown }: { expr: string; timeMs: number; shown: number }) {
+function TruncationNotice({ expr, timeMs, shown }: { expr: string; timeMs: number; shown: number }) {
   const { answer } = useApi<{ result: readonly WireSeries[] }>('api/v1/query', {
     // The line break ends a comment that the expression may have
     query: `count(${expr}\n)`,
@@ -119,7 +119,7 @@ function NoData({ expr, timeMs, gaps }: { expr: string; timeMs: number; gaps: re
 }
 
 /** Displays results other than lines. */
-function Rest({
+function OtherResults({
   answer,
   zoom,
   isNamed,

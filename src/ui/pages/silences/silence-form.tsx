@@ -48,6 +48,7 @@ export function SilenceForm({
 }) {
   const initialMatchers =
     edited === null ? matchersText(readMatchers(filter) ?? []) || filter : matchersText(edited.matchers)
+  // `text` has the matchers, `why` the comment, and `timeChanges` only the time fields that the user has edited
   const [fields, change, discard] = useForm(`silence ${edited?.id ?? ''} ${initialMatchers}`, {
     text: initialMatchers,
     timeChanges: {} as Partial<TimeFields>,
@@ -56,6 +57,7 @@ export function SilenceForm({
   })
   const { text, timeChanges, why } = fields
 
+  /** The existing silence that is being changed; null if the form creates one. */
   const stored = edited?.id === '' ? null : edited
   const { start, duration: span } = { ...timeFieldsOf(stored, nowMs()), ...timeChanges }
   /** Start and end, or the name of the field that is invalid. */
@@ -177,7 +179,7 @@ function MatchersInput({ text, startsAsText, set }: MatchersProps) {
   const [isText, setIsText] = useState(startsAsText || matchers === null || matchers.length === 0)
   const frame = useRef<HTMLDivElement>(null)
   const [clicks, setClicks] = useState(0)
-  // The clicked button disappears, and with it the focus
+  // A clicked button disappears and loses the focus, so each click moves the focus to the first remaining control
   useEffect(() => void (clicks > 0 && frame.current?.querySelector<HTMLElement>('textarea, button')?.focus()), [clicks])
   const keep = (kept: readonly Matcher[], asText = kept.length === 0): void => {
     set(matchersText(kept))

@@ -12,6 +12,7 @@ const units = [
   ...[...unitNames].filter(([unit]) => !['', 'none'].includes(unit)),
 ]
 
+/** The combined settings of all overrides for one query. `ref` is the query's letter. */
 const overriddenFor = ({ overrides }: PanelData, ref: string): FieldData =>
   overrides
     .filter(({ matcher, match }) => matcher === 'byFrameRefID' && match[0] === ref)

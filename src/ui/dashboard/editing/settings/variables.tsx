@@ -27,6 +27,7 @@ const types = {
   text: { title: 'Text', field: 'Default', placeholder: 'None', allowsSeveral: false },
 }
 
+/** Leaves out variables of the kind `source`: they choose a data source, which is always this server. */
 export const Variables = ({ draft, variables }: Readonly<{ draft: Draft; variables: readonly VariableData[] }>) => (
   <Group title="Variables" isOpenAtFirst>
     {variables.map(
@@ -77,6 +78,8 @@ function Variable({ draft, variable }: Readonly<{ draft: Draft; variable: Variab
 }
 
 function NewVariable({ draft, taken }: Readonly<{ draft: Draft; taken: readonly string[] }>) {
+  // `label` is the variable's name, and for a query also the label whose values it lists. `content` is the selector of
+  // a query, or else the values
   const [form, change, discard] = useForm('new variable', { type: 'query' as VariableType, label: '', content: '' })
   const type = form.type
   const label = form.label.trim()
