@@ -3,6 +3,9 @@
 //
 // A slot is the scheduled time of an evaluation. To end a series is to write its staleness marker. A rule's record
 // (records.ts) is its stored state, from which the rule continues after a restart or on another node.
+//
+// A result is incomplete if some samples could not be read. A recording rule then writes nothing, and an alerting rule
+// resolves no alerts. A warm-up is the time after a downtime in which targets may not have been scraped again.
 import { appendAll } from '../base/append-all.ts'
 import { PromhiveError, messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
@@ -210,6 +213,7 @@ export class GroupState {
       places: flags.concurrentEvals ? places : null,
     })
     const evaluation: Evaluation = { slotMs, sampleMs, queries, spans: new Map(), samples: 0 }
+    // One evaluation waits for the disk for at most half an interval
     this.#writes.patienceMs = this.intervalMs / 2
 
     let done = 0
@@ -236,6 +240,7 @@ export class GroupState {
     metrics.evaluations.labels(this.key).inc()
 
     const result = await this.#resultOf(rule, evaluation).catch((thrown: unknown) => this.#failed(rule, slotMs, thrown))
+    // A rule that has failed only because samples are unavailable does not count as broken
     if (result === undefined && !rule.isBroken) this.#noteUnwritten(rule, evaluation)
     rule.alerting?.settleMemory()
     rule.evaluationMs = batchedMs + monotonicMs() - started
@@ -273,6 +278,7 @@ export class GroupState {
     return spans.get(rule) ?? null
   }
 
+  /** The context of the group's queries. `unsynced` lets them see results of its rules that are still being written. */
   #origin(span: Span | null = null): QueryOrigin {
     const { file, name } = this.options
     const unsynced = this.#rules
@@ -323,10 +329,11 @@ export class GroupState {
     return samples === null ? undefined : { samples, lacks, input }
   }
 
+  /** Stores a result, and sets the rule's health. After storing an incomplete result, it throws UNAVAILABLE. */
   async #write(rule: Rule, { samples, lacks, input }: RuleResult, { slotMs, sampleMs }: Evaluation): Promise<void> {
     const { appender, isMoving, nowMs } = this.#environment
-    // another node may already have written samples of newer slots, so the samples of a slot that is evaluated late may
-    // be older than those
+    // In a hive, where `isMoving` is defined, another node may have written newer slots already. So the storage must
+    // accept the samples of a late evaluation out of order
     const isLate = isMoving !== undefined && nowMs() - slotMs >= this.intervalMs
     const { refused } = await rule.written.write(samples, sampleMs, appender, isLate ? lateMsMax : 0)
     if (rule.alerting === null) rule.incompleteUntilMs = input?.untilMs ?? 0
@@ -350,27 +357,28 @@ export class GroupState {
   async #endLeftSeries(rule: Rule, slotMs: number, sampleMs: number): Promise<void> {
     const { selectLast: select, appender } = this.#environment
     const left = rule.left.difference(new Set(rule.written.hashes()))
-    // A repeated slot may have another result, and the previous owner's sample then takes the place of this node's
-    // marker
+    // Series that this node writes are taken off `rule.left`, but only in slots after the record was loaded. The
+    // previous owner may have written the earlier slots too, and its sample would win over this node's staleness marker
     if (slotMs > rule.loadedMs) rule.left = left
     if (left.size === 0 || this.#stopped) return
 
-    // An alerting rule goes on writing the series of unknown alerts, but a recording rule may lack some during a
-    // warm-up
+    // During a warm-up, a series may be missing only until its target is scraped. Alerting rules need no such check,
+    // because they keep writing the series of their earlier alerts meanwhile
     if (rule.alerting === null && this.#warmUp.at(slotMs) !== null) return
 
-    const later = await endLeftSeries(rule, left, {
+    const postponed = await endLeftSeries(rule, left, {
       sampleMs,
       intervalMs: this.intervalMs,
       select,
       appender,
       signal: this.#abort.signal,
     })
-    rule.left = rule.left.difference(left).union(later)
+    rule.left = rule.left.difference(left).union(postponed)
   }
 
   /** Runs a rule's query alone. For an alerting rule, a storage that is unavailable gives an incomplete result. */
   async #query(rule: Rule, sampleMs: number, span: Span | null): Promise<QueryVector> {
+    // `wholeQuery` may wait until all samples can be read
     const { query, wholeQuery = query } = this.#environment
     try {
       return await (rule.alerting === null ? wholeQuery : query)(

@@ -14,6 +14,7 @@ export function withLostAlerts(winner: RuleRecord, loser: RuleRecord): RuleRecor
     const hasExpired = (alert.validUntilMs ?? -Infinity) <= winner.slotMs
     if (alert.state !== 'firing' || hasExpired) return false
 
+    // If the winner has the alert as pending or resolved, `supersedes` decides which state is the current one
     const known = alerts.get(labelsKey(alert.labels))
     return known === undefined || (known.state !== 'firing' && supersedes(alert, known))
   })

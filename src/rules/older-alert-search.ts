@@ -43,7 +43,10 @@ export class OlderAlertSearch {
     return !this.isPending || this.#finishedRules.has(rule)
   }
 
-  /** Gives alerts to the rules without a current record. Stays pending until all samples can be read. Never rejects. */
+  /**
+   * Restores the alerts of rules without a current record, from ALERTS_FOR_STATE and the embedded Alertmanager. Stays
+   * pending until all samples can be read. Never rejects.
+   */
   async run(): Promise<void> {
     const { key, rules, records, logger, isStopped, nameOf, evaluationOf } = this.#group
     const { store, ownAlertmanager, metrics, nowMs, monotonicMs } = this.#environment
@@ -60,6 +63,7 @@ export class OlderAlertSearch {
       const stored = ownAlertmanager?.firing(nameOf(rule)) ?? []
       try {
         const record = await olderRecord(rule, evaluationOf(rule, this.#firstSearchMs), stored, this.#environment)
+        // The time in which the earlier program evaluated the rule must not count as a downtime
         if (record.slotMs > -Infinity) store?.noteEarlierWork(record.slotMs)
         records.apply(rule, record)
         if (record.isComplete) this.#finishedRules.add(rule)

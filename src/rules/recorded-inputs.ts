@@ -21,7 +21,8 @@ const stepMs = 60_000
 
 /**
  * The new `incompleteUntilMs` of a rule that has written nothing at `sampleMs`. Queries would have seen that sample for
- * one lookback.
+ * one lookback, and one step is added as a margin. An extension adds a second step, so that the failures of the next
+ * minute need not change the record.
  */
 export function afterMissingSample({ incompleteUntilMs }: Rule, sampleMs: number, lookbackMs: number): number {
   const neededMs = sampleMs + lookbackMs + stepMs

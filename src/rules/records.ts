@@ -55,7 +55,7 @@ const publishedBytesMax = 32 << 20
 /** Limits the records of removed rules, which are kept in case a rule returns in another group. */
 const removedBytesMax = 8 << 20
 
-/** A hash that a number holds exactly. */
+/** A hash of 53 bits, so that a number holds it exactly. */
 export const hashOf = (texts: readonly string[]): number => Number(labelsHash(texts) >> 11n)
 
 export function identityOf({ owner = [], labels }: RuleGroup, rule: RuleOptions): string {
@@ -105,7 +105,7 @@ export class RuleRecords {
   readonly #unpublished = new Set<RecordEntry>()
   /** Entries with firing alerts that this process has written. */
   readonly #ownFiring = new WeakSet<RecordEntry>()
-  /** Entries with `incompleteUntilMs`. */
+  /** Entries of recording rules that have failed to write samples; see `incompleteUntilMs` of `write`. */
   readonly #incomplete = new Set<RecordEntry>()
   /** The records of rules that reloads have removed, the latest first. */
   #removed: RecordEntry[] = []
@@ -124,9 +124,14 @@ export class RuleRecords {
         ids: null,
       })
     for (const rule of rules) this.#namesakes(rule).rules.push(rule)
+    this.#retainRemoved(usedBefore)
+  }
+
+  /** Keeps the most recently removed rules' records up to `removedBytesMax`, and deletes the others. */
+  #retainRemoved(usedBefore: ReadonlySet<RecordEntry>): void {
     const used = this.#used()
 
-    // A group writes its records once more when it stops, so each is looked up again
+    // A group writes its records once more when it stops, so each is looked up again. A deleted one gives []
     const currentEntry = ({ identity, id }: RecordEntry): RecordEntry[] =>
       [this.#byIdentity.get(identity)?.entries.get(id) ?? []].flat()
     const removed = new Set([...usedBefore, ...this.#removed].flatMap(currentEntry)).difference(used)
@@ -180,7 +185,12 @@ export class RuleRecords {
       .some((one) => one === id)
   }
 
-  /** @param id null for the first record of a rule. */
+  /**
+   * Stores a new version of a rule's record, and publishes it.
+   * @param id null for the first record of a rule.
+   * @param incompleteUntilMs until when queries lack samples of this recording rule, because it has failed; 0 if none
+   * do.
+   */
   write(rule: RuleAddress, id: number | null, record: RuleRecord, incompleteUntilMs = 0): RecordEntry {
     const namesakes = this.#namesakes(rule)
     id ??= this.#newId(namesakes, rule)
@@ -192,6 +202,7 @@ export class RuleRecords {
         alerts: record.alerts.map((alert) => ({ ...alert, annotations: [], replaced: undefined })),
       })
 
+    // The version is the time of the evaluation, but always higher than the previous one
     const version = Math.max(record.slotMs, (namesakes.entries.get(id)?.version ?? 0) + 1)
     const entry: RecordEntry = {
       kind: 'record',
@@ -209,7 +220,9 @@ export class RuleRecords {
     return entry
   }
 
-  /** To be called when a rule has moved to another node. */
+  /**
+   * To be called when a rule has moved to another node. Drops an unpublished entry, which that node will not update.
+   */
   release(rule: RuleAddress, id: number | null): void {
     const entry = this.#namesakes(rule).entries.get(id ?? NaN)
     if (entry !== undefined && this.#unpublished.has(entry)) this.#delete(entry)

@@ -87,6 +87,7 @@ export function* openRules(
       alerting,
       labels,
       shownLabels: options.owner === undefined ? labels : mergePairs(options.labels, rule.labels),
+      // Reuses the configuration's string if it is equal, so that only one copy stays in memory
       query: text === rule.expr ? rule.expr : text,
       isSureWhereSeen: alerting !== null && isSureWhereSeen(expr),
       isHeartbeat: alerting !== null && selectorsOf(expr).length === 0,
@@ -117,25 +118,28 @@ export function* openRules(
 }
 
 /**
- * If a label of a rule contains the alert's value, each new value creates series. Such a rule may create one series per
- * hour for this many bytes of the memory for all alerts.
+ * If a label of a rule contains the alert's value, each new value creates series, which would fill the head. So such a
+ * rule may open only (memory for all alerts / this size) series per hour.
  */
 const bytesPerHourlySeries = 2_048
 
+/**
+ * Creates the set of series that a rule writes, with two hourly quotas: how many new series are exempt from the
+ * storage's series limits, and how many the rule may open at all.
+ */
 function seriesSetOf({ isLimited = false }: RuleGroup, alerting: AlertingRule | null): WrittenSeriesSet {
-  // The first argument is how many new series in an hour are exempt from series limits
   if (alerting === null) return new WrittenSeriesSet(isLimited ? 0 : Infinity)
 
-  // A label that changes with the value would fill the head, unless the tenant has a limit. Other rules only reopen
-  // known series when their alerts flap
+  // A rule with stable labels needs no cap: when its alerts flap, it only reopens known series
   const hasStableLabels = alerting.labelWarning === ''
   const openedMax = hasStableLabels ? Infinity : alerting.memory.totalBytes / bytesPerHourlySeries
-  return new WrittenSeriesSet(alertLimits.exemptSeries[isLimited ? 'ofTenant' : 'other'], openedMax)
+  const exemptMax = alertLimits.exemptSeries[isLimited ? 'ofTenant' : 'other']
+  return new WrittenSeriesSet(exemptMax, openedMax)
 }
 
 /**
  * Describes what the last evaluation has left out. Shortened texts alone are no failure.
- * @param refused why samples were refused.
+ * @param refused why the storage refused samples; '' if it took all.
  */
 export function limitProblems({ alerting }: Rule, refused: string): Readonly<{ message: string; isFailure: boolean }> {
   const { dropped = 0, shortenedTo = 0 } = alerting?.omissions ?? {}

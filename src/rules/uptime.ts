@@ -1,5 +1,6 @@
 // Records when the server, or any node of its hive, was scraping. The times in between are downtimes: they do not count
-// towards `for`, and a warm-up follows them (warm-up.ts). A freeze and a step of the clock count as downtimes too.
+// towards `for`, and a warm-up follows them, in which alerts cannot end (warm-up.ts). A freeze and a step of the clock
+// count as downtimes too.
 //
 // After the clock was set back, a range of time is repeated. The storage already has samples for that range, so new
 // scrapes are refused as duplicates.
@@ -16,7 +17,7 @@ export const uptimeEveryMs = 5_000
 /** A longer time without a sign of work ends a period. */
 const pauseMsMax = uptimeEveryMs + 2_000
 const periodsMax = 16
-/** Samples that are further ahead of the clock are probably deleted before their time comes. */
+/** Periods that begin further in the future do not count as repeated: their samples are probably deleted by then. */
 const aheadMsMax = 86_400_000
 
 export class Uptime {
@@ -41,18 +42,22 @@ export class Uptime {
   extend(reportedMs = Infinity): void {
     const now = { wallMs: this.#clock.nowMs(), monotonicMs: this.#clock.monotonicMs() }
     const { wallMs, monotonicMs } = this.#lastWork ?? { wallMs: -Infinity, monotonicMs: -Infinity }
-    const continues = Math.max(Math.abs(now.wallMs - wallMs), now.monotonicMs - monotonicMs) <= pauseMsMax
+    // A step of the wall clock in either direction counts as a pause too
+    const pauseMs = Math.max(Math.abs(now.wallMs - wallMs), now.monotonicMs - monotonicMs)
+    const continues = pauseMs <= pauseMsMax
     this.#lastWork = now
 
-    // After a pause, a period can reach the present only if the clock was set back
+    // If the clock was set back, known periods now reach into the future. Those parts move to `repeated`
     if (!continues) {
       this.#noteRepeated(this.#periods)
       this.#periods = clippedAt(this.#periods, now.wallMs - 1)
     }
 
     // The added period starts at the last sign of work or at the other node's report, if these are recent
-    const otherMs = Math.abs(now.wallMs - reportedMs) <= pauseMsMax ? Math.min(reportedMs, now.wallMs - 1) : Infinity
-    this.#add([[Math.min(now.wallMs, continues ? wallMs : Infinity, otherMs), now.wallMs]])
+    const isReportRecent = Math.abs(now.wallMs - reportedMs) <= pauseMsMax
+    const otherMs = isReportRecent ? Math.min(reportedMs, now.wallMs - 1) : Infinity
+    const ownMs = continues ? wallMs : Infinity
+    this.#add([[Math.min(now.wallMs, ownMs, otherMs), now.wallMs]])
   }
 
   /** Takes an entry that this node has stored. */
@@ -63,8 +68,8 @@ export class Uptime {
   }
 
   /**
-   * Takes an entry of another node. Its repeated times are left out, because one node's clock must not hold the rules
-   * of the others.
+   * Takes an entry of another node. Its repeated times are left out, because one node's clock must not keep the other
+   * nodes from resolving alerts.
    */
   merge({ periods, receivedMs }: UptimeEntry): void {
     const nowMs = this.#clock.nowMs()
@@ -73,8 +78,8 @@ export class Uptime {
   }
 
   /**
-   * Notes that a program that kept no periods has worked until this time. Returns the downtime that this has shortened,
-   * if any.
+   * Notes that a program that recorded no uptime, such as Prometheus, has worked until this time. Returns the downtime
+   * that this has shortened, if any.
    */
   noteEarlierWork(untilMs: number): Downtime | undefined {
     const downtime = this.downtimes().find(({ startMs, endMs }) => startMs < untilMs && untilMs < endMs)

@@ -3,7 +3,8 @@
 //
 // A separate thread accesses the bucket, and `HistoryClient` calls that thread. The claim is the object in the bucket
 // that says which storage uses a set of external labels. The ledger lists the deletions that the local storage has
-// applied. Shipping is the upload of local blocks. See docs/internals/bucket.md.
+// applied. The origin describes the storage from whose backup this one was restored. Shipping is the upload of local
+// blocks. See docs/internals/bucket.md.
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
@@ -193,7 +194,8 @@ export async function openHistory(
   const renewEveryMs = (listEveryMs * renewEveryMsUsual) / listEveryMsUsual
   const membership = member?.hive.membership ?? null
 
-  // Other nodes of a hive may have samples of any time
+  // The downtime is the time since the newest local sample. If this disk is an old copy, only the bucket has the
+  // samples of that time. A node of a hive has no downtime, because other nodes may have samples of any time
   const newestMs = member === null ? await newestSampleMs(storage) : Infinity
   const downtime = downtimeOf(newestMs, storage.chunkRangeMs, clock.nowMs())
 
@@ -209,6 +211,7 @@ export async function openHistory(
   const writer = { seed: randomId(ports.random), hive: membership?.table.hive ?? '', node: membership?.number ?? 0 }
   const claim = { ...writer, renewEveryMs, origin }
 
+  // The bucket's earlier deletions must not be applied to samples of unknown origin, such as those of a Prometheus
   const isAlone = membership === null || membership.table.nodes.length === 1
   const hasSamples =
     hasHead(disk, dataDirectory) ||
@@ -264,6 +267,7 @@ async function startParts(
   const membership = member?.hive.membership ?? null
   const status = (): HistoryStatus => client.status!
 
+  // Local samples that match a missed deletion are kept and reported, because they may have been written after it
   const kept = new KeptSamples({ ...ports, externalUrl })
   kept.report(member?.missedDeletions ?? [])
   const state = new HistoryState({
@@ -278,6 +282,7 @@ async function startParts(
   })
   const shared = { ...ports, state, status, list: () => client.call('list', null) }
 
+  // Uploads, and the checks of uploaded blocks that precede the expiry of local ones
   const freeBytes = (): number =>
     membership === null ? disk.space(dataDirectory).freeBytes : collectingBytes(membership)
   const checks = new BlockChecks({ ...shared, check: (request) => client.call('check', request) })
@@ -291,6 +296,7 @@ async function startParts(
     ship: (window) => client.call('ship', window),
   })
 
+  // In a hive, `turns` decides which node uploads, and `exchange` shares what the nodes know about the bucket
   const hive = member && {
     membership: member.hive.membership,
     turns: new HiveShipping({
@@ -315,6 +321,7 @@ async function startParts(
   })
   await deleting.load(ledger, origin?.deletions)
 
+  // Catches up on what has happened while this server was down
   try {
     if (hive !== null) await hive.exchange.pull()
     else if (status().listedMs !== null) await shipping.observe().then(() => deleting.repeatMissed())
@@ -398,11 +405,13 @@ function targetOf({ bucket, identity }: HistoryStatus, labels = identity.externa
 
 /** The blocks that nodes of this hive have uploaded under other external labels, as during a change of the labels. */
 function blocksOfOtherNodes(status: HistoryStatus, { targets: { last, all } }: StateExchange): SourceExtent[] {
+  // `last` has the latest target of each other node, and `all` every target that was reported since the start
   const own = targetOf(status)
   const others = new Set(last.values().filter((target) => target !== own))
   const among = (targets: ReadonlySet<string>, servers: readonly SourceExtent[]): SourceExtent[] =>
     targets.size === 0 ? [] : servers.filter(({ labels }) => targets.has(targetOf(status, labels)))
-  // After the last node has followed a change, the blocks stay apart until the next listing
+  // When all nodes have the new labels, the status still lists the blocks with the old ones as another server's
+  // (`duplicates`), until the bucket is listed again
   return [...among(others, status.sources), ...among(all, status.duplicates)]
 }
 

@@ -187,6 +187,7 @@ const kinds = {
   },
   'a node is cloned': (world, { who }) => world.cloneNode(who),
   'a second hive is founded': (world) => {
+    // The new node finds empty NATS servers that no member reaches, and so founds a hive of its own
     const members = world.names
     for (const name of members) world.nats.cut(name, true)
     world.nats.loseAll()
@@ -241,6 +242,7 @@ const kinds = {
   'Alertmanagers do not hear each other': (world, { who, other, degree }) => {
     const apply = (isCut: boolean): void => {
       world.wire.partition(who, other, isCut)
+      // With a higher degree, only one direction is cut
       if (degree < 0.7) world.wire.partition(other, who, isCut)
     }
     apply(true)

@@ -53,6 +53,7 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
     world.log.push(`${(fault.atMs / 1000).toFixed(3).padStart(9)} planned: ${printFault(fault)}`)
 
   const { nodes = nodeNames, work = 'alerts', expectations } = plan
+  // In scripts and in runs with long absences of nodes, queries cover the whole run instead of its last seconds
   const readsAll = plan.snapshotEveryMs !== undefined || expectations !== undefined
   const workload = new Workload(
     world,
@@ -65,7 +66,7 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
   if (plan.sizes !== undefined) world.say(`planned: sizes ${JSON.stringify(plan.sizes)}`)
 
   const receiver = plan.isSending === true ? new Receiver(() => world.clock.nowMs()) : null
-  // The receiver is down while the first host is
+  // The receiver of remote write fails during the outages of the first scraped host
   if (receiver !== null)
     world.network.serve('receiver', async ({ body, from }) => ({
       status: workload.isDown(hosts[0], world.clock.monotonicMs()) ? 503 : await receiver.take(body!, from),

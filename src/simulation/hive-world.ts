@@ -148,7 +148,7 @@ export class HiveWorld {
   readonly unregistered = new Set<string>()
   /** Share of calls that the pager refuses. */
   pagerFails = 0
-  /** Wall time at which the last node of a second hive has stopped being one. */
+  /** Wall time at which a node of a second hive last exited, to join the first hive; −Infinity if none has. */
   displacedMs = -Infinity
   /** The last version of the configuration whose rollout has begun. */
   newestVersion = 0
@@ -440,6 +440,7 @@ export class HiveWorld {
       unserve()
       connection.close()
     }
+    // Passes the connection to NATS through the machine's faults and the planted bug, if any
     const wire = (streams: Partial<Connection>): Connection =>
       this.#mistake.connection(machine.connection({ ...connection, ...streams }), name)
 

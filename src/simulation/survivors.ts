@@ -26,7 +26,10 @@ const notifiedMs = {
   resolved: intervalMs + evaluationMs + groupIntervalMs + laterMs,
 }
 
-/** Returns the list of violated guarantees, which the first failing check fills as the clock advances. */
+/**
+ * Returns the list of violated guarantees, which the first failing check fills as the clock advances. In each entry,
+ * `promise` describes the violation.
+ */
 export function watchSurvivors(world: HiveWorld, workload: Workload, plan: HivePlan): readonly Broken[] {
   const broken: Broken[] = []
   const check = async (survival: Survival, atMs: number): Promise<void> => {

@@ -35,7 +35,8 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
   const ofTargets = withOnlyMatchers(selector, ({ name }) => name === metricNameLabel || targetLabels.has(name))
   const metric = withOnlyMatchers(ofTargets, ({ name }) => name === metricNameLabel)
 
-  // `empty` becomes the widest of the three without series, and `current` the next wider one
+  // Tries ever wider selectors until one has series. That one is `current`, which stays null if none has. `empty` is
+  // the widest selector without series
   let empty = selector
   let current: Selector | null = null
   for (const wider of [ofTargets, metric]) {
@@ -47,6 +48,7 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
   const lastOfEmptyMs = await stored.lastSampleMs(empty)
   const premises = {
     empty,
+    // The time of the last sample is rounded down to `precisionMs`
     sinceMs: lastOfEmptyMs === null ? stored.nowMs - stored.lookbackMs : lastOfEmptyMs + precisionMs,
     current,
   }
@@ -57,7 +59,8 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
   const sources = endedMs === null ? [] : await expectedSources(stored, ended, endedMs)
   const found = { lastSampleMs: endedMs ?? lastOfEmptyMs, sources, premises }
 
-  // The metric has series, but none with these labels
+  // The labels are the cause if the metric has series and no target has lost it, and if either such series never
+  // existed, or the selector's own targets still expose the metric
   if (current !== null && sources.length === 0 && (endedMs === null || current === ofTargets))
     return { ...found, reason: 'labels', message: await mismatchOf(stored, selector, current) }
 
@@ -81,6 +84,7 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
   }
 }
 
+/** Whether an earlier diagnosis is still valid, which takes fewer reads than a new one. */
 export async function stillHolds(
   stored: StoredSeries,
   { premises: { empty, sinceMs, current } }: Diagnosis,

@@ -31,6 +31,7 @@ export function areSelectorsChecked(rule: RuleOptions): boolean {
 export function needOf(expr: Expr, reachMs = 0): SeriesNeed {
   switch (expr.kind) {
     case 'selector':
+      // A selector with @ reads a fixed time, so it needs no current series
       if (expr.at !== null || usuallyEmpty.has(exactName(expr.matchers))) return nothing
       return { kind: 'selector', matchers: expr.matchers, reachMs: reachMs + msOf(expr.offset) }
     case 'matrix':

@@ -1,5 +1,8 @@
 // Builds an Alertmanager from ports: stores, peer and receivers.
 // It uses neither sockets nor files nor clocks directly, so a simulation can run whole clusters.
+//
+// The Alertmanager runs standalone, or embedded in `promhive serve`. Its peer shares silences and the notification log
+// (nflog) with other Alertmanagers, and gives each a turn to notify, so that only one does.
 import { ActorRuntime } from '../../../actors/runtime/runtime.ts'
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
 import type { GossipOptions } from '../../../cluster/gossip/options.ts'
@@ -85,9 +88,9 @@ export async function openAlertmanager(
     maintenanceMs: flags['data.maintenance-interval'],
   })
 
-  // `lacksAlerts`: notifications may have been sent, but no alerts are stored, so this node must wait for the rules to
-  // send them again. In a hive, that also holds with an empty notification log (nflog), because other nodes may have
-  // notified. If only those nodes waited, their turns to notify could coincide with this node's
+  // An embedded Alertmanager that has run before but has no file of alerts must wait until the rules send them again.
+  // Alone, it waits only if its log shows notifications. In a hive, it also waits with an empty log: other nodes may be
+  // waiting, and their delayed turns to notify could otherwise coincide with this node's
   const hasRunInHive = Boolean(embedded?.hive) && disk.exists(`${dataDirectory}/nflog`)
   const log = new NotificationStore(stateOptions('nflog'), embedded !== undefined)
   const lacksAlerts =
@@ -111,6 +114,7 @@ export async function openAlertmanager(
   metrics
     .gauge('alertmanager_cluster_enabled', 'Indicates whether the clustering is enabled or not.')
     .set(hasPeers ? 1 : 0)
+  // Tells peers which notifications are still being sent, so that they do not repeat them
   const sends = new RunningSends(clock, (): string => peer.name)
   const gossip: Peer = isClustered(settings)
     ? await openPeer(gossipOptions(flags, ports.clusterTls), {
@@ -176,6 +180,7 @@ export async function openAlertmanager(
     }),
   })
 
+  // Decisions explain to users why an alert was or was not notified
   const decisionsFile = new DecisionsFile(
     { disk, path: `${dataDirectory}/decisions.json`, clock, logger, everyMs: flags['data.maintenance-interval'] },
     alertmanager.decisions,

@@ -44,6 +44,7 @@ export function embeddedAlertmanager(
   // Translates the server's --alertmanager.‹name› flags into the command line of a standalone Alertmanager
   const args = embeddedAlertmanagerFlagTable.flatMap((flag) => {
     const { name } = flag
+    // A standalone Alertmanager does not have these two flags
     if (name === 'alertmanager.allowed-destination' || name === 'web.enable-silences') return []
     const value =
       name === 'alertmanager.storage.path' && flags[name] === '' ? `${dataDirectory}/alertmanager` : flags[name]

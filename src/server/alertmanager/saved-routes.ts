@@ -112,6 +112,8 @@ export class SavedRoutes implements SavedRoutesBackend {
    */
   #apply(owner: string, text: string): string | null {
     try {
+      // Destinations are checked whenever a receiver connects, so one that is no longer allowed need not disable the
+      // whole configuration
       this.#deps.alertmanager.apply(this.#parse(text, null), owner)
       return null
     } catch (thrown) {

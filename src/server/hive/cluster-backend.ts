@@ -3,6 +3,8 @@
 // The hive's table has a row for each shard. `ready` lists the nodes with an in-sync replica, and `learning` those that
 // are still building one. The API calls replicas "copies". A hive is settled when nothing remains to be moved or
 // repaired.
+//
+// A node is apart (`isApart`, `cutOff`) while it is partitioned, or while the logs on NATS do not respond.
 import { currentNodes, findNode } from '../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
@@ -197,6 +199,7 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
       : [`the NATS servers of this node do not have the table: ${here.length} of ${members} nodes are there`]),
     ...counted(copying, 'copy is being made', 'copies are being made'),
     ...counted(
+      // `verified` is set while the remaining replicas are checked before one is dropped
       table.rows.filter(({ verified }) => verified !== undefined).length,
       'shard is verified before a copy is dropped',
       'shards are verified before copies are dropped',
@@ -240,6 +243,17 @@ function wantedReplicas({ copies: replicas, nodes }: ClusterTable): number {
   return Math.min(replicas, nodes.filter(({ state }) => state === 'member').length)
 }
 
+/**
+ * Counts the logs that have replaced lost ones. `logs` lists a shard's logs after its first. A split also begins a log,
+ * so only those after the last split count.
+ */
+function replacedLogs({ rows }: ClusterTable): number {
+  return rows.reduce((sum, { logs = [] }) => {
+    const lastSplit = logs.findLastIndex(({ splitMs }) => splitMs !== undefined)
+    return sum + logs.slice(lastSplit + 1).length
+  }, 0)
+}
+
 export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
   const { table, number, isApart } = membership
   const gauge = (
@@ -273,14 +287,7 @@ export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
       [[], unavailableShards(membership)],
     ]),
     gauge('logs_replaced', 'Logs of shards that were replaced, because the NATS servers had lost them.', [
-      [
-        [],
-        // Counts the logs of each shard after the one that its last split began
-        table.rows.reduce(
-          (sum, { logs = [] }) => sum + logs.length - 1 - logs.findLastIndex(({ splitMs }) => splitMs !== undefined),
-          0,
-        ),
-      ],
+      [[], replacedLogs(table)],
     ]),
     gauge(
       'records_gone',

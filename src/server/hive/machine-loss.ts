@@ -47,6 +47,7 @@ function weaknessOf(hive: HiveState, placeOf: (node: ClusterNodeStatus) => strin
       return lost.length === 1 ? `Only ${names} is running` : 'All running nodes are on one machine'
     if (missingShards(rest) > 0)
       return `Without ${names}, ${missingShards(rest)} of ${hive.shards.length} shards would be unavailable`
+    // A node hands over its scrapes when it cannot reach the targets
     if (rest.every(({ scrapes }) => scrapes === 'handed-over'))
       return `Without ${names}, no node would reach the targets`
   }

@@ -35,11 +35,14 @@ export async function openMemberLog(
   replicas: Pick<SpoolDependencies, 'show' | 'appliedHere'>,
 ): Promise<LocalRecords> {
   const { log, disk, dataDirectory, logger, membership, clock } = deps
+  // Fetches the state of each shard's log, and creates the logs of a new hive. A failure is only logged below, because
+  // the node also starts without NATS
   const logChecks = await Promise.allSettled(
     membership.table.rows.map(async (_, shard) => {
       await status.refresh(shard)
       const row = membership.table.rows[shard]!
 
+      // `row.logs` lists the successors of a shard's first log
       const mayCreateLog = !membership.isPartitioned && isAlone(row, membership.number) && row.logs === undefined
       if (!mayCreateLog || (await log.isThere(shard))) return
       // If this node founds a hive with existing data, the log continues after its snapshots
@@ -49,6 +52,7 @@ export async function openMemberLog(
 
   const spoolLog = await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/kept` })
   const series = new SpooledSeries(await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/announced` }))
+  // Only shards with spooled records need their labels
   await series.load(
     [...membership.table.rows.keys()].filter((shard) => spoolLog.first(shard) <= spoolLog.end(shard)),
     logger,

@@ -72,13 +72,16 @@ export type OpenMember = Pick<PeerResponderDependencies, 'obey' | 'pushgateway' 
     /** Times the writes of the records that the replicas receive. */
     writeTimer: SyncTimer
     peers: Peers
+    /** Tells this hive's blocks from those of another storage. */
     origins: BlockOrigins
     hasCrashed: boolean
-    /** Replicas that were too old at the start. */
+    /** Replicas that could not follow their log at the start, and must be rebuilt. */
     outdated: Iterable<ShardId>
     /** Whether a replica that ends at this offset may have lost applied records in a crash. */
     isTorn: (shard: ShardId, offset: Offset) => boolean
+    /** Whether all members run a release that can import foreign blocks. */
     importsBlocks: () => boolean
+    /** The size above which retention deletes blocks; 0 if there is none. */
     limitBytes: () => number
   }>
 
@@ -119,14 +122,15 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   // Queries, also while NATS is down
   const own = new ReplicaResponder({ ...deps, replicas })
   const holders: HiveHolders = new HiveHolders({ membership, own, peers, clock })
-  // If NATS was down together with this node, the others have spooled records, and have yet to report that
+  // Queries assume for a while that other nodes have spooled records: NATS may have been down together with this node,
+  // and their reports have not arrived yet
   holders.noteBacklog(absentPeerMs)
   membership.findOthersBy?.(() => findOthers(membership, peers))
   membership.fullNodes.isNatsRefusing = () => hiveLog.status.isDown || hiveLog.status.isFull
   const hints = new HintSender(deps)
   for (const shard of deps.outdated) replicas.renew(shard)
 
-  // Requests of other nodes, and repair
+  // Requests of other nodes, and repair. Brought blocks are those that a node had before it joined
   const receiveBrought = broughtBlocksReceiver(fetcher, deps)
   const openBlocks = async (): Promise<void> => void (await workers.requestAll(operations.maintain, null))
   const responder = new PeerResponder({
@@ -140,8 +144,8 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   const repair = new ReplicaRepair({ ...deps, imports, replicas, own, fetcher, responder })
   const lossReports = new LossReports(deps, workers.losses, imports, origins)
 
-  // Records are written with O_DSYNC. Snapshots need fsync, which may be slow on its own, but are too rare to be
-  // measured.
+  // Reports the latency of the disk, so that the hive can move work off a slow node. Records are written with O_DSYNC.
+  // Snapshots need fsync, which may be slow on its own, but are too rare to be measured, so `syncTimer` probes it.
   const syncTimer = new SyncTimer(clock)
   membership.reportSyncsBy(() => Math.max(deps.writeTimer.durationMs, syncTimer.durationMs))
 
@@ -229,8 +233,10 @@ async function findOthers(membership: Membership, peers: Peers): ReturnType<Find
     if (view.status === 'fulfilled') membership.fullNodes.hear(others[i]!.number, view.value.isFull === true)
 
   return {
+    // The number of members whose NATS servers have the table
     hearing: responses.filter(({ isCutOff }) => !isCutOff).length,
     unresponsive: others.flatMap(({ number }, i) => (views[i]!.status === 'rejected' ? [number] : [])),
+    // For each member whose servers lack the table, the nodes whose heartbeats it receives
     groups: responses.flatMap(({ here }) => (here === undefined ? [] : [here])),
   }
 }

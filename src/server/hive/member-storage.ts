@@ -52,6 +52,7 @@ type GossipKind = 'gossip' | 'rules' | 'incidents'
 export class MemberStorage implements HivePart {
   readonly id: string
   readonly held: readonly ShardId[]
+  /** The time up to which all nodes delete blocks, for retention by size. */
   readonly horizon: RetentionHorizon
   readonly #opened = Promise.withResolvers<MemberParts>()
   /** Resolves if this process may no longer act as a member, once its samples are safe and it should exit. */
@@ -64,6 +65,7 @@ export class MemberStorage implements HivePart {
   readonly #origins: BlockOrigins
   /** Null until the storage is open. */
   #parts: MemberParts | null = null
+  /** Moves replicas to a new log, after a split or when NATS has lost the old one. */
   readonly #logChanges: LogChanges
   #workers: StorageWorkers | null = null
   /** The offset of each replica's snapshot at the start, by shard. */
@@ -71,7 +73,7 @@ export class MemberStorage implements HivePart {
   #lastRunEndedCleanly = true
   /** Null until `openLog` has resolved. */
   #records: LocalRecords | null = null
-  /** Replicas that were too old at the start. */
+  /** Replicas that could not follow their log at the start, and are rebuilt once the storage is open. */
   readonly #outdated = new Set<number>()
   readonly #gossipHandlers: Partial<Record<GossipKind, Parameters<GossipHive['serve']>[0]>> = {}
   #remoteWrite: HiveRemoteWrite | null = null
@@ -143,8 +145,8 @@ export class MemberStorage implements HivePart {
    */
   async #onLogBegins(shard: ShardId, first: Offset): Promise<void> {
     const { membership, clock } = this.#deps
-    if (membership.table.rows[shard]!.logs?.at(-1)?.splitMs !== undefined)
-      while (this.#remoteWrite === null) await clock.sleep(busyPollMs)
+    const isAfterSplit = membership.table.rows[shard]!.logs?.at(-1)?.splitMs !== undefined
+    if (isAfterSplit) while (this.#remoteWrite === null) await clock.sleep(busyPollMs)
     else void this.#opened.promise.then((parts) => parts.onLogReplaced(shard, first))
     await this.#remoteWrite?.begins(shard, first)
   }
@@ -225,8 +227,9 @@ export class MemberStorage implements HivePart {
   }
 
   /**
-   * Whether the other nodes with a shard may lack a record. If this node wrote the record (`isOwn`), nothing shows that
-   * NATS delivers it to other nodes, so a single missing heartbeat is enough to assume that these may lack it.
+   * Whether no other in-sync replica can be assumed to have a record. Another node's record shows that NATS delivers
+   * between nodes, so any live replica counts. A record of this node (`isOwn`) does not show that, so a replica counts
+   * only if none of its heartbeats is overdue.
    */
   #mayBeOnlyReplica(shard: ShardId, isOwn: boolean): boolean {
     const { membership } = this.#deps
@@ -252,6 +255,7 @@ export class MemberStorage implements HivePart {
     return membership.table.rows[shard]?.partial?.includes(membership.number) === true
   }
 
+  /** Called if the log lacks records that a replica needs. Rebuilds the replica; false if no other node has one. */
   isCopiedAnew(shard: ShardId): boolean {
     const { membership, logger } = this.#deps
     if (membership.table.rows[shard]!.ready.every((node) => node === membership.number)) return false
@@ -263,6 +267,7 @@ export class MemberStorage implements HivePart {
     return true
   }
 
+  /** Replays the records that this node has stored on its own disk since they came from NATS. */
   async *received(shard: ShardId, from: Offset): AsyncGenerator<LogRecord, void, undefined> {
     try {
       yield* this.#records!.received.read(shard, from)
@@ -295,6 +300,7 @@ export class MemberStorage implements HivePart {
     return this.isListed(shard) && logOf(this.#deps.membership.table.rows[shard]!) === log
   }
 
+  /** Whether the table has a row for the shard. A child's replica exists before its row. */
   isListed(shard: ShardId): boolean {
     return shard < this.shards
   }
@@ -453,6 +459,7 @@ export class MemberStorage implements HivePart {
     const { table, number } = this.#deps.membership
     const shards = table.rows.flatMap(({ ready }, shard) => (ready.includes(number) ? [shard] : []))
     const offsets = await Promise.all(shards.map(offsetOf))
+    // `isLookedUp` makes the replicas first fetch the ends of their logs from NATS, and reach these too
     const about = { shards, total: totalOf(table), offsets, isLookedUp: true, isLastAttempt: true }
     await this.#parts!.responder.respond(operationRequest(operations.lacking, null, about), new Cancel())
   }

@@ -46,6 +46,7 @@ export async function deleteInRestoredBlocks(
   if (origin === null || keys.size === 0) return
 
   const catalog = await readCatalog(settings, deps)
+  // Deletions from before the external labels passed to this storage may be another server's, and are left out
   const own = deletionsSinceReuse(deletionsOfOrigin(origin, externalLabels, catalog), catalog)
   const missed = missingFrom(origin.deletions, own)
   if (missed.length === 0) return

@@ -88,7 +88,8 @@ export async function openHiveNode(
   const bucketDeletions = hasData && settings.hasHistory ? await import('./missed-deletions.ts') : null
   await bucketDeletions?.deleteInRestoredBlocks(externalLabels, settings, deps)
 
-  // `joinHive` calls `setDataAside` if the hive exists already
+  // `joinHive` calls `setDataAside` if the hive exists already. It seals this node's samples, and first notes which of
+  // them match deletions in the bucket that this storage has missed, so that the operator can be warned
   let missedDeletions: readonly Deletion[] = []
   const setDataAside = async (): Promise<void> => {
     const alone = await openAlone()
@@ -97,7 +98,8 @@ export async function openHiveNode(
     const origin = (): ReturnType<typeof originOf> => originOf({ ...deps, dataDirectory }, alone.workers)
     try {
       const storageOrigin = await origin()
-      // A data directory of release 0.3 has no record of the deletions that it has applied
+      // The origin identifies the storage, and lists the deletions that it has applied. A data directory of release 0.3
+      // has neither an id nor an origin file, so its missed deletions cannot be determined
       if (
         bucketDeletions !== null &&
         storageOrigin !== null &&

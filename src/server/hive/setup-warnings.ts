@@ -137,7 +137,10 @@ const differenceTexts = {
     `Nodes discover different targets for job ${quote(job)}, so some may not be scraped. Give all nodes the same target files and discovery servers`,
 }
 
-/** Whether a loopback target is named after a node, which alone scrapes it (cluster/placement/work-owner.ts). */
+/**
+ * Whether a loopback target is named after a node, which alone scrapes it (cluster/placement/work-owner.ts). That
+ * applies only in a hive that runs NATS itself, where the table has `nats`.
+ */
 const isPinnedToNode = ({ machine }: WorkItem, { nats, nodes }: Membership['table']): boolean =>
   nats !== undefined && machine !== undefined && nodes.some(({ name }) => name === machine)
 

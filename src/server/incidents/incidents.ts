@@ -1,6 +1,8 @@
 // Owns a server's record of incidents, which is the history of its alerts: the store, the recorder to which rules and
 // the embedded Alertmanager report, and the exchange with other nodes. It is created before the rules and the
 // Alertmanager and closed after them, so that it misses none of their reports.
+//
+// An incident also lists the deployments around it: changes of the `version` label in the build metrics of targets.
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
 import { incidentsFile } from '../../../protocols/http/backup-responses.ts'
 import { ClockSteps } from '../../alerting/alerts/clock-steps.ts'
@@ -99,6 +101,7 @@ export class Incidents {
     this.#loaded.resolve()
   }
 
+  /** The periodic upkeep: compares open incidents with the rules, finds deployments, and deletes expired incidents. */
   #review(): void {
     const nowMs = this.#ports.clock.monotonicMs()
     this.recorder.review(this.ruleSlots(), this.#exchange?.hasAlertmanager)

@@ -32,7 +32,7 @@ import { writeOrigin } from '../../storage/shared/origin-file.ts'
 
 /**
  * Sends an order to the other nodes of a hive, or only to the one with this name. See
- * src/replication/peers/admin-orders.ts.
+ * src/replication/peers/admin-orders.ts. `own` is this node's execution of the same order.
  */
 export type OrderOthers = <Order extends AdminOrder>(
   order: Order,
@@ -88,6 +88,8 @@ export class Admin implements AdminBackend {
     // In a hive, the deletion also applies to the foreign blocks that have arrived so far
     const foreignBlocks = await repair?.imports.presentBlocks()
     const nowMs = Math.ceil(clock.nowMs())
+    // `request` describes the deletion for the bucket. Its range ends now, or with the newest uploaded sample, so that
+    // it does not hide future samples. `owner` has this server's external labels
     const { newestMs = nowMs, ofAllServers = false, owner } = history?.deleting.scope() ?? {}
     const times = {
       startMs: Math.max(startMs, Number.MIN_SAFE_INTEGER),
@@ -98,6 +100,7 @@ export class Admin implements AdminBackend {
       return { matchers, startMs, endMs, ...foreignBlocks, request }
     })
 
+    // A deletion is pending if some shard has not confirmed it yet
     let isPending = false
     for (const deletion of deletions) {
       if ((await appender.appendDeletion(deletion)).pending) isPending = true
@@ -233,12 +236,14 @@ export class Admin implements AdminBackend {
       await appender.drain()
       const [, seen] = await workers.losses.during(() => workers.snapshotTo(temporaryPath, !isBackup && order.skipHead))
 
-      // A loss is covered while a foreign block on this node has its samples. But if the import of that block has ended
-      // during the snapshot, the samples may be in neither the foreign blocks nor those of the shard
-      const lacking = seen.filter(
-        ({ shard, id, isCovered }) =>
-          !isCovered || !workers.losses.all.some((one) => one.shard === shard && one.id === id),
-      )
+      const lacking = seen.filter((loss) => {
+        // A loss is covered if a foreign block on this node has its samples, which the snapshot then includes
+        if (!loss.isCovered) return true
+
+        // If the loss has ended meanwhile, the block was imported during the snapshot, which may have missed its
+        // samples
+        return !workers.losses.all.some(({ shard, id }) => shard === loss.shard && id === loss.id)
+      })
       const losses = [...new Set(lacking.map(printLoss))]
       if (isBackup && losses.length > 0)
         throw new PromhiveError('UNAVAILABLE', `${losses[0]}. Run promhive cluster verify, and try again`)

@@ -44,8 +44,9 @@ export type BackendDependencies = ReadDependencies &
   }>
 
 /**
- * The growth of series ignores a new server's settling time, in which it scrapes all targets once: the longest scrape
- * interval, and the time for discovery. The interval is capped, because jobs with long intervals are small.
+ * On a new server, all series are new. So the report of series growth ignores the settling time, until all targets have
+ * been scraped once: the time for discovery plus the longest scrape interval. The interval is capped, because jobs with
+ * long intervals are small.
  */
 const settlingMsMax = 120_000
 const discoveryMs = 5_000

@@ -34,7 +34,9 @@ export type LoadSettings = Readonly<{
   expandsEnv?: boolean
   /** --storage.limits.file. Default: none. */
   limitsFile?: string
-  /** Set if `configFile` is the example: the values to put into it for this server. */
+  /**
+   * Set if the user has no configuration, so that `configFile` is the bundled example: where it scrapes this server.
+   */
   example?: Readonly<{ address: string; metricsPath: string }> | undefined
   /** Whether sections that agents do not use are refused. */
   isAgent?: boolean
@@ -81,6 +83,7 @@ export function* loadConfigurationSteps(
   const config = yield* readConfig(settings, files, before?.config)
   const loaded = yield* withRules(settings, config, files, before?.ruleFiles ?? new Map())
 
+  // Refuses a reload that would drop files in use only because their directory has become unreadable
   if (before !== null) skipped.refuseLoss(before.checksums.keys(), loaded.checksums.keys())
   return { ...loaded, warnings: [...loaded.warnings, ...skipped.warnings] }
 }

@@ -122,9 +122,11 @@ export function createRemoteRead({ storage, ports }: RoleContext): RemoteRead {
     metrics,
     logger: logger.child({ component: 'remote' }),
     userAgent,
+    // From this time on, the local storage is complete, so endpoints without `read_recent` are not queried
     localStartMs: async () => {
       const blocks = (await storage.holders.requestAll(operations.blocks, null)).flat()
-      // The first block may begin before its samples do. Without blocks, nothing is known to be complete
+      // The first block may begin before its samples do, so two block ranges are added. Without blocks, nothing is
+      // known to be complete
       const nowMs = clock.nowMs()
       return Math.min(nowMs, wholeFromMs(blocks, nowMs)) + storage.chunkRangeMs * 2
     },
@@ -138,6 +140,7 @@ export function createQueries(
   const { clock, metrics, logger } = ports
   const shards = shardsQueryable(storage)
   const own = ports.history === undefined ? shards : withBucket(shards, ports.history, storage.holders)
+  // Isolation hides an append from queries until all shards have applied their parts of it
   const isolation = isolationSource(
     storage.appender.hidden,
     clock,
@@ -218,6 +221,8 @@ export function createRules(
     warmUpAt: (timeMs) => warmUpAt(timeMs, store.uptime, () => scrapeIntervalsOf(loaded())),
     lookbackMs: flags['query.lookback-delta'],
     ...(ports.ownAlertmanager && { ownAlertmanager: ports.ownAlertmanager }),
+    // Remote write may deliver a series before the staleness marker of its predecessor, so a query that fails on
+    // duplicate series is retried
     query: flags['web.enable-remote-write-receiver'] ? withRetries(query, onDuplicates, clock) : query,
     batches: { query: (...request) => queries.ruleBatch(...request), costMax: batchCostMax(memory.queryBytes) },
     selectLast: (...request) => queries.selectLast(...request),
@@ -262,6 +267,7 @@ export function createScrapes(
   pauses: Pauses,
   onAppended: (isStored: boolean) => void,
 ): ScrapeManager {
+  // Scrapes wait briefly for each other, to share one sync of the log
   const appender = storage.appender.lingering()
   const stored = () => onAppended(true)
   const failed = () => onAppended(false)
@@ -346,6 +352,7 @@ export function createRemoteWrite(
     ...(settings.isAgent && { ageMsMax: flags['storage.agent.retention.max-time'] }),
   }
 
+  // A node of a hive has no log of its own, and shares the sending with the other nodes
   return storage.log === null
     ? storage.hive!.remoteWrite(storage.workers, {
         remoteWrite,

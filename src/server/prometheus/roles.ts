@@ -51,6 +51,8 @@ import type { Storage } from '../storage/storage.ts'
 /** The node's name on its internal Bus. Nodes of a hive use another Bus among each other. */
 const ownNode = 'local'
 const stopDeadlineMs = 10_000
+/** The interval at which discovery passes on changes. */
+const discoveryUpdateMs = 5_000
 
 export class Roles {
   readonly runtime: ActorRuntime
@@ -116,9 +118,11 @@ export class Roles {
       dataDirectory: settings.dataDirectory,
       incidents: ports.incidents?.recorder,
       hasReceivers: settings.flags['web.enable-remote-write-receiver'] || settings.flags['web.enable-otlp-receiver'],
+      // `unseen` lists the jobs whose discovery has not reported yet, or keeps failing
       hasTargets: () => this.#scrapeDiscovery.unseen().length === 0,
     }))
 
+    // Incidents are compared with the stored state of all rules, which nodes of older releases do not share
     const slots = ruleSlots(store, clock)
     const hasAllRecords = (): boolean => hive === null || allRead(hive.membership.table, recordFormats.ruleRecords)
     if (ports.incidents !== undefined) ports.incidents.ruleSlots = () => (hasAllRecords() ? slots : null)
@@ -132,7 +136,7 @@ export class Roles {
 
     const discovery = createDiscoveryPorts(ports)
     this.discoveryPorts = discovery
-    this.#scrapeDiscovery = new DiscoveryManager('scrape', discovery, 5_000, (job, groups) =>
+    this.#scrapeDiscovery = new DiscoveryManager('scrape', discovery, discoveryUpdateMs, (job, groups) =>
       control.notify(discoveredTargets, { job, groups }),
     )
 
@@ -146,7 +150,7 @@ export class Roles {
       scrapeTrouble: () => this.#reach?.trouble,
     })
 
-    this.#notifyDiscovery = new DiscoveryManager('notify', discovery, 5_000, (entry, groups) =>
+    this.#notifyDiscovery = new DiscoveryManager('notify', discovery, discoveryUpdateMs, (entry, groups) =>
       control.notify(discoveredAlertmanagers, { entry, groups }),
     )
     this.#registerHandlers()

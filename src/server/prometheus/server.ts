@@ -3,6 +3,9 @@
 //
 //   start: configuration ─▶ storage (replay) and listeners (status 503 until ready) ─▶ ready ─▶ rules, notifier, discovery, scraping
 //   stop:  discovery, scraping ─▶ rules ─▶ notifier (drains) ─▶ listeners ─▶ storage (snapshots)
+//
+// A trial is a run of `promhive try`, which replaces some parts. `member` is this node's part in a hive, or null. The
+// effective configuration is that of the files, plus Kubernetes resources and saved rule groups.
 import { hostname } from 'node:os'
 import { commandLineForApi } from '../../config/serve-flags.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -101,6 +104,7 @@ export class Server {
       loaded: deps.loaded,
       read: (before) => deps.trial?.read(before) ?? loadConfigurationSteps(settings, before, deps.configFiles),
       apply: (now, before) => this.#apply(now, before).then(() => deps.configFiles.applied()),
+      // Applies only jobs and rule groups, after Kubernetes resources or saved groups have changed
       follow: async (effective) => {
         await opened(this.#opened).roles.follow(effective)
         deps.member?.hive.membership.configure(sharedChecksumOf(effective, settings))
@@ -207,6 +211,7 @@ export class Server {
     this.#shared.documents.maintain(this.#shared.notifications)
     this.#tasks.every(maintainDocumentsEveryMs, async () => this.#shared.documents.maintain(this.#shared.notifications))
 
+    // The rules of tenants depend on the scope label, which can change with the access file
     if (this.#deps.access !== null)
       this.#tasks.every(
         checkScopeLabelEveryMs,
@@ -268,6 +273,7 @@ export class Server {
     receiving.onSamples = () => roles.ruleStore.noteReceived()
     limitThreadCaches(settings.memory, storage.workers.count)
 
+    // After a deletion, the receivers release idle series, so that deleted ones stop counting against the limits
     this.#deleted = new DeletedSeries(clock, member?.hive.bus ?? null, (idleMs) => {
       this.#api?.releaseIdle(idleMs)
       void this.#otlp?.sweep(idleMs)

@@ -45,7 +45,10 @@ export interface HivePart extends OtherReplicas, RetentionInHive {
    * before the next record.
    */
   announceAgain(shard: ShardId): void
-  /** Makes the records of an unresponsive shard safe, before their appends succeed without an ack. */
+  /**
+   * Called before appends to an unresponsive shard succeed without an ack. If the shard is about to split, this spools
+   * their records, because they may have to be sent to the new shard too.
+   */
   beforeUnacked(shard: ShardId): Promise<void>
   /** Why scrapes, or other writes, are refused at present; null if they are taken. */
   refusal(isScrape: boolean): string | null
@@ -55,7 +58,11 @@ export interface HivePart extends OtherReplicas, RetentionInHive {
   accounting(): Accounting
   /** The log rejects larger records. */
   readonly recordBytesMax: number
-  /** Called when a replica on this node has applied a record. */
+  /**
+   * Called when a replica on this node has applied a record.
+   * @param refusals the samples that the replica has rejected; null if none.
+   * @param modulus the replica has the series whose hash, modulo this number, is `shard`.
+   */
   applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, modulus: number): void
   /**
    * Called when all existing data is open: from then on, this node takes part in the hive. Returns access to all

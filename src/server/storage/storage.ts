@@ -76,6 +76,7 @@ export interface Storage {
   /** Null outside a hive. */
   readonly hive: HivePart | null
   readonly workers: StorageWorkers
+  /** Continues the workers' counters when the workers are replaced. */
   readonly carriedCounters: CarriedCounters
   /** Access to all series: outside a hive, the workers themselves. */
   readonly holders: SeriesHolders
@@ -119,7 +120,10 @@ const snapshotTailUs = 10_000
  * the log must be trimmed on all its servers.
  */
 const hiveSnapshotTailUs = 30_000
-/** Longer than records usually wait to be written together. In a hive, records for second copies wait ten seconds. */
+/**
+ * A shard without records for this long is idle, and may get an early snapshot. It must exceed the time for which
+ * records are batched, which is ten seconds for a hive's followers.
+ */
 const snapshotQuietMs = 1_000
 const hiveSnapshotQuietMs = 15_000
 /**
@@ -157,7 +161,9 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     const ownLog = hive === undefined ? openOwnLog(options, deps, logMetrics) : null
     ownLog?.catch(() => {}) // awaited below
 
-    await lock?.settled // the changes so far are only in promhive/, which other programs don't use
+    // Waits until the lock also excludes other programs, such as Prometheus. The changes so far are only in promhive/,
+    // which they do not use
+    await lock?.settled
     // Sweeps before workers start, because a worker that restarts later must not delete files that another is writing
     sweepUnfinished(disk, dataDirectory)
     sweepBlockFiles(disk, dataDirectory)
@@ -219,7 +225,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     const logFiles: LogFiles = embedded ?? noFiles
     let settings: StorageSettings = options
     openAppender.limits.current = (shard) => shardLimits(options, settings, shard, openAppender.shards, hive)
-    // the other replicas must stop counting the ended series too
+    // Shrinking has removed stale series from this node's heads, so the other replicas must remove them too
     if (hasShrunk && hive !== undefined) openAppender.cutStaleSeries().catch(() => {})
     const openedMs = clock.monotonicMs() - startedMs
 
@@ -235,8 +241,10 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     })
     const holders =
       hive?.opened(workers, openAppender, cleanStart, () => maintenance.historyBytesMax(settings)) ?? workers
+
+    // A restored storage adds the deletions of the backup to its ledger
     const inherited = inheritDeletions({ disk, dataDirectory }, openAppender, deps.logger)
-    // The shards of a hive may be unavailable
+    // A node of a hive does not wait for this, because its shards may be unavailable
     if (hive === undefined) await inherited
 
     let stopScaling = (): void => {}
@@ -319,6 +327,7 @@ function beginLayout(
     salt: hive !== undefined ? undefined : needsSalt ? randomId(random) : found.layout.salt,
   }
   if (sidecarSign !== undefined) reportSidecar(sidecarSign, known, logger)
+  // The newest version locks out older releases, which cannot read the replica tags of HA pairs
   const layout = replicaTags === true ? { ...known, version: layoutVersion } : known
   if (hive !== undefined && layout.shards !== shards)
     throw new PromhiveError(
@@ -454,7 +463,8 @@ function newAppender(
     ...(hive !== undefined && {
       recordBytesMax: hive.recordBytesMax,
       forgetMs: hiveForgetMs,
-      // shards take samples that are half a window behind their newest one, which may come from a clock that is ahead
+      // The age up to which no shard rejects a sample. Shards accept samples up to half a window behind their newest
+      // one, and an eighth is a margin for nodes whose clocks are ahead
       safeAgeMs: options.chunkRangeMs * (1 / 2 - 1 / 8),
       resendsFrom: (shard: number) => hive.resendsFrom(shard),
       announceAgain: (shard: number) => hive.announceAgain(shard),
@@ -474,6 +484,7 @@ function shardLimits(
   total: number,
   hive: HivePart | undefined,
 ): ShardLimits | null {
+  // The shard has one in this many series, and gets that share of each limit
   const shards = modulusOf(shard, total)
   // An agent forwards the log, whatever its head refuses
   if (options.forgetsChunks === true) return null
@@ -482,6 +493,7 @@ function shardLimits(
   const { seriesMax, labels } = settings.seriesLimits ?? noSeriesLimits
   const enforced = labels.filter(({ isEnforced }) => isEnforced)
   if (headBytesMax === null || (headBytesMax === Infinity && seriesMax === 0 && enforced.length === 0)) return null
+  // `accounting` is the version of the method for counting memory; 2 is the newest
   return { seriesMax, labels: enforced, shards, headBytesMax, accounting: hive?.accounting() ?? 2 }
 }
 

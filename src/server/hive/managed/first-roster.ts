@@ -1,6 +1,8 @@
 // Decides at the start whether a node returns to its hive, joins one, or founds one.
 // The result is the node's initial roster (roster.ts): the addresses of all nodes, and the generation, which is the set
 // of nodes that run NATS.
+//
+// Seeds are the addresses of members that --cluster.join names.
 import { readIdentity } from '../../../../actors/membership/identity.ts'
 import { randomHex } from '../../../../actors/membership/joining.ts'
 import { readSavedTable } from '../../../../actors/membership/local-table.ts'
@@ -134,7 +136,8 @@ async function joinerRoster(
       `cannot join: the hive has another name, so give --cluster.hive=${introduction.hiveName}`,
     )
 
-  // An interrupted join has passed the checks, and may have put its own name into the table since
+  // `root` identifies the hive. An interrupted join of the same hive has passed the checks, which could now fail
+  // because the table already has this node's name
   if (interrupted?.generation.root !== generation.root) {
     checkApplicant(
       { ...node, release: buildInfo.version, nowMs: clock.nowMs(), freeBytes: disk.space(directory).freeBytes },

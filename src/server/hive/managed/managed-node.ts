@@ -117,6 +117,7 @@ export class ManagedNode {
     this.http = client.forPeers(() => lineageOf(this.#roster.generation))
     this.servers = {
       current: () => this.#currentServers(),
+      // True while the hive prepares to move to other servers
       isRetiring: () => this.#member !== null && this.#member.changes.preparation !== null,
       onChange: (handler) => void (this.#onServersChanged = handler),
     }
@@ -246,6 +247,7 @@ export class ManagedNode {
   #poll(): void {
     void this.#listen()
     void this.#saveRoster()
+    // Quiet means that NATS works, and that no change of its servers is due or in progress
     const isQuiet = this.#isConnected && this.#member?.changes.progress === null
     if (!isQuiet || this.#deps.clock.monotonicMs() - this.#greetedMs >= quietGreetingMs) void this.#greet()
     if (this.#deps.clock.monotonicMs() - this.#sharedMs >= shareEveryMs) void this.#share()
@@ -272,7 +274,8 @@ export class ManagedNode {
   #greet(): Promise<void> {
     const { others, generation } = this.#roster
     const table = this.#member?.membership.table
-    // Nodes that a takeover has given up may be alive behind a partition, and have made a takeover of their own
+    // Nodes that have left are not greeted, unless the last takeover gave them up. Those may be alive behind a
+    // partition and have made a takeover of their own, which a greeting would reveal
     const isWanted = ({ node }: Contact): boolean =>
       table === undefined || !hasLeft(nodeOf(table, node)) || generation.takeovers.at(-1)?.dead.includes(node) === true
 

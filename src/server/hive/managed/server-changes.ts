@@ -7,6 +7,9 @@
 //
 // The new servers are empty. The hive then restores its table and begins new logs, as it does whenever NATS has lost
 // its storage.
+//
+// In the table, `nats` is the planned generation. For each shard, `ready` lists the in-sync replicas and `learning`
+// those being built, and `verified` is set while a replica is about to be dropped.
 import { withDraining } from '../../../../actors/membership/drains.ts'
 import { randomHex } from '../../../../actors/membership/joining.ts'
 import { revisionsAhead } from '../../../../actors/membership/local-table.ts'
@@ -44,7 +47,8 @@ type Preparation = { readonly id: string; readonly sinceMs: number; state: 'due'
 /** How long a change waits for nodes to save their records. The old servers may have failed meanwhile. */
 const prepareMsMax = 15_000
 /**
- * The table of a takeover must outrank that of the nodes which were given up, however often these have restored theirs.
+ * Added to the table's revision by a takeover. The highest revision wins, and nodes that were given up may still be
+ * running and add `revisionsAhead` each time they restore their table.
  */
 const takeoverRevisions = 1000 * revisionsAhead
 
@@ -71,6 +75,7 @@ export class ServerChanges {
   get progress(): string | null {
     const { membership, roster } = this.#deps
     const { nodes, nats } = membership.table
+    // `here` is set while this node's NATS servers do not have the table yet
     if (nats?.id !== roster.generation.id || membership.here !== undefined || this.#movingMs !== null)
       return `NATS is starting on ${(this.#next ?? roster.generation).servers.map(({ name }) => name).join(', ')}`
     if (!needsNewServers(nodes, nats)) return null
@@ -156,8 +161,8 @@ export class ServerChanges {
     if (table.rows.some(({ ready }) => !ready.some(this.#responds))) return null
 
     // Waits for replicas that are being built: a new log would make them begin again, and drop a draining node's
-    // replicas before the remaining ones are verified. With a server missing it cannot wait, because the next failure
-    // would end the quorum
+    // replicas before the remaining ones are verified. With a server missing, the change cannot wait, because the next
+    // failure would end the quorum
     const isCopying =
       plannedRows(membership, table) !== table.rows ||
       table.rows.some(({ learning, verified }) => verified !== undefined || learning.some(this.#responds))

@@ -47,6 +47,7 @@ export type ServerDependencies = Readonly<{
   onQuit: () => void
   /** Applies `runtime.log_level`. */
   setLogLevel: (level: LogLevel) => void
+  /** Set by `promhive try`. */
   trial?: ServerTrial
 }>
 
@@ -56,15 +57,18 @@ export type SharedParts = Readonly<{
   clock: Clock
   random: ReturnType<typeof nodeRandom>
   metrics: MetricsRegistry
+  /** The ports for disk and network. */
   outside: ServerOutside
   startTimeMs: number
   /** The label that separates tenants; '' if there is none. It can change with the access file. */
   scopeLabel: () => string
+  /** What the receivers of remote write and OTLP need. */
   receiving: Receiving
   documents: SavedDocuments
   incidents: Incidents
   tracing: Tracing
   notifications: Notifications
+  /** Adds the rule groups of tenants to a configuration. */
   teamRules: TeamRules
 }>
 
