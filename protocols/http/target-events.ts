@@ -1,5 +1,10 @@
 // Finds restarts, deployments, new configurations and failed scrapes in the raw samples of targets, so their times are
 // exact. Pages show all of them, and the server keeps the deployments with their incidents.
+//
+// Events have three sources:
+// - metrics whose value is a time: a boot, a start, or a reload of the configuration;
+// - a change of the label `version` in a `*_build_info` metric: a deployment;
+// - a change of `up`: the target went down or came back.
 import type { LabelMap as LabelSet, WireSample as Point } from './prometheus-responses.ts'
 
 type Range = Readonly<{ startMs: number; endMs: number }>
@@ -34,11 +39,13 @@ const jitterMs = 2_000
 const startupMs = 60_000
 
 const minuteMs = 60_000
+/** The margins in which events are shown before and after an incident. */
 const beforeMs = 30 * minuteMs
 const afterMs = 5 * minuteMs
+/** How much of the beginning of a long incident is searched. */
 const firstPartMs = 60 * minuteMs
 
-/** The cause is often detected slightly later than the alert. */
+/** Where to look for the cause of an alert. It ends after the alert's start, because a cause may be scraped later. */
 export const rangeBefore = (startMs: number): Range => ({ startMs: startMs - beforeMs, endMs: startMs + minuteMs })
 
 /** The whole incident with the time around it; of a long one, only its beginning and its end. */
@@ -60,6 +67,7 @@ export function changedTargetsQuery({ startMs, endMs }: Range): string {
   const changes = [
     `changes(up[${span}]) > 0`,
     ...Object.keys(timeMetrics).map((name) => `max_over_time(${name}[${span}]) > ${startMs / 1000}`),
+    // A version that was reported within the range, but is gone at its end
     `last_over_time(${versions}[${span}]) unless ${versions}`,
   ]
   return `group by (job, instance) (${changes.map((one) => `(${one})`).join(' or ')})`
@@ -85,6 +93,7 @@ type Target = Readonly<{
   versions: ReadonlyMap<string, readonly Version[]>
 }>
 
+/** The events within the range. `all` has the series of `eventMetrics` for any number of targets. */
 export function targetEvents(all: readonly RawSeries[], { startMs, endMs }: Range): NearbyEvent[] {
   const byTarget = Map.groupBy(all, ({ metric }) => JSON.stringify([metric['job'], metric['instance']]))
   const targets = Array.from(byTarget.values(), (series): Target => {
@@ -106,26 +115,31 @@ function eventsOf(target: Target, all: readonly Target[]): NearbyEvent[] {
   })
   const samplesOf = (metric: string): (readonly Point[])[] =>
     series.filter((one) => one.metric['__name__'] === metric).map(({ values = [] }) => values)
+  // The distinct times that a metric has as its values
   const timesOf = (metric: string): number[] =>
     [...new Set(samplesOf(metric).flatMap((values) => values.map(([, value]) => Number(value) * 1000)))]
       .sort((a, b) => a - b)
       .filter((ms, i, times) => i === 0 || ms - times[i - 1]! > jitterMs)
   const starts = timesOf(startMetric)
-  // The first scrape of a new version comes some time after its start
+
+  // A deployment is dated to the process' start between the two versions, or else to the new version's first scrape
   const deployments = versionChanges(target, all).map(({ afterMs, atMs, text }) => ({
     atMs: starts.findLast((ms) => ms > afterMs - jitterMs && ms <= atMs + jitterMs) ?? atMs,
     text,
   }))
-  const isExplained = (metric: string, atMs: number): boolean =>
+
+  // A start that belongs to a deployment, and a reload that belongs to a start, are not listed separately
+  const isPartOfOtherEvent = (metric: string, atMs: number): boolean =>
     metric === startMetric
       ? deployments.some((one) => one.atMs === atMs)
       : metric === reloadMetric && starts.some((ms) => atMs > ms - jitterMs && atMs < ms + startupMs)
   return [
     ...Object.entries(timeMetrics).flatMap(([metric, text]) =>
       timesOf(metric).flatMap((atMs) =>
-        isExplained(metric, atMs) ? [] : [event(atMs, text, metric === reloadMetric ? 'reloaded' : 'started')],
+        isPartOfOtherEvent(metric, atMs) ? [] : [event(atMs, text, metric === reloadMetric ? 'reloaded' : 'started')],
       ),
     ),
+    // Several metrics may report the same deployment
     ...new Map(
       deployments.map(({ atMs, text }) => [`${atMs} ${text}`, event(atMs, `was deployed: ${text}`, 'deployed')]),
     ).values(),
@@ -139,7 +153,7 @@ function eventsOf(target: Target, all: readonly Target[]): NearbyEvent[] {
   ]
 }
 
-/** A target may report several versions at once, such as those of its plug-ins. */
+/** For each `*_build_info` metric, the version at each scrape. Several at once, as of plug-ins, become one text. */
 function versionsOf(series: readonly RawSeries[]): Target['versions'] {
   const withVersion = series.filter(
     ({ metric }) => metric['__name__']?.endsWith('_build_info') === true && 'version' in metric,
@@ -175,7 +189,10 @@ function versionChanges(
   )
 }
 
-/** A new pod has a new address. It replaces a target of its job that was there earlier, and is gone now. */
+/**
+ * The last version of the target that this one has replaced. A new pod has a new address, so its predecessor is a
+ * target of the same job whose samples both begin and end earlier.
+ */
 function replacedVersion({ labels, versions }: Target, metric: string, all: readonly Target[]): Version | undefined {
   const own = versions.get(metric)!
   const lastScrapeMs = ({ series }: Target): number =>
@@ -183,7 +200,7 @@ function replacedVersion({ labels, versions }: Target, metric: string, all: read
   const replaced = all.find((other) => {
     const firstMs = other.versions.get(metric)?.[0]?.atMs ?? Infinity
     const isSameJob = ['job', 'namespace', 'cluster'].every((name) => other.labels[name] === labels[name])
-    // Targets are scraped at different moments, so smaller differences prove nothing
+    // Targets are scraped at different moments, so a difference of less than one scrape interval proves nothing
     const intervalMs = (own[1]?.atMs ?? Infinity) - own[0]!.atMs
     return isSameJob && firstMs < own[0]!.atMs - intervalMs && lastScrapeMs(other) < own.at(-1)!.atMs - intervalMs
   })

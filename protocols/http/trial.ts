@@ -1,4 +1,8 @@
 // The report of `promhive try`, and the wording that its page and the terminal share.
+//
+// A trial runs Promhive (`ours`) beside a Prometheus (`theirs`), and compares them. Each comparison has a subject and a
+// verdict. With --config.file, the trial also scrapes the targets itself (`scrapes`). `obstacles` are the things that a
+// migration would not carry over. `listsOf` has the titles of further lists of remarks.
 
 export const trialPath = '/api/promhive/trial'
 export const migrationGuidePath = `${trialPath}/migration.md`
@@ -107,8 +111,8 @@ export function nextStepOf({ comparisons, scrapes, progress, problems, obstacles
   // Stored series do not count: Prometheus 3 writes le="1" as le="1.0", so most targets differ even after the remedies
   if (comparisons.some((one) => isDifference(one) && one.subject !== 'stored'))
     return 'Apply the remedies before you migrate: a change in Prometheus can stop an alert from firing.'
-  const isOpen = obstacles.length > 0 || comparisons.some(({ verdict }) => verdict !== 'equal')
-  return `${isOpen ? 'Check what is not equal or would not move. ' : ''}Let the trial run through a busy day, and then migrate.`
+  const needsReview = obstacles.length > 0 || comparisons.some(({ verdict }) => verdict !== 'equal')
+  return `${needsReview ? 'Check what is not equal or would not move. ' : ''}Let the trial run through a busy day, and then migrate.`
 }
 
 export function readingText({ samplesRead, samplesMax }: TrialReport): string {

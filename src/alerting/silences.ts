@@ -1,7 +1,7 @@
 // The silences of an Alertmanager, shared with its peers: of two versions of one the newer wins, everywhere.
 //
-//   set, expire ─▶ a new version ─▶ appended to the file, synced ─┬▶ visible to readers ─▶ sent to the peers
-//   from a peer ─▶ newer than ours? ──────────────────────────────┘        (file meanwhile) └▶ passed on
+//   set, expire ─▶ a new version ─▶ appended to the file, synced ─▶ visible to readers ─▶ sent to the peers
+//   from a peer ─▶ newer than ours? ─▶ visible to readers ─▶ appended without waiting ─▶ passed on to other peers
 //
 // If the file cannot be written, a change takes effect all the same.
 // An ended silence is listed until its retention is over. Its last version is remembered longer, because a peer that
@@ -44,7 +44,8 @@ export type SilenceOptions = StateOptions &
 
 /**
  * The last version of a silence. `mesh` is the silence with the fields that peers exchange, and `bytes` is its
- * encoding. `expiresAtMs` is the end of its retention, not the end of the silence.
+ * encoding. `expiresAtMs` is the end of its retention, not the end of the silence. After that, the version is hidden,
+ * but kept until `mesh.rememberNs`.
  */
 type Version = Readonly<{ mesh: MeshSilence; bytes: Uint8Array; expiresAtMs: number; memoryBytes: number }>
 
@@ -54,14 +55,18 @@ type Version = Readonly<{ mesh: MeshSilence; bytes: Uint8Array; expiresAtMs: num
  */
 function memoryOfSilence({ matcherSets, annotations }: Silence, encodedBytes: number): number {
   const ownBytes = 1_500 + 5 * encodedBytes + 100 * Object.keys(annotations).length
-  // A pattern grows while it is used
+  // A compiled regular expression counts twice, because it grows while it is used
   return matcherSets.flat().reduce((sum, matcher) => sum + 400 + 2 * keptPatternBytes(matcher), ownBytes)
 }
 
 /** How long ended silences are remembered, because no peer is away for longer. */
 const rememberMs = 366 * 86_400_000
 
+const earlierOf = (aNs: bigint, bNs: bigint): bigint => (aNs < bNs ? aNs : bNs)
+const laterOf = (aNs: bigint, bNs: bigint): bigint => (aNs > bNs ? aNs : bNs)
+
 export class SilenceStore implements Silences, GossipedState {
+  /** The name of this state in messages between peers. */
   readonly key = 'sil'
   broadcast: (data: Uint8Array) => void = () => {}
   readonly #options: SilenceOptions
@@ -217,7 +222,7 @@ export class SilenceStore implements Silences, GossipedState {
     }
 
     const { silencesMax } = this.#options
-    const held = silencesMax > 0 ? this.#countOfTenants(this.#tenantsOf(draft)) : 0
+    const held = silencesMax > 0 ? this.#countSilencesOf(this.#tenantsOf(draft)) : 0
     if (silencesMax > 0 && held + 1 > silencesMax) {
       throw new PromhiveError('BAD_REQUEST', `exceeded maximum number of silences: ${held} (limit: ${silencesMax})`)
     }
@@ -242,9 +247,7 @@ export class SilenceStore implements Silences, GossipedState {
     const nowMs = this.#options.clock.nowMs()
     if (silenceState(mesh.silence, nowMs) === 'expired') return
     const endsAtNs = msToNs(nowMs)
-    await this.#change(
-      this.#stamped({ ...mesh, endsAtNs, startsAtNs: mesh.startsAtNs > endsAtNs ? endsAtNs : mesh.startsAtNs }, nowMs),
-    )
+    await this.#change(this.#stamped({ ...mesh, endsAtNs, startsAtNs: earlierOf(mesh.startsAtNs, endsAtNs) }, nowMs))
   }
 
   /**
@@ -253,6 +256,7 @@ export class SilenceStore implements Silences, GossipedState {
    */
   #versionFromDraft(draft: SilenceDraft, id: string, startsAtNs: bigint, unknown: Uint8Array): MeshSilence {
     const { matcherSets, createdBy, comment, annotations } = draft
+    // `#stamped` fills in the times of the silence, of its update and of its expiry
     const silence: Silence = {
       id,
       matcherSets,
@@ -372,9 +376,8 @@ export class SilenceStore implements Silences, GossipedState {
     // A peer may send an older version until that version's retention ends. Remember this one for as long, but at most
     // for `rememberMs`.
     const latestNs = msToNs(this.#options.clock.nowMs() + rememberMs)
-    const olderNs =
-      before === undefined ? 0n : before.expiresAtNs > before.rememberNs ? before.expiresAtNs : before.rememberNs
-    const rememberNs = olderNs > latestNs ? latestNs : olderNs
+    const olderVersionsExpireNs = before === undefined ? 0n : laterOf(before.expiresAtNs, before.rememberNs)
+    const rememberNs = earlierOf(olderVersionsExpireNs, latestNs)
     const mustRememberLonger = rememberNs > mesh.expiresAtNs && rememberNs > mesh.rememberNs
     const kept = mustRememberLonger ? { ...mesh, rememberNs } : mesh
     const bytes = mustRememberLonger ? encodeSilence(kept) : new Uint8Array(encoded)
@@ -443,12 +446,13 @@ export class SilenceStore implements Silences, GossipedState {
     return total > bytesMax ? { total, bytesMax } : null
   }
 
-  #countOfTenants(tenants: string): number {
+  #countSilencesOf(tenants: string): number {
     const held = new Map(this.#creating)
     for (const [id, version] of this.#versions) if (!this.#isPastRetention(version)) held.set(id, version.mesh.silence)
     return [...held.values()].filter((silence) => this.#tenantsOf(silence) === tenants).length
   }
 
+  /** A key for the tenants to which a silence is restricted; '' if it is not restricted. */
   #tenantsOf({ matcherSets }: Pick<Silence, 'matcherSets'>): string {
     return tenantsKey(matcherSets, this.#options.tenantLabel?.() ?? '')
   }

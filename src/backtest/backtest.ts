@@ -87,6 +87,7 @@ export async function backtest(
     rules.push(result)
 
     if (replay.templateProblem !== '') warnings.push(`${result.name}: ${replay.templateProblem}`)
+    // Selectors without samples cause no warning if the rule has alerts anyway, or is exempt from this check
     const mayBeEmpty = result.alerts.length > 0 || !areSelectorsChecked(rule.options)
     for (const text of await coverage.check(result.name, rule.expression.expr, mayBeEmpty)) warnings.push(text)
     await allowance.pace()
@@ -115,6 +116,7 @@ export function schedule(
   const stepMs = group.intervalMs ?? global.evaluationIntervalMs
 
   // A running group is evaluated at a fixed offset within its interval, its phase. The backtest uses the same one.
+  // The phase depends on the group's name and file. `sharedFile` is the file's name as all nodes of a hive know it.
   const namesakes = server.groups.filter(({ name }) => name === group.name)
   const running = namesakes.find(({ file }) => sharedFile(file) === sharedFile(group.file)) ?? namesakes[0]
   const phaseMs =
@@ -163,6 +165,7 @@ async function notificationsOf(
   }
 
   const sent = [...sentAs.values()].filter((labels) => labels !== null)
+  // The replayed alerts that are routed, as opposed to the alerts of other rules
   const own = sent.filter((labels) => scope?.includes(labels) ?? true)
   if (sent.length < sentAs.size) warnings.push(`alert_relabel_configs drops ${sentAs.size - sent.length} of the alerts`)
   if (own.length < sent.length)

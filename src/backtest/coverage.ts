@@ -37,8 +37,9 @@ export class Coverage {
     this.#allowance = allowance
     const { startMs, endMs } = subject
     const stepMs = Math.max(lookbackMs, Math.ceil((endMs - startMs) / stepsMax))
-    // Each step looks back, so the first one is a whole step after the start
-    this.#grid = { startMs: endMs - Math.max(0, Math.floor((endMs - startMs) / stepMs) - 1) * stepMs, endMs, stepMs }
+    // The last step is at the end. Each step looks back, so the first one is at least a whole step after the start.
+    const steps = Math.max(1, Math.floor((endMs - startMs) / stepMs))
+    this.#grid = { startMs: endMs - (steps - 1) * stepMs, endMs, stepMs }
   }
 
   /**

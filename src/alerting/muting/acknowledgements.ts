@@ -10,6 +10,11 @@
 //
 // The `ACK!` silences of karma and kthxbye remain ordinary ones, because they name no incident and often cover many
 // alerts.
+//
+// Four starts occur below:
+// - `alert.startsAt` and `latestStartMs(alert)`: the earliest and the latest that senders have reported for the alert;
+// - an acknowledgement's `firingSinceMs`: the alert's latest start when it was acknowledged;
+// - an acknowledgement's `startsAtMs`: when the user acknowledged it.
 import { parseAcknowledgementComment, printAcknowledgementComment } from '../../../protocols/http/acknowledgements.ts'
 import { labelPairs, labelsFrom } from '../../model/labels.ts'
 import { AlertIdentity, isResolved, latestStartMs, type Alert } from '../alerts/alert.ts'
@@ -106,6 +111,7 @@ export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, n
         continue
       }
 
+      // An expired acknowledgement still counts if the alert had resolved by its end
       isAcknowledged ||= state === 'active' || isResolved(alert, Math.min(acknowledgement.endsAtMs, nowMs))
     }
     if (state === 'active') ids.push(silence.id)
@@ -122,8 +128,8 @@ export function covers(acknowledgement: Acknowledgement, alert: Alert): boolean 
 }
 
 /**
- * Whether the alert shows that the acknowledged incident has ended. Expiring affects all peers, so it needs more
- * evidence than paging.
+ * Whether the alert shows that the acknowledged incident has ended. This is stricter than `!covers`, because the
+ * acknowledgement is then expired on all peers.
  */
 function isOver({ firingSinceMs, startsAtMs }: Acknowledgement, alert: Alert, nowMs: number): boolean {
   // A peer that is behind may still have the resolution of the previous incident

@@ -64,8 +64,10 @@ export function decide(view: DecisionView): Decision {
       entry === null ? 'resolved before anyone was told' : 'nothing new since the last notification',
     )
 
-  // The first snapshot may be outdated. Only a first attempt with alerts that the other peer did not know continues.
-  if (byOther && (attempts > 0 || view.isBackup === true || reason === 'all alerts resolved'))
+  // If another peer has just notified, this peer's snapshot may be older than what the receiver knows. Sending is then
+  // justified only by alerts that the other peer lacks, and only as a first attempt for a group that still fires.
+  const mayAddAlerts = attempts === 0 && view.isBackup !== true && reason !== 'all alerts resolved'
+  if (byOther && !mayAddAlerts)
     return end('failed', 'another peer has sent the notification; further changes wait for the next flush')
 
   // What was not due before this peer's wait is left to the next flush, in which the earlier peers have their turn.
@@ -75,6 +77,7 @@ export function decide(view: DecisionView): Decision {
   if (firstReason === 'held') return end('earlier', 'changes since this peer began to wait follow at the next flush')
 
   const kind = !sendResolved && hashesOf(snapshot).firing.length === 0 ? 'record' : 'send'
+  // The snapshot's notifiable alerts exclude acknowledged ones. While one of those fires, not all are resolved.
   return { kind, reason: reason === 'all alerts resolved' && view.staysOpen === true ? 'some alerts resolved' : reason }
 }
 

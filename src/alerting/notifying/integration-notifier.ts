@@ -11,6 +11,8 @@
 // - lease: a peer's announcement that its request is still running (running-sends.ts).
 // - gate: limits the concurrent requests to a receiver, and closes while the receiver asks for a pause (gate.ts).
 // - followed alert: an acknowledged or silenced alert whose resolution must still be sent (group-snapshot.ts).
+// - held alert: not resolved, but no sender or rule confirms that it still fires. It causes no repeats.
+// - leaving: the pipeline is stopping, so all waits end and no attempt begins (ending.ts).
 import { assert } from '../../base/assert.ts'
 import { Cancel } from '../../base/cancel.ts'
 import type { Labels } from '../../model/labels.ts'
@@ -28,7 +30,7 @@ import type {
 } from '../notification.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import type { LoggedNotification, NotifiedReceiver } from '../shared-state.ts'
-import { decide, hashesOf, notifiedHashes, type Outcome, type Unsure } from './decide.ts'
+import { decide, hashesOf, notifiedHashes, type Decision, type Outcome, type Unsure } from './decide.ts'
 import { afterFallback, type DecisionKind } from './decisions.ts'
 import type { Ending } from './ending.ts'
 import { Gate } from './gate.ts'
@@ -122,7 +124,7 @@ export class IntegrationNotifier {
     second: GroupSnapshot,
     snapshotAgain: () => GroupSnapshot,
   ): Promise<Outcome> {
-    const { clock, metrics, log, peer } = this.#deps
+    const { clock, metrics } = this.#deps
     const name = nameOf(group, receiver)
     const gate = this.#gateOf(receiver)
     const endMs = clock.monotonicMs() + Math.max(group.route.groupIntervalMs, flushMsMin)
@@ -134,7 +136,6 @@ export class IntegrationNotifier {
       problem: tooLate,
     }
     const round: Round = { group, receiver, name, gate, endMs, snapshot: second, ...progress }
-    const repeatIntervalMs = repeatMs(group.route, log.retentionMs)
 
     let latest = second
     let isCountedInMetrics = false
@@ -148,47 +149,18 @@ export class IntegrationNotifier {
           latest = snapshotAgain()
         }
 
-        const { attempts } = round
-        // another peer may have notified the receiver while this one waited or between two attempts
-        const entry = log.lookUp(group.key, name)
-        const unsure = this.#unsure.get(sendKey(group, name))
-        const known = notifiedHashes(entry, unsure)
-        const snapshot = (round.snapshot = forReceiver(latest, known))
-        const staysFiring = snapshot.followed.length > 0
-        const settings = {
-          sendResolved: receiver.sendResolved,
-          repeatIntervalMs,
-          isBackup: first !== second && peer.sharesAlerts === true,
-        }
-        const staysOpen = snapshot.acknowledged.length > 0
-        const decision = decide({
-          first: forReceiver(first, known),
-          snapshot,
-          entry,
-          unsure,
-          attempts,
-          staysOpen,
-          ...settings,
-        })
-
-        if (decision.kind === 'hold') {
-          this.#noteDecision(group, name, snapshot, 'held', unconfirmed)
-          await this.#keepInLog(group, entry, staysFiring)
-          return 'settled'
-        }
-        if (decision.kind === 'end') {
-          if (decision.outcome === 'settled' && !staysFiring) this.#unsure.delete(sendKey(group, name))
-          // An earlier peer is notifying this receiver as fast as allowed. If both peers did, the receiver would
-          // sometimes get duplicates.
-          if (decision.byOther && gate.isLimited && peer.position() > 0) gate.close(turnMs(this.#deps))
-          if (snapshot.notifiable.length > 0) this.#noteDecision(group, name, snapshot, 'deduplicated', decision.why)
-          if (decision.outcome === 'settled') await this.#keepInLog(group, entry, staysFiring)
-          return decision.outcome
+        const { decision, entry } = this.#decide(round, first, latest, first !== second)
+        if (decision.kind === 'hold' || decision.kind === 'end') {
+          const outcome = this.#endWithoutSending(round, decision)
+          if (outcome === 'settled') await this.#keepInLog(group, entry, round.snapshot.followed.length > 0)
+          return outcome
         }
 
+        const { attempts, snapshot } = round
         if (!isCountedInMetrics) metrics.attempted(receiver, name.groupName)
         isCountedInMetrics = true
         const { reason } = decision
+        // What the integration has stored with its last notification. A new incident starts without it.
         const data = reason === 'first notification' ? noData : (entry?.data ?? noData)
         if (decision.kind === 'record') {
           await this.#recordInLog(group, name, snapshot, data)
@@ -225,6 +197,55 @@ export class IntegrationNotifier {
   }
 
   /**
+   * Compares the group with the notification log, to which another peer may have added since the last decision.
+   * Updates `round.snapshot`, and also returns the receiver's log entry.
+   */
+  #decide(
+    round: Round,
+    first: GroupSnapshot,
+    latest: GroupSnapshot,
+    hasWaitedForTurn: boolean,
+  ): Readonly<{ decision: Decision; entry: LoggedNotification | null }> {
+    const { log, peer } = this.#deps
+    const { group, receiver, name, attempts } = round
+    const entry = log.lookUp(group.key, name)
+    const unsure = this.#unsure.get(sendKey(group, name))
+    const known = notifiedHashes(entry, unsure)
+    round.snapshot = forReceiver(latest, known)
+
+    const decision = decide({
+      first: forReceiver(first, known),
+      snapshot: round.snapshot,
+      entry,
+      unsure,
+      attempts,
+      staysOpen: round.snapshot.acknowledged.length > 0,
+      sendResolved: receiver.sendResolved,
+      repeatIntervalMs: repeatMs(group.route, log.retentionMs),
+      isBackup: hasWaitedForTurn && peer.sharesAlerts === true,
+    })
+    return { decision, entry }
+  }
+
+  /** Handles a decision to send nothing, and returns the outcome of the round. */
+  #endWithoutSending(
+    { group, name, gate, snapshot }: Round,
+    decision: Extract<Decision, { kind: 'hold' | 'end' }>,
+  ): Outcome {
+    if (decision.kind === 'hold') {
+      this.#noteDecision(group, name, snapshot, 'held', unconfirmed)
+      return 'settled'
+    }
+
+    if (decision.outcome === 'settled' && snapshot.followed.length === 0) this.#unsure.delete(sendKey(group, name))
+    // An earlier peer is notifying this rate-limited receiver as fast as allowed. This peer pauses, because the
+    // receiver would sometimes get duplicates if both sent.
+    if (decision.byOther && gate.isLimited && this.#deps.peer.position() > 0) gate.close(turnMs(this.#deps))
+    if (snapshot.notifiable.length > 0) this.#noteDecision(group, name, snapshot, 'deduplicated', decision.why)
+    return decision.outcome
+  }
+
+  /**
    * The time until no other peer is sending this notification any more, plus `extraMs`. Not positive if that has
    * passed.
    */
@@ -233,6 +254,7 @@ export class IntegrationNotifier {
     const nowMs = clock.monotonicMs()
     let endMs = -Infinity
     for (const [peer, leaseEndMs] of sends?.leasesOf(sendKey(group, name)) ?? []) {
+      // A peer is awaited until its lease ends, but at most for `sendMsMax`, because its request may hang
       if (leaseEndMs > nowMs && !waitsUntilMs.has(peer)) waitsUntilMs.set(peer, nowMs + sendMsMax)
       endMs = Math.max(endMs, Math.min(leaseEndMs, waitsUntilMs.get(peer) ?? -Infinity))
     }

@@ -37,6 +37,7 @@ const mayNotify = ({ notifiable, followed }: GroupSnapshot): boolean => notifiab
 export class Pipeline {
   readonly #deps: PipelineDependencies
   readonly #options: PipelineOptions
+  /** Interrupts waits when the pipeline stops; `isLeaving` is true from then on. */
   readonly #ending: Ending
   readonly #notifier: IntegrationNotifier
   readonly #muteEnds: MuteEnds
@@ -60,8 +61,9 @@ export class Pipeline {
   }
 
   /**
-   * Makes the group use its legacy key while the notification log has firing alerts under it. Receivers identify an
-   * incident by the group's key, so it must be resolved under the key that opened it.
+   * Up to release 0.3, some groups had another key. A group keeps that legacy key while the notification log has firing
+   * alerts under it. Receivers identify an incident by the group's key, so it must be resolved under the key that
+   * opened it.
    */
   chooseKey(group: AlertGroup): void {
     const { legacyKey } = group
@@ -138,7 +140,8 @@ export class Pipeline {
       if (this.#ending.isLeaving) return
       const { key } = group
       this.chooseKey(group)
-      // Another peer has notified meanwhile, which the log does not show under the new key
+      // A changed key means that another peer has notified meanwhile. The log does not show that under the new key,
+      // so continuing could send a duplicate.
       if (group.key !== key) return
       second = this.#snapshot(group)
     }
@@ -196,8 +199,9 @@ export class Pipeline {
   }
 
   /**
-   * Peers notice at different times that one has stopped, so two may begin to wait with the same position. The last
-   * tenth of the wait follows the position at that time, which separates them.
+   * Waits one peer timeout for each peer before this one. Peers notice at different times that one has stopped, so two
+   * may begin to wait with the same position. To separate them, the last tenth of the wait is computed later, from the
+   * position at that time.
    */
   async #waitForTurn(): Promise<void> {
     const tenthMs = (): number => Math.round(turnMs(this.#deps) / 10)
@@ -276,6 +280,7 @@ export class Pipeline {
       ...snapshot.silenced.map(({ alert }) => alert),
       ...snapshot.muted,
     ]
+    // The group remembers what is muted
     group.processed(new Set(quiet), snapshot.mutedBy)
     return snapshot
   }

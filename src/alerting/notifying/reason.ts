@@ -1,6 +1,8 @@
 // Decides whether a receiver must be notified of a group,
 // by comparing the group's alerts with the receiver's last entry in the notification log.
 // Source: alertmanager notify/dedup_stage.go.
+//
+// A flush is one such check of a group, which happens every `group_interval`.
 import type { NotificationReason } from '../notification.ts'
 
 type Intervals = Readonly<{ repeatIntervalMs: number; groupIntervalMs: number }>

@@ -20,6 +20,7 @@ import { addParagraph, cutToFit, moreAlerts, mostThatFit, type SizeLimit } from 
 export type TextsOptions = Readonly<{
   templates: Templates
   logger: Logger
+  /** How labels and annotations are escaped for the service. */
   markup: Markup
   /** False for webhooks, whose text for a failed template has no link. */
   hasPlainForm: boolean
@@ -146,6 +147,7 @@ export class Texts {
     // Not even one alert fits: cut the text
     const first = total > 1 ? expand(this.listingOnly(1)) : whole
     if (first.kind === 'failed') return this.#fitPlainText(first, limit, format)
+    // A template that gives the same text for one alert as for all does not list them, so none were omitted
     const listsAlerts = whole.kind === 'failed' || whole.text !== first.text
     return {
       text: cutToFit(first.text, listsAlerts ? moreAlerts(total - 1) : '', limit, format === 'html'),
@@ -175,6 +177,7 @@ export class Texts {
   }
 
   #fitPlainText(failed: Expansion, limit: SizeLimit, format: 'text' | 'html'): FittedText {
+    // Records the failure, and returns its message
     const mistake = this.#textOrFallback(failed, (message) => message)
     const textOf = (count: number): string => {
       const plain = this.#plainText(mistake, count)

@@ -81,16 +81,18 @@ export async function readAlerts(body: unknown, clock: EdgeClock): Promise<Poste
  */
 function alertFilter(backend: AlertmanagerBackend, form: Form): (alert: Alert) => Suppression | null {
   const matchers = matchersOf(form, 'filter', backend.matcherMode)
-  const active = flagOf(form.first('active'))
-  const silenced = flagOf(form.first('silenced'))
-  const inhibited = flagOf(form.first('inhibited'))
+  const showsActive = flagOf(form.first('active'))
+  const showsSilenced = flagOf(form.first('silenced'))
+  const showsInhibited = flagOf(form.first('inhibited'))
   return (alert) => {
     if (!matchesAll(matchers, alert.identity.labels)) return null
     const suppression = backend.suppressionOf(alert)
     const isSilenced = suppression.silencedBy.length > 0
     const isInhibited = suppression.inhibitedBy.length > 0
     const isLeftOut =
-      (!active! && !isSilenced && !isInhibited) || (!silenced! && isSilenced) || (!inhibited! && isInhibited)
+      (!showsActive && !isSilenced && !isInhibited) ||
+      (!showsSilenced && isSilenced) ||
+      (!showsInhibited && isInhibited)
     return isLeftOut ? null : suppression
   }
 }

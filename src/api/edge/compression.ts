@@ -23,6 +23,8 @@ export function compressBody(
 
 /** zlib allocates and clears its tables for each body, so they should not be larger than the body. */
 function optionsForSmall(bytes: number): ZlibOptions {
+  // The window has 2^windowBits bytes, and the hash table 2^(memLevel + 7) entries. The output buffer is a quarter of
+  // the body's size.
   const windowBits = Math.ceil(Math.log2(bytes))
   return { level, windowBits, memLevel: windowBits - 8, chunkSize: bytes >> 2, info: true }
 }

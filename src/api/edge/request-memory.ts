@@ -20,7 +20,7 @@ type Timers = Readonly<{ after: (delayMs: number, task: () => void) => { cancel(
 export const smallBytesMax = 1 << 20
 const smallShare = 1.25
 /** For parsing, small requests get only half of the extra quarter. The rest is kept for bodies, which cannot wait. */
-const smallParsedShare = 1.125
+const smallParsingShare = 1.125
 /**
  * What waiting requests may hold, together and each. A queue of very large requests would leave garbage faster than the
  * allocator returns it.
@@ -54,6 +54,7 @@ export class RequestPool {
   readonly #waiting = new Set<() => void>()
   readonly #clock: Timers | undefined
   readonly #collect: (() => void) | undefined
+  /** Memory that was discarded since the last forced garbage collection. */
   #garbageBytes = 0
 
   /** @param collect runs a full garbage collection. @param clock without it, no request waits. */
@@ -87,13 +88,15 @@ export class RequestPool {
       if (!this.#waiting.delete(retry)) return
       timer.cancel()
       this.#waitingBytes -= heldBytes
+      // After a success, `retry` has already moved the held bytes back
       if (!isTaken) this.reservedBytes += heldBytes
       onEnd(isTaken)
     }
     const retry = (): void => {
-      if (this.take(0, heldBytes + bytes, smallParsedShare)) end(true)
+      if (this.take(0, heldBytes + bytes, smallParsingShare)) end(true)
     }
 
+    // During the wait, the held bytes count as waiting instead of reserved, which may make room for other requests
     const timer = this.#clock.after(waitMsMax, () => end(false))
     this.reservedBytes -= heldBytes
     this.#waitingBytes += heldBytes
@@ -164,7 +167,7 @@ export class RequestMemory {
   /** Like `reserve`, but waits for some time while other requests have the memory. */
   async acquire(bytes: number): Promise<void> {
     this.expect(bytes)
-    if (bytes === 0 || this.#pool.take(this.#bytes, bytes, smallParsedShare)) {
+    if (bytes === 0 || this.#pool.take(this.#bytes, bytes, smallParsingShare)) {
       this.#bytes += bytes
       return
     }

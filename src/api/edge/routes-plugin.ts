@@ -79,6 +79,7 @@ export async function routesPlugin(app: FastifyInstance, { surface, dependencies
   app.decorateRequest('caller', null)
   if (access !== null) identifyCallers(app, access)
   app.addHook('onRequest', (request, reply, next) => {
+    // Refuses routes that cannot be served now, for example while the server starts
     const response = surface.unavailable?.(request.routeOptions.config) ?? null
     if (response === null) next()
     else send(reply, response)
@@ -98,6 +99,7 @@ export async function routesPlugin(app: FastifyInstance, { surface, dependencies
       const context = {
         ...dependencies,
         authorize,
+        // The part of the URL that handlers do not see; none for a route that is registered at the root
         prefix: url === route.path || url === route.alsoAtRoot ? '' : prefix,
       }
       const handler = (request: FastifyRequest, reply: FastifyReply) => serve(route, context, request, reply)
@@ -105,6 +107,7 @@ export async function routesPlugin(app: FastifyInstance, { surface, dependencies
     }
   }
 
+  // Fastify reads `:` as the start of a parameter, and `::` as a colon
   for (const route of [...(access === null ? [] : loginRoutes(access, surface)), ...surface.routes])
     add(route, prefix.replaceAll(':', '::') + route.path)
   for (const route of prefix === '' ? [] : surface.routes)
@@ -256,6 +259,7 @@ async function serve(route: Route, context: ServeContext, request: FastifyReques
   // A body of bytes counts against the memory limit of responses until the client has read it. `hold` is a reservation
   // that the handler has already made for it.
   const { body, hold } = response
+  // The bytes may be in a storage worker's shared memory, which `releasePages` gives back
   if (isClosed) hold?.release()
   if (typeof body === 'string') send(reply, response)
   else if (isClosed) return releasePages(body)
@@ -285,7 +289,7 @@ function logSendError(logger: Logger, request: FastifyRequest, thrown: unknown):
   logger.error({ err: messageOf(thrown), handler: request.routeOptions.config.label }, 'Error while sending a response')
 }
 
-/** A class, because V8 is slow to create an object literal with a getter. */
+/** Gives a request its `signal`. It is a class because V8 is slow to create an object literal with a getter. */
 class WithSignal {
   declare readonly cancellation: Cancel
 

@@ -111,6 +111,7 @@ export async function startEdge(
   const sessions = new Http2Sessions(clock, connections, options.readTimeoutMs)
   const onRequest: OnRequest = (request, response) => {
     dropOrigin(request)
+    // Attributes the main thread's time from here on to this request
     noteWork('request', request.url)
     connections.track(request, response)
     app.routing(request, response)
@@ -122,7 +123,8 @@ export async function startEdge(
   const servers: Server[] = []
   try {
     const addresses: string[] = []
-    // Wildcards and names are bound last, so that they leave out what is listed separately
+    // Single IP addresses are bound first. A wildcard or host name may include them, and then skips those that are
+    // taken.
     const order = [...options.listenAddresses.entries()].sort(
       ([, a], [, b]) => Number(isSingleIp(b)) - Number(isSingleIp(a)),
     )
@@ -200,6 +202,7 @@ function makeServer(
   } else
     server = process.getBuiltinModule('node:https').createServer({ ...timeouts, ...secure, noDelay: true }, onRequest)
 
+  // As in Go, a client's certificate may also be signed by an intermediate authority in `ca`
   trustAnyOf(secure.ca, server)
   let version = file.certificates().version
   // runs before every handshake, so that new certificates are used immediately

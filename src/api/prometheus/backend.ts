@@ -33,6 +33,7 @@ export interface ApiBackend {
   readonly series: SeriesBackend
   readonly targets: TargetsBackend
   readonly rules: RulesBackend
+  /** The rule groups that users save through the API. */
   readonly ruler: RulerBackend
   readonly documents: DocumentsBackend
   readonly backtests: BacktestBackend
@@ -45,6 +46,7 @@ export interface ApiBackend {
   readonly appender: Appender
   /** Receives the metadata of remote write. Requests read it through `targets`, which applies their scope. */
   readonly metadata: WrittenMetadata
+  /** Elects one server of each HA pair that sends by remote write. */
   readonly pairs: Pick<PairOptions, 'isSupported' | 'isElecting' | 'elect'>
   /** Null if disabled: then OTLP requests get status 404 and the name of the flag. */
   readonly otlp: OtlpBackend | null
@@ -68,6 +70,7 @@ export interface ApiBackend {
   readonly trialRoutes?: readonly Route[]
 }
 
+/** What routes are built from: the backend, the options, and tools such as the clock. */
 export type Edge = EdgeOf<ApiBackend>
 
 export interface LifeBackend {

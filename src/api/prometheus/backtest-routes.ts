@@ -54,6 +54,7 @@ export function backtestRoutes(edge: EdgeOf<Readonly<{ backtests: BacktestBacken
         'TOO_LARGE',
         `cannot backtest more than ${rulesBytesMax >> 10} KiB of rules: use promhive tool backtest`,
       )
+    // Reserves memory for parsing the YAML, and for compiling its regular expressions
     await request.memory.acquireParsed(Buffer.from(rules), parsingCosts.yaml)
     await request.memory.acquire(expansionBytes(rules))
     return { rules, origin: originOf(edge, request) }

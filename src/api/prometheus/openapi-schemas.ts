@@ -24,7 +24,7 @@ const pair = (...forms: readonly Schema[]): Schema => ({
   maxItems: 2,
 })
 
-/** An object. Fields whose name ends with `?` are optional. */
+/** An object. Fields whose name ends with `?` are optional. With `open`, further fields are allowed. */
 export function record(fields: Readonly<Record<string, Schema>>, open = false): Schema {
   const entries = Object.entries(fields)
   const required = entries.map(([name]) => name).filter((name) => !name.endsWith('?'))

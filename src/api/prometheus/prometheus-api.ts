@@ -70,6 +70,7 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
           labels: options.replicaLabels,
           ...backend.pairs,
           clock,
+          // A sender seems to be one of an HA pair, but its replica label is not configured
           onUnexpected(label) {
             logger.warn({}, notices.replicaLabel(label))
             tools.notifications.add(notices.replicaLabel(label), [], manualTopics.sendingPair)
@@ -87,6 +88,7 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
       tools,
     )
 
+    // The remote-write receiver caches the series of its senders, and needs a periodic sweep to release old ones
     let sweepTimer: ReturnType<typeof clock.after> | null = null
     const sweep = (): void => {
       receiver!.sweep()

@@ -86,6 +86,7 @@ export type QueryOptions = Readonly<{
   partialResponse?: boolean
   /** Whether a large response may be streamed. Default: false. */
   isStreamed?: boolean
+  /** Parameters for reading samples from object storage. */
   bucket?: BucketParameters
   origin: RequestOrigin
 }>
@@ -491,6 +492,7 @@ async function queryOptions(edge: Edge, request: ApiRequest, limit: number): Pro
     if (lookbackMs <= 0) lookbackMs = null
   }
 
+  // Reserves memory for planning the query
   await request.memory.acquire(planBytes(form.first('query')))
   const stats = form.first('stats')
   return {

@@ -18,7 +18,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import { Semaphore } from '../../base/semaphore.ts'
 import { compareLabels, type Labels } from '../../model/labels.ts'
 import { type ApiResponse, plainError } from '../edge/envelope.ts'
-import { readBody } from '../edge/read-body.ts'
+import { readBody, type BodySource } from '../edge/read-body.ts'
 import type { ApiRoute } from './openapi-operation.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 import type { SeriesBackend } from './series-routes.ts'
@@ -47,7 +47,7 @@ export function readGate({ options, metrics }: Edge) {
 }
 
 export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typeof readGate>): ApiRoute {
-  const { backend, clock, options } = edge
+  const { clock } = edge
   return {
     methods: ['POST'],
     readsOnly: true,
@@ -70,57 +70,9 @@ export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typ
         const startMs = clock.monotonicMs()
         const leaveGate = await places.take(signal).finally(() => waits.observe((clock.monotonicMs() - startMs) / 1000))
         try {
-          const body = await readBody({ raw, memory }, readRequestBytesMax)
-          if (body === null) return plainError(413, `request body exceeds the ${readRequestBytesMax} bytes limit`)
-
-          let request: ReadRequest
-          try {
-            await memory.acquire(snappyLength(body.bytes, readRequestBytesMax).length * memoryPerByte)
-            request = decodeReadRequest(body.bytes)
-            checkPatterns(request.queries.flatMap(({ matchers }) => matchers))
-          } catch (thrown) {
-            if (thrown instanceof PromhiveError && !(thrown instanceof MemoryRefusal))
-              return plainError(400, thrown.message)
-            throw thrown
-          } finally {
-            body.release()
-          }
-
-          const type =
-            request.accepted.length === 0
-              ? samplesType
-              : request.accepted.find((one) => one === samplesType || one === chunksType)
-          if (type === undefined) {
-            return plainError(
-              400,
-              `server does not support any of the requested response types: ${request.accepted.join(', ')}; supported: SAMPLES, STREAMED_XOR_CHUNKS`,
-            )
-          }
-
-          const external = backend.status.externalLabels()
-          return await reservedResponse(
-            backend.series,
-            signal,
-            'select fewer series, shorten the range',
-            async (reservation) =>
-              type === chunksType
-                ? {
-                    status: 200,
-                    contentType: chunkedContentType,
-                    body: await chunkFrames(edge, request, external, reservation),
-                  }
-                : samplesResponse(edge, request, external, reservation),
-          )
+          return await respond(edge, { raw, memory }, signal)
         } catch (thrown) {
-          if (!(thrown instanceof PromhiveError)) throw thrown
-          if (thrown instanceof MemoryRefusal) return thrown.response()
-          if (thrown.code === 'TOO_LARGE') {
-            return plainError(
-              400,
-              'bytesMax' in thrown.detail ? thrown.message : `exceeded sample limit (${options.remoteReadSamplesMax})`,
-            )
-          }
-          return plainError(thrown.code === 'BAD_REQUEST' || thrown.code === 'QUERY_LIMIT' ? 400 : 500, thrown.message)
+          return errorResponse(edge, thrown)
         } finally {
           leaveGate()
         }
@@ -129,6 +81,60 @@ export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typ
       }
     },
   }
+}
+
+/** Decodes the request, and responds in the first of the client's formats that is supported. */
+async function respond(edge: Edge, { raw, memory }: BodySource, signal: AbortSignal): Promise<ApiResponse> {
+  const { backend } = edge
+  const body = await readBody({ raw, memory }, readRequestBytesMax)
+  if (body === null) return plainError(413, `request body exceeds the ${readRequestBytesMax} bytes limit`)
+
+  let request: ReadRequest
+  try {
+    await memory.acquire(snappyLength(body.bytes, readRequestBytesMax).length * memoryPerByte)
+    request = decodeReadRequest(body.bytes)
+    checkPatterns(request.queries.flatMap(({ matchers }) => matchers))
+  } catch (thrown) {
+    if (thrown instanceof PromhiveError && !(thrown instanceof MemoryRefusal)) return plainError(400, thrown.message)
+    throw thrown
+  } finally {
+    body.release()
+  }
+
+  const type =
+    request.accepted.length === 0
+      ? samplesType
+      : request.accepted.find((one) => one === samplesType || one === chunksType)
+  if (type === undefined) {
+    return plainError(
+      400,
+      `server does not support any of the requested response types: ${request.accepted.join(', ')}; supported: SAMPLES, STREAMED_XOR_CHUNKS`,
+    )
+  }
+
+  const external = backend.status.externalLabels()
+  return reservedResponse(backend.series, signal, 'select fewer series, shorten the range', async (reservation) =>
+    type === chunksType
+      ? {
+          status: 200,
+          contentType: chunkedContentType,
+          body: await chunkFrames(edge, request, external, reservation),
+        }
+      : samplesResponse(edge, request, external, reservation),
+  )
+}
+
+/** Converts an expected failure to plain text, and throws all others. */
+function errorResponse({ options }: Edge, thrown: unknown): ApiResponse {
+  if (!(thrown instanceof PromhiveError)) throw thrown
+  if (thrown instanceof MemoryRefusal) return thrown.response()
+  if (thrown.code === 'TOO_LARGE') {
+    return plainError(
+      400,
+      'bytesMax' in thrown.detail ? thrown.message : `exceeded sample limit (${options.remoteReadSamplesMax})`,
+    )
+  }
+  return plainError(thrown.code === 'BAD_REQUEST' || thrown.code === 'QUERY_LIMIT' ? 400 : 500, thrown.message)
 }
 
 /** The memory for decoding each byte of a decompressed request, if that has only short matchers. */

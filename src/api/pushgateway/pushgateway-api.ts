@@ -127,6 +127,7 @@ export function pushgatewaySurface(
     const names = new Set(pushed.map(({ name }) => name))
     const shared = ownFamilies.filter(({ name }) => names.has(name))
     const others = ownFamilies.filter(({ name }) => !names.has(name))
+    // Writing the own metrics as text and parsing that converts them to the type of pushed ones
     const merged = mergeFamilies([...pushed, ...readPushedText(writeFamilies(shared, 'text'))])
     const othersText = writeFamilies(others, 'text')
     if (kind === 'text') return { status: 200, contentType, body: [writePushedText(merged), othersText] }
@@ -165,6 +166,7 @@ export function pushgatewaySurface(
   // The routes of pushes match /metrics/ too, so it would not be redirected
   const scrapePaths = options.telemetryPath === '/metrics' ? ['/metrics', '/metrics/'] : [options.telemetryPath]
   const corsWrites = options.corsOrigin !== ''
+  // Only routes with `api` get CORS headers
   const cors = { api: corsWrites, compress: false }
   const preflights = corsWrites ? ['/metrics/*', '/api/v1/*'] : []
   return {

@@ -5,6 +5,7 @@
 const instructionBytes = 500
 /** A run of plain characters is one node of the syntax tree. Lists of hosts or pods have little else. */
 const literalBytes = 200
+/** The fixed cost of each pattern. */
 const patternBytes = 6_000
 /** What a Unicode class weighs, in instructions. */
 const unicodeClassSize = 50
@@ -45,14 +46,15 @@ function instructionsOf(source: string): { count: number; added: number; literal
     if (/^(?:[\w:/-]|\\\W)$/.test(text)) literals++
     if (least !== undefined) {
       const copies = Math.min(Math.max(Number(least), Number(most ?? 0), 1), repetitionsMax)
-      // An optional copy also has a branch
+      // In `{least,most}`, copies are optional, so each also needs a branch instruction
       count += 1 + (copies - 1) * (most ? operandSize + 1 : operandSize)
       operandSize = 0
     } else if (text === '(') groupStarts.push(count++)
     else if (text === ')') operandSize = ++count - (groupStarts.pop() ?? count)
     else {
-      // The copies of a class share its ranges
-      count += 1 + (text.length === 1 ? 0 : (text.split(/\\[pP]/).length - 1) * unicodeClassSize)
+      const unicodeClasses = text.length === 1 ? 0 : text.split(/\\[pP]/).length - 1
+      count += 1 + unicodeClasses * unicodeClassSize
+      // The copies of a class share its ranges, so each is only one instruction
       operandSize = 1
     }
   }

@@ -17,7 +17,7 @@ function tableOf(marks: Marks): Uint16Array {
   return table
 }
 
-/** Counts the marks wherever they are. */
+/** A cost of `perByte` for each byte of the text, plus that of the marks, wherever they are. */
 export function weights(perByte: number, marks: Marks): TextCost {
   const table = tableOf(marks)
   return (text) => {
@@ -46,6 +46,7 @@ function jsonWeights(perByte: number, marks: Marks): TextCost {
   }
 }
 
+/** The characters that add a node to a syntax tree of PromQL. */
 const queryMarks = tableOf({ '(){}[],+-*/%^<>=!@:"\'`': 400 })
 const alternativeBytes = 400
 /** The value of a hexadecimal digit, given its ASCII code. */
@@ -61,11 +62,13 @@ function formCost(text: Uint8Array): number {
   let closing: number | undefined
   let isEscaped = false
   for (let i = 0; i < text.length; i++) {
+    // Each parameter begins outside of strings
     if (text[i] === ampersand) {
       closing = undefined
       isEscaped = false
     }
 
+    // Decodes `%XX`
     const byte = text[i] === percent ? ((hexValue(text[++i]) << 4) | hexValue(text[++i])) & 0xff : text[i]!
     if (closing === undefined) {
       bytes += queryMarks[byte]!
@@ -86,7 +89,10 @@ export const parsingCosts = {
   /** It is parsed in pieces, so only its form as protobuf and its samples stay. */
   otlpJson: jsonWeights(1.5, { ',': 25 }),
   alerts: jsonWeights(4, { '{': 300, '[:': 150, ',': 50 }),
-  /** Each object may be a panel, which gets all defaults. A draft has its dashboard in a string. */
+  /**
+   * Each object may be a panel, which gets all defaults. Marks in strings count too, because a preview of edits sends
+   * its dashboard as a JSON string.
+   */
   dashboard: weights(10, { '{': 1_500, '[,:': 200 }),
   yaml: weights(30, { '{[': 1_400, '}],:-?\n': 800, '"\'&*!': 200 }),
 } as const

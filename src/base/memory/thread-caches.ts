@@ -10,6 +10,7 @@ const entryBytes = 64
 export class CacheAllowance {
   bytesMax: number
   bytes = 0
+  /** The caches that have entries. */
   readonly #filled = new Set<Map<string, unknown>>()
 
   constructor(bytesMax: number) {
@@ -58,9 +59,12 @@ export const threadCaches = {
 /** Sets this thread's limits from the memory budget. To be called by the main thread and by each storage worker. */
 export function limitThreadCaches(budget: MemoryBudget, workers: number): void {
   const kinds = ['compiled', 'results', 'selections'] as const
+  // The budget's part for patterns is divided evenly among the threads (the workers and the main one), and the kinds
   const patternBytes = cacheBytes(budget, 'patterns', Infinity) / (workers + 1) / kinds.length
   for (const kind of kinds) threadCaches[kind].bytesMax = Math.min(usualBytes[kind], leastBytes[kind] + patternBytes)
   compileLimit.bytesMax = clientBytes(budget.limitBytes, 'requests')
+
+  // Only storage workers have a head
   threadCaches.labelValueBytesMax = cacheBytes(budget, 'labelValues', Infinity) / workers
   threadCaches.spareBytesMax = Math.min(usualBytes.spare, leastBytes.spare + budget.scrapeBytes / 8)
 }

@@ -17,7 +17,7 @@ const garbageShare = 1 / 4
 const garbageBytesMin = 8 << 20
 /**
  * The garbage of smaller queries is left to V8, which frees most of it with the young objects. A forced collection also
- * discards the compiled code of the query engine, so the many small queries of rules must not add up to one.
+ * discards the compiled code of the query engine, so the many small queries of rules must not trigger one.
  */
 export const youngGarbageBytes = 2 << 20
 /** The approximate garbage that even the smallest query leaves, without reserving it. */
@@ -76,7 +76,10 @@ export class ThreadMemory {
     if (this.#garbageBytes >= garbageBytesMin) this.#collectNow()
   }
 
-  /** To be called about once a minute. @param dropCaches empties further caches that queries have filled. */
+  /**
+   * Returns memory to the system after a burst of clients' queries has ended. To be called about once a minute.
+   * @param dropCaches empties further caches that queries have filled.
+   */
   shrinkAfterBurst(dropCaches?: () => void): void {
     if (!this.bursts.check()) return
     threadCaches.selections.clear()
@@ -85,7 +88,11 @@ export class ThreadMemory {
   }
 
   #exceedsShare(bytes: number): boolean {
-    return bytes >= garbageBytesMin && bytes > (this.pool.clientBytes * garbageShare) / (this.pool.setup.workers + 1)
+    if (bytes < garbageBytesMin) return false
+
+    // `clientBytes` is the part of the pool that clients' queries may use
+    const threads = this.pool.setup.workers + 1
+    return bytes > (this.pool.clientBytes * garbageShare) / threads
   }
 
   #collectNow(): void {
@@ -181,6 +188,7 @@ export class MemoryAccount {
    */
   close(): void {
     this.addGarbage(this.#used)
+    // Only clients' queries count towards a burst: rules would soon need the same memory again
     if (this.#slot !== 0 && !this.#thread.pool.isOfRule(this.#slot))
       this.#thread.bursts.add(requestBytes + this.#garbageBytes)
     this.#used = this.#charged = 0

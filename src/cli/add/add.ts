@@ -122,6 +122,7 @@ async function checkedExporters(argument: Argument, flags: AddFlags, io: ToolIo)
         `${problem}\n${isMachine ? `${advice} ` : ''}For a web site, give its URL.`,
       )
 
+    // With --force, the exporter is added although it is down, and its job is guessed from the port
     const job = flags.job ?? knownExporters.find(({ port }) => port === Number(url.port))?.job ?? `port-${portOf(url)}`
     return [{ ...exporterTarget(url, job, flags.name), detail: `${job}, down` }]
   }
@@ -155,12 +156,14 @@ function exporterTarget(url: URL, job: string, name: string | undefined): NewTar
   return { address: addressOf({ kind: 'exporter', url }), labels }
 }
 
+/** @param text the address or name of a target, or a machine, which stands for all its exporters. */
 export function remove(text: string, directory: string | undefined, io: ToolIo): void {
   // A name such as ubuntu-24.04 is no valid host
   const argument = isName(text) && !URL.canParse(`http://${text}`) ? null : parseArgument(text)
   const names = argument === null ? [text] : [text, addressOf(argument)]
   const isMachine = argument === null || argument.kind === 'machine'
   const path = argument?.kind === 'exporter' && text.includes('://') ? argument.url.pathname : null
+  // A target matches by its address or its name. A machine matches on all ports, and a URL only with its path.
   const isMatching = ({ address, instance, metricsPath }: ListedTarget): boolean =>
     [address, instance].some((name) => names.includes(isMachine ? name.replace(/:\d+$/, '') : name)) &&
     (path === null || path === (metricsPath || '/metrics'))

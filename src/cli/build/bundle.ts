@@ -31,7 +31,10 @@ const entries = {
   sim: 'cli/sim/main.ts',
   chaos: 'cli/chaos/main.ts',
 }
-/** Imports of main.ts in this order: first what opens the storage, then what is loaded while the storage recovers. */
+/**
+ * `promhive serve` loads its code in these stages: first what opens the storage, and then the rest while the storage
+ * recovers. Each stage becomes one file, with the listed modules and those of their imports that no earlier stage has.
+ */
 const stages = {
   start: [entries.serve],
   storage: ['server/prometheus/configuration.ts', 'server/fallback-files.ts', 'server/storage/node-storage.ts'],
@@ -68,11 +71,11 @@ export async function build(target = join(root, 'dist')): Promise<void> {
     await bundle(modules, entries[program], { dir: join(draft, 'cli', program) })
 
   await buildLibraries(root, join(draft, 'lib'))
-  // Sources of the web application are not compared at a start, because programs that run from the sources serve
-  // dist/ui/ as well
+  // The web application's sources are left out of inputs.json (below): dist/ui/ is served even if it is outdated
   await buildUi(sources, join(draft, 'ui'))
   writeFileSync(join(draft, licencesFile), bundledLicences(root))
 
+  // inputs.json describes the bundled sources, so that a start can tell whether dist/ is outdated.
   // Names that begin with a zero byte belong to the bundler, and are not files
   const ownSources = Array.from(modules)
     .filter((id) => !id.startsWith('\0'))
@@ -123,7 +126,7 @@ async function bundle(modules: Set<string>, entry: string, options: OutputOption
   for (const chunk of output) {
     if (chunk.type !== 'chunk') continue
     for (const id of chunk.moduleIds) if (id.startsWith(root)) modules.add(id)
-    finish(join(options.dir!, chunk.fileName), chunk.map)
+    writeAsciiAndPlaces(join(options.dir!, chunk.fileName), chunk.map)
   }
 }
 
@@ -160,7 +163,7 @@ function serverGroups(): {
  * Replaces non-ASCII characters, because V8 reads ASCII faster and stores it in half the memory. Writes the table of
  * source places.
  */
-function finish(path: string, map: OutputChunk['map']): void {
+function writeAsciiAndPlaces(path: string, map: OutputChunk['map']): void {
   if (map === null) {
     // A file without a source map has the bundler's runtime, which is attributed to this file
     writeFileSync(`${path}.places`, encodePlaces([relative(root, fileURLToPath(import.meta.url))], [[1, 1, 0, 1]]))

@@ -36,6 +36,7 @@ export function documentOf(
   const forms: Record<string, Schema> = {}
   const paths: Record<string, Record<string, Schema>> = {}
   for (const { openapi, path, methods } of routes) {
+    // `since32` marks routes that only OpenAPI 3.2 can describe
     if (openapi === undefined || (openapi.since32 === true && version !== '3.2.0')) continue
     if (openapi.response.kind === 'json') bodies[openapi.response.name] = envelope(openapi.response.data)
     paths[path.slice(prefix.length).replace(/:([a-z]+)/g, '{$1}')] = Object.fromEntries(

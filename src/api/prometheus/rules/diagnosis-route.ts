@@ -29,6 +29,7 @@ export function diagnosisRoute(edge: EdgeOf<Readonly<{ diagnose: DiagnosisBacken
       const query = form.first('query')
       const timeMs = timeOr(form, 'time', edge.clock.nowMs())
       if (query.length > queryLengthMax) throw invalidParameter('query', `is longer than ${queryLengthMax} characters`)
+      // For compiling the query's regular expressions
       memory.reserve(expansionBytes(query))
       return success(
         await edge.backend.diagnose({ query, timeMs, scope, origin: originOf(edge, request) }, cancellation),

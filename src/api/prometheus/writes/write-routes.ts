@@ -60,6 +60,7 @@ export function writeRoutes(edge: Edge): ApiRoute[] {
 
 function receivingRoutes(edge: Edge): ApiRoute[] {
   const { receiver } = edge
+  // Shows a notice about senders whose samples are refused as too old or out of order
   const lateSenders = new LateSenders(edge.notifications, edge.clock)
   const post = ['POST']
   return [
@@ -83,6 +84,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         const { header, scope, memory } = request
         if (receiver === null)
           return plainError(404, 'remote write receiver needs to be enabled with --web.enable-remote-write-receiver')
+        // The type of the protobuf message, or a refusal of the headers
         const message = receiver.accept(header('content-type'), header('content-encoding'))
         if (typeof message !== 'string') return plainError(message.status, message.message)
 
