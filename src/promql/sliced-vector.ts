@@ -1,5 +1,8 @@
 // A vector whose steps are divided into slices (plan/slicing.ts). A series has a row in each slice in which it has
 // samples.
+//
+// Slices are consecutive parts of a query's time range, and save memory if series are short-lived. Each has a grid (its
+// evaluation times) and a vector with a cell for each row and step. This file converts between slices and whole series.
 import { joinedColumns } from '../base/grow-column.ts'
 import { keyBytes, labelSetBytes } from '../base/query-memory/estimate.ts'
 import { compareLabels, labelsKey, type Labels } from '../model/labels.ts'
@@ -23,6 +26,7 @@ const sliceRowBytes = 64
 export function* seriesOfSlices(slices: readonly Slice[], budget: Budget): Generator<SlicedSeries> {
   const found = new Map<string, SlicedSeries>()
   for (const { grid, vector } of slices) {
+    // Apply any pending removal of metric names, so that labels can be compared
     settleNames(vector)
     for (let row = 0; row < vector.length; row++) {
       const labels = vector.labels[row]!

@@ -54,6 +54,8 @@ export function subqueryCall(
   const out = startVector(grid.steps, node.slices === null ? input[0]!.vector.length : 1, budget)
   const slices = node.slices?.map((own) => ({ grid: own, vector: emptyVector(own.steps) })) ?? [{ grid, vector: out }]
   for (const { vector } of slices) {
+    // The vector removes metric names when its labels are first needed. With the feature of delayed removal, `pushRow`
+    // marks each row instead
     vector.namesPending = removesName && !delayedNameRemoval
     vector.distinctWithoutNames = input.length === 1 && input[0]!.vector.distinctWithoutNames
   }
@@ -118,6 +120,8 @@ function appendRow({ vector: input, row, grid: { startMs, stepMs } }: SliceRow, 
 /**
  * Counts the samples that a subquery has read at the step that uses them first: the earliest outer step whose window
  * contains them. Samples between windows are not counted. Source: prometheus util/stats MergeSamplesReadFromSubquery.
+ * @param into the counts by step of the `outer` query.
+ * @param read the counts by step of the subquery, `inner`.
  */
 export function mergeSubqueryRead(
   into: Float64Array,

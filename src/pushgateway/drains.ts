@@ -78,8 +78,8 @@ export class DrainRecord {
   /** Adds the drains that another node knows, and those in this node's table. */
   learn(drains: Drains = []): void {
     const { nodes, revision: current } = this.#deps.membership.table
-    const listed = nodes.filter(hasLeft).map(({ number }) => ({ node: number, revision: current }))
-    for (const { node, revision } of [...drains, ...listed]) {
+    const drainsInTable = nodes.filter(hasLeft).map(({ number }) => ({ node: number, revision: current }))
+    for (const { node, revision } of [...drains, ...drainsInTable]) {
       if (revision <= (this.#drains.get(node) ?? 0)) continue
       this.#drains.set(node, revision)
       this.#needsWrite = true

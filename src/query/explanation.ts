@@ -64,19 +64,7 @@ export class Explanation {
 
   /** @param tasks none if the query has not run in stages. */
   result(tasks: readonly LeafTask[]): QueryPlan {
-    const details = new Map<Node, Partial<PlanNode>>()
-    const add = (node: Node, more: Partial<PlanNode>): unknown => details.set(node, { ...details.get(node), ...more })
-    for (const { index, chain, kept } of tasks) {
-      if (kept !== null) add(kept.node, { reason: reasons[kept.reason] })
-      if (chain === null) continue
-      const nodes = [...chain.links, ...(chain.top === null ? [] : [chain.top])]
-        .map(({ node }) => node)
-        .filter((node) => !isCheck(node))
-      for (const node of nodes)
-        add(node, { runsOn: 'shards', ...(this.#sent.has(node) && { toShards: this.#sent.get(node)! }) })
-      add(nodes.at(-1)!, { toCoordinator: this.#received.get(index)! })
-    }
-
+    const details = this.#pushdownDetails(tasks)
     const describe = (node: Node): PlanNode => {
       if (node.kind === 'constant' || isCheck(node)) return describe(childrenOf(node)[0]!)
       if (node.kind !== 'leaf')
@@ -97,6 +85,24 @@ export class Explanation {
     }
 
     return { root: describe(this.#plan.root), ...this.#totals }
+  }
+
+  /** By operation: what was transferred if it ran on the shards, or why it stayed on the coordinator. */
+  #pushdownDetails(tasks: readonly LeafTask[]): Map<Node, Partial<PlanNode>> {
+    const details = new Map<Node, Partial<PlanNode>>()
+    const add = (node: Node, more: Partial<PlanNode>): unknown => details.set(node, { ...details.get(node), ...more })
+    for (const { index, chain, kept } of tasks) {
+      if (kept !== null) add(kept.node, { reason: reasons[kept.reason] })
+      if (chain === null) continue
+      const nodes = [...chain.links, ...(chain.top === null ? [] : [chain.top])]
+        .map(({ node }) => node)
+        .filter((node) => !isCheck(node))
+      for (const node of nodes)
+        add(node, { runsOn: 'shards', ...(this.#sent.has(node) && { toShards: this.#sent.get(node)! }) })
+      add(nodes.at(-1)!, { toCoordinator: this.#received.get(index)! })
+    }
+
+    return details
   }
 
   /** @param part the index of the leaf's aggregation; negative for its series. */

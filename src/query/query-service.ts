@@ -262,7 +262,8 @@ export class QueryService {
   }
 
   /**
-   * See BatchFunction. The queries share one slot, one reservation of memory, and their requests to workers and nodes.
+   * Runs several queries of rules together; returns [] if they must run one by one. The queries share one slot, one
+   * reservation of memory, and their requests to workers and nodes.
    */
   async ruleBatch(
     batch: readonly string[],
@@ -401,14 +402,15 @@ export class QueryService {
         demand.timeoutMs -= clock.monotonicMs() - receivedMs
       }
 
+      // The callback runs again if the query has to restart with more memory
       const response = await workers.queryMemory.run(demand, async (reservation) => {
         const leftMs = (): number => request.timeoutMs - (clock.monotonicMs() - receivedMs)
-        const leave =
+        const releaseSlot =
           this.#slots.tryEnter(request.query, priority) ??
           (await this.#slots.wait(request.query, priority, leftMs(), reservation))
         startedMs = clock.monotonicMs()
         const attempt = { ...request, queuedMs: queued(), timeoutMs: request.timeoutMs - queued() }
-        return this.#respond<T>(attempt, leave, reservation, origin).catch((thrown: unknown) => {
+        return this.#respond<T>(attempt, releaseSlot, reservation, origin).catch((thrown: unknown) => {
           if (request.batch === undefined) throw thrown
           // A failed batch is not logged, and does not wait for more memory, because its queries then run alone
           reservation.cancel()
@@ -416,19 +418,7 @@ export class QueryService {
         })
       })
 
-      const queuedMs = queued()
-      for (const [i, one] of partsOf(response).entries()) {
-        const query = request.batch?.[i] ?? request.query
-        this.#queued.observe(queuedMs)
-        this.#prepared.observe(one.prepareMs)
-        this.#evaluated.observe(one.evalMs)
-        this.#sorted.observe(one.sortMs)
-        this.#samplesTotal.inc(one.samples.total)
-        this.#samplesRead.inc(one.samples.read)
-        if (request.form !== 'cost') this.#cost?.answered(one.samples)
-        if (this.#options.log.isOn) this.#log({ ...request, query }, origin, null, { queuedMs, ...one }, one.samples)
-        if (origin?.span) traceQuery(origin.span, query, receivedMs, clock.monotonicMs(), { queuedMs, ...one })
-      }
+      this.#recordSuccess(request, origin, response, receivedMs, queued())
       return response
     } catch (thrown) {
       if (startedMs === null) throw thrown
@@ -454,13 +444,36 @@ export class QueryService {
     }
   }
 
+  /** Updates the metrics, the query log and the trace, for a query or for each query of a batch. */
+  #recordSuccess(
+    request: QueryRequest,
+    origin: QueryOrigin | null,
+    response: FinalResponse,
+    receivedMs: number,
+    queuedMs: number,
+  ): void {
+    const { clock } = this.#options
+    for (const [i, one] of partsOf(response).entries()) {
+      const query = request.batch?.[i] ?? request.query
+      this.#queued.observe(queuedMs)
+      this.#prepared.observe(one.prepareMs)
+      this.#evaluated.observe(one.evalMs)
+      this.#sorted.observe(one.sortMs)
+      this.#samplesTotal.inc(one.samples.total)
+      this.#samplesRead.inc(one.samples.read)
+      if (request.form !== 'cost') this.#cost?.answered(one.samples)
+      if (this.#options.log.isOn) this.#log({ ...request, query }, origin, null, { queuedMs, ...one }, one.samples)
+      if (origin?.span) traceQuery(origin.span, query, receivedMs, clock.monotonicMs(), { queuedMs, ...one })
+    }
+  }
+
   /**
    * Settles with the response, or rejects on a disconnect or timeout. The work is then cancelled, and frees its slot
    * and its memory once it has stopped.
    */
   #respond<T extends FinalResponse>(
     request: QueryRequest,
-    leave: () => void,
+    releaseSlot: () => void,
     reservation: Reservation,
     origin: QueryOrigin | null,
   ): Promise<T> {
@@ -479,7 +492,7 @@ export class QueryService {
       const end = (): void => {
         timer.cancel()
         reservation.removeEventListener('abort', canceled)
-        leave()
+        releaseSlot()
         release()
       }
 
@@ -574,6 +587,7 @@ export class QueryService {
           mayEncode: request.form === 'vector',
           request: limits,
         }
+        // `handOver` keeps the results from counting twice, because the coordinator reserves memory for them too
         const { results, overlays, hidden } = await signal.handOver(() => queryable.leaves(leaves, request, read))
         read.check(request)
 

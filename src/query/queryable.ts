@@ -3,9 +3,10 @@
 //
 //   API, rules, backtests ─▶ tenant's scope ─▶ remote read ─▶ bucket ─▶ shards of this node, or of the hive
 //
-// Prometheus merges the series of equal sources (a fanout). That would move all samples to one thread, while leaves run
-// next to the data and return only results. So a wrapper either passes its samples down with the leaves, or replaces
-// steps of the results.
+// Prometheus merges the series of all sources in one place (a fanout). Here that would move all samples to one thread,
+// whereas leaves (the parts of a query that read samples) run next to the data and return only results. So a wrapper
+// adds its samples in one of two ways. It can send them to the shards along with the leaves, as remote read does. Or it
+// can run the leaves itself and replace some steps of the shards' results, as the bucket does.
 import type { Cancellation } from '../base/cancel.ts'
 import { PromhiveError } from '../base/errors.ts'
 import type { Span } from '../base/span.ts'
@@ -107,7 +108,7 @@ export class Read {
     for (const text of infos) this.#infos.add(text)
   }
 
-  /** The warnings about samples that could not be read. */
+  /** The warnings about gaps: samples that could not be read. */
   get lacks(): readonly string[] {
     return [...this.#lacks]
   }

@@ -42,6 +42,7 @@ export function shardsQueryable({
     async leaves(stage, query, read) {
       return {
         results: await requestAll(operations.runLeaves, stage, gapsOf(stage.leaves, query, read), read),
+        // Only wrappers replace steps of the results, or hide steps that lack samples
         overlays: [],
         hidden: [],
       }
@@ -93,6 +94,7 @@ export function gapsOf(leaves: readonly Leaf[], { form }: QueryRequest, { isOfRu
   return new Gaps({
     isOfRule,
     startMs: smallest(leaves.map(({ startMs }) => startMs)),
+    // Rules request the form `vector`. A range function or subquery over part of its samples would give a wrong value
     needsWholeRange: form === 'vector' && leaves.some(({ work, grid }) => work.kind !== 'lookback' || grid.steps > 1),
   })
 }

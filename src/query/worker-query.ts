@@ -72,6 +72,7 @@ import { costOf } from './rule-vectors.ts'
 const annotationsMax = 10
 /** Larger results of leaves are not encoded, because their columns are cheaper to transfer than to copy. */
 const encodedBytesMax = 4 << 20
+const closeBrace = 125
 const codec = msgpackCodec()
 
 type Timing = { startedMs: number; preparedMs: number; evaluatedMs: number }
@@ -120,6 +121,7 @@ function* stageSteps(
   context: RequestContext,
 ): Steps<WorkerResponse<LeavesResponse>> {
   const { head, blocks, queried, recent } = state
+  // The view of the head hides unfinished appends. Hints are samples of spooled records that the log has yet to deliver
   const view = head.views.open(recent.capsOf(isolation))
   const hints = state.hinted.openParts(context.shards, isolation)
   const sourceOf = (more: readonly SeriesPart[] = [], fromMs = -Infinity): SeriesSource =>
@@ -133,6 +135,7 @@ function* stageSteps(
       // `starts` has the first leaf of each query in a batch, and each query has its own limits
       if (i > 0 && starts?.includes(i)) budget = budgetOf(request, context.memory, view, context)
       queried.queried(leaf.matchers)
+      // Series of other servers come with the request: as chunks in `flat`, or as samples in `remote`
       const elsewhere = flat?.[i]?.map((series) => flatPart(series, total, isMeant)) ?? []
       if (remote?.[i]?.length) elsewhere.push(remotePart(remote[i], total, isMeant))
       const source = elsewhere.length === 0 ? local : sourceOf(elsewhere, localFromMs?.[i])
@@ -402,6 +405,7 @@ function* nextSteps(queries: readonly Coordinated[], sampled: readonly Leaf[]): 
     starts.push(leaves.length)
     for (const leaf of own) leaves.push(leaf)
     if (own.length > 0) continue
+    // This query needs no more leaves
     const response =
       schedule === null ? { body: costResponse(request, evaluation, timing, context) } : yield* responseSteps(query)
     if (request.batch === undefined) return { ...response, body: { kind: 'answer', answer: response.body } }
@@ -501,26 +505,8 @@ function* responseSteps(query: Coordinated): Steps<WorkerResponse<FinalResponse>
     return { body: { plan, warnings, prepareMs, evalMs, sortMs: 0, samples: sampleCounts(request, result) } }
   }
 
-  if (request.form === 'vector') {
-    const { value } = result
-    if (value.kind !== 'vector' && value.kind !== 'scalar')
-      throw new PromhiveError('PROMQL_EXECUTION', 'rule result is not a vector or scalar')
-    // Reserves memory for the samples as objects, and for the copy of the labels that the rule gets
-    if (value.kind === 'vector') memory.reserve(value.vector.length * 100 + copiedBytes(value.vector.labels))
-    const samples = vectorSamplesOf(value)
-    const histograms = samples.map(({ histogram }) => histogram)
-    const body: VectorResponse = {
-      labels: samples.map(({ labels }) => labels),
-      values: Float64Array.from(samples, ({ value: number }) => number),
-      histograms: histograms.some((histogram: Histogram | null) => histogram !== null) ? histograms : null,
-      warnings: [...warnings, ...infos],
-      prepareMs,
-      evalMs,
-      sortMs: 0,
-      samples: sampleCounts(request, result),
-    }
-    return { body }
-  }
+  if (request.form === 'vector')
+    return { body: vectorResponse(query, result, { warnings: [...warnings, ...infos], prepareMs, evalMs }) }
 
   const { value, truncated } = limited(result.value, request.limit)
   const samples = sampleCounts(request, result)
@@ -540,12 +526,37 @@ function* responseSteps(query: Coordinated): Steps<WorkerResponse<FinalResponse>
     const timings = { queuedMs: request.queuedMs, prepareMs, evalMs, sortMs: sortMs() }
     if (request.stats !== 'none') writeStats(out, result.stats, timings, request)
     if (request.estimate !== null) writeCost(out, request.estimate, result.stats)
-    out.byte(125)
+    out.byte(closeBrace)
   })
 
   if (isStreamed) query.budget.answerBytes(labelTextBytes(value))
   const piece = yield* pieceSteps(query)
   return { ...piece, body: { ...piece.body, truncated, warnings, infos, prepareMs, evalMs, sortMs: sortMs(), samples } }
+}
+
+/** The response to the query of a rule. */
+function vectorResponse(
+  { request, memory }: Coordinated,
+  result: QueryResult,
+  { warnings, prepareMs, evalMs }: Pick<VectorResponse, 'warnings' | 'prepareMs' | 'evalMs'>,
+): VectorResponse {
+  const { value } = result
+  if (value.kind !== 'vector' && value.kind !== 'scalar')
+    throw new PromhiveError('PROMQL_EXECUTION', 'rule result is not a vector or scalar')
+  // Reserves memory for the samples as objects, and for the copy of the labels that the rule gets
+  if (value.kind === 'vector') memory.reserve(value.vector.length * 100 + copiedBytes(value.vector.labels))
+  const samples = vectorSamplesOf(value)
+  const histograms = samples.map(({ histogram }) => histogram)
+  return {
+    labels: samples.map(({ labels }) => labels),
+    values: Float64Array.from(samples, ({ value: number }) => number),
+    histograms: histograms.some((histogram: Histogram | null) => histogram !== null) ? histograms : null,
+    warnings,
+    prepareMs,
+    evalMs,
+    sortMs: 0,
+    samples: sampleCounts(request, result),
+  }
 }
 
 /** Adds the external labels to the result of a bare range selector, which no function can do. */

@@ -29,6 +29,10 @@ const headBytes = 32
 const nextPublisher = 0xffffffff
 /** A row for each write shard, with two numbers for each log: an offset, and an entry within that record. */
 const rowsShape = list(list(integer))
+/**
+ * One endpoint's progress. `done`: the positions up to which it has sent. `sending`: where the requests in flight end.
+ * `turn`: see `#turn`. `section` describes the endpoint's section of the configuration.
+ */
 const entryShape = object({ key: text, turn: count, done: rowsShape, sending: rowsShape, section: sectionShape })
 const fileShape = object({ version: count, endpoints: list(entryShape) })
 

@@ -11,6 +11,9 @@
 // Only members save. A drained node still follows the others, and cannot bring a deleted document back when it rejoins,
 // because a hive keeps each deletion for ever. Versions are ordered by their parents; their times only decide between
 // conflicting versions.
+//
+// A document is a dashboard, rule group or route, identified by its `uid`. Each of its versions names a text by a hash.
+// A document's digest is a hash of the ids of its versions.
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { documentSubjects } from '../../protocols/bus/subjects.ts'
@@ -62,6 +65,7 @@ export class DocumentReplication implements Sharing {
     this.folder = folder
     const own = this.#subjectsOf(membership.number)
     this.#unsubscribers = [
+      // The request has a hash of all the caller's digests. If this node has the same, the list is not needed
       serveBytes(bus, own.digests, (all) => encodeJsonBytes(all === digestOf(this.#digests()) ? [] : this.#digests())),
       serveBytes(bus, own.versions, (uid) => encodeJsonBytes(folder.history.versions(uid))),
       serveBytes(bus, own.text, ({ uid, hash }) => folder.history.read(uid, hash)),

@@ -1,5 +1,8 @@
 // Applies the limits of tenants to their rules. Saved groups are checked before they are stored, but PrometheusRules
 // exist before the server sees them, so those that exceed a limit are left out.
+//
+// A saved group was written through the ruler API, and has the field `saved`. A PrometheusRule is a resource in
+// Kubernetes, whose groups share one `file`.
 import { limitOfTenant, type TenantLimit, type TenantLimits } from '../config/tenant-limits.ts'
 import { printDuration } from '../model/duration.ts'
 import { compareText, labelValue, quote } from '../model/labels.ts'

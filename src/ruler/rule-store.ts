@@ -146,11 +146,13 @@ export class DurableRuleStore implements RuleStore, GossipedState {
 
     // The clock may have been set since the last poll
     if (this.#isWorking) this.uptime.extend()
+    // `repeated` has the periods that the wall clock passes a second time, because it was set back
     const [, untilMs] = this.uptime.repeated.find(([fromMs, toMs]) => clock.nowMs() >= fromMs && slotMs <= toMs) ?? []
     if (untilMs === undefined) return null
     return `the clock was set back, and until ${new Date(untilMs).toISOString()} queries see the samples from before`
   }
 
+  /** Runs tasks in order, each after the last record has reached the disk, or after `syncMsMax`. */
   whenDurable(task: () => void): void {
     if (this.#writing === null && this.#waiting === null) return task()
 
@@ -167,6 +169,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
       }))
   }
 
+  /** The part of the last downtime in which a program without records, such as Prometheus, may have run the rules. */
   unrecorded(): Period | null {
     const last = this.uptime.downtimes().at(-1)
     if (last === undefined) return null
@@ -197,6 +200,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     return Buffer.concat(this.#entries(sinceMs))
   }
 
+  /** Adopts the records and the uptime that another node has sent. */
   merge(data: Uint8Array): void {
     splitDelimited(data, ({ whole, message }) => {
       const entry = decodeEntry(message)
@@ -290,6 +294,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     this.#peer?.poll(Infinity)
 
     this.records.publishAfterUpgrade()
+    // The tolerance of half a poll keeps a slightly early poll from missing its turn
     if (monotonicMs - this.#publishedMs >= uptimeEveryMs - pollEveryMs / 2) this.#publishUptime()
 
     if (monotonicMs - this.#sweptMs < sweepEveryMs) return

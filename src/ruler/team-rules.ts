@@ -1,5 +1,8 @@
 // Completes a configuration with what teams have written: it restricts their PrometheusRules to their tenants, and adds
 // the saved groups.
+//
+// A PrometheusRule is a resource in Kubernetes, and its namespace becomes its tenant. Saved groups were written through
+// the ruler API. A group's `owner` is the label set that names its tenant.
 import { manualTopics } from '../../protocols/http/manual-topics.ts'
 import type { MonitorsStatus, MonitorStatus } from '../../protocols/http/monitor-responses.ts'
 import type { Notifications } from '../api/prometheus/notifications.ts'
@@ -31,7 +34,7 @@ export class TeamRules {
   readonly saved: SavedGroups
   readonly #deps: TeamRuleDependencies
   readonly #warnedNamespaces = new Set<string>()
-  #label = ''
+  #scopeLabel = ''
   /** Keeps unchanged groups the same objects. */
   #restricted = new WeakMap<RuleGroup, RuleGroup>()
   #invalid = 0
@@ -45,17 +48,17 @@ export class TeamRules {
 
   /** Whether the label of tenants has changed since `addTo`. */
   get isOutdated(): boolean {
-    return this.#deps.scopeLabel() !== this.#label
+    return this.#deps.scopeLabel() !== this.#scopeLabel
   }
 
   async addTo(loaded: Loaded): Promise<Loaded> {
     const label = this.#deps.scopeLabel()
-    if (label !== this.#label) {
+    if (label !== this.#scopeLabel) {
       this.#restricted = new WeakMap()
       this.#warnedNamespaces.clear()
       this.#deps.notices.remove(unrestrictedNotice)
     }
-    this.#label = label
+    this.#scopeLabel = label
 
     this.saved.configure(loaded.config.global.metricNameValidationScheme, label)
     const all = await this.saved.list()
@@ -106,12 +109,16 @@ export class TeamRules {
   #restrict(group: RuleGroup): RuleGroup {
     const { unrestricted } = this.#deps
     const { namespace, owner = [] } = group
-    if (namespace === undefined || this.#label === '') return group
-    if (unrestricted.length === 0 && labelValue(owner, this.#label) === '') this.#warn(namespace)
+    if (namespace === undefined || this.#scopeLabel === '') return group
+    if (unrestricted.length === 0 && labelValue(owner, this.#scopeLabel) === '') this.#warn(namespace)
     if (unrestricted.length === 0 || unrestricted.includes('*') || unrestricted.includes(namespace)) return group
 
     if (!this.#restricted.has(group))
-      this.#restricted.set(group, { ...group, owner: mergePairs(owner, [this.#label, namespace]), isLimited: true })
+      this.#restricted.set(group, {
+        ...group,
+        owner: mergePairs(owner, [this.#scopeLabel, namespace]),
+        isLimited: true,
+      })
     return this.#restricted.get(group)!
   }
 

@@ -126,25 +126,7 @@ export class AlertingRule {
     this.slotMs = timeMs
     if (found.size + this.active.size === 0 && omissions.dropped === 0) return
 
-    // Refresh the alerts that are in the result, and add the new ones
-    for (const [key, alert] of found) {
-      const known = this.active.get(key)
-      if (known !== undefined && known.state !== 'inactive') {
-        // An Alertmanager may have let the alert expire, or be waiting for its confirmation
-        if ((known.validUntilMs ?? Infinity) <= timeMs || known.seenAtMs < (known.lastSentAtMs ?? -Infinity))
-          known.lastSentAtMs = null
-        const isUnconfirmed =
-          evaluation.mayBeOutdated === true && known.state === 'firing' && isWarmingUp(known, evaluation)
-        Object.assign(known, {
-          seenAtMs: isUnconfirmed ? known.seenAtMs : timeMs,
-          value: alert.value,
-          annotations: alert.annotations,
-        })
-      } else {
-        this.active.set(key, known === undefined ? alert : { ...alert, replaced: known })
-        this.changes++
-      }
-    }
+    this.#refreshAlerts(found, evaluation)
 
     // Advance each alert: it is present, unknown or absent
     let count = omissions.dropped
@@ -168,6 +150,29 @@ export class AlertingRule {
       throw new PromhiveError('PROMQL_EXECUTION', `exceeded limit of ${limit} with ${count} alerts`, {
         alert: this.options.name,
       })
+    }
+  }
+
+  /** Refreshes the alerts that are in the result, and adds the new ones. */
+  #refreshAlerts(found: ReadonlyMap<string, Alert>, evaluation: AlertEvaluation): void {
+    const { timeMs } = evaluation
+    for (const [key, alert] of found) {
+      const known = this.active.get(key)
+      if (known !== undefined && known.state !== 'inactive') {
+        // An Alertmanager may have let the alert expire, or be waiting for its confirmation
+        if ((known.validUntilMs ?? Infinity) <= timeMs || known.seenAtMs < (known.lastSentAtMs ?? -Infinity))
+          known.lastSentAtMs = null
+        const isUnconfirmed =
+          evaluation.mayBeOutdated === true && known.state === 'firing' && isWarmingUp(known, evaluation)
+        Object.assign(known, {
+          seenAtMs: isUnconfirmed ? known.seenAtMs : timeMs,
+          value: alert.value,
+          annotations: alert.annotations,
+        })
+      } else {
+        this.active.set(key, known === undefined ? alert : { ...alert, replaced: known })
+        this.changes++
+      }
     }
   }
 
@@ -395,6 +400,7 @@ export class AlertingRule {
   /** The samples of ALERTS and ALERTS_FOR_STATE. */
   samples(): RuleSamples {
     const live = [...this.active.values()].filter(({ state }) => state !== 'inactive')
+    // Two values for each alert: 1 for ALERTS, and the start in seconds for ALERTS_FOR_STATE
     const values = new Float64Array(live.length * 2).fill(1)
     live.forEach(({ activeAtMs }, i) => (values[i * 2 + 1] = Math.floor(activeAtMs / 1000)))
     return { labels: live.flatMap(seriesOf), values, histograms: null }
@@ -514,6 +520,7 @@ export function shifted(alert: Alert, byMs: number): Alert {
 /** Of two states that different nodes have for an alert, whether the first is the current one. */
 export function supersedes(alert: Alert, other: Alert): boolean {
   const resolvedAtMs = (one: Alert): number => (one.replaced ?? one).resolvedAtMs ?? -Infinity
+  // A resolution wins if it is later than the last time that the other node saw the alert
   if (resolvedAtMs(alert) > other.seenAtMs && resolvedAtMs(alert) > resolvedAtMs(other)) return true
   if (resolvedAtMs(other) > alert.seenAtMs) return false
   // A node that has not heard of the alert begins with a pending one

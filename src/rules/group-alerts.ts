@@ -36,6 +36,7 @@ type AlertingGroup = Readonly<{
 }>
 
 export class GroupAlerts {
+  /** Recovers the alerts of an earlier program that wrote no records, such as Prometheus. */
   readonly olderSearch: OlderAlertSearch
   readonly #group: AlertingGroup
   readonly #environment: RuleEnvironment
@@ -82,13 +83,11 @@ export class GroupAlerts {
       await alerting.evaluate(vector, this.#alertEvaluation(rule, slotMs))
     }
 
-    const unsent = alerting.takeUnsent(
-      slotMs,
-      flags.resendDelayMs,
-      intervalMs,
-      isMoving === undefined ? slotMs : nowMs(),
-      !rule.isHeartbeat,
-    )
+    // A hive may evaluate a slot late, so its alerts are valid from now on
+    const validFromMs = isMoving === undefined ? slotMs : nowMs()
+    // An unknown heartbeat must expire, because its absence is the signal
+    const extendsUnknown = !rule.isHeartbeat
+    const unsent = alerting.takeUnsent(slotMs, flags.resendDelayMs, intervalMs, validFromMs, extendsUnknown)
     if (unsent.length > 0) this.save(rule, slotMs)
     this.#send(rule, unsent)
     return alerting.samples()
@@ -136,6 +135,7 @@ export class GroupAlerts {
     if (this.#group.isStopped()) return
 
     for (const rule of this.#group.rules) {
+      // `lackedMs` is the last slot in which the rule lacked samples
       const isDoubtfulHeartbeat = rule.isHeartbeat && rule.lackedMs >= rule.alerting!.slotMs
       if (rule.isBroken || isDoubtfulHeartbeat) continue
       this.#send(rule, rule.alerting?.takeExpiring(nowMs(), flags.resendDelayMs, this.#group.intervalMs) ?? [])

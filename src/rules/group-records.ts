@@ -3,6 +3,9 @@
 // A record is a rule's stored state: its alerts, and hashes of the series that it has written. It lets the rule
 // continue after a restart, a reload or a move to another node. A rule finds its record by its address, which describes
 // the rule and its place in the configuration. A slot is the scheduled time of an evaluation.
+//
+// Of a rule's fields, `written` has the series that it writes now, `left` the hashes of series from a loaded record
+// that may need staleness markers, and `lackedMs` the last slot in which it lacked samples.
 import { unpackRecord, type RecordEntry, type RuleAddress, type RuleRecord } from '../../protocols/bus/rule-records.ts'
 import { shifted, type Alert } from './alerting-rule.ts'
 import type { RuleEnvironment, RuleStore } from './environment.ts'
@@ -86,6 +89,7 @@ export class GroupRecords {
     if (entry === undefined || entry === saved?.entry) return
 
     const record = unpackRecord(entry.body)
+    // Discard outdated alerts, both the rule's and the record's, before the two are merged
     if (rule.alerting !== null && this.#isOutdated({ slotMs: rule.alerting.slotMs, refreshMs: this.#refreshMs }))
       rule.alerting.active.clear()
     this.apply(rule, record.alerts.length > 0 && this.#isOutdated(record) ? { ...record, alerts: [] } : record)
@@ -125,7 +129,7 @@ export class GroupRecords {
   /** Writes the rule's record if the rule has changed. */
   save(rule: Rule, slotMs: number): void {
     const saved = this.#saved.get(rule)
-    const isDue =
+    const needsRefresh =
       saved !== undefined && (rule.alerting?.active.size ?? 0) > 0 && Math.abs(slotMs - saved.slotMs) >= this.#refreshMs
 
     const bytes = saved?.entry.body.length ?? 0
@@ -134,7 +138,7 @@ export class GroupRecords {
 
     // Rules that read this rule's series must learn at once whether the series are incomplete
     const concernsReaders = rule.incompleteUntilMs !== (saved?.entry.incompleteUntilMs ?? 0)
-    if ((saved?.changes !== changesOf(rule) && mayWrite) || isDue || concernsReaders) this.#write(rule, slotMs)
+    if ((saved?.changes !== changesOf(rule) && mayWrite) || needsRefresh || concernsReaders) this.#write(rule, slotMs)
     this.#recordIncidents(rule)
   }
 
@@ -173,12 +177,13 @@ export class GroupRecords {
     // A node that was frozen must not replace what the others have recorded since
     for (const rule of this.#saved.keys()) this.#load(rule)
     for (const [rule, { changes, slotMs }] of this.#saved) {
-      const hasNews = (rule.alerting?.active.size ?? 0) > 0 && rule.alerting!.slotMs !== slotMs
-      if (hasNews || changes !== changesOf(rule)) this.#write(rule, rule.alerting?.slotMs ?? slotMs)
+      const hasNewerSlot = (rule.alerting?.active.size ?? 0) > 0 && rule.alerting!.slotMs !== slotMs
+      if (hasNewerSlot || changes !== changesOf(rule)) this.#write(rule, rule.alerting?.slotMs ?? slotMs)
     }
     this.#isClosed = true
   }
 
+  /** To be called when the group has moved to another node. */
   release(): void {
     for (const { entry } of this.#saved.values()) this.#environment.store!.records.release(entry, entry.id)
   }

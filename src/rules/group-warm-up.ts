@@ -26,7 +26,10 @@ export class GroupWarmUp {
     return this.#environment.warmUpAt?.(slotMs - this.#group.queryOffsetMs()) ?? null
   }
 
-  /** Alerts from before the end of a downtime, or from before the rule last lacked samples, must not end yet. */
+  /**
+   * Alerts that began before `keepsBeforeMs` must not end yet. That time is the end of the downtime, or just after the
+   * slot in which the rule last lacked samples; undefined if neither is recent.
+   */
   effectOn(rule: Rule, slotMs: number): Pick<AlertEvaluation, 'keepsBeforeMs' | 'mayBeOutdated'> {
     const warmUp = this.at(slotMs)
     const offsetMs = this.#group.queryOffsetMs()
@@ -52,8 +55,10 @@ export class GroupWarmUp {
    */
   #mayBeOutdated({ downtime: { startMs, endMs }, untilMs }: WarmUp, timeMs: number): boolean {
     const { lookbackMs = 0, ownAlertmanager } = this.#environment
-    const currentMs = Math.min(startMs + lookbackMs, endMs + 2 * this.#group.intervalMs, untilMs - warmUpMarginMs)
-    return ownAlertmanager !== undefined && timeMs < currentMs
+    const oldSamplesExpireMs = startMs + lookbackMs
+    const afterTwoEvaluationsMs = endMs + 2 * this.#group.intervalMs
+    const outdatedUntilMs = Math.min(oldSamplesExpireMs, afterTwoEvaluationsMs, untilMs - warmUpMarginMs)
+    return ownAlertmanager !== undefined && timeMs < outdatedUntilMs
   }
 
   /** When the group's alerts can end again, at the earliest; 0 if they can now. */
@@ -81,17 +86,21 @@ export class GroupWarmUp {
     const warmUp = this.at(nowMs())
     if (warmUp === null || warmUp.untilMs === this.#decidedMs) return false
 
+    // From the last slot until now, in the time that the queries read
     const range = { sinceMs: lastSlotMs - queryOffsetMs(), untilMs: nowMs() - queryOffsetMs() }
+    // By this time, the new scrapes have arrived. The rest of the warm-up is left for recording rules
     const scrapedMs = warmUp.untilMs - catchUpMs
     const hasRecordingRules = rules.some(({ alerting }) => alerting === null)
     if (range.untilMs < scrapedMs || !hasRecordingRules) return false
 
     this.#decidedMs = warmUp.untilMs
-    const isAffected = warmUp.downtime.startMs < range.sinceMs && range.sinceMs < scrapedMs
+    // The gap lasts from the start of the downtime until the new scrapes
+    const wasLastSlotInGap = warmUp.downtime.startMs < range.sinceMs && range.sinceMs < scrapedMs
     const isNextSlotInTime = range.sinceMs + intervalMs < warmUp.untilMs
-    if (!isAffected || isNextSlotInTime) return false
+    if (!wasLastSlotInGap || isNextSlotInTime) return false
 
-    // After such a gap, a slot before the new scrapes has only some of its series, for example no rates
+    // After a downtime of a whole interval, the last slot has at most some of its series, for example no rates. After a
+    // shorter one, it counts as missed only if nothing has been written since
     if (warmUp.downtime.endMs - warmUp.downtime.startMs >= intervalMs) return true
     return (await lastWrittenMs(rules, range, selectLast, signal).catch(() => null)) === null
   }

@@ -133,16 +133,10 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   const stats: LeafStats = { samples: budget.stepColumn(steps), read: budget.stepColumn(steps), peak: 0, series: 0 }
   const result: LeafResult = { vector: null, parts: [], kept: [], raw: null, annotations: annotations.entries, stats }
 
-  // Select the series, with hints that let the source skip what the leaf does not need
+  // Select the series
   const { matchers, startMs, endMs, work } = leaf
-  const newestOnly = work.kind === 'lookback' && work.mode !== 'smoothed' && (steps === 1 || leaf.fixedMs !== null)
-  const inAnyOrder = work.kind !== 'raw' && !keepsRows(leaf)
-  const names = inAnyOrder ? namesLookedAt(leaf) : null
   const isClassic = leaf.features.nativeAsClassic === true
-  const countsOnly = work.kind === 'range' && steps === 1 && !isClassic && countingFunctions.has(work.call.func)
-  const summary = isClassic ? null : summaryKindOf(leaf)
-  // Conversion to classic histograms and `statsOnly` need earlier samples, which may lie between the windows
-  const windows = isClassic || leaf.statsOnly ? null : separateWindows(leaf)
+  const hints = selectHintsOf(leaf, isClassic)
   const from = isClassic ? withNativeAsClassic(source, budget) : source
   const tick = (work: number, mayPause: boolean): void => budget.tick(work, mayPause)
   let setBytes = 0
@@ -150,19 +144,7 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
     budget.reserve(bytes)
     setBytes += bytes
   }
-  const set = from.select({
-    matchers,
-    startMs,
-    endMs,
-    newestOnly,
-    countsOnly,
-    summary,
-    windows,
-    inAnyOrder,
-    names,
-    tick,
-    reserve,
-  })
+  const set = from.select({ matchers, startMs, endMs, ...hints, tick, reserve })
 
   const columns = takeColumns()
   const close = (): LeafResult => {
@@ -201,7 +183,7 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   } else {
     const rows = new LeafRows(leaf, seriesToRead, estimate?.rows ?? null, annotations, stats, budget)
     const buckets = (columns.reusedBuckets = new ReusedBuckets())
-    const isInOrder = isAll && (!inAnyOrder || set.isInCreationOrder === true)
+    const isInOrder = isAll && (!hints.inAnyOrder || set.isInCreationOrder === true)
     for (let i = 0; i < seriesToRead; i++) {
       buckets.reset()
       set.read(i, columns)
@@ -209,7 +191,7 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
       else budget.tick(16)
       const sparsity = leaf.sparse === 'stop' ? rows.sparsity() : null
       if (sparsity !== null) return stopAsSparse(sparsity)
-      if (windows !== null) budget.tick(steps * workOfWindow)
+      if (hints.windows !== null) budget.tick(steps * workOfWindow)
       if (budget.takePause()) yield
     }
     rows.finish(result)
@@ -220,6 +202,23 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   stats.peak = budget.peak
   budget.give(budget.current - samplesBefore)
   return close()
+}
+
+/**
+ * Hints that let a source skip the samples and labels that the leaf does not need.
+ * @param isClassic whether native histograms are shown as classic ones.
+ */
+function selectHintsOf(leaf: Leaf, isClassic: boolean) {
+  const { work } = leaf
+  const { steps } = leaf.grid
+  const newestOnly = work.kind === 'lookback' && work.mode !== 'smoothed' && (steps === 1 || leaf.fixedMs !== null)
+  const inAnyOrder = work.kind !== 'raw' && !keepsRows(leaf)
+  const names = inAnyOrder ? namesLookedAt(leaf) : null
+  const countsOnly = work.kind === 'range' && steps === 1 && !isClassic && countingFunctions.has(work.call.func)
+  const summary = isClassic ? null : summaryKindOf(leaf)
+  // Conversion to classic histograms and `statsOnly` need earlier samples, which may lie between the windows
+  const windows = isClassic || leaf.statsOnly ? null : separateWindows(leaf)
+  return { newestOnly, countsOnly, summary, windows, inAnyOrder, names }
 }
 
 /** Memory of the lists that a selector makes of its series. */
@@ -246,8 +245,8 @@ function probeRunner(leaf: Leaf, budget: Budget): ProbeRunner {
 const countingFunctions: ReadonlySet<string> = new Set(['count_over_time', 'present_over_time'])
 
 /**
- * Functions that give the same bits from a summary. Those that only count could use either kind, but gauges have only
- * `extremes`.
+ * Functions that give the same bits from a summary of a window: its first and last sample, and either those around
+ * counter resets or the extremes. Those that only count could use either kind, but gauges have only `extremes`.
  */
 const summaryKinds: Readonly<Record<string, SummaryKind>> = {
   rate: 'resets',
@@ -373,6 +372,7 @@ class LeafRows {
     this.#runner = work.kind === 'range' ? new RangeRunner(work.call, times, features, annotations, budget) : null
   }
 
+  /** Evaluates one series into a row, applies the operations, and then aggregates or keeps the row. */
   add(labels: Labels, columns: SampleColumns, createdUs: number | null): void {
     const vector = this.#vector
     const { steps } = this.#leaf.grid
@@ -419,6 +419,7 @@ class LeafRows {
     return found
   }
 
+  /** Fills a row from the newest sample within each step's lookback. Returns the row's histograms, if it has any. */
   #lookback(columns: SampleColumns, labels: Labels, base: number): HistogramRow | null {
     const { grid, lookbackMs, work } = this.#leaf
     const mode = work.kind === 'lookback' ? work.mode : 'value'
@@ -525,6 +526,7 @@ class LeafRows {
   }
 }
 
+/** Whether the leaf needs a row for each series. Otherwise each row is aggregated at once, and its memory is reused. */
 function keepsRows({ wantsVector, aggregates }: Leaf): boolean {
   return wantsVector || aggregates.some(isRanking)
 }
@@ -636,6 +638,7 @@ function extended(
     histograms: [],
   }
 
+  // Of the samples [a, b), `first` and `last` give the values at the bounds
   let last = b - 1
   let first = Math.max(a, firstAfter(times, a, last, startMs) - 1)
   if (smoothed) last = firstAtOrBeyond(times, a, last, endMs)

@@ -64,7 +64,7 @@ function hasUnexpectedTypes({ sameName, features }: Leaf, vector: Vector): boole
 
 function* operationSteps(
   { operations, aggregate }: Pushdown,
-  delayed: boolean,
+  delayedNameRemoval: boolean,
   plain: LeafResult,
   budget: Budget,
 ): Steps<LeafResult> {
@@ -81,7 +81,7 @@ function* operationSteps(
     // Two matches with equal labels are an error even if a comparison then drops them
     const matches: Labels[] = []
     vector = applyOperation(operation, inputs, {
-      delayed,
+      delayed: delayedNameRemoval,
       annotations,
       budget,
       onMatch: (labels) => matches.push(labels),
@@ -100,11 +100,13 @@ function* operationSteps(
   }
   if (aggregate === null) {
     result.vector = vector
+    // The result's own annotations are those of its last operation
     result.annotations = annotationLists.pop()!
     columnsToRelease.delete(vector.values)
   } else {
     const annotations = new Annotations()
     const { op, grouping, without, exprSpan, k } = aggregate
+    // topk and bottomk return their candidate series in `kept`, and other aggregations a partial result in `parts`
     const isRanking = op === 'topk' || op === 'bottomk'
     result.parts.push(isRanking ? null : accumulated(op, vector, grouping, without, exprSpan, annotations, budget))
     result.kept.push(isRanking ? keepExtremes(vector, aggregate, k, annotations, budget, null) : null)

@@ -1,6 +1,9 @@
 // A step's window is the range of time that the step reads. This file maps between steps and windows, and records a
 // leaf's coverage: a byte of flags for each step, which says whether samples fill its window. A server of an HA pair
 // uses the coverage to find the steps for which it was down, and fetches its partner's samples only for those.
+//
+// A leaf is the part of a query that reads one selector. Its `startMs` is the start of the first step's window, and its
+// `endMs` the end of the last step's. With `@` (`fixedMs`), all steps have the same window.
 import type { SampleColumns, SeriesSource } from '../../model/samples.ts'
 import { isStaleAt } from '../../model/staleness.ts'
 import type { Leaf } from './leaf.ts'
@@ -11,6 +14,8 @@ export function stepsReading(leaf: Leaf, startMs: number, endMs: number): [from:
   if (startMs > endMs || startMs > leaf.endMs || endMs < leaf.startMs) return [0, 0]
   if (leaf.fixedMs !== null || steps === 1) return [0, steps]
 
+  // Count back from the last window to the first that reaches the range, and forward from the first window to the last
+  // that begins before the range ends
   const from = steps - 1 - Math.floor((leaf.endMs - startMs) / stepMs)
   const to = Math.floor((endMs - leaf.startMs) / stepMs) + 1
   return [Math.max(0, from), Math.min(steps, to)]
@@ -35,6 +40,7 @@ const intervalMsDefault = 60_000
 export function notingCoverage(source: SeriesSource, leaf: Leaf, coverage: Uint8Array): SeriesSource {
   return {
     select(query) {
+      // Turn off the hints that let a source skip samples, because skipped samples would look like gaps
       const set = source.select({ ...query, countsOnly: false, summary: null, windows: null })
       const read = (index: number, into: SampleColumns): void => {
         set.read(index, into)
@@ -55,7 +61,7 @@ export function notingCoverage(source: SeriesSource, leaf: Leaf, coverage: Uint8
 }
 
 /**
- * Marks with 1 the steps that may lack samples.
+ * Marks with 1 the steps that may lack samples: no series spans their window, or some series has a gap in it.
  * @param coverages those of all sources that hold a part of the series.
  */
 export function incompleteSteps(coverages: readonly Uint8Array[], steps: number): Uint8Array {

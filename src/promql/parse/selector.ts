@@ -10,7 +10,7 @@ import type { VectorSelector } from '../ast.ts'
 import type { TokenStream } from './tokens.ts'
 
 const nameLabel = '__name__'
-/** A selector becomes a leaf of the plan, which is copied to the shards. */
+/** The estimated memory of a selector. It becomes a leaf of the plan, which is copied to the shards. */
 const selectorBytes = 4_000
 
 /**
@@ -65,7 +65,8 @@ function parseMatcher(tokens: TokenStream): Matcher | null {
   const value = tokens.expect('string', 'label matching', 'string')
   const matcher = { name, kind: sign.kind, value: unquoteString(value.text) }
   if (matcher.kind === '=' || matcher.kind === '!=') return matcher
-  // Dashboards repeat a long variable in each selector
+
+  // A repeated pattern counts for less memory, because dashboards put the same long variable into many selectors
   tokens.reserve(tokens.patterns.has(matcher.value) ? keptPatternBytes(matcher) : patternBytes(matcher), value)
   tokens.patterns.add(matcher.value)
   try {

@@ -155,6 +155,7 @@ class PlanBuilder {
     return this.#hasSubquery || this.#times.hasReturnedTime || this.#perSeries.hasUsedTime
   }
 
+  /** Builds the expression once for each slice of the grid, or only once if the query is not sliced. */
   buildSliced(expr: Expr, whole: Grid): Node {
     const { slices: wanted = 1 } = this.#options
     const slices = wanted > 1 && valueType(expr) === 'vector' ? slicesOf(whole, wanted) : [whole]
@@ -168,8 +169,8 @@ class PlanBuilder {
     if (++this.#expressions % expressionsBetweenPolls === 0) this.#options.poll?.()
     if (expr.kind === 'paren') return this.build(expr.expr, grid)
     if (grid.steps > 1) {
-      const { invariant, wrap } = this.#invariance.of(expr)
-      if (invariant && wrap) return this.#constant(expr, grid)
+      const { invariant, wrap: isWorthEvaluatingOnce } = this.#invariance.of(expr)
+      if (invariant && isWorthEvaluatingOnce) return this.#constant(expr, grid)
     }
 
     const found = this.#options.plainLeaves === true ? null : this.#perSeries.of(expr, grid)
@@ -474,6 +475,7 @@ class PlanBuilder {
     }
 
     const { fixed, ms } = sharedReference(expr, this.#times) ?? { fixed: false, ms: 0 }
+    // `ms` is the time of `@` if `fixed`, and otherwise the offset
     const selectorTimes = fixed
       ? { shiftMs: 0, fixedMs: ms, firstMs: ms, lastMs: ms }
       : this.#times.shifted(null, ms, grid)

@@ -76,12 +76,12 @@ export function surveyedSliceCount(
   // A query that may not fit in one piece gets the smallest slices, whatever CPU they take
   if (used === 0 || !budget.allows(used * copies, all * copies * cellBytes)) return sliceCount(plan, sparsity)
 
-  const overall = all / used
-  if (overall < overallSparsityMin) return 1
+  const overallSparsity = all / used
+  if (overallSparsity < overallSparsityMin) return 1
 
   // Each slice decodes and matches the long-lived series again. At 2 × overall slices, those series already have most
   // of the cells, so more slices would save little
-  return sliceCount(plan, Math.min(sparsity, 2 * overall))
+  return sliceCount(plan, Math.min(sparsity, 2 * overallSparsity))
 }
 
 /** Ideally, a slice is as long as a series lives. */

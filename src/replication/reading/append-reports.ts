@@ -38,11 +38,11 @@ export class AppendReports {
   readonly #node: NodeId
   readonly #deps: AppendReportsDependencies
   /** Reports that have kept a rule waiting, by the rule's timestamp. */
-  readonly #late = new Map<number, HiddenAppends>()
+  readonly #lateReports = new Map<number, HiddenAppends>()
   /** NATS is not used for this node before this time. */
-  #busFromMs = -Infinity
+  #skipBusUntilMs = -Infinity
   /** Queries of clients skip this node before this time. */
-  #clientsFromMs = -Infinity
+  #clientsSkipUntilMs = -Infinity
   /** `unresponsive`: the last HTTP request failed after a long wait. `retrying`: another one has since been started. */
   #state: 'responsive' | 'unresponsive' | 'retrying' = 'responsive'
 
@@ -58,12 +58,12 @@ export class AppendReports {
   async forRule(timeMs: number): Promise<AppendReport | null> {
     const { clock } = this.#deps
     const startMs = clock.monotonicMs()
-    const quick = this.#late.get(timeMs) ?? (await this.#byBus())
+    const quick = this.#lateReports.get(timeMs) ?? (await this.#byBus())
     if (quick !== null) return quick
     const report = await this.#byHttp(retryWaitMs)
     if (report !== null && clock.monotonicMs() - startMs > retryWaitMs) {
-      this.#late.set(timeMs, report)
-      clock.after(reuseMs, () => this.#late.delete(timeMs))
+      this.#lateReports.set(timeMs, report)
+      clock.after(reuseMs, () => this.#lateReports.delete(timeMs))
     }
     return report
   }
@@ -71,15 +71,15 @@ export class AppendReports {
   /** Like `forRule`, with a shorter wait. Skips a slow node, which has handed over its scrapes and rules. */
   async forClient(): Promise<AppendReport | null> {
     const { membership, clock } = this.#deps
-    if (clock.monotonicMs() < this.#clientsFromMs || membership.slowPartOf(this.#node) !== undefined) return null
+    if (clock.monotonicMs() < this.#clientsSkipUntilMs || membership.slowPartOf(this.#node) !== undefined) return null
     const report = await (this.#isOnBus ? this.#byBus() : this.#within(clientWaitMs, this.#byHttp(0)))
-    if (report === null) this.#clientsFromMs = clock.monotonicMs() + skipMs
+    if (report === null) this.#clientsSkipUntilMs = clock.monotonicMs() + skipMs
     return report
   }
 
   get #isOnBus(): boolean {
     const { membership, clock } = this.#deps
-    return !membership.isPartitioned && membership.isAlive(this.#node) && clock.monotonicMs() >= this.#busFromMs
+    return !membership.isPartitioned && membership.isAlive(this.#node) && clock.monotonicMs() >= this.#skipBusUntilMs
   }
 
   async #byBus(): Promise<AppendReport | null> {
@@ -89,7 +89,7 @@ export class AppendReports {
       this.#state = 'responsive'
       return report
     } catch {
-      this.#busFromMs = this.#deps.clock.monotonicMs() + skipMs
+      this.#skipBusUntilMs = this.#deps.clock.monotonicMs() + skipMs
       return null
     }
   }

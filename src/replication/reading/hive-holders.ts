@@ -14,6 +14,7 @@
 // - Read index: for each shard, the newest offset that any node knew of when the query began (isolation-source.ts).
 // - Loss: a time range in which a replica knows that it may lack samples.
 // - Partial replica: one that was built from the log alone, and lacks older samples.
+// - Settled leader: one that has led its shard for long enough to have all acked records (settled-leaders.ts).
 // - `ready`, in a row of the table: the nodes with in-sync replicas of the shard.
 // - `quietMs`: for how long JetStream has not responded to this node.
 import { appendAll } from '../../base/append-all.ts'
@@ -210,6 +211,7 @@ export class HiveHolders implements SeriesHolders {
       pending = pending.filter((shard) => !unreadable.includes(shard))
     }
 
+    // Decide whether even the first attempt needs a poll
     if (this.#own.quietMs > partitionedMs && !this.#isWithoutLogs) await this.#probe()
     const needsView = this.#isWithoutLogs || (gaps !== undefined && (await this.#needsView()))
     let view: HiveView | null = null
@@ -225,7 +227,7 @@ export class HiveHolders implements SeriesHolders {
         view = null
         hasBegunLastAttempt = false
       }
-      if (gaps !== undefined) pending = pending.filter((shard) => !this.#isOwed(shard, gaps))
+      if (gaps !== undefined) pending = pending.filter((shard) => !this.#skipsForOwedSamples(shard, gaps))
 
       // Poll the nodes if all replicas of a shard have failed, if NATS cannot be relied on, or to learn of a split.
       if (!hasBegunLastAttempt && failures.size > 0 && pending.some(haveAllReplicasFailed)) {
@@ -238,12 +240,12 @@ export class HiveHolders implements SeriesHolders {
       // A poll may have brought a table with more shards.
       if (knownShardCount < this.#membership.table.rows.length) continue
 
-      const { shares, without } = this.#assignShards(pending, failures, view, losses, index, signal)
-      if (without.length > 0) {
-        unreadableError = this.#unreadable(without[0]!, failures)
+      const { shares, withoutReplica } = this.#assignShards(pending, failures, view, losses, index, signal)
+      if (withoutReplica.length > 0) {
+        unreadableError = this.#unreadable(withoutReplica[0]!, failures)
         if (gaps === undefined) throw unreadableError
-        for (const shard of without) this.#unavailable.add(shard)
-        appendAll(unreadable, without)
+        for (const shard of withoutReplica) this.#unavailable.add(shard)
+        appendAll(unreadable, withoutReplica)
       }
 
       pending = []
@@ -259,9 +261,10 @@ export class HiveHolders implements SeriesHolders {
           return appendAll(pending, shards)
         }
 
-        // NATS may have lost a log during the request, so that a shard must now be skipped (see `#isOwed`). The
-        // response covers all shards of the request together, so discard it and request the other shards again.
-        const owed = gaps === undefined ? [] : shards.filter((shard) => this.#isOwed(shard, gaps))
+        // NATS may have lost a log during the request, so that a shard must now be skipped (see
+        // `#skipsForOwedSamples`). The response covers all shards of the request together, so discard it and request
+        // the other shards again.
+        const owed = gaps === undefined ? [] : shards.filter((shard) => this.#skipsForOwedSamples(shard, gaps))
         if (owed.length > 0) return appendAll(pending, shards)
 
         for (const shard of shards) {
@@ -344,7 +347,7 @@ export class HiveHolders implements SeriesHolders {
    * Adds a gap if such samples may lie in the query's range. Returns whether the shard must be skipped, because the
    * query needs the whole range. Rules do without these samples, because their node may be dead for days.
    */
-  #isOwed(shard: ShardId, gaps: Gaps): boolean {
+  #skipsForOwedSamples(shard: ShardId, gaps: Gaps): boolean {
     const untilMs = owedUntilMs(this.#membership, shard)
     if (untilMs <= gaps.startMs || gaps.isOfRule) return false
     if (gaps.needsWholeRange) gaps.lacksAll(shard)
@@ -426,11 +429,12 @@ export class HiveHolders implements SeriesHolders {
     return this.#hasFailedWhileSpooling || (this.#poller.mayLackSpooled && (await this.#poller.lacksSpooled()))
   }
 
+  /** Whether this node cannot use NATS now. */
   get #isWithoutLogs(): boolean {
     return this.#membership.isPartitioned || this.#own.areLogsDown
   }
 
-  /** Chooses a node for each shard. `without` lists the shards whose in-sync replicas have all failed. */
+  /** Chooses a node for each shard. `withoutReplica` lists the shards whose in-sync replicas have all failed. */
   #assignShards(
     shards: readonly ShardId[],
     failures: ReadonlyMap<number, string>,
@@ -438,10 +442,10 @@ export class HiveHolders implements SeriesHolders {
     losses: QueryLosses,
     index: ReadIndex | undefined,
     signal: Cancellation | undefined,
-  ): Readonly<{ shares: Share[]; without: number[] }> {
+  ): Readonly<{ shares: Share[]; withoutReplica: number[] }> {
     const membership = this.#membership
     const shares = new Map<number, Share>()
-    const without: number[] = []
+    const withoutReplica: number[] = []
     const hasChoice = view === null && failures.size === 0 && this.#mayReadFollowers
     const isIndexed = hasChoice && this.#leaders.isValidIndex(index, shards)
 
@@ -457,7 +461,7 @@ export class HiveHolders implements SeriesHolders {
       const left = view?.preferred(shard, unfailed) ?? unfailed
       const best = this.#best(left)
       if (best === undefined) {
-        without.push(shard)
+        withoutReplica.push(shard)
         continue
       }
       defaults.set(shard, best)
@@ -477,6 +481,7 @@ export class HiveHolders implements SeriesHolders {
       const share: Share = shares.get(node) ?? { node, shards: [], isLookedUp: false }
       shares.set(node, share)
 
+      // The losses of this replica become gaps. Null: the query must leave out the shard
       const accepted = losses.accept(shard, node)
       if (accepted === null) continue
       if (accepted.length > 0) share.accepted = [...(share.accepted ?? []), ...accepted]
@@ -489,7 +494,7 @@ export class HiveHolders implements SeriesHolders {
       if (isIndexed) share.index = index
       else share.isLookedUp = true
     }
-    return { shares: [...shares.values()], without }
+    return { shares: [...shares.values()], withoutReplica }
   }
 
   #unreadable(shard: ShardId, failures: ReadonlyMap<number, string>): PromhiveError {

@@ -2,6 +2,9 @@
 // each query requests a list of unfinished appends from every node. A list that was published in advance would hide
 // samples that have been acknowledged since. The responses also say how far the logs have come, which gives the query a
 // read index (the offsets that replicas must have applied) without another request.
+//
+// An append, such as a scrape, is unfinished until all shards have applied their parts. Hiding it keeps a query from
+// seeing half a scrape. A report's `hasBacklog` means that the node has many spooled records, which replicas may lack.
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'

@@ -39,6 +39,7 @@ async function readNode<A>(node: NodeId, shards: ShardId[], query: PartialRead<A
     const used = shards.filter((shard) => (before.get(shard) ?? -Infinity) <= gaps.startMs)
     const found = used.length === 0 ? [] : await read(node, used)
 
+    // A replica that was read leaves a gap before its first samples, and a skipped one over the whole range
     const after = await lacking(node, shards)
     for (const shard of shards) {
       if (!used.includes(shard)) gaps.lacksAll(shard)

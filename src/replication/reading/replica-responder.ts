@@ -113,6 +113,7 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   lacks(spooled: readonly SpooledId[]): Promise<number[]> {
+    // A hint request without records only checks for the records in `after`
     return addHints(this.#deps.workers, { kind: 'early', records: [], after: spooled })
   }
 
@@ -134,7 +135,7 @@ export class ReplicaResponder implements OwnReplicas {
     const isSteady = (shard: ShardId): boolean =>
       replicas.isInUse(shard) && !replicas.isMoving(shard) && workers.isFollowing(shard)
     const led = shards.filter(
-      (shard) => table.rows[shard]!.ready[0] === number && isSteady(shard) && !this.#mayLack(shard),
+      (shard) => table.rows[shard]!.ready[0] === number && isSteady(shard) && !this.#mayLackAckedRecords(shard),
     )
     const offsets = shards.map((shard) => this.written(shard))
     // A restarted worker may still be replaying records that were already acknowledged, so the known end of the log
@@ -171,12 +172,14 @@ export class ReplicaResponder implements OwnReplicas {
     // A partitioned node misses other nodes' writes, so its replicas are used only in the caller's last attempt.
     if (isPartitioned && !isLastAttempt) throw new PromhiveError('UNAVAILABLE', 'this node is partitioned from NATS')
 
+    // Let replicas finish a split, or their switch from a lost log to a new one
     const isSplitting = (): boolean => shards.some((shard) => replicas.isSplitting(shard))
     const isSwitching = (): boolean => shards.some((shard) => replicas.isSwitching(shard))
     const waitMs = isLastAttempt && !isPartitioned ? lastAttemptWaitMs : appliedWaitMs
     if (isSplitting()) await this.#waitWhile(isSplitting, waitMs)
     if (isLastAttempt && !isPartitioned && isSwitching()) await this.#waitWhile(isSwitching, appliedWaitMs)
 
+    // `movesOf` counts how often a replica was created, replaced or dropped, so that `verify` can notice a change
     const moves = shards.map((shard) => replicas.movesOf(shard))
     const received = shards.map((shard) => workers.receivedTo(shard))
     workers.sendDeferred(shards)
@@ -198,7 +201,7 @@ export class ReplicaResponder implements OwnReplicas {
 
         const end = log.end(shard)
         const isBehind = !isLastAttempt && end - received[i]! > behindMax
-        const needsEnd = isLookedUp || (!isLastAttempt && !isIndexed && this.#mayLack(shard))
+        const needsEnd = isLookedUp || (!isLastAttempt && !isIndexed && this.#mayLackAckedRecords(shard))
         return Math.max(
           offsets[i]!,
           needsEnd && !isPartitioned ? await this.#endOf(shard, isLastAttempt) : 0,
@@ -243,29 +246,10 @@ export class ReplicaResponder implements OwnReplicas {
    * highest offset known here is reported.
    */
   async view(shards: readonly ShardId[], revision: number): Promise<PeerView> {
-    const { membership, workers, hiveLog, log, clock, hasCrashed } = this.#deps
+    const { membership, workers, hiveLog, clock, hasCrashed } = this.#deps
     const { table, isPartitioned } = membership
     const spooled = await hiveLog.newestSpooled(shards)
-    const ends = shards.map(async (shard) => {
-      const received = workers.holds(shard) ? workers.receivedTo(shard) : 0
-      const applied = {
-        end: Math.max(this.written(shard), received, hiveLog.status.confirmed.firstEnd(shard) ?? 0),
-        isSure: false,
-      }
-      if (isPartitioned) return applied
-      const confirm = async (): Promise<typeof applied> => {
-        const end = await hiveLog.status.endOf(shard)
-        // NATS reports a lost log as short or empty, and this node may have no replica that would notice the loss. So
-        // trust the end only if it reaches all offsets known here, and the log exists.
-        const row = table.rows[shard]
-        const isIntact =
-          end >= Math.max(applied.end, row === undefined ? 0 : logOf(row) - 1) &&
-          (end > 0 || (await log.isThere(shard)))
-        return isIntact && workers.isFollowing(shard) ? { end, isSure: true } : applied
-      }
-      const confirmed = confirm().catch(() => applied)
-      return Promise.race([confirmed, clock.sleep(replyMs).then(() => applied)])
-    })
+    const ends = shards.map((shard) => this.#endForView(shard, table, isPartitioned))
 
     const { here } = membership
     const found = await Promise.all(ends)
@@ -280,12 +264,40 @@ export class ReplicaResponder implements OwnReplicas {
       isSure: found.map(({ isSure }) => isSure),
       isLost: shards.map((shard) => !workers.isFollowing(shard)),
       isForgotten: shards.map((shard) => hasCrashed && hiveLog.status.confirmed.firstEnd(shard) === undefined),
+      // Converted from monotonic time to wall time
       completeMs: shards.map((shard) =>
         Math.max(0, clock.nowMs() - clock.monotonicMs() + hiveLog.status.confirmed.completeMs(shard)),
       ),
       kept: spooled,
       table: table.revision > revision ? encodeTable(table) : null,
     }
+  }
+
+  /** The end of a log. `isSure`: NATS has confirmed it in time; otherwise it is the highest offset known here. */
+  async #endForView(
+    shard: ShardId,
+    table: Membership['table'],
+    isPartitioned: boolean,
+  ): Promise<{ end: Offset; isSure: boolean }> {
+    const { workers, hiveLog, log, clock } = this.#deps
+    const received = workers.holds(shard) ? workers.receivedTo(shard) : 0
+    const knownHere = {
+      end: Math.max(this.written(shard), received, hiveLog.status.confirmed.firstEnd(shard) ?? 0),
+      isSure: false,
+    }
+    if (isPartitioned) return knownHere
+    const confirm = async (): Promise<typeof knownHere> => {
+      const end = await hiveLog.status.endOf(shard)
+      // NATS reports a lost log as short or empty, and this node may have no replica that would notice the loss. So
+      // trust the end only if it reaches all offsets known here, and the log exists.
+      const row = table.rows[shard]
+      const isIntact =
+        end >= Math.max(knownHere.end, row === undefined ? 0 : logOf(row) - 1) &&
+        (end > 0 || (await log.isThere(shard)))
+      return isIntact && workers.isFollowing(shard) ? { end, isSure: true } : knownHere
+    }
+    const confirmed = confirm().catch(() => knownHere)
+    return Promise.race([confirmed, clock.sleep(replyMs).then(() => knownHere)])
   }
 
   /**
@@ -295,14 +307,16 @@ export class ReplicaResponder implements OwnReplicas {
    * `isPartitioned` is not enough: a node that is cut off together with its NATS server still receives its own
    * heartbeats.
    */
-  #mayLack(shard: ShardId): boolean {
+  #mayLackAckedRecords(shard: ShardId): boolean {
     const { membership, hiveLog, clock } = this.#deps
-    // `presentMs` is the time since another node can last have led the shard: since its heartbeat last claimed that, or
-    // since this node's last partition, in which it would have missed such a claim. Only a pause in both the responses
-    // from NATS and the heartbeats counts as a partition. A pause in the responses alone means that there were few
-    // writes, and one in the heartbeats alone that a peer was down.
-    const presentMs = Math.min(Math.max(hiveLog.status.sureMs, membership.steadyMs), membership.unclaimedMs(shard))
-    return hiveLog.status.confirmed.completeMs(shard) < clock.monotonicMs() - presentMs + settledMs
+    // The time since this node's last partition. Only a pause in both the responses from NATS and the heartbeats
+    // counts: one in the responses alone means that there were few writes, and one in the heartbeats alone that a peer
+    // was down.
+    const sincePartitionMs = Math.max(hiveLog.status.sureMs, membership.steadyMs)
+    // Another node may have led the shard until its heartbeats stopped claiming that, or unnoticed during the
+    // partition.
+    const sinceOtherLeaderMs = Math.min(sincePartitionMs, membership.unclaimedMs(shard))
+    return hiveLog.status.confirmed.completeMs(shard) < clock.monotonicMs() - sinceOtherLeaderMs + settledMs
   }
 
   /**

@@ -1,4 +1,7 @@
 // Decides whether a query may trust a shard's leader to have all acknowledged records without asking NATS.
+//
+// A leader applies each record before it acks it. But a new leader may still lack records that its predecessor has
+// acked, so it is trusted only once it is settled: when it has led for `settledMs`.
 import type { Clock } from '../../ports/clock.ts'
 import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
 import { partitionedMs, settledMs } from '../../../actors/membership/timers.ts'
@@ -35,6 +38,7 @@ export class SettledLeaders {
    */
   isLeader(shard: ShardId, node: NodeId): boolean {
     const leader = this.#leaderOf(shard)
+    // `quietMs` is the time without a response from JetStream, in which this node may have missed a change
     if (this.#own.quietMs > partitionedMs || this.#mayMove(shard, node)) return false
     // After a recent partition, this node cannot know whether another node was the leader meanwhile.
     return (

@@ -1,6 +1,10 @@
-// Makes a rule's query wait until the local replicas have the records of appends that finished without an ack. That
-// happens when records are spooled on the writer's disk, or when acks are overdue. Queries no longer hide such an
-// append, although only some shards may have it, so the rule could see half a scrape.
+// Keeps a rule from seeing half a scrape while NATS is slow or down.
+//
+// An append, such as a scrape, has a record for each shard. A query's isolation hides the append until all shards have
+// acked their records. But if a record is spooled or its ack is overdue, the writer stops waiting, and the append
+// becomes visible although some replicas may still lack their part. The isolation lists such records as `unacked`.
+//
+// A rule's query waits here until the local replicas have those records. After a timeout, the query runs anyway.
 import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { ShardId } from '../../model/ids.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -14,10 +18,16 @@ const pollMs = 50
  */
 const skipMs = 30_000
 
+/**
+ * An isolation has the appender's sequences, but replicas know those of the log. The log's are doubled, which leaves
+ * the odd numbers for the spooled copies of records (shard-writer.ts).
+ */
+const sequenceInLog = (appenderSequence: number): number => 2 * appenderSequence
+
 export class UnackedWait {
   readonly #clock: Clock
   readonly #lacks: (records: readonly SpooledId[]) => Promise<readonly ShardId[]>
-  readonly #skipped = new Set<number>()
+  readonly #skippedPublishers = new Set<number>()
 
   /** @param lacks returns the shards whose replica has one of these records neither from the log nor as a hint. */
   constructor(clock: Clock, lacks: (records: readonly SpooledId[]) => Promise<readonly ShardId[]>) {
@@ -27,9 +37,8 @@ export class UnackedWait {
 
   async wait(isolation: Isolation, shards: readonly ShardId[]): Promise<void> {
     const waits = isolation.flatMap(({ publisher, unacked = [] }) => {
-      // The log doubles the appender's sequence numbers (shard-writer.ts).
       const records = unacked.flatMap(([shard, sequence]) =>
-        shards.includes(shard) ? { shard, publisher, sequence: 2 * sequence } : [],
+        shards.includes(shard) ? { shard, publisher, sequence: sequenceInLog(sequence) } : [],
       )
       return records.length === 0 ? [] : this.#waitFor(publisher, records)
     })
@@ -39,11 +48,11 @@ export class UnackedWait {
   async #waitFor(publisher: number, records: readonly SpooledId[]): Promise<void> {
     const clock = this.#clock
     const endMs = clock.monotonicMs() + waitMsMax
-    while (!this.#skipped.has(publisher) && (await this.#lacks(records)).length > 0) {
+    while (!this.#skippedPublishers.has(publisher) && (await this.#lacks(records)).length > 0) {
       if (clock.monotonicMs() < endMs) await clock.sleep(pollMs)
       else {
-        this.#skipped.add(publisher)
-        clock.after(skipMs, () => this.#skipped.delete(publisher))
+        this.#skippedPublishers.add(publisher)
+        clock.after(skipMs, () => this.#skippedPublishers.delete(publisher))
       }
     }
   }

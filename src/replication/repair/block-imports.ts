@@ -5,6 +5,9 @@
 // A foreign block has series of all shards, for example from Prometheus or a backup. A loss is a time range in which a
 // replica lacks samples; for an import, its `id` is the block's key. If the imports would exceed the retention's size
 // limit, they wait for room: for more nodes, or for an operator's consent.
+//
+// Nodes exchange their `ImportState`: the foreign blocks that they have, the keys that their replicas have imported or
+// still need, and the deletions that apply to those blocks.
 import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
@@ -84,7 +87,8 @@ export class BlockImports {
   constructor(deps: BlockImportsDependencies, directory: string) {
     this.#deps = deps
     this.#sizes = new MeasuredSizes(deps, directory)
-    deps.membership.holdDrainsBy((node) => this.#isNeeded(node))
+    // A draining node must stay until its foreign blocks are imported
+    deps.membership.holdDrainsBy((node) => this.#mayHaveBlocks(node))
   }
 
   /** False while a member runs an older release, whose replicas read foreign blocks instead of importing them. */
@@ -108,7 +112,7 @@ export class BlockImports {
   }
 
   /** Whether a node may still have a foreign block. A node that is known to have such a block gets time to restart. */
-  #isNeeded(node: NodeId): boolean {
+  #mayHaveBlocks(node: NodeId): boolean {
     const { membership } = this.#deps
     if (!this.isOn) return false
     const blocks = this.#states.get(node)?.blocks
@@ -128,7 +132,7 @@ export class BlockImports {
 
     if (!this.isOn || waitMs <= 0) this.#hasWarned = false
     // While replicas move, the room is not known yet
-    else if (!this.#hasWarned && !this.#isMoving) {
+    else if (!this.#hasWarned && !this.#areReplicasMoving) {
       this.#hasWarned = true
       logger.warn(
         {},
@@ -182,8 +186,11 @@ export class BlockImports {
 
     // The planner sees only empty replicas, and may give this node more of them. So scale the room down to the present
     // replicas' part of all those that this node can expect.
-    const share = this.#isMoving ? 1 : Math.min(1, copies / nodes.filter(({ state }) => state === 'member').length)
-    const roomBytes = limitBytes / Math.max(1, (share * rows.length) / sizes.length)
+    const expectedShare = this.#areReplicasMoving
+      ? 1
+      : Math.min(1, copies / nodes.filter(({ state }) => state === 'member').length)
+    const expectedReplicas = expectedShare * rows.length
+    const roomBytes = limitBytes / Math.max(1, expectedReplicas / sizes.length)
     const usableShare = added.every(({ kind }) => kind === 'measured') ? limitShare : estimateShare
     if (ownBytes + addedBytes <= usableShare * roomBytes) {
       this.#fitting = { limitBytes, parts }
@@ -194,7 +201,7 @@ export class BlockImports {
     return addedBytes > excessShare * roomBytes ? Infinity : this.#grown.atMs + growingMs - clock.monotonicMs()
   }
 
-  get #isMoving(): boolean {
+  get #areReplicasMoving(): boolean {
     return this.#deps.membership.table.rows.some(
       ({ learning, verified }) => learning.length > 0 || verified !== undefined,
     )
@@ -296,16 +303,16 @@ export class BlockImports {
 
     const pending = workers.losses.all.filter(({ isImport }) => isImport).map(({ id }) => id)
     const hasReplicas = membership.table.rows.some((_, shard) => workers.holds(shard))
-    if (membership.table.nodes.some(({ number, state }) => state === 'draining' && this.#isNeeded(number)))
+    if (membership.table.nodes.some(({ number, state }) => state === 'draining' && this.#mayHaveBlocks(number)))
       this.#idleUntilMs = -Infinity
     if (!this.isOn || (hasReplicas && pending.length === 0 && clock.monotonicMs() < this.#idleUntilMs)) return
 
-    const isDue = this.#idleUntilMs === -Infinity
+    const isExchangeForced = this.#idleUntilMs === -Infinity
     const state = await this.#update(nothing)
     void this.#sizes.measure(state.blocks)
     const keys = new Set(keysOf(state))
     this.#idleUntilMs = keys.size === 0 ? clock.monotonicMs() + idleMs : -Infinity
-    if (keys.size === 0 && !isDue) return
+    if (keys.size === 0 && !isExchangeForced) return
 
     const others = this.#others
     const states = await this.#exchangeWith(others, state)
@@ -328,6 +335,7 @@ export class BlockImports {
     return nodeOf(table, number)?.state === 'draining' && !isEstablished(table, number)
   }
 
+  /** Whether every in-sync replica of every shard has imported the block. */
   #isImported(key: string): boolean {
     const has = (node: NodeId, shard: number): boolean =>
       this.#states.get(node)?.imported.some(([id, keys]) => id === shard && keys.includes(key)) === true

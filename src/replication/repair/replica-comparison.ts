@@ -57,6 +57,8 @@ export class ReplicaComparison {
 
     for (const { blocks, ...span } of found.toReversed()) {
       if (harmless.has(blocks)) continue
+      // Counts are comparable only while the whole range is in blocks and has no known loss. Counting takes long, so
+      // this is checked again after each count
       const isComparable = ({ deletions, settled, losses }: ReplicaSummary): boolean => {
         if (deletions !== before.deletions)
           throw new PromhiveError('UNAVAILABLE', `samples of shard ${shard} were deleted meanwhile`)

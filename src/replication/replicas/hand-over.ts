@@ -51,6 +51,7 @@ export async function handOver(
   offset: Offset,
   isWanted: () => boolean,
 ): Promise<HandedOver> {
+  // The time range of the samples that arrived after the offset
   const span = await workers.requestOwner(shard, operations.since, { shard, offset })
 
   // A ledger lists the deletions that a replica has applied. Repeat those that the current log lacks
@@ -65,6 +66,7 @@ export async function handOver(
         isTargetShard,
       )
 
+  // An offset of Infinity marks an entry whose record was lost with a log
   const applied = requestsOf(ownLedger.filter((entry) => entry.offset < Infinity))
   const handles = new Map<string, SeriesHandle>()
   let samples = 0
@@ -84,6 +86,7 @@ export async function handOver(
 
     while (isWanted()) {
       try {
+        // Allow samples as old as the start of the range, with a margin
         const lateMs = clock.nowMs() - span.fromMs + spanMs
         await Promise.all([
           append(appender, handles, series, deleted, lateMs),
@@ -103,19 +106,26 @@ export async function handOver(
       const range = { matchers: everything, ...times, samplesMax: Infinity }
       const responses = (await workers.requestAbout([shard], operations.samples, range)).flat()
       const ledger = responses.length === 0 ? [] : await readLedgers(holders)
-      for (let from = 0; from < responses.length;) {
-        let to = from
-        let count = 0
-        while (to < responses.length && count < samplesPerBatch) count += responses[to++]!.times.length
-        await write(responses.slice(from, to), times, ledger)
-        samples += count
-        from = to
+      for (const batch of batchesOf(responses)) {
+        await write(batch.series, times, ledger)
+        samples += batch.samples
       }
     }
   } finally {
     for (const handle of handles.values()) appender.release(handle)
   }
   return { samples, ...span }
+}
+
+/** Divides series into batches of about `samplesPerBatch` samples. */
+function* batchesOf(all: readonly SeriesColumns[]): Generator<{ series: SeriesColumns[]; samples: number }> {
+  for (let from = 0; from < all.length;) {
+    let to = from
+    let samples = 0
+    while (to < all.length && samples < samplesPerBatch) samples += all[to++]!.times.length
+    yield { series: all.slice(from, to), samples }
+    from = to
+  }
 }
 
 /**

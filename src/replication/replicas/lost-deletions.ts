@@ -42,6 +42,7 @@ export async function repeatLostDeletions(
   const isTargetShard = descendsFrom(shard, workers)
   const repeated = new Set<string>()
   const { toMs: newestMs } = await workers.requestOwner(shard, operations.since, { shard, offset: 0 })
+  // A lost deletion was requested between about the replica's newest sample and now. Its id is a ULID with that time
   const mayBeLost = (atMs: number): boolean =>
     atMs > Math.min(newestMs, nowMs) - spooledMsMax && atMs < nowMs + toleranceMs
 
@@ -75,9 +76,12 @@ export async function sparingLaterSamples(
   { holders, logger }: Pick<LostDeletionsDependencies, 'holders' | 'logger'>,
 ): Promise<BatchDeletion> {
   const repeat = repeatOf(deletion)
+  // Ask the shard for its ledger, and for the oldest timestamp among its later samples
   const statuses = await holders.requestAll(operations.status, { since }, undefined, new Gaps({ startMs: -Infinity }))
   const { oldestMs = Infinity, ledger = [] } = statuses.find((status) => status.since !== undefined)?.since ?? {}
   const [missing] = missingFrom(requestsOf(ledger), requestsOf([deletion]))
+
+  // A full repeat is safe if the shard has the deletion already, or if no later sample lies in the deleted range
   if (missing === undefined || oldestMs > repeat.endMs) return repeat
 
   const selector = missing.matchers.map(({ name, kind, value }) => `${name}${kind}${JSON.stringify(value)}`).join(',')

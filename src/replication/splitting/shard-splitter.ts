@@ -123,7 +123,8 @@ export class ShardSplitter {
       if (isDue && leaderOf(membership, shard) === number && replicas.isInUse(shard) && workers.isFollowing(shard)) {
         // Create the child's stream first: a split cannot be undone, so it must not begin if NATS has no room for that
         // stream.
-        await log.restart(total, 1)
+        const child = total
+        await log.restart(child, 1)
         await this.#mark(shard, 2 * modulusOf(shard, total))
       }
       this.#failure = ''

@@ -1,5 +1,8 @@
 // Checks whether rules can read this node's new samples while it sends a large spool. If they cannot, the node leaves
 // its work to others (actors/membership/backlogged-nodes.ts).
+//
+// Rules cannot read the samples if all replicas of a shard that keep up with its log still lack the spooled records.
+// The check polls the nodes over HTTP to find that out, and `confirmOwn` then marks this node as backlogged.
 import { pollEveryMs } from '../../../actors/membership/timers.ts'
 import { every } from '../../ports/clock.ts'
 import { ViewPoller, type ViewPollerDependencies } from '../reading/view-poller.ts'
@@ -16,6 +19,7 @@ export function checkBacklog(deps: BacklogCheckDependencies): () => void {
   let isChecking = false
 
   const check = async (): Promise<void> => {
+    // A shard is settled when replicas have applied all its spooled records
     const shards = [...membership.table.rows.keys()].filter((shard) => !spool.isSettled(shard))
     if (shards.length === 0) return
 

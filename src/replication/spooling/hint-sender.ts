@@ -184,20 +184,21 @@ export class HintSender {
     const assumed = new Set<ShardId>()
     let bytes = 0
 
+    // Fill the request. `after` names the records that the node must already have to accept it
     for (const shard of shards) {
-      const last = delivered.get(shard) ?? (await this.#lastKept(node, shard))
+      const last = delivered.get(shard) ?? (await this.#findResumePoint(node, shard))
       if (last !== undefined) {
         after.push(last)
         lastByShard.set(shard, last)
       }
       for await (const { offset, ...record } of spool.unapplied(shard, last?.offset ?? 0)) {
         // The publisher's previous record, if that went through the log instead of the spool
-        const unsent = skippedBefore(record, lastByShard.get(shard))
+        const previousInLog = skippedBefore(record, lastByShard.get(shard))
         let announcements: HintedRecord[] = []
-        if (unsent !== null && behind.has(shard))
-          announcements = await this.#missingAnnouncements(node, { shard, ...unsent }, record)
-        else if (unsent !== null) {
-          after.push({ shard, ...unsent })
+        if (previousInLog !== null && behind.has(shard))
+          announcements = await this.#missingAnnouncements(node, { shard, ...previousInLog }, record)
+        else if (previousInLog !== null) {
+          after.push({ shard, ...previousInLog })
           assumed.add(shard)
         }
         for (const hint of [...announcements, record]) {
@@ -210,22 +211,31 @@ export class HintSender {
       if (bytes > requestBytesMax) break
     }
 
+    const isFull = bytes > requestBytesMax
     const startMs = clock.monotonicMs()
-    const lacking = await this.#request(node, { kind: 'early', records, after })
+    const refused = await this.#request(node, { kind: 'early', records, after })
     // After a full and slow request, pause as long again: the node must also apply the log and evaluate rules
     const durationMs = clock.monotonicMs() - startMs
-    if (bytes > requestBytesMax && node !== membership.number && durationMs > slowRequestMs)
-      await clock.sleep(durationMs)
+    if (isFull && node !== membership.number && durationMs > slowRequestMs) await clock.sleep(durationMs)
 
-    for (const [shard, last] of lastByShard) if (!lacking.includes(shard)) delivered.set(shard, last)
-    // `lacking` lists the shards whose hints the node refused. If the node had accepted earlier hints of a shard, it
-    // has lost them, so start over. If it had accepted none, it has yet to open its replica, so skip the shard until
-    // the next delivery.
-    // If the request relied on an assumption, try again with the shard marked as behind.
-    const rewound = lacking.filter((shard) => assumed.has(shard) || delivered.delete(shard))
-    for (const shard of rewound) if (assumed.has(shard)) behind.add(shard)
-    for (const shard of lacking) if (!rewound.includes(shard)) skipped.add(shard)
-    return rewound.length > 0 || bytes > requestBytesMax
+    for (const [shard, last] of lastByShard) if (!refused.includes(shard)) delivered.set(shard, last)
+
+    let mustRetry = false
+    for (const shard of refused) {
+      if (assumed.has(shard)) {
+        // The replica may lack the preceding record from the log. The next attempt checks that first
+        behind.add(shard)
+        mustRetry = true
+      } else if (delivered.has(shard)) {
+        // The node has lost hints that it had accepted, so start over
+        delivered.delete(shard)
+        mustRetry = true
+      } else {
+        // The node has yet to open its replica, so skip the shard until the next delivery
+        skipped.add(shard)
+      }
+    }
+    return mustRetry || isFull
   }
 
   /**
@@ -242,7 +252,7 @@ export class HintSender {
    * Finds by bisection a record near the end of those that a node has. Sending days of records again would hold up its
    * rules.
    */
-  async #lastKept(node: NodeId, shard: ShardId): Promise<Delivered | undefined> {
+  async #findResumePoint(node: NodeId, shard: ShardId): Promise<Delivered | undefined> {
     let { first, last } = this.#deps.spool.unappliedRange(shard)
     let kept: Delivered | undefined
     while (last - first >= backlogRecordsMin) {

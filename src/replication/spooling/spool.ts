@@ -62,10 +62,12 @@ type ShardPosition = {
    * Number of records that `keep` is still writing to disk and that NATS has not accepted. They already count for
    * `holds`.
    */
-  coming: number
+  writesInProgress: number
   /** The records between `applied` and `sent`, with their offsets in the shared log. */
-  taken: { spoolOffset: number; offset: Offset }[]
-  /** The highest offset of the shared log that has been acked. An ack may arrive before its record is in `taken`. */
+  awaitingAck: { spoolOffset: number; offset: Offset }[]
+  /**
+   * The highest offset of the shared log that has been acked. An ack may arrive before its record is in `awaitingAck`.
+   */
   acked: Offset
   /** `applied` when sending last paused for the replicas. */
   appliedAtPause: Offset | null
@@ -124,8 +126,8 @@ export class Spool {
         sent: before,
         applied: before,
         trimmed: before,
-        coming: 0,
-        taken: [],
+        writesInProgress: 0,
+        awaitingAck: [],
         acked: 0,
         appliedAtPause: null,
         generation: 0,
@@ -141,7 +143,7 @@ export class Spool {
    * in order.
    */
   holds(shard: ShardId): boolean {
-    return this.#positionOf(shard).coming > 0 || this.#hasUnsent(shard)
+    return this.#positionOf(shard).writesInProgress > 0 || this.#hasUnsent(shard)
   }
 
   #hasUnsent(shard: ShardId): boolean {
@@ -176,14 +178,14 @@ export class Spool {
   /**
    * Writes a record to the spool, from where it is sent in the background. Returns `full` if the spool exceeds its size
    * limit.
-   * @param taken the record's offset in the shared log, if NATS has already accepted it and the spooled copy is only a
-   * backup.
+   * @param sharedOffset the record's offset in the shared log, if NATS has already accepted it and the spooled copy is
+   * only a backup.
    */
   async keep(
     shard: ShardId,
     record: Uint8Array,
     id: Readonly<{ publisher: number; sequence: number }>,
-    taken: number | null = null,
+    sharedOffset: number | null = null,
   ): Promise<AppendOutcome> {
     const { log, bytes, bytesMax } = this.#deps
     if (bytes() > bytesMax) return { kind: 'full', why: `NATS is down, and ${bytes()} bytes are spooled` }
@@ -193,14 +195,14 @@ export class Spool {
     markSpooled(record, lateWindowMs)
     const position = this.#positionOf(shard)
     const { generation } = position
-    if (taken === null) position.coming++
+    if (sharedOffset === null) position.writesInProgress++
     const outcome = await log.append(shard, record, id)
-    if (taken === null) position.coming--
+    if (sharedOffset === null) position.writesInProgress--
     if (outcome.kind !== 'ok') return outcome
 
     // A record that NATS already has need not be sent, if it directly follows the sent records of the same log.
-    if (taken !== null && position.generation === generation && position.sent === outcome.offset - 1) {
-      this.#accepted(shard, outcome.offset, taken)
+    if (sharedOffset !== null && position.generation === generation && position.sent === outcome.offset - 1) {
+      this.#accepted(shard, outcome.offset, sharedOffset)
     } else {
       this.#warnLater()
       this.#startSending(shard)
@@ -253,19 +255,19 @@ export class Spool {
   #accepted(shard: ShardId, spoolOffset: number, offset: Offset): void {
     const position = this.#positionOf(shard)
     position.sent = spoolOffset
-    position.taken.push({ spoolOffset, offset })
+    position.awaitingAck.push({ spoolOffset, offset })
     this.applied(shard, position.acked)
   }
 
   /** Handles an ack up to `offset` of the shared log, and trims the spool accordingly after `recentMs`. */
   applied(shard: ShardId, offset: Offset): void {
     const position = this.#positionOf(shard)
-    const { taken } = position
+    const { awaitingAck } = position
     position.acked = Math.max(position.acked, offset)
-    if (taken.length === 0 || taken[0]!.offset > offset) return
+    if (awaitingAck.length === 0 || awaitingAck[0]!.offset > offset) return
 
-    const after = taken.findIndex((one) => one.offset > offset)
-    position.applied = taken.splice(0, after < 0 ? taken.length : after).at(-1)!.spoolOffset
+    const firstUnacked = awaitingAck.findIndex((one) => one.offset > offset)
+    position.applied = awaitingAck.splice(0, firstUnacked < 0 ? awaitingAck.length : firstUnacked).at(-1)!.spoolOffset
     const { applied, generation } = position
     this.#deps.clock.after(
       recentMs,
@@ -299,7 +301,7 @@ export class Spool {
   again(shard: ShardId): void {
     const position = this.#positionOf(shard)
     position.sent = position.applied
-    position.taken = []
+    position.awaitingAck = []
     position.acked = 0
     position.generation++
     if (this.#hasUnsent(shard)) this.#startSending(shard)
@@ -343,12 +345,12 @@ export class Spool {
     while (this.#hasUnsent(shard)) {
       const { generation } = position
       for await (const { offset, bytes, publisher, sequence } of log.read(shard, position.sent + 1)) {
-        let taken: number | null = null
-        while (taken === null && position.generation === generation) {
+        let sharedOffset: number | null = null
+        while (sharedOffset === null && position.generation === generation) {
           if (this.#stopped) return
           extendLateWindow(bytes, clock.nowMs() + dayMs)
           const outcome = await send(shard, bytes, { publisher, sequence })
-          if (outcome.kind === 'ok') taken = outcome.offset
+          if (outcome.kind === 'ok') sharedOffset = outcome.offset
           else {
             this.#lastFailure = outcome.kind === 'tooBig' ? whyTooBig(bytes, outcome.bytesMax) : outcome.why
             unsentAtPause = null
@@ -360,13 +362,13 @@ export class Spool {
           unsentAtPause = null
           break
         }
-        this.#accepted(shard, offset, taken!)
+        this.#accepted(shard, offset, sharedOffset!)
 
         // Pause by how much the spool has shrunk, not by how much was sent, so that it shrinks despite new records
         unsentAtPause ??= unsent() + 1
         if (unsentAtPause - unsent() < recordsPerPause) continue
         unsentAtPause = unsent()
-        if (this.hasBacklog) await this.#waitForReplicas(shard, taken!)
+        if (this.hasBacklog) await this.#waitForReplicas(shard, sharedOffset!)
       }
     }
   }
@@ -388,14 +390,14 @@ export class Spool {
       const waitedMs = clock.monotonicMs() - startMs
       // Without any ack since the last pause began, no replica may be running
       const ackMsMax = position.applied === position.appliedAtPause ? replyMs : applyMsMax
-      if (position.taken.length > 0 && waitedMs < ackMsMax) return true
+      if (position.awaitingAck.length > 0 && waitedMs < ackMsMax) return true
       return this.#isApplyingHere(shard, offset) && waitedMs < applyMsMax
     }
     while (isBusy() && !this.#stopped) await clock.sleep(busyPollMs)
     position.appliedAtPause = appliedBefore
 
     const waitedMs = clock.monotonicMs() - startMs
-    if (position.taken.length === 0 && waitedMs < applyMsMax) await clock.sleep(waitedMs * idleShare)
+    if (position.awaitingAck.length === 0 && waitedMs < applyMsMax) await clock.sleep(waitedMs * idleShare)
   }
 
   /**

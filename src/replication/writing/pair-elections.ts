@@ -3,6 +3,8 @@
 // election itself, so that writes never depend on NATS.
 //
 // An HA pair is two servers that send the same targets. An election decides whose samples are kept for a target.
+// A claim describes what a write request has of one target from one server. The result is a timeline of terms: the
+// ranges of time for which each server is elected.
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import type { Claim, Timeline } from '../../../protocols/bus/pair-claims.ts'
@@ -35,6 +37,7 @@ export function pairElections(clock: Clock, hive: Hive | null, headBytes = Infin
   serve(bus, subjects.pairElections(membership.number), electHere)
   const skippedUntilMs = new Map<number, number>()
   const request: Elect = async (claims) => {
+    // Try the nodes that precede this one in the table. If none responds, this node is the elector
     for (const node of membership.table.nodes) {
       const { number } = node
       if (number === membership.number || membership.isPartitioned) break

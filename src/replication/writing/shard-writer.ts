@@ -37,6 +37,9 @@ const spoolAfterMs = 1_000
 /** A record that NATS has accepted but no replica has applied within this time may be lost, and is spooled. */
 const unackedMs = 2_000
 
+const logSequenceOf = (appenderSequence: number): number => appenderSequence * 2
+const appenderSequenceOf = (logSequence: number): number => Math.floor(logSequence / 2)
+
 const justReplaced: AppendOutcome = { kind: 'unavailable', why: 'the log has just been replaced' }
 
 /** This node's appender. It can repeat its announcements, the entries that map series refs to labels. */
@@ -68,8 +71,7 @@ export type ShardWriterDependencies = Readonly<{
 /** The record that a publisher wrote before `record`; null if there is none, or if it is not later than `known`. */
 export function skippedBefore(record: RecordId, known: RecordId | undefined): RecordId | null {
   const { publisher } = record
-  // See `append` for the odd numbers
-  const sequence = 2 * (Math.floor(record.sequence / 2) - 1)
+  const sequence = logSequenceOf(appenderSequenceOf(record.sequence) - 1)
   const knownSequence = known?.publisher === publisher ? known.sequence : 0
   return sequence > knownSequence ? { publisher, sequence } : null
 }
@@ -138,7 +140,7 @@ export class ShardWriter {
    */
   get resendsFrom(): number {
     if (!this.#deps.spool.isTrimmed(this.#shard) || this.#isSpooling) return 0
-    return Math.floor(Math.min(this.#recent.firstSequence, this.#unacked.all[0]?.record.sequence ?? Infinity) / 2)
+    return appenderSequenceOf(Math.min(this.#recent.firstSequence, this.#unacked.all[0]?.record.sequence ?? Infinity))
   }
 
   /** Whether replicas have applied all that this node had to resend to the log that begins at `first`. */
@@ -154,8 +156,7 @@ export class ShardWriter {
     if (spoolSplit.isPending(shard) && !(await spoolSplit.whenCopied(shard)))
       return { kind: 'full', why: 'spooled records wait for free space on this disk, because their shard has split' }
 
-    // Sequence numbers are doubled, which leaves the odd numbers for spooled copies (see below).
-    const record = { publisher, sequence: sequence * 2, bytes }
+    const record = { publisher, sequence: logSequenceOf(sequence), bytes }
     const startMs = clock.monotonicMs()
     for (let waitMs = firstRetryMs; !spool.holds(shard); waitMs *= 2) {
       const generation = this.#generation
@@ -275,7 +276,7 @@ export class ShardWriter {
     child.#recent = this.#recent.clone()
     const unacked = this.#unacked.all
       .map(({ record }) => record)
-      .filter(({ sequence }) => sequence < beforeSequence * 2)
+      .filter(({ sequence }) => sequence < logSequenceOf(beforeSequence))
     if (unacked.length === 0 && spool.isSettled(this.#shard) && !spoolSplit.isPending(this.#shard)) return null
     return spoolSplit.copy(this.#shard, child.#shard, unacked)
   }
@@ -284,6 +285,7 @@ export class ShardWriter {
   async send(record: HintedRecord): Promise<AppendOutcome> {
     const generation = this.#generation
     for (;;) {
+      // A record is due if it went to a lost log, and has yet to be sent to the new one
       const next = this.#recent.dueBefore(record) ?? record
       const outcome = await this.#sendOne(next)
       if (outcome.kind === 'ok' && generation === this.#generation) {
@@ -310,7 +312,7 @@ export class ShardWriter {
     if (!isOwn) {
       // The spool lacks the records that went straight to NATS. They may have announced series, and have been lost with
       // the log.
-      const sequence = Math.floor(record.sequence / 2)
+      const sequence = appenderSequenceOf(record.sequence)
       if (sequence > this.#earlierSequence + 1) this.announceAgain()
       this.#earlierSequence = sequence
     }
@@ -346,7 +348,7 @@ export class ShardWriter {
     // exempted are not known.
     const records =
       open?.recordsBefore(
-        Math.floor(sequence / 2),
+        appenderSequenceOf(sequence),
         log.recordBytesMax / 2,
         clock.nowMs(),
         own?.limitsOf(this.#shard),

@@ -118,13 +118,17 @@ export class SlowServers {
     const leaders = this.#leaders
     if (slow.length > 0 && !slow.some((shard) => leaders.has(shard))) await this.#lookUp(slow, true)
 
+    // There is a suspect only if one server leads all slow streams, and leads no quick one
     const [server, ...others] = new Set(slow.flatMap((shard) => leaders.get(shard) ?? []))
     const shards = all.filter((shard) => leaders.get(shard) === server)
     if (server === undefined || others.length > 0 || !shards.every((shard) => slow.includes(shard))) return null
     return { server, shards, isSoleLeader: areAllSlow }
   }
 
-  /** Returns the leaders that have responded. */
+  /**
+   * Returns the leader of each shard; null if it is unknown.
+   * @param waitsForSync waits long enough for a server with a slow disk.
+   */
   async #lookUp(shards: readonly ShardId[], waitsForSync = false): Promise<(string | null)[]> {
     this.#lookedUpMs = this.#deps.clock.monotonicMs()
     const servers = await Promise.all(shards.map((shard) => this.#deps.log.leaderOf(shard, waitsForSync)))
@@ -135,6 +139,7 @@ export class SlowServers {
   async #beginTrial({ server, shards }: Suspect): Promise<void> {
     const last = this.#trial
     const sinceMs = this.#deps.clock.monotonicMs() - (last?.atMs ?? -Infinity)
+    // If the last trial suspected another server, moving the streams has not helped
     if (sinceMs < (last?.server === server ? pauseMs : failedTrialMs)) return
 
     // Appends also time out if the leader is dead, or has been replaced by one that is just as slow
