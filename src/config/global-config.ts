@@ -139,6 +139,7 @@ export function finishGlobal(
     external_labels: Object.freeze(Object.fromEntries(external)),
   }
   return Object.freeze({
+    // `moved` gives the copy the position of the original in the file, for later error messages
     value: reader.moved(written, Object.freeze(value)),
     externalLabels: labelsFromObject(value.external_labels),
     validation,

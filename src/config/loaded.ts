@@ -8,6 +8,7 @@ import type { TenantLimits } from './tenant-limits.ts'
 export type Loaded = Readonly<{
   config: PrometheusConfig
   groups: readonly RuleGroup[]
+  /** The parsed rule files by path, which the next reload reuses if they are unchanged. */
   ruleFiles: KnownRuleFiles
   seriesLimits: SeriesLimits
   tenantLimits?: TenantLimits | undefined

@@ -210,6 +210,8 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
     warnings: Object.freeze(warnings),
     knownJobs: { global: global.value, byText: jobs.byText },
   })
+
+  // The loader has frozen each job already, so the jobs need not pass through `freezeDeep`
   const scrapeJobs = Object.freeze([...mainJobs, ...included.jobs].map(({ job }) => job))
   return { config: Object.freeze({ ...config, scrapeJobs }), problems: [] }
 }

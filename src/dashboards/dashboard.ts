@@ -18,13 +18,17 @@ export function dashboardOf(
   given: Json,
   { uid, folder, isOwn, readOnly }: Place,
 ): Omit<DashboardData, 'scrapeInterval'> {
+  // An exported dashboard has its constants (inputs) and library panels in separate sections, which are filled in
   const file = withInputs(given)
   const sourceOf = sourcesOf(file)
   const panels = allPanels(file).map((panel) => withLibraryModel(panel, file))
+  // A panel may reuse the queries of another one, which it names by id
   const byId = new Map(
     panels.flatMap((panel) => (numberOf(panel['id']) === null ? [] : [[numberOf(panel['id'])!, panel] as const])),
   )
 
+  // What the conversion of a panel needs from the whole dashboard. `sourceOf` classifies a data source.
+  // `distinctSources` and `variableRemarks` serve the remarks, which name the settings that are not applied
   const context = {
     sourceOf,
     byId,

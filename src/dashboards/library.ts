@@ -171,6 +171,7 @@ export class DashboardLibrary {
     return { text: document.text, files: file?.source ?? null, path: file?.path ?? '', readOnly: listed.readOnly }
   }
 
+  /** Looks for a uid in the files, then among the generated dashboards of jobs, and then among the built-in ones. */
   async #document(uid: string, viewer: Viewer): Promise<Located> {
     await this.refresh()
     const files = this.#filesFor(viewer)
@@ -226,8 +227,8 @@ export class DashboardLibrary {
   }
 
   /**
-   * All dashboards. Of several with the same uid, the first is used, but those of different namespaces are all kept.
-   * A file replaces a built-in dashboard.
+   * All dashboards. Of several with the same uid, the first hides the others. But one from another Kubernetes namespace
+   * is listed too, under its `namespacedUid`. A file replaces a built-in dashboard.
    */
   #entries(viewer: Viewer): Readonly<{ entries: readonly Entry[]; problems: DashboardList['problems'] }> {
     const shown = new Map<string, Readonly<{ file: string; namespace: string | undefined; entry: Entry }>>()
@@ -244,7 +245,8 @@ export class DashboardLibrary {
         if (first.entry !== entry)
           problems.push({ file, problem: `its uid ${uid} is that of a dashboard in ${first.file}, which is shown` })
 
-        // A dashboard that a hive has saved stays in the folder of the file that it replaces
+        // Without a folder of its own, the first dashboard takes that of the one that it hides. So a saved, edited
+        // version stays in the folder of its original
         const listed = { ...first.entry.listed, uid, folder: first.entry.listed.folder || folder }
         shown.set(uid, { ...first, entry: { ...first.entry, listed } })
       }
@@ -283,7 +285,7 @@ export class DashboardLibrary {
         report(source.name, messageOf(thrown))
       }
 
-      // Each tenant has a limit of its own, which applies when it saves
+      // The files of tenants are exempt from `filesMax`, because their number is limited when they are saved
       const read = found.filter(({ owned }, i) => owned !== undefined || i < filesMax)
       for (const file of read) {
         const key = `${source.name}: ${file.path}`

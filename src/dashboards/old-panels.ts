@@ -1,5 +1,8 @@
 // Converts old kinds of Grafana panels to the kinds that replaced them: `graph`, `singlestat`, the old `table` and the
 // old heat map.
+//
+// Both input and output are Grafana's JSON. An old panel has its settings at the top level. A new one has `options` for
+// the panel, and `fieldConfig` for its series: `defaults` for all, and `overrides` for those that a matcher selects.
 import { numberOf, recordOf, recordsOf, textOf, textsOf, type Json } from './json.ts'
 
 /** Converts a panel of an old kind; returns other panels unchanged. */
@@ -25,6 +28,7 @@ export function migratedPanel(panel: Json): Json {
   return panel
 }
 
+/** The old and new names of the functions that reduce a series to one value. */
 const reducers: Readonly<Record<string, string>> = {
   current: 'lastNotNull',
   avg: 'mean',
@@ -46,6 +50,7 @@ const override = (id: string, options: unknown, properties: Json): Json => ({
     .map(([name, value]) => ({ id: name, value })),
 })
 
+/** An override for the series with this name or, if it is written as `/…/`, for those that match it. */
 const byAlias = (alias: string, properties: Json): Json =>
   override(/^\/.*\/[a-z]*$/.test(alias) ? 'byRegexp' : 'byName', alias, properties)
 
@@ -263,6 +268,7 @@ function oldThresholds(text: unknown, colors: readonly string[]): Json | undefin
   }
 }
 
+/** Converts the texts that replace values. `mappingType` 2 selects those for ranges, and 1 those for single values. */
 function oldMappings(from: Json): readonly Json[] {
   const values = recordsOf(from['valueMaps']).map((one) =>
     one['value'] === 'null'

@@ -1,5 +1,8 @@
 // Scenarios of `promhive chaos` in which one program is slow but alive. The status of the hive must name that program,
 // and clients of the other nodes must soon be served quickly again.
+//
+// `whole` is the full installation: three nodes, three nats-servers and two Alertmanagers. `missing` returns the reason
+// why this machine cannot run a scenario, if there is one.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client, clientMetric } from './client.ts'
 import type { Installation } from './installation.ts'

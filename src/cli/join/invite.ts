@@ -37,6 +37,8 @@ export async function invite(choices: NodeChoices, io: ToolIo): Promise<void> {
   const isNode = flagsOf(before)['cluster.secret-file'] !== ''
   const words = isNode ? before : [...before, ...nodeWords(choices), initFlag]
   const flags = flagsOf(words)
+
+  // An existing node keeps its arguments, so options that differ from them would be ignored
   const changed = nodeWords(choices).filter((word) => !words.includes(word))
   if (changed.length > 0)
     throw refusal(`this service is a node already, so put ${changed.join(' ')} into ${flagsFile} yourself`)

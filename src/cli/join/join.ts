@@ -60,7 +60,8 @@ export async function join(member: string, options: JoinFlags, io: ToolIo): Prom
   if (existingWords !== null) {
     // A repeated command must not report success for another hive
     await findMember(client, seed)
-    // This node may have lost its data, and the member through which it once joined may be gone
+
+    // A node that has lost its data must join again. Give it this seed, because its earlier one may be gone
     const others = existingWords.filter((word) => !/^--cluster\.(init$|join=)/.test(word))
     if (!service.isMember(flags)) service.writeArguments([...others, `--cluster.join=${printAddress(seed)}`])
   }
@@ -79,7 +80,7 @@ export async function join(member: string, options: JoinFlags, io: ToolIo): Prom
   await followJoin(() => service.nodeStatus(client, flags), options.wait, io)
 }
 
-/** Checks this machine, and writes its files. Returns the flags of the service. */
+/** Checks this machine, and writes its files. Returns the arguments of the service. */
 async function setUp(seed: Address, options: JoinFlags, dialog: Dialog, io: ToolIo): Promise<string[]> {
   checkProgramCanServe()
   await findNatsServer()
@@ -131,14 +132,14 @@ async function checkMachine(client: MemberClient, seed: Address, options: JoinFl
 
   // --force turns these problems into warnings
   const missing = missingFiles(fetched)
-  const doubts = [
+  const problems = [
     differencesElsewhere(fetched),
     missing.length === 0 ? null : `the configuration needs ${missing.join(', ')}, so copy that from a member`,
     await unreachedTargets(await client.send(member, 'endpoints', null)),
   ]
-  for (const doubt of doubts.filter((one) => one !== null)) {
-    if (options.force !== true) throw refusal(`${doubt}, or give --force`)
-    io.printError(`Warning: ${doubt}.`)
+  for (const problem of problems.filter((one) => one !== null)) {
+    if (options.force !== true) throw refusal(`${problem}, or give --force`)
+    io.printError(`Warning: ${problem}.`)
   }
   return { fetched, words }
 }

@@ -10,9 +10,11 @@ import { asUser } from './system.ts'
 
 const { disk } = toolPorts
 
+/** Entries with the same `key` are versions of one silence or notification. `atNs` is the time of this version. */
 type Version = Readonly<{ key: string; atNs: bigint }>
 type Side = Pick<OldService, 'account' | 'dataDirectory'>
 
+/** By file name. `nflog` is the notification log. */
 const versionReaders = {
   silences(message: Uint8Array): Version {
     const { silence, updatedAtNs } = decodeSilence(message)
@@ -35,6 +37,7 @@ export function mergeEntries(
   const newest = new Map<string, Readonly<{ atNs: bigint; whole: Uint8Array }>>()
   let isDamaged = false
   for (const file of files) {
+    // `whole` is the message with its length prefix, and `end` the position after the last readable entry
     const end = splitDelimited(file, ({ message, whole }) => {
       const { key, atNs } = versionReaders[name](message)
       if (atNs >= (newest.get(key)?.atNs ?? atNs)) newest.set(key, { atNs, whole })

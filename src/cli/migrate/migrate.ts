@@ -48,6 +48,7 @@ export async function migrate(options: MigrateFlags): Promise<void> {
 function updateLogin(service: OldService | undefined, given: string | undefined): void {
   if (service === undefined) return
   if (given !== undefined) service.httpConfigFile = resolve(given)
+  // Without TLS, the way back can do without the file: its readiness check also accepts the status 401
   else if (service.url.startsWith('http:') && !existsSync(service.httpConfigFile)) service.httpConfigFile = ''
 }
 
@@ -95,18 +96,26 @@ async function move(recorded: Migration | null, options: MigrateFlags): Promise<
   )
 }
 
-/** As long as the old services run, their flags may change, so a recorded plan is used only if they are down. */
+/**
+ * A migration in its first phase. The plan is made anew, because the flags of the old services may have changed since
+ * an interruption. Planning needs these services to run, so if one of them is down, the recorded plan is used.
+ */
 async function fromTheStart(recorded: Migration | null, options: MigrateFlags): Promise<Migration> {
-  if (recorded === null) refuseExistingSetup()
-  else
+  if (recorded === null) {
+    refuseExistingSetup()
+  } else {
     for (const { unit } of oldServices(recorded.plan))
       if (!(await isRunning(unit))) return { ...recorded, phase: 'copying' }
+  }
+
   return { version: 1, phase: 'copying', ...(await prepare(options)) }
 }
 
 /** Starts the old services after a failed move, without giving them any of Promhive's data. */
 async function abandon(migration: Migration): Promise<void> {
   await stopPromhive()
+
+  // The phase `returned` keeps a later --back from handing the data of this failed attempt to the old services
   const keepsData = hasPromhiveRun()
   if (keepsData) enterPhaseIfPossible(migration, 'returned')
   try {
@@ -161,6 +170,7 @@ async function returnWithData(migration: Migration): Promise<void> {
     )
   }
 
+  // The steps update `migration.phase`, and leave it at `returning` if they could not hand the data over
   if (migration.phase !== 'returned')
     throw new PromhiveError(
       'UNAVAILABLE',

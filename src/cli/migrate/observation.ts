@@ -121,6 +121,7 @@ async function readSelectors(prometheus: OldService, selectors: readonly string[
   const latestScrapeTimes = 'timestamp(up) unless on (job, instance) (prometheus_build_info or alertmanager_build_info)'
   const found: Observation['selectors'] = []
   for (const selector of selectors) {
+    // A sample is from its target's latest scrape if it has the same timestamp as that target's `up`
     const query = `count by (job) (timestamp(${selector}) == on (job, instance) group_left () max by (job, instance) (${latestScrapeTimes}))`
     const jobs = (await evaluate(prometheus, { query })).map(({ metric }) => metric['job'] ?? '')
     if (jobs.length > 0) found.push({ selector, jobs })

@@ -49,7 +49,7 @@ export function refuseExistingSetup(): void {
   if (ownEntries().length > 0) throw refusal(`${dataDirectory} is not empty. Move its contents away`)
 }
 
-/** Prints what it finds. */
+/** Prints its findings. Returns the plan and `before`, the state with which Promhive is compared after the move. */
 export async function prepare(options: MigrateFlags): Promise<Readonly<{ plan: Plan; before: Observation }>> {
   checkProgramCanServe()
   const prometheus = await find('prometheus', options)
@@ -59,43 +59,29 @@ export async function prepare(options: MigrateFlags): Promise<Readonly<{ plan: P
   const found = alertmanager === null ? [prometheus] : [prometheus, alertmanager]
   checkUnits(found)
 
+  // Translate the flags of both programs into `words`, the arguments of `promhive serve`
   const configFile = resolve(options['config.file'] ?? valueOf(prometheus.flags, 'config.file'))
   const translations = [translatePrometheus(prometheus.flags, configFile)]
   const services = { prometheus: prometheus.service, alertmanager: alertmanager?.service }
   const before = await observe(services)
-  if (alertmanager !== null) translations.push(await embed(alertmanager, before))
+  if (alertmanager !== null) translations.push(await embeddedAlertmanagerFlags(alertmanager, before))
   const words = translations.flatMap((translation) => translation.words)
   await checkVersion(prometheus, configFile, before)
 
+  // Promhive runs as Prometheus' user with the groups of both services, so that it can read the secrets of both
   const account = {
     ...prometheus.account,
     groups: [...new Set(found.flatMap((one) => [one.account.gid, ...one.account.groups]))],
   }
   const environment = sharedEnvironment(found)
 
-  // Run `check service` as the future service's user. That user cannot enter the new data directory yet, so the check
-  // gets the old one
-  const checkedWords = words.filter((word) => !word.startsWith('--storage.tsdb.path='))
-  const check = [
-    ...program,
-    'tool',
-    'check',
-    'service',
-    '--',
-    ...checkedWords,
-    `--storage.tsdb.path=${prometheus.service.dataDirectory}`,
-  ]
-  const { stderr } = await run(check, { account, env: { PATH: process.env['PATH'], ...environment } }).catch(
-    (thrown: unknown) => {
-      throw refusal(`Promhive would not start with these flags and files.\n${messageOf(thrown)}`)
-    },
-  )
-  say(`\n${stderr.trim()}`)
-
+  await checkPromhiveWouldStart(words, { account, environment, oldDirectory: prometheus.service.dataDirectory })
   for (const one of found) checkReadable(namedFiles(valueOf(one.flags, 'config.file')), one.account, account)
   say(await checkSpace(prometheus.service.dataDirectory, dataDirectory))
 
   printSettings(found, translations)
+
+  // The unit must allow writes to the directories of log files, such as `query_log_file`
   const logFiles = namedFiles(configFile).filter(
     ({ key, path }) => key.endsWith('_log_file') && !path.startsWith('/dev/'),
   )
@@ -103,6 +89,27 @@ export async function prepare(options: MigrateFlags): Promise<Readonly<{ plan: P
   return { plan: { ...services, account, files }, before }
 }
 
+type CheckContext = Readonly<{ account: Plan['account']; environment: Record<string, string>; oldDirectory: string }>
+
+/**
+ * Runs `check service` with these arguments as the future service's user. That user cannot enter the new data directory
+ * yet, so the check gets Prometheus' directory instead.
+ */
+async function checkPromhiveWouldStart(
+  words: readonly string[],
+  { account, environment, oldDirectory }: CheckContext,
+): Promise<void> {
+  const checkedWords = words.filter((word) => !word.startsWith('--storage.tsdb.path='))
+  const check = [...program, 'tool', 'check', 'service', '--', ...checkedWords, `--storage.tsdb.path=${oldDirectory}`]
+  const { stderr } = await run(check, { account, env: { PATH: process.env['PATH'], ...environment } }).catch(
+    (thrown: unknown) => {
+      throw refusal(`Promhive would not start with these flags and files.\n${messageOf(thrown)}`)
+    },
+  )
+  say(`\n${stderr.trim()}`)
+}
+
+/** Finds the running service of this kind, with the URL of its API. Null if none runs. */
 async function find(kind: keyof typeof kinds, options: MigrateFlags): Promise<Found | null> {
   const running = await findService(kind, options[`${kind}Unit`])
   if (running === null) return null
@@ -137,7 +144,10 @@ async function find(kind: keyof typeof kinds, options: MigrateFlags): Promise<Fo
 }
 
 /** Returns the flags for the embedded Alertmanager. Throws if it cannot replace the running one. */
-async function embed({ service, flags }: Found, { alertmanagerUrls }: Observation): Promise<Translation> {
+async function embeddedAlertmanagerFlags(
+  { service, flags }: Found,
+  { alertmanagerUrls }: Observation,
+): Promise<Translation> {
   // The embedded Alertmanager gets all alerts, and would page people whom this Prometheus has never paged
   if (!(await sendsAlertsTo(service.url, alertmanagerUrls, nodeSockets())))
     throw refusal(
@@ -154,7 +164,10 @@ async function embed({ service, flags }: Found, { alertmanagerUrls }: Observatio
   return translateAlertmanager(flags, { hasPeers: (cluster.peers?.length ?? 0) > 1 })
 }
 
-/** Checks that there is a way back, and names the changes since this version. */
+/**
+ * Checks that Prometheus could start again after `migrate --back`, and prints the relevant changes of behaviour since
+ * its version.
+ */
 async function checkVersion({ service, flags }: Found, configFile: string, { rules }: Observation): Promise<void> {
   const { reloadConfigSuccess } = await getData<{ reloadConfigSuccess: boolean }>(service, 'status/runtimeinfo')
   if (!reloadConfigSuccess)

@@ -23,6 +23,7 @@ export async function stopOld(plan: Plan): Promise<void> {
 }
 
 export async function startOld(plan: Plan): Promise<void> {
+  // The Alertmanager comes first, because Prometheus sends alerts to it
   const services = oldServices(plan).toReversed()
   // Both are started before anything else can fail
   await start(services.map(({ unit }) => unit))

@@ -1,4 +1,7 @@
 // Carries the settings of the old units over to Promhive's unit, and refuses those that it cannot reproduce.
+//
+// The old units are the systemd services of Prometheus and Alertmanager that `promhive migrate` replaces. Their
+// `properties` are the output of `systemctl show`, with a line for each value of a repeated setting.
 import { argumentsText, inFile } from '../init/local-service.ts'
 import { unitFiles } from '../init/service.ts'
 import { flagsFile } from '../init/setup.ts'
@@ -22,8 +25,9 @@ const unsupportedSettings = [
   'RootImage',
   'RuntimeDirectory',
 ]
-/** Such units would stop with the old service, or start it again. */
+/** Properties that list dependent units, which would stop with the old service or start it again. */
 const dependents = ['BoundBy', 'ConsistsOf', 'RequiredBy', 'TriggeredBy', 'UpheldBy', 'WantedBy']
+/** Settings whose values are copied from all old units to Promhive's unit. */
 const inheritedLists = ['AmbientCapabilities', 'IPAddressAllow', 'IPAddressDeny']
 
 /** Variables that systemd or a shell sets, that hold the old flags, or that tune Go's runtime. */
@@ -33,7 +37,8 @@ const unwantedVariable =
 export function checkUnits(units: readonly Unit[]): void {
   for (const { unit, properties, environment } of units) {
     for (const name of unsupportedSettings) {
-      // Promhive checks its files itself
+      // Commands that run promtool or amtool can be dropped, because Promhive checks its files itself. systemd prints a
+      // command as `{ path=… }`
       const values = (properties[name] ?? '').split('\n').filter((value) => !/^\{ path=\S+\/(prom|am)tool /.test(value))
       if (values.some((value) => value !== '' && value !== 'no'))
         throw refusal(`${unit} has ${name}=, which cannot be carried over`)
@@ -50,13 +55,14 @@ export function checkUnits(units: readonly Unit[]): void {
     }
   }
 
-  // Prometheus' filter would also apply to notifications, and the final comparison sends none
+  // In one process, Prometheus' IP filter could block notifications. The check after the move would not notice that,
+  // because it sends none
   const filters = new Set(units.map(({ properties }) => (properties['IPAddressDeny'] ?? '').split(/\s+/).sort().join()))
   if (filters.size > 1)
     throw refusal('the services have different values of IPAddressDeny=. With --keep-alertmanager, they stay separate')
 }
 
-/** Proxies, cloud credentials and the variables in external labels. */
+/** The variables that Promhive inherits, such as proxies and cloud credentials. Throws if the units disagree. */
 export function sharedEnvironment(units: readonly Unit[]): Record<string, string> {
   const shared: Record<string, string> = {}
   for (const [name, value] of units.flatMap(({ environment }) => Object.entries(environment))) {
@@ -76,6 +82,7 @@ export function flagsText(words: readonly string[], environment: Readonly<Record
   ].join('\n')
 }
 
+/** `words` are the arguments of `promhive serve`. The service may write to `logDirectories`. */
 type NewService = Readonly<{ account: Account; words: readonly string[]; logDirectories: readonly string[] }>
 
 export function serviceFilesFor(units: readonly Unit[], { account, words, logDirectories }: NewService): Plan['files'] {

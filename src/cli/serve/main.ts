@@ -86,8 +86,8 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   // The storage workers load their code while this thread loads the rest
   const compute = nodeCompute({ threads })
   const workers = workersOf(parsed.flags, compute.cores)
-  // There are never more workers than shards. A thread that fails is reported when its worker is started. The result is
-  // a function that releases the threads which remain unused
+  // There are never more workers than shards. `preparing` resolves to a function that releases the unused threads. A
+  // failure is ignored here, because the start of the worker reports it
   const preparing = compute
     .prepare(storageWorker, Math.min(workers.first, parsed.flags['storage.shards']))
     .catch(() => () => {})
@@ -96,6 +96,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   // The code that serves and scrapes is loaded while the storage recovers
   const { loadConfiguration, loadUsable } = await import('../../server/prometheus/configuration.ts')
   const { fallbackFiles } = await import('../../server/fallback-files.ts')
+  // With --config.fallback-path, a copy of the last valid configuration replaces an invalid one at the start
   const configFiles = fallbackFiles(parsed.flags['config.fallback-path'], 'prometheus', logger)
 
   // A SIGHUP between reading the files and starting the server must not be lost
@@ -103,6 +104,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   const deferReload = (): void => void (isReloadPending = true)
   process.on('SIGHUP', deferReload)
 
+  // Load and check all configuration before the storage is opened
   let settings: Settings
   let loaded: Loaded
   // Stays null for a single server
@@ -136,6 +138,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     return 2
   }
 
+  // Open the storage. A node joins its hive first, to learn which shards it has
   const { openNodeStorage } = await import('../../server/storage/node-storage.ts')
   const storageLogger = logger.child({ component: 'tsdb' })
   const openStorage = (member: HiveNode | null): OpeningStorage =>
@@ -162,11 +165,12 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   }
 
   const opening = openStorage(member)
-  // The storage may have started fewer workers than expected
+  // Release the prepared threads that the storage has not needed
   void Promise.allSettled([opening.storage]).then(async () => (await preparing)())
   await opening.recovering
 
-  // Loaded in parts, because the records of the log are passed to the workers in between
+  // Loading code blocks this thread, which also feeds the log to the recovering workers. So the server's largest
+  // imports are loaded one by one, with a turn of the event loop in between
   await import('../../api/prometheus/prometheus-api.ts')
   await nextTurn()
   await import('../../server/prometheus/roles.ts')
@@ -209,6 +213,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   const code = await run(server, settings.memory, pushgateway, exit, () => profiler.watch(), logger)
   if (code !== 0) return code
 
+  // Undefined after an ordinary shutdown
   const fence = await exit
   if (fence === 'displaced') return startAgain(logger)
   if (fence === undefined) return 0
@@ -264,13 +269,16 @@ function logFlagNotices(parsed: ParsedFlags, logger: Logger): void {
   }
 }
 
-/** Starts the servers, and stops them when `ended` resolves or one fails. Returns the exit code. */
+/**
+ * Starts the servers, and stops them when `ended` resolves or one fails. Returns the exit code. `startProfiler` begins
+ * the sampling of allocations, and is called some time after the start.
+ */
 async function run(
   server: PrometheusServer,
   memory: Settings['memory'],
   pushgateway: PushgatewayServer | null,
   ended: Promise<unknown>,
-  loadRest: () => Promise<void>,
+  startProfiler: () => Promise<void>,
   logger: Logger,
 ): Promise<number> {
   try {
@@ -278,7 +286,7 @@ async function run(
     tuneHeap(memory)
     await server.start()
     await pushgateway?.start()
-    keepCompiledLater(loadRest)
+    keepCompiledLater(startProfiler)
     await ended
     await pushgateway?.stop()
     await server.stop()
@@ -293,10 +301,10 @@ async function run(
   }
 }
 
-/** Writes the compiled code to the cache some time after the start, because the process may not end in order. */
-function keepCompiledLater(last: () => Promise<void>): void {
+/** Writes the compiled code to the cache some time after the start, because the process may be killed later. */
+function keepCompiledLater(startProfiler: () => Promise<void>): void {
   setTimeout(() => {
-    // First loads the remaining modules, so that their compiled code is cached too
-    void last().finally(() => module.flushCompileCache())
+    // The profiler starts first, so that the code which it loads is cached too
+    void startProfiler().finally(() => module.flushCompileCache())
   }, 15_000).unref()
 }

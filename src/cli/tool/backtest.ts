@@ -179,6 +179,7 @@ function sourceOf(client: ApiClient): Source {
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
       const { errorType, error } = thrown.detail
+      // Tell a query that fails, as it would in the real rule, from a failure of the server or the network
       const isOfQuery = errorType === 'execution' || errorType === 'cost_limit'
       throw isOfQuery ? new PromhiveError('PROMQL_EXECUTION', String(error)) : thrown
     }

@@ -6,11 +6,12 @@ import { Cancel } from '../../base/cancel.ts'
 import { messageOf } from '../../base/errors.ts'
 import { silentLogger } from '../../base/logger.ts'
 import { RemoteBlock } from '../../history/blocks/reader.ts'
+import type { Catalog } from '../../history/catalog.ts'
 import { deletedIn } from '../../history/deletions.ts'
 import { FetchedFiles } from '../../history/fetched-files.ts'
 import { Fetcher } from '../../history/fetcher.ts'
 import { findDeleted, purgeBlock } from '../../history/purge.ts'
-import { lineageOf } from '../../history/identity/lineage.ts'
+import { lineageOf, type Lineage } from '../../history/identity/lineage.ts'
 import { renamed } from '../../history/identity/renamed-catalog.ts'
 import { renameCommand } from '../../history/identity/renames.ts'
 import { printLabels } from '../../model/labels.ts'
@@ -28,6 +29,7 @@ export async function purgeBucket(
 ): Promise<number> {
   const { disk, temporary } = ports
   const lineage = lineageOf(listed, ports.clock.nowMs())
+  // Lists blocks and deletions under the present labels of their servers
   const catalog = renamed(listed, lineage)
 
   // A deletion reaches the blocks of other servers only if the flag allows that
@@ -40,6 +42,7 @@ export async function purgeBucket(
   const problems = [...catalog.problems]
   let purgedCount = 0
   for (const { block, markedForDeletionMs } of catalog.entries) {
+    // Skip blocks that are about to be removed, or that no deletion applies to
     if (markedForDeletionMs !== null || deletedIn(block, deletions) === null) continue
     try {
       const open = await RemoteBlock.open(block, new Fetcher(bucket, files), new PageCache(8 << 20), new Cancel())
@@ -61,6 +64,7 @@ export async function purgeBucket(
     } catch (thrown) {
       problems.push(`cannot purge ${block.ulid}: ${messageOf(thrown)}`)
     } finally {
+      // Free the disk space of the files fetched for this block
       files.forget(() => true)
     }
   }
@@ -73,8 +77,19 @@ export async function purgeBucket(
       'some deletions also apply to other servers, whose blocks are purged only with --history.delete-other-servers',
     )
 
-  // A server with the labels `to` may read blocks with the labels `from` as its past without owning them. Say when its
-  // deletions will reach these blocks. Those of a fork, which is a copy of the server, never will
+  reportFormerLabels(catalog, lineage, print)
+  print(
+    `${purgedCount} ${purgedCount === 1 ? 'block' : 'blocks'} ${flags.dryRun ? 'would be purged' : 'purged and marked for deletion'}`,
+  )
+  return problems.length === 0 ? exitCodes.success : exitCodes.failure
+}
+
+/**
+ * Reports the deletions that cannot be purged yet because of a change of labels. Each entry of `lineage.shared` is a
+ * server with the labels `to` that reads the blocks of `from` as its past, but does not own them. It becomes their
+ * owner by `bucket rename` or, if the change is `pending`, after a day. A `fork` is a copy of a server, and never does.
+ */
+function reportFormerLabels(catalog: Catalog, lineage: Lineage, print: (line: string) => void): void {
   for (const { kind, from, to } of lineage.shared) {
     const ofNewLabels = catalog.deletions.filter(({ owner }) => owner === to)
     const isAffected = catalog.blocks.some(
@@ -86,8 +101,4 @@ export async function purgeBucket(
       `some deletions also apply to blocks with the former labels ${printLabels(from)}, which are purged only ${when}`,
     )
   }
-  print(
-    `${purgedCount} ${purgedCount === 1 ? 'block' : 'blocks'} ${flags.dryRun ? 'would be purged' : 'purged and marked for deletion'}`,
-  )
-  return problems.length === 0 ? exitCodes.success : exitCodes.failure
 }

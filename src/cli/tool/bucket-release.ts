@@ -15,7 +15,7 @@ import {
 } from '../../history/identity/claims.ts'
 import { lineageOf } from '../../history/identity/lineage.ts'
 import { isKnown } from './bucket-rename-check.ts'
-import { labelsEqual, printLabels } from '../../model/labels.ts'
+import { labelsEqual, printLabels, type Labels } from '../../model/labels.ts'
 import { externalLabels } from './bucket-upload.ts'
 import type { OpenedBucket } from './bucket.ts'
 import { exitCodes } from './check/io.ts'
@@ -43,23 +43,7 @@ export async function releaseLabels(
   const holders = holdersOf(labels, catalog.claims)
   await refuseIfRunning(`release ${name}`, holders, opened, flags, print)
 
-  // A server that has changed its labels (the successor) still holds the old ones. If it is running, only the old
-  // labels are released; otherwise its present ones are too
-  const present = lineageOf(catalog, Infinity).presentOf(labels)
-  const successors = labelsEqual(present, labels) ? [] : holdersOf(present, catalog.claims)
-  const successor = await livenessOf(successors, opened, flags, print)
-  if (successor.kind === 'unknown')
-    print(
-      `warning: a server with the labels ${printLabels(present)} may be running. Only a run without --dry-run and --force checks that`,
-    )
-  const isSuccessorRunning = successor.kind === 'running'
-  if (isSuccessorRunning)
-    print(
-      `${printLabels(present)} keeps running, and reads its past from the blocks of ${name} until their next owner removes them`,
-    )
-
-  // The next server takes over the storage id in a claim. Clear it if the successor still runs under that id
-  const claims = isSuccessorRunning ? holders.map((claim) => ({ ...claim, id: '' })) : [...holders, ...successors]
+  const claims = await claimsToRelease(labels, holders, opened, flags, print)
 
   if (flags.dryRun) {
     print(`the next server with the labels ${name} would take their blocks and deletions; nothing is changed`)
@@ -85,7 +69,37 @@ export async function releaseLabels(
   return exitCodes.success
 }
 
-/** @param action for the error message. */
+/**
+ * Usually the claims of `holders`. But their server may since have changed to other labels, under which it is called
+ * the successor. If the successor has stopped, its claims are released too; if it is running, it keeps them.
+ */
+async function claimsToRelease(
+  labels: Labels,
+  holders: readonly Claim[],
+  opened: OpenedBucket,
+  flags: CheckFlags,
+  print: (line: string) => void,
+): Promise<Claim[]> {
+  const { catalog } = opened
+  // With Infinity as the time, even a change of labels that is still in its waiting period counts
+  const present = lineageOf(catalog, Infinity).presentOf(labels)
+  const successors = labelsEqual(present, labels) ? [] : holdersOf(present, catalog.claims)
+  const successor = await livenessOf(successors, opened, flags, print)
+  if (successor.kind === 'unknown')
+    print(
+      `warning: a server with the labels ${printLabels(present)} may be running. Only a run without --dry-run and --force checks that`,
+    )
+  const isSuccessorRunning = successor.kind === 'running'
+  if (isSuccessorRunning)
+    print(
+      `${printLabels(present)} keeps running, and reads its past from the blocks of ${printLabels(labels)} until their next owner removes them`,
+    )
+
+  // The next server takes over the storage id in a claim. Clear it if the successor still runs under that id
+  return isSuccessorRunning ? holders.map((claim) => ({ ...claim, id: '' })) : [...holders, ...successors]
+}
+
+/** Throws if a holder of these claims may be running. @param action completes "cannot …" in the message. */
 export async function refuseIfRunning(
   action: string,
   claims: readonly Claim[],
@@ -122,6 +136,7 @@ async function livenessOf(
   print: (line: string) => void,
 ): Promise<Liveness> {
   const activeClaims = claims.filter(({ isStopped, isReleased }) => !isStopped && !isReleased)
+  // A recent renewal shows that the holder is running, without a probe
   let running = runningAmong(activeClaims, clock.nowMs())
   if (running !== undefined) return { kind: 'running', claim: running }
   if (activeClaims.length === 0 || force) return { kind: 'stopped' }

@@ -33,6 +33,7 @@ export function objectionTo({ from, to, kind }: Change & Pick<Rename, 'kind'>, c
   )
   if (isShared || unlinkedRelatives(from, catalog).includes(interned(to))) return null
 
+  // Nothing supports the rename. If either label set is in another recorded change, the user probably meant that one
   const related = changes.findLast((one) =>
     [one.from, one.to].some((labels) => labelsEqual(labels, from) || labelsEqual(labels, to)),
   )
@@ -40,8 +41,8 @@ export function objectionTo({ from, to, kind }: Change & Pick<Rename, 'kind'>, c
     related === undefined ? '' : `. The bucket knows of this change: ${renameCommand(related.from, related.to)}`
   if (!isKnown(to, catalog)) return `no server has used the bucket with exactly the labels ${printLabels(to)}${hint}`
 
-  // `--copy` moves no blocks. And a backup of release 0.3 does not name its server, so a rename without any record may
-  // be right
+  // A change may lack a record: a backup of release 0.3 does not name its server. So accept the rename if no record
+  // contradicts it and it endangers no samples. Accept `--copy` too, because it moves no blocks
   const isPlausible = related === undefined && !mixesDeletions({ from, to }, catalog)
   if (isPlausible || kind === 'copy') return null
   return `no server has changed these labels to ${printLabels(to)}${hint}`
@@ -70,21 +71,24 @@ function leadsTo(from: Labels, to: Labels, changes: readonly Change[]): boolean 
 
 /**
  * Whether `wanted` is the change that the other server of an HA pair has recorded; a retired server never records its
- * own. The two may differ only in labels that both leave alone, such as `replica`.
+ * own. The two may differ only in labels that both leave alone, such as `replica`, and must have one of their old
+ * labels in common.
+ *
+ * For example, {env="a", replica="1"} → {env="b", replica="1"} supports the same change with replica="2".
  */
 function isChangeOfPartner(recorded: Change, wanted: Change): boolean {
   const names = [recorded.from, recorded.to, wanted.from, wanted.to].flatMap((labels) =>
     Array.from(labelPairs(labels), ([name]) => name),
   )
-  const isShared = (name: string): boolean =>
+  const isSameInBoth = (name: string): boolean =>
     labelValue(recorded.from, name) === labelValue(wanted.from, name) &&
     labelValue(recorded.to, name) === labelValue(wanted.to, name)
-  const isKept = (name: string): boolean =>
+  const isUnchanged = (name: string): boolean =>
     [recorded, wanted].every(
       ({ from, to }) => labelValue(from, name) !== '' && labelValue(from, name) === labelValue(to, name),
     )
   return (
-    names.every((name) => isShared(name) || isKept(name)) &&
-    [...labelPairs(wanted.from)].some(([name]) => isShared(name))
+    names.every((name) => isSameInBoth(name) || isUnchanged(name)) &&
+    [...labelPairs(wanted.from)].some(([name]) => isSameInBoth(name))
   )
 }

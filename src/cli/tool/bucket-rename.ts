@@ -42,7 +42,8 @@ export async function renameServer(
     )
 
   // Blocks must not be taken from a running server. No check is needed if the owner itself has changed its labels:
-  // then only other nodes of its hive can still be using the old ones
+  // then only other nodes of its hive can still be using the old ones.
+  // `presentOf` follows the recorded changes to the newest labels. With Infinity as the time, even recent ones count
   const { presentOf } = lineageOf(catalog, Infinity)
   if (kind === 'same' && presentOf(from) !== presentOf(to))
     await refuseIfRunning(`rename ${printLabels(from)}`, holdersOf(from, catalog.claims), opened, flags, print)

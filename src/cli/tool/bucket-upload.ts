@@ -7,7 +7,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { sourceNumber } from '../../history/blocks/description.ts'
 import { uploadBlock } from '../../history/blocks/upload.ts'
 import type { Bucket } from '../../history/buckets/bucket.ts'
-import { stayingBlocks } from '../../history/catalog.ts'
+import { stayingBlocks, type Catalog } from '../../history/catalog.ts'
 import { overlap } from '../../history/cover.ts'
 import { deletionsPrefix } from '../../history/deletions.ts'
 import { FetchedFiles } from '../../history/fetched-files.ts'
@@ -54,6 +54,8 @@ export async function uploadDirectory(
   const uploadedSources = new Set(
     stayingBlocks(catalog.entries).flatMap((block) => (labelsEqual(block.labels, labels) ? [...block.sources] : [])),
   )
+
+  // The merge reads the bucket's blocks, to find out which samples are there already
   const files = new FetchedFiles(disk, `${temporary}/fetched`, Infinity)
   const reader = new HistoryReader(new Fetcher(bucket, files), { externalLabels: labels, replicaLabels: [] })
 
@@ -63,6 +65,7 @@ export async function uploadDirectory(
   let skipped = 0
   try {
     for (const { metas, minTime, maxTime, bytes } of groups) {
+      // The same labels and blocks always give the same source id
       const source = ulidFrom(maxTime, JSON.stringify([labels, metas.map(({ ulid, stats }) => [ulid, stats])]))
       const parts = metas.sort(byPrecedence).map(({ ulid }) => ulid)
       const window = {
@@ -93,8 +96,8 @@ export async function uploadDirectory(
       else {
         // The merged block has another size than the group, so its progress is capped until the upload has ended
         const counting = countingBytes(bucket, (sent) => progress(doneBytes + Math.min(sent, bytes - 1), totalBytes))
-        const as = { labels, source: 'sidecar', resolutionMs: 0, nowMs: clock.nowMs() } as const
-        await uploadBlock(counting, disk, `${ready}/${ulid}`, readMeta(disk, `${ready}/${ulid}`), as)
+        const description = { labels, source: 'sidecar', resolutionMs: 0, nowMs: clock.nowMs() } as const
+        await uploadBlock(counting, disk, `${ready}/${ulid}`, readMeta(disk, `${ready}/${ulid}`), description)
         uploaded += metas.length
       }
 
@@ -113,9 +116,19 @@ export async function uploadDirectory(
     `${uploaded} of ${uploaded + skipped} blocks ${flags.dryRun ? 'would be ' : ''}uploaded as ${printLabels(labels)}${skipped > 0 ? '; the bucket had the samples of the others' : ''}`,
   )
 
+  printWarnings(catalog, { labels, groups, dryRun: flags.dryRun }, print)
+  return exitCodes.success
+}
+
+/** Warns of labels that may be wrong, and of deletions in the bucket that also hide the uploaded samples. */
+function printWarnings(
+  catalog: Catalog,
+  { labels, groups, dryRun }: Readonly<{ labels: Labels; groups: readonly Group[]; dryRun: boolean }>,
+  print: (line: string) => void,
+): void {
   const servers = new Set(catalog.entries.map(({ block }) => printLabels(block.labels)))
   // A mistyped or missing label looks like the labels of a new server
-  if (flags.dryRun && servers.size > 0 && !servers.has(printLabels(labels)))
+  if (dryRun && servers.size > 0 && !servers.has(printLabels(labels)))
     print(`these labels would be those of a new server: the bucket has ${[...servers].sort().join(', ')}`)
 
   for (const deletion of catalog.deletions)
@@ -123,7 +136,6 @@ export async function uploadDirectory(
       print(
         `samples that match ${deletionsPrefix}${deletion.id}.json stay deleted: to replace them, backfill the server's data directory`,
       )
-  return exitCodes.success
 }
 
 /** Thanos' tools want the values in quotes, so these are accepted too. */

@@ -302,7 +302,8 @@ function pauseText(until: string | undefined): string {
   return until === undefined ? 'not paused' : `paused until ${until}`
 }
 
-export function printStatus(status: ClusterStatus): string[] {
+/** A heading and a line for each node, in aligned columns. */
+function nodeTable(status: ClusterStatus): string[] {
   const rows = status.nodes.map((node) => [
     node.name,
     hasLeft(node) ? 'left' : node.alive ? node.state : `silent for ${node.silentSeconds} s`,
@@ -315,6 +316,16 @@ export function printStatus(status: ClusterStatus): string[] {
   const table = [['NODE', 'STATE', 'ZONE', 'ADDRESS', 'SHARDS', 'COPYING', 'WORK'], ...rows]
   const widths = table[0]!.map((_, column) => largest(table.map((row) => row[column]!.length)))
 
+  return table.map((row) =>
+    row
+      .map((cell, column) => cell.padEnd(widths[column]!))
+      .join('  ')
+      .trimEnd(),
+  )
+}
+
+/** The lines of `cluster status`: the nodes, a summary of the hive, and then a line for each problem. */
+export function printStatus(status: ClusterStatus): string[] {
   const alive = new Set(status.nodes.filter((node) => node.alive).map(({ name }) => name))
   const unavailableShards = status.shards.filter(({ ready }) => !ready.some((name) => alive.has(name))).length
 
@@ -334,12 +345,7 @@ export function printStatus(status: ClusterStatus): string[] {
   const members = status.nodes.filter(({ state }) => state === 'member').length
 
   return [
-    ...table.map((row) =>
-      row
-        .map((cell, column) => cell.padEnd(widths[column]!))
-        .join('  ')
-        .trimEnd(),
-    ),
+    ...nodeTable(status),
     '',
     `hive ${status.hive}, ${status.shards.length} shards with ${status.copies} copies each: ${status.settled ? settledText : status.underWay.join(', ')}`,
     ...(status.managedNats === undefined ? [] : [`NATS runs on ${status.managedNats.nodes.join(', ')}`]),
@@ -364,7 +370,7 @@ export function printStatus(status: ClusterStatus): string[] {
           `${unavailableShards} of the shards have no whole copy on a node that is alive: answers lack their samples until one of these nodes is back`,
         ]
       : []),
-    // Older nodes report neither of these
+    // Nodes of older releases omit the following fields. `recordsKept` counts spooled records
     ...((status.natsFull ?? null) === null ? [] : [natsFullText(status.natsFull!)]),
     ...((status.recordsKept ?? 0) > 0
       ? [

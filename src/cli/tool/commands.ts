@@ -319,7 +319,7 @@ function pushCommands(parent: Command, verb: Verb, io: ToolIo): void {
       timeoutMs,
       httpConfigFile,
     }
-    // Timers of the clock do not keep a process alive
+    // Gets `sleep` instead of the clock, whose timers would not keep the process alive
     return pushMetrics(files, options, { ...io, readBytes: (path) => readFileSync(path), http, nowMs, sleep })
   })
     .addOption(

@@ -19,7 +19,9 @@ import { readMeta } from '../../tsdb/block/meta.ts'
 import { checkBlock, fillDirectory, type BackupDependencies } from './backup.ts'
 
 const pieceBytes = 4 << 20
-/** The alerting state of an older backup is outdated. This is the default of --rules.alert.for-outage-tolerance. */
+/**
+ * Beyond this age, the alerting state of a backup is outdated. It is the default of --rules.alert.for-outage-tolerance.
+ */
 const recentMs = 3_600_000
 const yearMs = 365 * 86_400_000
 
@@ -84,10 +86,10 @@ function endAcknowledgements(disk: Disk, path: string, nowMs: number): void {
   const nowNs = msToNs(nowMs)
   const versions: Uint8Array[] = []
   splitDelimited(disk.read(path), ({ whole, message }) => {
-    const mesh = decodeSilence(message)
-    const mustEnd = mesh.endsAtNs > nowNs && acknowledgementOf(mesh.silence) !== null
+    const entry = decodeSilence(message)
+    const mustEnd = entry.endsAtNs > nowNs && acknowledgementOf(entry.silence) !== null
     // Only 1 ns newer, because the file may also have a later version of the silence, which must stay the newest
-    versions.push(mustEnd ? encodeSilence({ ...mesh, endsAtNs: nowNs, updatedAtNs: mesh.updatedAtNs + 1n }) : whole)
+    versions.push(mustEnd ? encodeSilence({ ...entry, endsAtNs: nowNs, updatedAtNs: entry.updatedAtNs + 1n }) : whole)
   })
   replaceFile(disk, path, Buffer.concat(versions))
 }

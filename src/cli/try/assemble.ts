@@ -45,6 +45,7 @@ import { tuneHeap } from '../serve/heap.ts'
 import { workersOf } from '../serve/workers.ts'
 import type { TrialSettings } from './settings.ts'
 
+/** `prometheus` is the client of its API, `samples` that of its remote read, and `facts` its version and settings. */
 export type TrialSetup = TrialSettings &
   Pick<TrialDependencies, 'prometheus' | 'samples' | 'facts' | 'unknownFlags' | 'skippedJobs' | 'clock'> &
   Readonly<{ directory: string; grafana: GrafanaApi | null; onQuit: () => void }>
@@ -69,6 +70,8 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
   const loaded = finishSteps(read(null))
 
   const access = await serverAccess(settings, () => null, logger)
+
+  // `standIn` replaces each receiver by one that only records its notifications for the report
   const notifications = new UnsentNotifications()
   const ofAlertmanager: AlertmanagerTrial = {
     confine: (ports) => confinedAlertmanager(ports, directory),
@@ -79,7 +82,10 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
       ? null
       : embeddedAlertmanager(flags, dataDirectory, access, logger, ofAlertmanager)
 
+  // Notes the targets that respond without a known Content-Type, which only Prometheus 2 accepts
   const contentTypes = new ContentTypes()
+  // `withPast` wraps a storage so that samples up to `untilMs` come from Prometheus; with Infinity, all do. It notes in
+  // `queriesWithoutPast` the rules for which that read has not succeeded
   const past = { ...setup, queriesWithoutPast: new Set<string>() }
 
   // The comparison (`Trial`) needs the server's API backend, so it is created when the server calls `backendOf`
@@ -115,12 +121,14 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
     })
     created.resolve(trial)
 
+    // A trial that does not scrape shows Prometheus' rules, and marks those that cannot fire
     const rules = scrapes
       ? backend.rules
       : { ...backend.rules, groups: async () => trial.marked(await backend.rules.groups()) }
     return { ...backend, rules, trialRoutes: trialRoutes(trial, deps) }
   }
 
+  // Start an ordinary single server, with the hooks under `trial`
   setThreadFlags()
   const compute = nodeCompute({ threads: [] })
   const server: Server = new Server(settings, logger, {
@@ -216,6 +224,7 @@ export function trialRoutes(trial: Trial, { queries }: BackendDependencies): Rou
     { ...reading, path: migrationGuidePath, handler: () => plain(200, readFileSync(guide, 'utf8')) },
     {
       ...reading,
+      // Evaluates a query as the comparison does: with Promhive's engine, on Prometheus' samples alone
       path: `${trialPath}/query`,
       async handler({ form, cancellation }) {
         const timeMs = Math.round(1000 * Number.parseFloat(form.first('time')))

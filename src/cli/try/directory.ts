@@ -1,4 +1,4 @@
-// The only directory to which a trial writes.
+// Creates the temporary directory of `promhive try`, the only one to which a trial writes, and limits its size.
 import { mkdtempSync, readdirSync, rmSync, statfsSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -6,9 +6,9 @@ import { join, resolve } from 'node:path'
 const bytesAlwaysAllowed = 2 * 2 ** 30
 /** On a large disk, a trial may also take this share of the free space, so that it lasts for days. */
 const freeShareMax = 0.1
-/** The files of this file system take memory. */
+/** Linux's magic number of tmpfs. Its files take memory, so a trial gets only `bytesAlwaysAllowed` there. */
 const tmpfsType = 0x01021994
-/** Production may use the same file system. */
+/** The trial leaves this much free, because the production Prometheus may use the same file system. */
 const freeBytesMin = 256 * 2 ** 20
 
 /** Only its owner can read it. It is removed when the process exits, also after an uncaught error. */

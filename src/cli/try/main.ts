@@ -84,7 +84,10 @@ function handleSignals({ end, reload }: Readonly<{ end: () => void; reload: () =
   process.on('SIGHUP', process.stderr.isTTY ? end : reload)
 }
 
-/** Some changes since Prometheus 2 make its files invalid, and then there is no report that could name them. */
+/**
+ * Prints the relevant changes since this version of Prometheus, with their remedies. One of them may be why Promhive
+ * has refused the configuration, and a trial that does not start has no report to list them.
+ */
 async function sayRemedies({ prometheus, facts }: Sources): Promise<void> {
   const groups = await readGroups(prometheus).catch(() => [])
   for (const { name, detail, remedy } of changeObstacles(facts, ruleQueries(groups)))

@@ -44,6 +44,7 @@ export function reportText(report: TrialReport, url: string | null, shownMax: nu
     ...(lines.length > 0 ? lines : [`  ${otherwise}`]),
   ]
 
+  // `version`: a change between Prometheus versions explains the difference. `unknown`: not compared
   const ofVerdicts = (['different', 'version', 'unknown'] as const).flatMap((one) =>
     list(verdicts[one], withVerdict(comparisons, one)),
   )

@@ -40,7 +40,9 @@ export async function openSources({ url, flags, samplesMax }: CommandLine, clock
   const samples = new PrometheusSamples(prometheus, samplesMax)
   await checkRemoteRead(samples, Math.floor(clock.nowMs()))
 
+  // Its version, flags and settings
   const facts = await prometheus.facts()
+  // The reader of samples must know Prometheus' external labels, because remote read adds them to each series
   samples.external = facts
   return { prometheus, samples, facts, grafana }
 }

@@ -165,6 +165,7 @@ function readTree(tree: YamlTree, { source, path, mode, check }: TreeOptions): A
     return fail()
   }
   checkRoutes(value.route, { receivers: receiverNames, timeIntervals: new Set(timeIntervals.keys()) }, reader)
+  // `moved` gives the copy the position of the original in the file, for the check's error messages
   check?.(reader.moved(value, { ...value, route: value.route, receivers }), reader)
   if (reader.problems.length > 0) return fail()
 

@@ -6,6 +6,10 @@
 // the first row. A `Place` is [x, y, width, height] in a grid of 24 columns.
 //
 // The oldest variant of the format has `rows` without positions. It is converted when an edit needs positions.
+//
+// The grid functions lay out the panels of one row, from y = 0: `compacted` removes vertical gaps and overlaps,
+// `rearranged` also moves one panel, and `inserted` adds one. `allPanels` lists panels and rows in the order of the
+// page.
 import type { RepeatChange, VariableType } from '../../../protocols/http/dashboard-edits.ts'
 import {
   bottomOf,
@@ -38,6 +42,8 @@ function placeOf(panel: Json): Place {
   const { x, y, w, h } = recordOf(panel['gridPos'])
   return [numberOf(x) ?? 0, numberOf(y) ?? 0, numberOf(w) ?? 12, numberOf(h) ?? (isRow(panel) ? 1 : 8)]
 }
+const topOf = (panel: Json): number => placeOf(panel)[1]
+
 function setPlace(panel: Mutable, [x, y, w, h]: Place): void {
   Object.assign(objectAt(panel, 'gridPos'), { h, w, x, y })
 }
@@ -45,8 +51,8 @@ const isRow = (panel: Json): boolean => panel['type'] === 'row'
 
 /** Moves panels up or down together, so that the highest begins at this line. */
 function shiftTo(top: number, panels: readonly Mutable[]): void {
-  const shift = top - panels.reduce((highest, one) => Math.min(highest, placeOf(one)[1]), Infinity)
-  if (shift !== 0) for (const panel of panels) objectAt(panel, 'gridPos')['y'] = placeOf(panel)[1] + shift
+  const shift = top - panels.reduce((highest, one) => Math.min(highest, topOf(one)), Infinity)
+  if (shift !== 0) for (const panel of panels) objectAt(panel, 'gridPos')['y'] = topOf(panel) + shift
 }
 
 /** A panel, and the list of the JSON that contains it. */
@@ -58,6 +64,21 @@ type Placed = Readonly<{ panel: Mutable; place: Place }>
  */
 type Section = { readonly row: Mutable | null; list: unknown[] | null; panels: readonly Placed[] }
 
+/**
+ * Lays out all sections again after a panel has moved into `target`, because a panel belongs to an open row only by its
+ * y. The panels of a collapsed row take no room, and keep their places unless that row is the target.
+ */
+function layOutAfterMove(sections: readonly Section[], target: Section, topLevel: readonly unknown[]): void {
+  let top = 0
+  for (const section of sections) {
+    if (section.row !== null) objectAt(section.row, 'gridPos')['y'] = top++
+    if (section.list !== topLevel && section !== target) continue
+    const panels = compacted(section.panels)
+    for (const one of panels) setPlace(one.panel, [one.place[0], top + one.place[1], one.place[2], one.place[3]])
+    if (section.list === topLevel) top += bottomOf(panels.map((one) => one.place))
+  }
+}
+
 export class ClassicFormat implements Format {
   readonly #root: Mutable
 
@@ -67,7 +88,7 @@ export class ClassicFormat implements Format {
 
   setUid(uid: string): void {
     this.#root['uid'] = uid
-    // Grafana would take the number in its database for that of the original
+    // `id` is the key in Grafana's database. With the old one, Grafana would mistake this copy for the original
     if (typeof this.#root['id'] === 'number') this.#root['id'] = null
   }
 
@@ -84,7 +105,7 @@ export class ClassicFormat implements Format {
     this.#convertRows()
     const panel = { id: nextId(allPanels(this.#root)), type: 'timeseries', title: '', datasource: this.#datasource() }
     const list = listAt(this.#root, 'panels')
-    setPlace(panel, freePlace(recordsOf(list).map((one) => (isRow(one) ? [0, placeOf(one)[1], 24, 1] : placeOf(one)))))
+    setPlace(panel, freePlace(recordsOf(list).map((one) => (isRow(one) ? [0, topOf(one), 24, 1] : placeOf(one)))))
     return `panels/${list.push(panel) - 1}`
   }
 
@@ -118,20 +139,13 @@ export class ClassicFormat implements Format {
     list.splice(list.indexOf(panel), 1)
     for (const section of sections) section.panels = section.panels.filter((one) => one.panel !== panel)
 
+    // In the JSON, the panel goes after the target's last panel, or else directly after its row
     target.list ??= target.row?.['collapsed'] === true ? listAt(target.row, 'panels') : topLevel
     const at = target.list.indexOf(target.panels.at(-1)?.panel ?? target.row) + 1
     target.list.splice(at, 0, panel)
     target.panels = inserted(target.panels, { panel, place })
 
-    // A panel belongs to an open row only by its y, so all rows and top-level panels are laid out again
-    let top = 0
-    for (const section of sections) {
-      if (section.row !== null) objectAt(section.row, 'gridPos')['y'] = top++
-      if (section.list !== topLevel && section !== target) continue
-      const panels = compacted(section.panels)
-      for (const one of panels) setPlace(one.panel, [one.place[0], top + one.place[1], one.place[2], one.place[3]])
-      if (section.list === topLevel) top += bottomOf(panels.map((one) => one.place))
-    }
+    layOutAfterMove(sections, target, topLevel)
     return target.list === topLevel ? `panels/${at}` : `panels/${topLevel.indexOf(target.row)}/panels/${at}`
   }
 
@@ -182,7 +196,7 @@ export class ClassicFormat implements Format {
     const above = sections[row - 1]!
     if (keepsPanels) {
       const top =
-        above.panels.length === 0 ? placeOf(above.row ?? {})[1] + 1 : bottomOf(above.panels.map(({ place }) => place))
+        above.panels.length === 0 ? topOf(above.row ?? {}) + 1 : bottomOf(above.panels.map(({ place }) => place))
       const kept = section.panels.map(({ panel }) => panel)
       shiftTo(top, kept)
       above.panels = [...above.panels, ...section.panels]
@@ -285,7 +299,7 @@ export class ClassicFormat implements Format {
 
     // `arrange` returns places that begin at y = 0, which are moved down to where the row's panels begin
     const highest = panels.reduce((top, { place }) => Math.min(top, place[1]), Infinity)
-    const top = Math.max(highest, start === 0 ? 0 : placeOf(all[start - 1]!)[1] + 1)
+    const top = Math.max(highest, start === 0 ? 0 : topOf(all[start - 1]!) + 1)
     const arranged = arrange(panels)
     for (const {
       panel,
@@ -297,16 +311,24 @@ export class ClassicFormat implements Format {
     const topLevel = listOf(this.#root['panels'])
     if (!panels.some(({ list }) => list === topLevel)) return
 
-    const later = all
-      .slice(end)
-      .flatMap((one) =>
-        /^panels\/\d+$/.test(pathOf(one)) ? [mutable(topLevel[Number(pathOf(one).split('/')[1])])] : [],
-      )
-    const shift = later.length === 0 ? 0 : top + bottomOf(arranged.map(({ place }) => place)) - placeOf(later[0]!)[1]
-    if (shift > 0) for (const panel of later) objectAt(panel, 'gridPos')['y'] = placeOf(panel)[1] + shift
+    this.#pushDown(all.slice(end), top + bottomOf(arranged.map(({ place }) => place)))
   }
 
-  /** Replaces `rows` by `panels`, as Grafana does when it opens such a file. Returns the new path of a panel. */
+  /** Moves the top-level ones among these rows and panels down together, if the first begins above the line `top`. */
+  #pushDown(following: readonly Json[], top: number): void {
+    const topLevel = listOf(this.#root['panels'])
+    const later = following.flatMap((one) =>
+      /^panels\/\d+$/.test(pathOf(one)) ? [mutable(topLevel[Number(pathOf(one).split('/')[1])])] : [],
+    )
+
+    const shift = later.length === 0 ? 0 : top - topOf(later[0]!)
+    if (shift > 0) for (const panel of later) objectAt(panel, 'gridPos')['y'] = topOf(panel) + shift
+  }
+
+  /**
+   * Replaces `rows` by `panels`, as Grafana does when it opens such a file. Returns the path that the panel at `path`
+   * has afterwards.
+   */
   #convertRows(path = ''): string {
     const root = this.#root
     if (recordsOf(root['panels']).length > 0 || !('rows' in root)) return path
@@ -346,6 +368,7 @@ export class ClassicFormat implements Format {
     const variable = variables.find(({ type, query }) => type === 'datasource' && query === 'prometheus')
     if (variable !== undefined) return { type: 'prometheus', uid: `\${${textOf(variable['name'])}}` }
 
+    // The data sources of panels that have PromQL queries (`expr`) or name a Prometheus, and of those queries
     const named = allPanels(this.#root).flatMap(({ datasource, targets }) => {
       const queries = recordsOf(targets).filter((target) => 'expr' in target)
       return queries.length > 0 || sourceOf(datasource).kind === 'own'

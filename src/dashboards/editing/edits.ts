@@ -1,4 +1,8 @@
 // Applies edits to the text of a dashboard, so that only the lines of the changed values differ.
+//
+// The edits change the parsed JSON through a `Format`, and `patched` carries the differences over to the text. A path,
+// such as `panels/3`, locates a panel. `request.path` is the panel that is open in the editor, or ''. The result
+// describes that panel, or the one that an edit has added or moved.
 import type {
   DashboardEdit,
   DashboardSettings,
@@ -70,7 +74,10 @@ function fileOf(json: Mutable, resource: Mutable = {}): File {
   return { root: json, metadata: 'metadata' in resource ? objectAt(resource, 'metadata') : null, format }
 }
 
-/** Returns the path of the panel that the edit has added or moved, or '' if paths have changed. */
+/**
+ * Returns the path of the panel that the edit has added or moved, '' if earlier paths may no longer be valid, and
+ * undefined if they still are.
+ */
 function apply(file: File, edit: DashboardEdit): string | undefined {
   const { format } = file
   switch (edit.kind) {
@@ -170,7 +177,9 @@ function setVariable(
   const variable = format.setVariable(name, type, query)
   if ((variable['multi'] === true) !== isMulti) Object.assign(variable, { multi: isMulti, includeAll: isMulti })
   if (type === 'query') return
-  // Grafana derives the options from the query again, but starts with the saved value of a text or an interval
+
+  // Grafana derives `options` from the query again. But it keeps the `current` value of a text or interval variable, so
+  // reset that value if the query no longer offers it. `$__auto…` is the automatic interval
   if ('options' in variable) variable['options'] = []
   const values = type === 'text' ? [query] : query.split(',').map((one) => one.trim())
   const current = textOf(recordOf(variable['current'])['value'])
@@ -178,6 +187,7 @@ function setVariable(
     variable['current'] = { text: values[0], value: values[0] }
 }
 
+/** The query at this index. Past the end, adds one with a free ref and the format that the panel's type needs. */
 function queryAt(panel: EditablePanel, index: number): Mutable {
   const { queries } = panel
   if (index < queries.length) return queries[index]!.spec
@@ -196,6 +206,7 @@ function replaceJson(panel: Mutable, text: string): void {
   }
   if (value !== recordOf(value)) throw cannotEdit("the panel's JSON must be an object")
   for (const key of Object.keys(panel)) delete panel[key]
+  // Unlike `Object.assign`, this treats `__proto__` as an ordinary key
   Object.defineProperties(panel, Object.getOwnPropertyDescriptors(value))
 }
 

@@ -89,6 +89,7 @@ export function setColumn(panel: EditablePanel, { name, title, isHidden }: Colum
 
   if (isHidden !== undefined) set('excludeByName', isHidden)
   if (isHidden === false) {
+    // A column can also be hidden by its absence from a non-empty `includeByName`, or by an override
     if (Object.keys(recordOf(options['includeByName'])).length > 0) set('includeByName', true)
     removeProperty(panel, shownName, 'custom.hidden')
   }

@@ -7,6 +7,12 @@
 //
 // Rows with a title count from 1 in the order of the page, and 0 is the area above them. format.ts describes the
 // methods.
+//
+// Early versions of the format have a third kind of row: a GridLayoutRow is an item of a GridLayout, with a y and its
+// own items in `spec.elements`.
+//
+// The grid functions lay out the panels of one grid: `compacted` removes vertical gaps and overlaps, `rearranged` also
+// moves one panel, and `inserted` adds one.
 import type { RepeatChange, VariableType } from '../../../protocols/http/dashboard-edits.ts'
 import {
   bottomOf,
@@ -163,6 +169,7 @@ export class ResourceFormat implements Format {
     removeWhere(grid.items, (one) => one === item)
     if (grid.hasPlaces) this.#arrange(grid, compacted)
 
+    // The item takes the form of its new grid: it gets a place, or loses it in an automatic layout
     item['kind'] = target.hasPlaces ? 'GridLayoutItem' : 'AutoGridLayoutItem'
     target.items.push(item)
     const isOther = (one: Placed): boolean => one.item !== item
@@ -287,6 +294,7 @@ export class ResourceFormat implements Format {
   /** The grid directly below a row's title; null if there is none, as in a row that contains other rows. */
   #gridOfRow(row: number): Grid | null {
     const parts = partsOf(recordOf(this.#root['layout']))
+    // By row number, the index of the part that follows its title
     const starts = [0, ...parts.flatMap((part, i) => (isTitle(part) ? [i + 1] : []))]
     const part = parts[starts[row] ?? -1]
     return part !== undefined && isGrid(part) ? part : null

@@ -11,6 +11,7 @@ export type FetchedDashboard = Readonly<{ uid: string; title: string; json: Json
 const pageSize = 1_000
 const attemptsMax = 3
 const folderDepthMax = 8
+/** The path of Grafana's newer API, which serves dashboards in its new format (schema v2). */
 const resourcePath = /\/apis\/dashboard\.grafana\.app\/\w+\/namespaces\/[\w-]+\/dashboards\//
 
 export class GrafanaApi {
@@ -19,6 +20,7 @@ export class GrafanaApi {
   readonly #url: string
   readonly #client: HttpClient
   readonly #sleep: (ms: number) => Promise<void>
+  /** By uid; null for one that Grafana does not have. */
   readonly #libraryPanels = new Map<string, Json | null>()
 
   constructor(url: string, client: HttpClient, sleep: (ms: number) => Promise<void>) {
@@ -40,6 +42,8 @@ export class GrafanaApi {
         const dashboard = await this.#dashboard(uid)
         if (Object.keys(dashboard).length === 0)
           throw new PromhiveError('DECODE', 'the response of Grafana has no dashboard')
+
+        // An empty classic dashboard may lack `panels`, without which its file would not be recognized as a dashboard
         const panels = 'rows' in dashboard || 'elements' in dashboard ? {} : { panels: dashboard['panels'] ?? [] }
         yield {
           uid,
@@ -124,6 +128,7 @@ export class GrafanaApi {
     )
   }
 
+  /** Returns the parsed JSON. Retries after status 429 and 5xx. */
   async #get(path: string): Promise<unknown> {
     const request = {
       method: 'GET',
@@ -154,6 +159,7 @@ export class GrafanaApi {
   }
 }
 
+/** The titles of the nested folders around a search result, joined by slashes. */
 function folderPath(hit: Json, folders: ReadonlyMap<string, Json>, depth = 0): string {
   const folder = folders.get(textOf(hit['folderUid']))
   if (folder === undefined || depth === folderDepthMax) return textOf(hit['folderTitle'])

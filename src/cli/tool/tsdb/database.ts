@@ -126,6 +126,7 @@ export class ToolDatabase {
     }
   }
 
+  /** One attempt of `open`. Adds to `problems`, where `isGone` means that a file is missing. */
   static async #open(
     disk: Disk,
     path: string,
@@ -133,22 +134,24 @@ export class ToolDatabase {
     problems: { message: string; isGone: boolean }[],
     onDamagedBlock?: OnDamagedBlock,
   ): Promise<ToolDatabase> {
-    const own = OwnHead.load(disk, path, (message, isGone) => problems.push({ message, isGone }))
+    // The head is loaded before the blocks are listed, so samples that a server cuts meanwhile are in one of them
+    const promhiveHead = OwnHead.load(disk, path, (message, isGone) => problems.push({ message, isGone }))
     const blocks = openAllBlocks(disk, path, onDamagedBlock)
     try {
       for (const block of blocks) {
+        // Opens the block's files, so that they stay readable if a running server removes the block
         block.hold()
         if (!disk.exists(block.path))
           throw new PromhiveError('NOT_FOUND', `block ${block.meta.ulid} is not there any more`)
       }
 
-      await own?.replay(blocks)
+      await promhiveHead?.replay(blocks)
       const { series, damages } = isTakenOver(disk, path)
         ? { series: [], damages: [] }
         : prometheusHead(disk, path, decompress, blocks)
       for (const { message } of damages) problems.push({ message, isGone: false })
       const messages = problems.map(({ message }) => message)
-      return new ToolDatabase(blocks, series, own, messages)
+      return new ToolDatabase(blocks, series, promhiveHead, messages)
     } catch (thrown) {
       for (const block of blocks) block.close()
       throw thrown
@@ -158,12 +161,12 @@ export class ToolDatabase {
   private constructor(
     blocks: readonly BlockReader[],
     head: readonly HeadSeries[],
-    own: OwnHead | null,
+    promhiveHead: OwnHead | null,
     damages: readonly string[],
   ) {
     this.blocks = blocks
     this.#prometheusSeries = head
-    this.#promhiveHead = own
+    this.#promhiveHead = promhiveHead
     this.damages = damages
   }
 
@@ -196,7 +199,7 @@ export class ToolDatabase {
           ),
         )
       }
-      const head = this.#prometheusSeries.filter(({ labels }) => passes(matchers, labels))
+      const head = this.#prometheusSeries.filter(({ labels }) => matchesAll(matchers, labels))
       cursors.push(
         new SeriesCursor(
           head.length,
@@ -206,12 +209,13 @@ export class ToolDatabase {
       )
     }
 
-    const own = this.#promhiveHead?.select(compiled, startMs, endMs)
+    const promhiveHead = this.#promhiveHead?.select(compiled, startMs, endMs)
     // This comes last, because samples in the head of a Promhive replace those in blocks with the same time
-    if (own !== undefined) cursors.push(new SeriesCursor(own.length, own.labels, own.append))
+    if (promhiveHead !== undefined)
+      cursors.push(new SeriesCursor(promhiveHead.length, promhiveHead.labels, promhiveHead.append))
 
     // Merge the sorted cursors: each round yields the smallest labels, from all cursors that have them
-    const readAll = own === undefined ? readFirst : readNewest
+    const readAll = promhiveHead === undefined ? readFirst : readNewest
     for (;;) {
       let labels: Labels | null = null
       for (const { current } of cursors)
@@ -244,6 +248,7 @@ function prometheusHead(
     },
   }
 
+  // `wholeBlocks` leaves out blocks of late samples, whose time range may still have other samples in the head
   const from = wholeBlocks(disk, path, decompress, blocks).at(-1)?.meta.maxTime ?? -Infinity
   const steps = importHead(disk, path, decompress, sink, { fromMs: from })
   let step = steps.next()
@@ -323,7 +328,7 @@ function appendWithin(columns: SampleColumns, startMs: number, endMs: number, in
     if (columns.times[i]! >= startMs && columns.times[i]! <= endMs) copySample(columns, i, into)
 }
 
-function passes(matchers: readonly CompiledMatcher[], labels: Labels): boolean {
+function matchesAll(matchers: readonly CompiledMatcher[], labels: Labels): boolean {
   return matchers.every((matcher) => {
     for (let i = 0; i < labels.length; i += 2) if (labels[i] === matcher.name) return matcher.matches(labels[i + 1]!)
     return matcher.isEmptyMatch

@@ -87,7 +87,8 @@ export function refuseHive(directory: string): void {
 async function exportAll(job: Export): Promise<void> {
   const { source, target } = job
   await withDatabase(source, job, async (database, isDamaged) => {
-    // Reading the head of a Prometheus takes time and memory, and is needless if the source has all of it
+    // Turn the target's own head into blocks. That takes time and memory, so skip it if the source has imported this
+    // head and is undamaged
     if (source !== target && hasHead(disk, target) && (isDamaged || !hasTakenOver(disk, source, target)))
       await withDatabase(target, job, (theirs) => exportHeads(theirs, job))
 
@@ -120,6 +121,7 @@ function exportBlock(block: BlockReader, { source, target, nowMs, warn }: Export
     return
   }
 
+  // The block may need a new name for Prometheus. If not, `exported` is `meta` itself
   const exported = exportedMeta(disk, block, target)
   const adjust = (copy: string): void => {
     // After a crash, the latest deletions may be only in the log
@@ -132,6 +134,7 @@ function exportBlock(block: BlockReader, { source, target, nowMs, warn }: Export
     copyBlock(meta.ulid, source, target, { name: exported.ulid, adjust })
 }
 
+/** Finds the two-hour windows in which the heads have samples, and writes a block for each. */
 function exportHeads(database: ToolDatabase, { target, nowMs, warn }: Export): void {
   const columns = new SampleColumns()
   const windows = new Set<number>()
@@ -179,6 +182,7 @@ function giveToOwner(directory: string, ulid: string): void {
   if (uid === 0) return
 
   const block = `${directory}/${ulid}`
+  // Do not follow a symbolic link as root
   if (realpathSync(block) !== block) return
   for (const entry of readdirSync(block, { recursive: true, withFileTypes: true }))
     lchownSync(`${entry.parentPath}/${entry.name}`, uid, gid)

@@ -47,10 +47,15 @@ export type HeadSet = Readonly<{
   append(index: number, into: SampleColumns): void
 }>
 
+/** A closed range of offsets whose records cannot be read. */
+type LostRecords = { from: number; until: number; why: string }
+type SpanFailure = Extract<ReturnType<LogReader['span']>, { failure: unknown }>['failure']
+
 /** Only affects how chunks are filled, not what is read. */
 const samplesPerChunk = 120
 const chunkRangeMsDefault = 2 * 3_600_000
 
+/** Promhive's head, as opposed to one that Prometheus has left in the same directory. */
 export class OwnHead {
   readonly #disk: Disk
   readonly #path: string
@@ -101,7 +106,7 @@ export class OwnHead {
       shard: id,
       head: this.#head,
       buffer,
-      // After a refused downgrade, the only snapshots are those that the older version has renamed
+      // Offset 0 means that there is no snapshot. An older release may have renamed those that it could not read
       ...(newestSnapshotOffset(this.#disk, this.#path, id) === 0 && {
         names: setAsideNames(this.#disk, this.#path, id),
       }),
@@ -136,6 +141,7 @@ export class OwnHead {
     }
   }
 
+  /** Applies the records after `shard.applied`, the offset of the last applied one. Skips those that are unreadable. */
   #replay(log: OpenedLog, shard: Shard): void {
     const reader = new LogReader(log.shards)
     const end = log.shards.get(shard.id)?.last ?? 0
@@ -147,26 +153,11 @@ export class OwnHead {
     // Outputs of `shard.apply`, which the tools do not need
     const counts = new Float64Array(countsLength)
     const refusals: number[] = []
-    // Closed ranges of unreadable records. Adjacent ones with the same cause are reported together
-    const lost: { from: number; until: number; why: string }[] = []
+    const lost: LostRecords[] = []
     for (let next = shard.applied + 1; next <= end; next = shard.applied + 1) {
       const span = reader.span(shard.id, next, end)
       if ('failure' in span) {
-        const { failure } = span
-        let until = end
-        if (failure.kind === 'truncated') until = failure.first - 1
-        else if (failure.kind === 'corrupt') until = failure.offset
-
-        const why = failure.kind === 'corrupt' ? failure.why : 'they are not there any more'
-        const before = lost.at(-1)
-        if (before !== undefined && before.until === next - 1 && before.why === why) before.until = until
-        else lost.push({ from: next, until, why })
-
-        // As at the start of a server: if the state of a shard is lost, the shard ignores samples that its blocks have
-        if (shard.applied === 0) shard.cutUntil = Math.max(shard.cutUntil, cutUntil(this.#blocks, shard.id))
-        shard.skip(until)
-        // A running server may just have removed these records, so they are reported as gone, which allows a retry
-        if (failure.kind === 'truncated') this.#report(lostText(this.#path, shard.id, lost.pop()!), true)
+        this.#skipUnreadable(shard, span.failure, { next, end }, lost)
         continue
       }
       for (const { offset, publisher, sequence, bytes } of span.records) {
@@ -175,6 +166,36 @@ export class OwnHead {
       }
     }
     for (const each of lost) this.#report(lostText(this.#path, shard.id, each), false)
+  }
+
+  /**
+   * Advances the shard past the unreadable records that begin at `next`, and notes them in `lost` or reports them.
+   * `end` is the last offset of the log.
+   */
+  #skipUnreadable(
+    shard: Shard,
+    failure: SpanFailure,
+    { next, end }: Readonly<{ next: number; end: number }>,
+    lost: LostRecords[],
+  ): void {
+    // A truncated log now begins at `failure.first`. A corrupt one may be readable after `failure.offset`
+    let until = end
+    if (failure.kind === 'truncated') until = failure.first - 1
+    else if (failure.kind === 'corrupt') until = failure.offset
+
+    // Adjacent ranges with the same cause are reported together
+    const why = failure.kind === 'corrupt' ? failure.why : 'they are not there any more'
+    const before = lost.at(-1)
+    if (before !== undefined && before.until === next - 1 && before.why === why) before.until = until
+    else lost.push({ from: next, until, why })
+
+    // A shard ignores samples before `cutUntil`, the end of its newest block. Without a snapshot or the first records,
+    // that time has to come from the blocks, as at the start of a server
+    if (shard.applied === 0) shard.cutUntil = Math.max(shard.cutUntil, cutUntil(this.#blocks, shard.id))
+    shard.skip(until)
+
+    // A running server may just have removed these records, so they are reported as gone, which allows a retry
+    if (failure.kind === 'truncated') this.#report(lostText(this.#path, shard.id, lost.pop()!), true)
   }
 
   /** The shard with this id, which is created at its first use. */
@@ -198,8 +219,8 @@ export class OwnHead {
   }
 
   /**
-   * Handles the cut of stale series without writing a block: the series start anew, and their earlier samples are kept
-   * like late samples.
+   * Applies a record that orders a shard to move its ended series from the head to a block. A tool may not write a
+   * block, so it empties these series as a server would, but keeps their samples in the head's out-of-order store.
    */
   #endSeries(shard: Shard): void {
     const head = this.#head
@@ -209,6 +230,7 @@ export class OwnHead {
       readInOrder(head, series, -Infinity, Infinity, columns)
       head.clearSamples(series)
       for (let i = 0; i < columns.length; i++) {
+        // A float is passed as its two 32-bit halves, which preserves staleness markers
         const given = {
           high: columns.bits[i * 2 + 1]!,
           low: columns.bits[i * 2]!,
@@ -260,11 +282,7 @@ function chunkRange(disk: Disk, path: string): number {
   return shortest === Infinity ? chunkRangeMsDefault : shortest
 }
 
-function lostText(
-  path: string,
-  shard: number,
-  { from, until, why }: Readonly<{ from: number; until: number; why: string }>,
-): string {
+function lostText(path: string, shard: number, { from, until, why }: Readonly<LostRecords>): string {
   const records = from === until ? `record ${from}` : `records ${from} to ${until}`
   return `the log is damaged: ${path}/promhive/log: ${records} of shard ${shard}: ${why}`
 }
