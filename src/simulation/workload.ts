@@ -150,8 +150,8 @@ export class Workload {
       const instance = labels['instance']!.replace(/:80$/, '')
       this.calls.push({ atMs, instance, status, from, isSure: !isRefused })
 
-      // The end of an outage may be reported when the next one has just begun.
-      // In this case the rule has seen a sample from the time in between
+      // A resolution is wrong only if the host was already down in the oldest sample that the rule may have seen.
+      // Otherwise it may be the late end of an earlier outage. `endedMs` is the alert's end in simulation time
       const endedMs = atMs - Math.min(notifiedLateMsMax, Math.max(0, this.#world.clock.nowMs() - Date.parse(endsAt)))
       // An alert from before this outage may also expire, until the rule has had the time to fire again
       const firedMs = this.calls.findLast((one) => one.instance === instance && one.status === 'firing')?.atMs ?? atMs

@@ -1,5 +1,9 @@
 // Compares the results of all rules and panels, one at a time. A difference stays in the report, even if a later round
 // finds none.
+//
+// In a round, the engines of Promhive and Prometheus evaluate each query on the samples of Prometheus. trial.ts repeats
+// the rounds. The verdict `version` is a difference that a change between versions of Prometheus explains. `facts` are
+// the version, flags and configuration of Prometheus.
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
 import { isDifference, type Comparison, type Outcome, type Remark, type Verdict } from '../../protocols/http/trial.ts'
 import type { DashboardsBackend } from '../api/prometheus/dashboards/read-routes.ts'
@@ -17,6 +21,7 @@ export type RoundDependencies = Readonly<{
   prometheus: Prometheus
   dashboards: DashboardsBackend
   engines: Engines
+  /** Spaces out the comparisons, to limit the load on Prometheus. */
   pace: Pace
   reloads: Reloads
   clock: Clock
@@ -31,6 +36,7 @@ const weights: Readonly<Record<Verdict, number>> = { unknown: 0, equal: 0, versi
 const queued = notCompared('Waits for its turn.')
 
 export class QueryRounds {
+  /** The dashboards and panels that would not work in Promhive as they do in Grafana. */
   obstacles: readonly Remark[] = []
   queries: readonly ComparedQuery[] = []
   #outcomes = new Map<string, Outcome>()
@@ -47,7 +53,7 @@ export class QueryRounds {
   async run(groups: readonly RuleGroupStatus[], deps: RoundDependencies): Promise<void> {
     const { prometheus, pace, clock } = deps
     const { scrapeIntervalMs, evaluationIntervalMs } = deps.reloads.facts
-    // Scrapes and rules write their samples some time after their timestamps
+    // Queries end a little in the past, because scrapes and rules write their samples after their timestamps
     const timeMs = (await prometheus.nowMs()) - Math.min(60_000, scrapeIntervalMs + evaluationIntervalMs)
     const ofRules = ruleQueries(groups).map((rule) => ({ ...rule, range: atInstant(timeMs) }))
     const panels = await readPanels(timeMs, Math.min(60_000, 4 * scrapeIntervalMs), deps)
@@ -80,7 +86,8 @@ async function compareQuery(
   const outcome = await compareExpression(query, range, engines)
   if (!isDifference(outcome)) return outcome
 
-  // Remote read adds the external labels, so new ones look like a difference until the trial knows them
+  // Remote read adds the external labels of Prometheus, and the trial removes those that it knows. So a difference may
+  // be due to a new configuration, in which case the query is compared again
   await reloads.follow()
   return reloads.facts.configYaml === configYaml ? outcome : compareExpression(query, range, engines)
 }

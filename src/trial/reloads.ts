@@ -9,7 +9,7 @@ import type { PrometheusSamples } from './source/samples.ts'
 export type ReloadDependencies = Readonly<{
   prometheus: Prometheus
   samples: PrometheusSamples
-  /** Read before the trial loaded its files. */
+  /** The version, flags and configuration of Prometheus, read before the trial loaded its files. */
   facts: PrometheusFacts
   /** Loads the trial's files again. */
   reload: () => Promise<unknown>
@@ -57,6 +57,7 @@ export class Reloads {
 
   async readFacts(): Promise<void> {
     this.facts = await this.#deps.prometheus.facts()
+    // The reader of samples must know the external labels, to remove them from the results of remote read
     this.#deps.samples.external = this.facts
   }
 

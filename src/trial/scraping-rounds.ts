@@ -1,4 +1,8 @@
-// Compares what both servers do now: their targets, the definitions of their rules, their alerts, and their cost.
+// Compares what a trial of Promhive (`ours`) and the Prometheus beside it (`theirs`) do now: their targets, rule
+// definitions, alerts, and cost in CPU and memory. trial.ts calls `compareTargets` and `compareAlerts` periodically.
+//
+// The trial reads samples from before its start, the past, from Prometheus. A rule is "without past" if it fails
+// because that read has not succeeded. `facts` are the version, flags and configuration of Prometheus.
 import { withVerdict, type Comparison } from '../../protocols/http/trial.ts'
 import type { ApiBackend } from '../api/prometheus/backend.ts'
 import type { Cancellation } from '../base/cancel.ts'
@@ -28,9 +32,13 @@ export type ScrapingDependencies = Readonly<{
   ownTargets: () => Promise<readonly ScrapedTarget[]>
   skippedJobs: readonly string[]
   queriesWithoutPast: ReadonlySet<string>
+  /** The CPU time and memory of the trial's process. */
   usage: () => ProcessUsage
   clock: Clock
 }>
+
+/** Below 1, because some targets are always coming, going or waiting for their first scrape. */
+const equalTargetsShareMin = 0.98
 
 export class ScrapingRounds {
   /** As of the last comparison of targets. */
@@ -61,6 +69,7 @@ export class ScrapingRounds {
     return [...this.#comparisons, ...this.#alerts.list()]
   }
 
+  /** A message for the report if some rules are without past. */
   problems(): string[] {
     const [failed, ...others] = rulesWithoutPast(this.state)
     return failed === undefined
@@ -68,9 +77,13 @@ export class ScrapingRounds {
       : [`Cannot evaluate ${failed.name}${others.length > 0 ? ' and other rules' : ''}: ${failed.lastError}`]
   }
 
+  /**
+   * One round of everything but alerts: compares targets and rule definitions, updates `state`, and measures the cost.
+   */
   async compareTargets(): Promise<void> {
     const { prometheus, backend, ownTargets, skippedJobs, features, clock } = this.#deps
     const theirGroups = await readGroups(prometheus)
+    // If Prometheus has reloaded or has new rules, the trial reloads too before anything is compared
     await this.#reloads.follow(JSON.stringify(definitionsOf(theirGroups, features)))
     const { facts } = this.#reloads
     const groups = await backend.rules.groups()
@@ -120,14 +133,17 @@ export class ScrapingRounds {
     )
   }
 
+  /**
+   * Takes a reading of both processes if they do the same work. Otherwise passes null, so that this period does not
+   * count.
+   */
   async #noteCost(): Promise<void> {
     const { prometheus, samples, usage, clock } = this.#deps
-    // Some targets are always coming, going or waiting for their first scrape
     const equalTargets = withVerdict(this.#comparisons, 'equal').filter(({ subject }) => subject === 'target').length
     const isSameWork =
       rulesWithoutPast(this.state).length === 0 &&
       withVerdict(this.#comparisons, 'different').length === 0 &&
-      equalTargets > 0.98 * (this.state.targets.length + this.state.skipped.length)
+      equalTargets > equalTargetsShareMin * (this.state.targets.length + this.state.skipped.length)
 
     this.cost.note(
       isSameWork

@@ -1,6 +1,10 @@
 // Compares the series that a trial has stored with those of the Prometheus beside it: for each instance, and for each
 // selector of a rule or panel. Comparing the engines on the samples of Prometheus is not enough, because a target may
 // send each server other names.
+//
+// Each instance and selector has an entry with its own schedule. trial.ts calls `run` periodically, which reads the
+// series of the due entries from both servers. A `SeriesCheck` then gives a verdict, or asks for another check later to
+// see whether a mismatch lasts. `facts` are the version, flags and configuration of Prometheus.
 import { isDifference, type Comparison, type Outcome } from '../../protocols/http/trial.ts'
 import { messageOf } from '../base/errors.ts'
 import { largest } from '../base/extremes.ts'
@@ -56,12 +60,13 @@ export class StoredRounds {
     this.#deps = deps
   }
 
+  /** Whether some entry has yet to get its first verdict. */
   get isWaiting(): boolean {
     return [...this.#instances.values(), ...this.#selectors.values()].some(({ check }) => check.outcome === waiting)
   }
 
   list(): Comparison[] {
-    // An instance may occur only in the results of rules
+    // Leaves out instances without scraped series, which occur only in the results of rules
     const scraped = [...this.#instances.values()].filter(({ check }) => check.outcome.series !== 0)
     return scraped.map((entry) => ({ subject: 'stored', name: entry.name, ...outcomeOf(entry) }))
   }
@@ -84,19 +89,11 @@ export class StoredRounds {
   /** Runs the checks that are due. Instances come first, because they find the causes of what selectors miss. */
   async run(queries: readonly Readonly<{ query: string }>[], state: ScrapingState): Promise<void> {
     this.#instances = entriesOf(await instancesOf(state, this.#deps), this.#instances)
-    if (queries !== this.#queries) {
-      this.#queries = queries
-      this.#byQuery = selectorsByQuery(
-        queries.map(({ query }) => query),
-        state.groups,
-      )
-      const all = [...this.#byQuery.values()].flat()
-      const selections = new Map(all.map((matchers) => [matchersKey(matchers), { name: '', matchers }]))
-      this.#selectors = entriesOf(selections, this.#selectors)
-    }
+    if (queries !== this.#queries) this.#updateSelectors(queries, state)
 
     const everyMs = Math.min(everyMsMax, 20 * state.facts.scrapeIntervalMs)
     const context = seriesContext(state, (key) => this.#instances.get(key)?.changes)
+    // Instances are compared without the metrics that the servers write themselves, such as ALERTS and recorded ones
     const ofRules = new Set([...usuallyEmpty, ...state.recordedNames])
     const isScraped = ({ labels }: CurrentSeries): boolean => !ofRules.has(metricName(labels))
 
@@ -108,6 +105,18 @@ export class StoredRounds {
     })
 
     await this.#checkDue(this.#selectors, context, everyMs, (entry) => this.#matchSelector(entry.matchers, state))
+  }
+
+  /** Gives each selector of the queries an entry. Known selectors keep theirs. */
+  #updateSelectors(queries: readonly Readonly<{ query: string }>[], state: ScrapingState): void {
+    this.#queries = queries
+    this.#byQuery = selectorsByQuery(
+      queries.map(({ query }) => query),
+      state.groups,
+    )
+    const all = [...this.#byQuery.values()].flat()
+    const selections = new Map(all.map((matchers) => [matchersKey(matchers), { name: '', matchers }]))
+    this.#selectors = entriesOf(selections, this.#selectors)
   }
 
   async #matchSelector(matchers: Selector, state: ScrapingState): Promise<SeriesMatch> {
@@ -136,6 +145,7 @@ export class StoredRounds {
     for (const entry of due)
       await pace.run(async () => {
         const atMs = Math.floor(clock.nowMs())
+        // The wait that the check asks for; null after a verdict or a failure
         let settleMs: number | null = null
         try {
           settleMs = entry.check.update(await match(entry), context, atMs)
@@ -206,6 +216,7 @@ async function instancesOf(
   return found
 }
 
+/** Matches an instance with or without a default port, because versions of Prometheus differ in adding it. */
 function instanceMatchers(labels: Labels): Selector {
   const instance = labelValue(withoutDefaultPort(labels), 'instance')
   const withAnyDefaultPort = { name: 'instance', kind: '=~', value: `${literalPattern(instance)}(:80|:443)?` } as const

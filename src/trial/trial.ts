@@ -1,5 +1,9 @@
 // A trial (`promhive try`) runs beside a Prometheus, and shows whether Promhive could replace it. This file repeats the
 // comparisons, and makes the report from their latest results.
+//
+// `QueryRounds` compares the query engines, `ScrapingRounds` targets and alerts, and `StoredRounds` the stored series.
+// An obstacle is a flag, setting or panel that would not work as before. `facts` are the version, flags and
+// configuration of Prometheus.
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
 import type { Remark, TrialReport } from '../../protocols/http/trial.ts'
 import { Cancel } from '../base/cancel.ts'
@@ -34,6 +38,7 @@ export type TrialDependencies = ScrapingDependencies &
     ownConfigYaml: () => string
     notifications: UnsentNotifications
     unknownFlags: readonly string[]
+    /** The settings that have no effect in a trial, such as remote write. */
     switchedOff: () => readonly Remark[]
     /** Makes the dashboards of Grafana available, and returns what cannot be moved. */
     importGrafana: (onProgress: (text: string) => void) => Promise<readonly Remark[]>
@@ -77,6 +82,8 @@ export class Trial {
     const { scrapeIntervalMs, evaluationIntervalMs } = this.#reloads.facts
     const tasks = this.#tasks
 
+    // `repeat` resolves after a task's first run. With an interval of Infinity, the task is repeated only until it
+    // succeeds
     await tasks.repeat('follow a reload', Math.min(10_000, 2 * evaluationIntervalMs), () => this.#reloads.follow())
     if (scrapes) {
       await tasks.repeat('compare targets', Math.min(30_000, 2 * scrapeIntervalMs), () =>

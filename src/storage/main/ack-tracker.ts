@@ -106,6 +106,7 @@ export class AckTracker {
     for (const earlier of acks.earlyAcks.keys()) if (earlier < offset) acks.earlyAcks.delete(earlier)
 
     const { parts, sequence, floats } = record
+    // `open` is null outside a hive, where shards never split
     const bytes = acks.outbox.open === null ? null : record.bytes
     const waiter: RecordWaiter = { parts, sequence, floats, size, bytes, sinceMs: this.#options.clock.monotonicMs() }
 
@@ -125,6 +126,7 @@ export class AckTracker {
   #stopWaiting({ outbox }: ShardAcks, waiter: RecordWaiter): void {
     outbox.unackedSequence = Math.max(outbox.unackedSequence ?? 0, waiter.sequence)
     this.#failIfTooOld(waiter)
+    // Resolves the appends as `pending`
     leave(waiter.parts)
     waiter.parts = []
   }
@@ -206,8 +208,8 @@ export class AckTracker {
   }
 
   /**
-   * Samples may be rejected as too old because another node's clock is ahead. The next record then requests a clock
-   * check.
+   * Samples may be rejected as too old because another node's clock is ahead. Setting `checkClockBeforeMs`
+   * to Infinity makes the next record request a clock check.
    */
   #suspectClock(acks: ShardAcks, refusals: Uint32Array): void {
     const nowMs = this.#options.clock.monotonicMs()

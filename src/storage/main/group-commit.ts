@@ -6,16 +6,19 @@ import type { Clock, Timer } from '../../ports/clock.ts'
 
 const waitMsMax = 50
 /**
- * Each flush lowers the peak. Otherwise, after one burst, a busy sender would have to keep the pace of occasional ones.
+ * Each flush lowers the peak by this factor. Otherwise, after a burst, requests would keep waiting for senders that
+ * have gone quiet.
  */
 const peakDecay = 0.8
 
 export class GroupCommit {
   readonly #clock: Clock
   readonly #flush: () => void
+  /** The requests that have not finished, whether they wait or are being written. */
   #active = 0
   /** The most concurrent requests of the last few flushes. */
   #peak = 0
+  /** The requests that wait for the next flush. */
   #waiting = 0
   #timer: Timer | null = null
 
@@ -30,6 +33,7 @@ export class GroupCommit {
     if (++this.#waiting >= this.#peak / 2) this.#release()
     else
       this.#timer ??= this.#clock.after(waitMsMax, () => {
+        // Too few requests came in time, so the peak is outdated
         this.#peak = this.#active
         this.#release()
       })

@@ -10,6 +10,9 @@
 // In a hive, a query holds memory on its own node while its parts wait on others, so queries of two nodes could wait
 // for each other. While such a part waits, the first in the queue therefore restarts queries that arrived after it
 // (wound-wait): the oldest always proceeds.
+//
+// A reservation is the memory of one attempt, and `restart` cancels the attempt so that it is repeated. Clients'
+// queries are all but those of rules; together they may use `pool.clientBytes`.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
@@ -260,6 +263,7 @@ export class MemoryQueue {
     this.#isCheckScheduled = true
     this.#clock.after(checkMs, () => {
       this.#isCheckScheduled = false
+      // Queries that are sending their responses cannot be restarted, so their senders are notified that others wait
       const isUrgent = this.#waiting[0]?.rank.priority === priorities.rule
       if (this.#waiting.length > 0 && !this.#isPaused)
         for (const { hold } of Array.from(this.#running)) hold?.onPressure?.(isUrgent)
@@ -275,6 +279,7 @@ export class MemoryQueue {
     const sizeOf = ({ slot }: Reservation): number => this.pool.grantedBytes(slot)
     const running = Array.from(this.#running)
     const limitBytes = this.pool.limitOf(rank.priority)
+    // What the waiter needs beyond the free memory, and beyond what cancelled queries are about to release
     let missing = Math.min(bytes, limitBytes) - (limitBytes - this.pool.reservedBytes)
     for (const reservation of running) if (reservation.aborted) missing -= sizeOf(reservation)
 

@@ -112,7 +112,8 @@ export class RecordSender {
       Math.max(this.#outOfOrderWindowMs(), outbox.lateMs),
       this.limitsOf(outbox.shard),
     )
-    // after a restart, or after the clock was set back, the shard may hold samples from the future
+    // After a restart, or after the clock was set back, the shard may hold samples from the future. The mark makes it
+    // compare its newest sample with this record's time
     if (nowMs < outbox.checkClockBeforeMs) markClockCheck(bytes)
     outbox.checkClockBeforeMs = nowMs
 
@@ -174,7 +175,8 @@ export class RecordSender {
     this.#isFlushing = true
     queueMicrotask(() => {
       this.#isFlushing = false
-      // A due record takes along its shard's part of the waiting appends, so their other parts must not stay behind
+      // A due record may also have samples of appends that could still wait. The samples that these appends have for
+      // other shards are then sent too, so that no append stays half written
       if (this.#outboxes.some(({ isDue, parts }) => isDue && parts.some(({ owner }) => !owner.isUrgent)))
         this.#flushAll()
       else this.#flush()
@@ -207,8 +209,8 @@ export class RecordSender {
     for (;;) {
       if (outbox.queue.length === 0) {
         const { isDue, builder, open, shard } = outbox
-        // `resendsFrom` only knows the records that were passed to the log, so the open series are tidied when the
-        // queue is empty
+        // In a hive, `open` keeps the announcements that may have to be resent, and `tidy` drops obsolete ones. The
+        // queue must be empty for that, because `resendsFrom` only knows the records that were passed to the log
         if (open?.needsTidying === true) open.tidy(this.#options.resendsFrom!(shard))
         // a record with samples does not release refs, so pending releases get a record of their own if no samples are
         // waiting
@@ -244,6 +246,7 @@ export class RecordSender {
       } else if (result.kind === 'spooled') {
         this.bytes -= size
         giveBackRefs(outbox, record.released, this.#options.clock.monotonicMs(), isRefused)
+        // No ack will come while the log is down, so `leave` resolves the record's appends now
         outbox.unackedSequence = record.sequence
         leave(record.parts)
         if (outbox.queue.length === 0) await this.#options.clock.sleep(spooledPauseMs)

@@ -1,5 +1,9 @@
 // Finds the samples of this node's unfinished appends in its records, so that queries can leave them out
 // (shared/isolation.ts).
+//
+// An append, such as one scrape, is divided among shards, and a query must see all of it or nothing. A `Part` is the
+// range of one append's samples in a record, and its `owner` is that append. Each shard has an outbox, in which records
+// are built and then sealed: encoded for sending.
 import { hiddenMsMax } from '../shared/isolation.ts'
 import type { Part, ShardOutbox } from './shard-outbox.ts'
 import type { EntryRange, HiddenAppends } from '../../../protocols/bus/append-report.ts'
@@ -47,6 +51,8 @@ export function hiddenAppends(publisher: number, outboxes: readonly ShardOutbox[
     }
   }
 
+  // By shard, the newest record whose appends have given up waiting for its ack. It is not hidden, but may not be
+  // applied yet
   const unacked = outboxes.flatMap(({ shard, unackedSequence }) =>
     unackedSequence === null ? [] : [[shard, unackedSequence] as const],
   )

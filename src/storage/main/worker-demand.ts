@@ -4,6 +4,8 @@
 // The number rises at once, and falls after an idle time, which doubles whenever a reduction turns out too early. Two
 // needs are tracked, and the larger one counts. `bursts`, such as queries or a backfill, have a short idle time.
 // `ingestion`, for series and recurring backlogs of records, has a long one.
+//
+// Load is measured over short windows of time (worker-load.ts). A task is a query's request or a batch of records.
 import type { LoadWindow } from './worker-load.ts'
 
 /** Up to this number of series, one worker keeps up, and starts within about a second. */
@@ -38,7 +40,9 @@ export type WorkerLimits = Readonly<{ workersMax: number; shards: number; cores:
  * shards.
  */
 export function usefulWorkers(wanted: number, { workersMax, shards }: WorkerLimits): number {
-  return Math.ceil(shards / Math.ceil(shards / Math.max(1, Math.min(wanted, workersMax, shards))))
+  const allowed = Math.max(1, Math.min(wanted, workersMax, shards))
+  const shardsPerWorker = Math.ceil(shards / allowed)
+  return Math.ceil(shards / shardsPerWorker)
 }
 
 export function workersForSeries(series: number, limits: WorkerLimits): number {
@@ -81,7 +85,8 @@ export class WorkerDemand {
    * @param workers the number that ran during the window.
    */
   noteLoad({ busy, cores, slowestMs }: LoadWindow, workers: number, limits: WorkerLimits, nowMs: number): void {
-    // Workers that wait for a disk, or for other programs to leave them a core, gain nothing from more threads
+    // Busy workers count only as far as the CPU usage confirms it. Those that wait for a disk or for a core gain
+    // nothing from more threads
     const running = Math.min(busy, cores / saturatedShare)
     const hasIdleCore = cores < limits.cores - 0.5
     const isOverloaded =
@@ -92,6 +97,7 @@ export class WorkerDemand {
     if (isBacklog && ++this.#backlogs <= coldBacklogsMax) return
     if (isBacklog) this.#firstBacklogMs = Math.min(this.#firstBacklogMs, nowMs)
 
+    // Overload raises one need to the maximum: `ingestion` if backlogs recur, and otherwise `bursts`
     const cause = isBacklog && nowMs - this.#firstBacklogMs > burstMs ? this.#ingestion : this.#bursts
     if (isOverloaded && hasIdleCore && cause.raise(usefulWorkers(Infinity, limits), nowMs)) this.reason = 'load'
     for (const need of [this.#ingestion, this.#bursts])
@@ -132,6 +138,7 @@ class Need {
   raise(workers: number, nowMs: number): boolean {
     if (workers <= this.workers) return false
     const { first, max } = this.#boundsMs
+    // A rise soon after a reduction shows that the reduction was too early
     this.#idleMs = nowMs - this.#reducedAtMs < max ? Math.min(2 * this.#idleMs, max) : first
     this.#set(workers, nowMs)
     return true

@@ -43,13 +43,16 @@ export function reapplying(reapplies: Required<BatchDeletion>['reapplies']): Bat
   return { ...emptyRange, matchers: [equals('__name__', '')], reapplies }
 }
 
-/** Whether `a` is `b`, or a later request for the same series and at least the same times. */
+/** Whether `a` is `b`, or a later request (one with a higher id) for the same series and at least the same times. */
 function covers(a: RequestedDeletion, b: RequestedDeletion): boolean {
   if (a.id <= b.id || a.startMs > b.startMs || a.endMs < b.endMs) return a.id === b.id
   return JSON.stringify(a.matchers) === JSON.stringify(b.matchers)
 }
 
-/** Whether `a` covers `b`, and also reaches the same blocks in a bucket. */
+/**
+ * Whether `a` makes `b` redundant: it covers `b`, and also reaches the same blocks in a bucket. There a request applies
+ * to the blocks of its owner, or with `ofAllServers` to those of all servers.
+ */
 export function implies(a: RequestedDeletion, b: RequestedDeletion): boolean {
   const isSameServer = (a.isInherited !== true && b.isInherited !== true) || labelsEqual(a.owner ?? [], b.owner ?? [])
   return a.id === b.id || (isSameServer && (a.ofAllServers || !b.ofAllServers) && covers(a, b))
@@ -98,6 +101,7 @@ export function resolved(
 export function withoutImplied(ledger: readonly LedgerEntry[], added: BatchDeletion): readonly LedgerEntry[] {
   const [request] = requestsOf([added])
   if (request === undefined || added.isRepeat === true) return ledger
+  // An entry stays if it names foreign blocks (`imports`), because their imports must still apply it
   return ledger.filter(
     (entry) => (entry.imports?.length ?? 0) > 0 || !requestsOf([entry]).some((one) => implies(request, one)),
   )
@@ -119,7 +123,8 @@ export function deletionsFor(
   { id: key, arrivedMs, ledgerLength, deletions }: StoredLoss,
   ledger: readonly BatchDeletion[],
 ): BatchDeletion[] {
-  // A replica that is catching up may hear of a foreign block before it applies earlier deletions
+  // `ledgerLength` is the ledger's length when the loss was found. An import, which has `arrivedMs`, cannot go by that:
+  // a replica that is catching up may hear of a foreign block before it applies earlier deletions
   const from = arrivedMs === undefined ? ledgerLength : Infinity
   return [...deletions, ...ledger.filter((deletion, i) => i >= from || precedes({ key, arrivedMs }, deletion))]
 }

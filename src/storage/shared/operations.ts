@@ -53,7 +53,7 @@ export type ListResponse = Readonly<{
 }>
 /**
  * A response is valid for every range with startAfter < start ≤ startUntil and endFrom ≤ end < endBefore, while the
- * worker's label stamp equals `stamp`.
+ * worker's label stamp, a version number of its labels, equals `stamp`.
  */
 export type Holds = Readonly<{
   stamp: number
@@ -92,7 +92,7 @@ export type LimitUsage = Readonly<{
   shards: number
   /** The number of series in the head. */
   series: number
-  /** Those of the series that would make room for new ones. */
+  /** How many of these series have ended, and could be removed to make room for new ones. */
   ended: number
   /** The memory of the head. */
   bytes: number
@@ -151,8 +151,10 @@ export function operation<Q, A>(name: [MapsIn<Q | A>] extends [never] ? string :
 export const operations = {
   /** Evaluates a whole query, if one worker has all shards. */
   query: operation<QueryRequest, FinalResponse>('query'),
+  /** Plans a query on its coordinating worker, and returns the first leaves: the parts that read samples. */
   queryStart: operation<QueryRequest, StageResponse>('queryStart'),
   runLeaves: operation<LeavesRequest, LeavesResponse>('runLeaves'),
+  /** Gives the coordinator the results of `runLeaves`. Returns the next leaves, or the final result. */
   queryProvide: operation<ProvideRequest, StageResponse>('queryProvide'),
   /** Writes the next piece of a streamed response. `id` is the slot of the query's reservation. */
   queryMore: operation<Readonly<{ id: number }>, ResponsePiece>('queryMore'),
@@ -276,7 +278,7 @@ export const closeWorker = operation<Readonly<{ isSaved: boolean }>, null>('clos
 
 export type HandedOver = InheritedState & Readonly<{ status: WorkerStatus }>
 /**
- * Saves all shards for other workers, or returns why that cannot be done now. A trial only checks for such a reason.
+ * Saves all shards for other workers, or returns why that cannot be done now. `isTrial` only checks for such a reason.
  */
 export const handOver = operation<Readonly<{ isTrial: boolean }>, HandedOver | string>('handOver')
 

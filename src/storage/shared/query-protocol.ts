@@ -1,6 +1,9 @@
 // The messages that the query service (query-service.ts) and the storage workers (worker-query.ts) exchange. A query is
 // planned into leaves, which read samples and run in stages on all workers, and the rest, which one worker evaluates as
 // the coordinator.
+//
+// The service sends a `QueryRequest` to the coordinator, and gets a `StageResponse`. While that has leaves, the service
+// sends them to all workers (`LeavesRequest`), and returns their results to the coordinator (`ProvideRequest`).
 import type { Histogram } from '../../model/histogram.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
@@ -38,9 +41,12 @@ export type QueryRequest = Readonly<{
   /** Estimated cost, which the response shows next to the actual cost. */
   estimate: QueryCost | null
   defaultSubqueryStepMs: number
-  /** See `PlanOptions`. */
+  /** Plans leaves without further operations, which a node of an older release would ignore. */
   plainLeaves?: boolean
-  /** See `ScheduleOptions`. Default: nothing is pushed down. */
+  /**
+   * Joins and label functions may move to the shards only with leaves that read no samples before this time. Default:
+   * never.
+   */
   pushdownFromMs?: number
   promql: PromqlFeatures
   /** Matchers that restrict the query to a tenant's series. */
@@ -100,7 +106,7 @@ export type VectorResponse = Timings &
     values: Float64Array
     histograms: readonly (Histogram | null)[] | null
     warnings: readonly string[]
-    /** False if a source had a warning, or the bucket was read. */
+    /** Whether the query may run in a `batch`. False if a source had a warning, or the bucket was read. */
     canBatch?: boolean
   }>
 export type BatchResponse = Readonly<{ vectors: readonly VectorResponse[] }>

@@ -16,8 +16,8 @@ import type { LedgerEntry } from './manifest-file.ts'
 export const foreignBlocksWorker = 0
 
 /**
- * Deletions that a worker has only hidden in foreign blocks. In a hive, the main thread passes them on to
- * `foreignBlocksWorker`.
+ * Only `foreignBlocksWorker` may write tombstones to foreign blocks. Other workers apply a deletion to them in memory,
+ * which a restart would undo. In a hive, they send this message, and the main thread passes it on to that worker.
  */
 type ForeignDeletions = Readonly<{ kind: 'foreignDeletions'; deletions: readonly BatchDeletion[] }>
 
@@ -30,7 +30,10 @@ export type WorkerSetup = Readonly<{
   shardsTotal: number
   /** The identity of the node's hive. */
   hive?: string | undefined
-  /** Part of the names of the blocks that are cut from heads. */
+  /**
+   * A random text that goes into the names of new blocks, which otherwise are the same on every server. Set beside a
+   * Thanos sidecar, which does not upload a block whose name its bucket already has.
+   */
   salt?: string | undefined
   samplesPerChunk: number
   chunkRangeMs: number
@@ -138,6 +141,7 @@ export type ToWorker =
   | Readonly<{
       kind: 'request'
       id: number
+      /** The request's index in `WorkerSetup.cancelFlags`. */
       slot: number
       reservation: number
       op: string
@@ -154,18 +158,18 @@ export type ToWorker =
   | ForeignDeletions
 
 export type FromWorker =
-  /**
-   * The shard's snapshot is loaded, and its log is to be replayed after offset `applied`. `log` is the first offset of
-   * that log, and `publisher` the newest epoch in the snapshot. `series` counts all series of the worker, and
-   * `headBytes` estimates their memory.
-   */
+  /** The shard's snapshot is loaded, and its log can be replayed. */
   | Readonly<{
       kind: 'opened'
       shard: number
+      /** The offset of the snapshot's last record. The replay begins after it. */
       applied: number
+      /** Identifies the log that the snapshot belongs to, by that log's first offset. */
       log: number
       modulus: number
+      /** The highest epoch of the publishers in the snapshot. */
       publisher: number
+      /** The estimated memory and the number of the worker's series, over all its shards. */
       headBytes: number
       series: number
     }>
@@ -173,13 +177,15 @@ export type FromWorker =
   /** All losses of the worker's shards, whenever they change. */
   | Readonly<{ kind: 'losses'; losses: readonly Loss[] }>
   | ForeignDeletions
-  /**
-   * Acks. `offsets` has a triple of shard, offset and publisher for each record. `refusals` is keyed by the index at
-   * which a triple starts.
-   */
+  /** The acks of some records. */
   | Readonly<{
       kind: 'applied'
+      /** Three numbers for each record: shard, offset and publisher. */
       offsets: Float64Array
+      /**
+       * Which samples of a record were rejected and why, encoded as in refusals.ts. The key is the index of the
+       * record's first number in `offsets`. Null if nothing was rejected.
+       */
       refusals: ReadonlyMap<number, Uint32Array> | null
       /** For each record, whether all its entries were stored in order. */
       areStored?: readonly boolean[]
@@ -239,12 +245,16 @@ export type WorkerStatus = Readonly<{
   exemplarCapacity: number
   /** Time of the oldest exemplar; Infinity if there is none. */
   exemplarsFromMs: number
-  /** On request, for the idle shards. Earlier releases do not send it. */
+  /**
+   * The samples that are in no block yet, so that uploads to a bucket do not miss them. Only for shards whose newest
+   * sample is before the request's `idleBeforeMs`. Earlier releases do not send it.
+   */
   uncut?: readonly UncutSamples[]
-  /** On request. Releases before 0.4 do not send it. */
+  /** The applied deletions, if the request has `withLedger`. Releases before 0.4 do not send it. */
   ledger?: readonly LedgerEntry[]
   /**
-   * On request, for one shard: no sample since an offset is older than `oldestMs`. Releases before 0.6 do not send it.
+   * Set if the request's `since` names a shard and an offset in its log. No sample that the shard has received since
+   * that offset is older than `oldestMs`. `ledger` is that shard's. Releases before 0.6 do not send it.
    */
   since?: Readonly<{ oldestMs: number; ledger: readonly LedgerEntry[] }>
   applied: readonly Readonly<{ shard: number; applied: number }>[]
@@ -256,5 +266,5 @@ export type WorkerStatus = Readonly<{
 /** The number of request slots in `WorkerSetup.cancelFlags`. */
 export const cancelSlots = 1024
 
-/** A closed range of time in which a head has samples. `key` changes with them. */
+/** A closed range of time in which a head has samples. `key` changes when samples are added. */
 export type UncutSamples = Readonly<{ key: string; startMs: number; endMs: number }>

@@ -50,6 +50,7 @@ export type BlockCutDependencies = Readonly<{
   metrics: BlockMetrics
   segmentBytesMax: number
   hive?: string | undefined
+  /** A random text that makes the names of blocks differ from those of other servers. */
   salt?: string | undefined
 }>
 
@@ -99,8 +100,8 @@ export class BlockCut {
   /** Writes the shard's oldest window and its late samples to blocks, and drops them from the head. */
   *oldestWindow(shard: Shard, destination: Destination): Steps {
     const start = shard.windowStart
-    // A late sample may be in order in a replay, if its series has left the head sooner there. The replay drops it with
-    // the window as soon as the window's block exists, so it must be in a block by then.
+    // Late samples go first, in case of a crash. A replay may treat a late sample as in order, if its series leaves the
+    // head sooner than it did originally. If the window's block exists, the replay then drops the sample unwritten.
     yield* this.lateSamples(shard, destination)
     yield* restartedOnChange([shard], () => this.#writeWindow(shard, start, destination))
     yield* this.#timedDrop(shard.dropUntil(start + destination.chunkRangeMs))
@@ -270,6 +271,7 @@ export class BlockCut {
   *#cutLate(shard: Shard, { directory, chunkRangeMs, present, written, hints }: Destination): Steps {
     const late = shard.head.outOfOrder
     const { applied } = shard
+    // Fixes the set of chunks to write, by series. Late samples that arrive during the cut stay in the head
     const frozen: FrozenChunks = late.freeze(shard.id)
     if (frozen.size === 0) return
 
@@ -291,7 +293,7 @@ export class BlockCut {
 
     shard.head.views.beforeRemoval()
     late.drop(frozen)
-    // Another cut may have frozen the same chunks, and must start over
+    // Another cut may have frozen the same chunks. This counter makes it start over (`restartedOnChange`)
     shard.collections++
   }
 

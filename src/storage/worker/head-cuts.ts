@@ -5,6 +5,9 @@
 // `late cut` writes out-of-order samples. `stale cut` retires series: it writes ended series to blocks of their own,
 // and drops them from the head. `jobs.finish` runs the rest of a job synchronously. `deletions.retry` writes
 // outstanding tombstones, and returns whether none are left.
+//
+// A shard's `limiter` enforces its limits on series and memory. A series is unused if it no longer counts for them, but
+// is still in the head. `shard.retiring` has the series that a stale cut is writing; null if none runs.
 import type { Logger } from '../../base/logger.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { finishSteps, type Steps } from '../../base/steps.ts'
@@ -182,12 +185,13 @@ export class HeadCuts {
   limitLateSamples(shard: Shard): void {
     const { jobs, deletions } = this.#deps
     const late = shard.head.outOfOrder
+    // Nothing is cut while a replay has yet to reach deletions that already count as done
     if (late.size === 0 || deletions.areAhead(shard.id, shard.applied)) return
 
     const name = `late cut ${shard.id}`
     const portionChunks = Math.max(latePortion.chunksLeast, latePortion.chunksPerSeries * late.size)
     const portions = (): number => late.newChunksOf(shard.id) / portionChunks
-    // Records leave a background job hardly any time while they have a backlog
+    // A backlog of records leaves background jobs hardly any time, so a cut that falls behind gets extra time here
     if (portions() >= hurryFromPortions) jobs.advance(name, portions() * lateCutMsPerRecord)
 
     const memoryUsed = late.bytesOf(shard.id) / shard.limiter.lateBytesMax
@@ -208,6 +212,7 @@ export class HeadCuts {
     }
   }
 
+  /** Drops the unused series that have no samples, and moves the others to blocks. */
   *#unusedSteps(shard: Shard): Steps {
     const { unusedBytes } = shard.limiter
     shard.dropUnused()

@@ -83,8 +83,8 @@ export class WorkerSnapshots {
   /** Writes a snapshot of the shard's present state, unless there is one. Returns whether there is one now. */
   save(shard: Shard): boolean {
     const isSaved = (): boolean => this.#newest.get(shard.id) === shard.applied
-    // An older snapshot may refer to lost chunks, so that the child of a split would report a loss that is already
-    // repaired.
+    // After a loss of chunk files, an existing snapshot is rewritten too. It may still refer to these files, so a shard
+    // that splits off from it would report a loss that is already repaired.
     if (!isSaved() || this.#deps.chunks.segmentsLost > 0) this.now(shard)
     return isSaved() || shard.applied === 0
   }

@@ -2,6 +2,8 @@
 // An episode lasts while an alert fires on either server. A mismatch is a time in which it fires on only one. The
 // servers scrape and evaluate at different moments, so a mismatch becomes a difference only if it outlasts a tolerance
 // and there is no doubt: no circumstance of the trial that could explain it.
+//
+// An episode's verdict can only get worse: from equal to unknown (`notCompared`), and from either to different.
 import type { AlertStatus } from '../../../protocols/bus/status.ts'
 import type { Comparison, Outcome } from '../../../protocols/http/trial.ts'
 import { labelsKey, labelValue, printLabels, withLabel, type Labels } from '../../model/labels.ts'
@@ -14,10 +16,10 @@ type Episode = {
   /** When the alert has fired in Promhive, and in Prometheus; null where it has not. */
   readonly sides: [Firing | null, Firing | null]
   /** The start of the unexplained part of the present mismatch; null while the servers agree. */
-  mismatchSinceMs: number | null
+  unexplainedSinceMs: number | null
   /** The whole length of the present mismatch. */
   mismatchMs: number
-  /** Explains every further mismatch of the episode; '' if nothing does. */
+  /** A doubt that holds for the rest of the episode; '' if there is none. */
   lastingDoubt: string
   /** Null while nothing speaks against equality. */
   outcome: Outcome | null
@@ -26,7 +28,7 @@ type Episode = {
 
 export type AlertContext = Readonly<{
   toleranceMs: (labels: Labels) => number
-  /** Why the trial cannot have the same alerts; '' if it should. */
+  /** A doubt that the caller knows of: why the trial may lack the samples for this alert; '' if it has them. */
   handicap: (labels: Labels) => string
 }>
 
@@ -34,6 +36,16 @@ export type AlertContext = Readonly<{
 type Outage = Readonly<{ fromMs: number; untilMs: number }>
 /** `unseenMs` has passed since the previous check. */
 type Check = Readonly<{ nowMs: number; unseenMs: number; outages: readonly Outage[] }>
+
+/** A check as it applies to one alert. `own` and `other` are undefined where the alert is not active. */
+type Observation = Check &
+  Readonly<{
+    own: AlertStatus | undefined
+    other: AlertStatus | undefined
+    toleranceMs: number
+    /** Whether the previous check was too long ago to tell when the alert has changed. */
+    hasGap: boolean
+  }>
 
 const endedMax = 2_000
 const outagesMax = 100
@@ -45,6 +57,7 @@ export class AlertComparison {
   #checkedMs: number | null = null
   #isUnreachable = false
 
+  /** Called in place of `check` when Prometheus does not respond. */
   noteOutage(): void {
     this.#isUnreachable = true
   }
@@ -66,7 +79,7 @@ export class AlertComparison {
         this.#open.set(labelsKey(labels), {
           labels,
           sides: [null, null],
-          mismatchSinceMs: null,
+          unexplainedSinceMs: null,
           mismatchMs: 0,
           lastingDoubt: '',
           outcome: null,
@@ -104,44 +117,79 @@ function advance(
   context: AlertContext,
   check: Check,
 ): void {
-  const { nowMs, unseenMs, outages } = check
-  const { labels, sides } = episode
-  episode.checkedMs = nowMs
-  const toleranceMs = context.toleranceMs(labels)
-  const hasGap = unseenMs > toleranceMs / 2
+  episode.checkedMs = check.nowMs
+  const toleranceMs = context.toleranceMs(episode.labels)
+  const observation = { ...check, own, other, toleranceMs, hasGap: exceedsOneCycle(check.unseenMs, toleranceMs) }
 
+  updateSides(episode, observation)
+  if (areApart(own?.keepFiringSinceMs, other?.keepFiringSinceMs, toleranceMs))
+    episode.lastingDoubt = 'Its keep_firing_for began at different times, as when that was before the trial.'
+
+  if (isFiring(own) === isFiring(other)) {
+    episode.mismatchMs = 0
+    episode.unexplainedSinceMs = null
+    return
+  }
+
+  episode.mismatchMs += check.unseenMs
+  judgeMismatch(episode, observation, findDoubt(episode, observation, context))
+}
+
+/**
+ * The tolerance allows for two cycles of a scrape and an evaluation (alert-context.ts). Half of it is one cycle, by
+ * which the schedules of the servers may normally differ.
+ */
+function exceedsOneCycle(durationMs: number, toleranceMs: number): boolean {
+  return durationMs > toleranceMs / 2
+}
+
+/** Whether both times are set, which 0 is not, and are more than one cycle apart. */
+function areApart(aMs: number | undefined, bMs: number | undefined, toleranceMs: number): boolean {
+  if (aMs === undefined || bMs === undefined) return false
+  return aMs > 0 && bMs > 0 && exceedsOneCycle(Math.abs(aMs - bMs), toleranceMs)
+}
+
+/** Notes on which servers the alert has begun or ceased to fire. */
+function updateSides(episode: Episode, { own, other, nowMs, hasGap }: Observation): void {
+  const { sides } = episode
   for (const [i, alert] of [own, other].entries()) {
     const wasFiring = sides[i]?.untilMs === null
     if (isFiring(alert) === wasFiring) continue
     sides[i] = { fromMs: sides[i]?.fromMs ?? nowMs, untilMs: isFiring(alert) ? null : nowMs }
-    if (hasGap) episode.outcome ??= notCompared('It changed while Prometheus was slow or unreachable.')
+    if (hasGap) markUnknown(episode, 'It changed while Prometheus was slow or unreachable.')
   }
-
-  const isMismatch = isFiring(own) !== isFiring(other)
-  episode.mismatchMs = isMismatch ? episode.mismatchMs + unseenMs : 0
-  const areApart = (aMs = 0, bMs = 0): boolean => aMs > 0 && bMs > 0 && Math.abs(aMs - bMs) > toleranceMs / 2
-  if (areApart(own?.keepFiringSinceMs, other?.keepFiringSinceMs))
-    episode.lastingDoubt = 'Its keep_firing_for began at different times, as when that was before the trial.'
-
-  const explainMismatch = (): string => {
-    if (areApart(own?.activeAtMs, other?.activeAtMs))
-      return 'It is active in both, but its "for" began at different times, as after a late or missing scrape.'
-    const beginningsMs = [nowMs - episode.mismatchMs, own?.activeAtMs ?? 0, other?.activeAtMs ?? 0]
-    return episode.lastingDoubt || outageDoubt(beginningsMs, outages, toleranceMs) || context.handicap(labels)
-  }
-  const doubt = isMismatch ? explainMismatch() : ''
-
-  // A doubt that passes within the tolerance, as at the start, leaves the alert equal
-  if (episode.mismatchMs > toleranceMs)
-    episode.outcome ??= notCompared(doubt || 'A part of the mismatch may be due to the trial.')
-
-  // Only a mismatch that is watched throughout, and has no explanation, becomes a difference
-  if (!isMismatch) episode.mismatchSinceMs = null
-  else if (episode.mismatchSinceMs === null || hasGap || doubt !== '') episode.mismatchSinceMs = nowMs
-  else if (nowMs - episode.mismatchSinceMs > toleranceMs) episode.outcome = { verdict: 'different', detail: '' }
 }
 
-/** Only the trial has the samples of an outage, and a rule reads them for as long as its window lasts. */
+/** The circumstance that could explain the present mismatch; '' if there is none. */
+function findDoubt(episode: Episode, observation: Observation, context: AlertContext): string {
+  const { own, other, nowMs, outages, toleranceMs } = observation
+  if (areApart(own?.activeAtMs, other?.activeAtMs, toleranceMs))
+    return 'It is active in both, but its "for" began at different times, as after a late or missing scrape.'
+
+  const beginningsMs = [nowMs - episode.mismatchMs, own?.activeAtMs ?? 0, other?.activeAtMs ?? 0]
+  return episode.lastingDoubt || outageDoubt(beginningsMs, outages, toleranceMs) || context.handicap(episode.labels)
+}
+
+/**
+ * A mismatch that outlasts the tolerance makes the verdict unknown. If it lasts that long without any doubt or gap, the
+ * verdict is different.
+ */
+function judgeMismatch(episode: Episode, { nowMs, toleranceMs, hasGap }: Observation, doubt: string): void {
+  if (episode.mismatchMs > toleranceMs) markUnknown(episode, doubt || 'A part of the mismatch may be due to the trial.')
+
+  if (episode.unexplainedSinceMs === null || hasGap || doubt !== '') episode.unexplainedSinceMs = nowMs
+  else if (nowMs - episode.unexplainedSinceMs > toleranceMs) episode.outcome = { verdict: 'different', detail: '' }
+}
+
+/** Does not replace a difference, or an earlier reason. */
+function markUnknown(episode: Episode, reason: string): void {
+  episode.outcome ??= notCompared(reason)
+}
+
+/**
+ * Returns a doubt if the mismatch or the alert began during or just after an outage, and otherwise ''. Prometheus may
+ * lack samples of that time, which the trial has.
+ */
 function outageDoubt(beginningsMs: readonly number[], outages: readonly Outage[], toleranceMs: number): string {
   const isNear = outages.some(({ fromMs, untilMs }) =>
     beginningsMs.some((ms) => ms >= fromMs && ms <= untilMs + toleranceMs),
@@ -156,8 +204,8 @@ function firingText(side: Firing | null): string {
   return `fired ${clockOf(side.fromMs)} to ${clockOf(side.untilMs)} UTC`
 }
 
-function comparisonOf({ labels, sides, mismatchSinceMs, outcome, checkedMs }: Episode): Comparison {
-  const agrees = mismatchSinceMs === null && !sides.includes(null)
+function comparisonOf({ labels, sides, unexplainedSinceMs, outcome, checkedMs }: Episode): Comparison {
+  const agrees = unexplainedSinceMs === null && !sides.includes(null)
   const { verdict, detail } =
     outcome ??
     (agrees ? ({ verdict: 'equal', detail: '' } as const) : notCompared('The mismatch is too short to tell.'))

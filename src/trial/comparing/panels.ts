@@ -1,5 +1,7 @@
 // The queries of a dashboard's panels, with one value for each variable. Both engines get the same text, so the value
 // need not be the one that a browser would choose. It only has to select some series.
+//
+// A trial runs these queries in the engines of Promhive and Prometheus, and compares the results (../query-rounds.ts).
 import { variableReference } from '../../../protocols/http/dashboard-syntax.ts'
 import type { DashboardData, VariableData } from '../../../protocols/http/dashboards.ts'
 import { parseDuration, printDuration } from '../../model/duration.ts'
@@ -69,6 +71,7 @@ async function valueOf(
 ): Promise<string | undefined> {
   if (kind === 'constant' || kind === 'text') return current[0] || query
 
+  // Values such as `$__all` are placeholders of Grafana
   const saved = [...current, ...options.map(({ value }) => value)].find(
     (value) => value !== '' && !value.startsWith('$__'),
   )
@@ -84,6 +87,7 @@ async function valueOf(
     ...(selector && { 'match[]': selector }),
   }
   const found = await prometheus.labelValues(label, parameters).catch(() => null)
+  // The variable's filter (`pattern`) is not applied here, so a found value is then the last resort
   if (found === null || pattern !== '') return saved ?? all ?? found?.[0]
   // Dashboards for several clusters also work without such a label, because the empty value matches
   return found.find((value) => value === saved) ?? found[0] ?? ''

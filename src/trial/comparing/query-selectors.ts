@@ -28,6 +28,7 @@ export function selectorsByQuery(
     const inputs = own
       .flatMap((matchers) => byName.get(exactName(matchers)) ?? [])
       .flatMap((rule) => collect(rule.query, visited))
+    // Metrics such as ALERTS are left out, because they have series only while something is wrong
     return [...inputs, ...own.filter((matchers) => !usuallyEmpty.has(exactName(matchers)))]
   }
   return new Map(queries.map((query) => [query, collect(query, new Set())]))

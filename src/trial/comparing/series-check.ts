@@ -59,6 +59,7 @@ export class SeriesCheck {
       timeMs > (this.#suspects.get(labelsKey(labels)) ?? Infinity)
     const lasting = undoubted.filter(hasLasted)
 
+    // The verdict is put off for new suspects, and while a target or rule is not ready to be compared (`waiting`)
     const isFirstSight = undoubted.length > 0 && this.#suspects.size === 0
     if (isFirstSight || (lasting.length === 0 && doubts.includes(waiting))) {
       this.#suspects = suspectsOf(unmatched)
@@ -95,6 +96,10 @@ function agreement({ common, ours, theirs }: SeriesMatch): Outcome {
   return notCompared(`The series of ${unshared} have ended, or change from scrape to scrape.`)
 }
 
+/**
+ * The outcome if some suspects have lasted: `version` if changes between versions of Prometheus explain them all, and
+ * otherwise `different`.
+ */
 function difference(match: SeriesMatch, lasting: readonly CurrentSeries[], context: SeriesContext): Outcome {
   const unexplained = lasting.filter(({ labels }) => context.changes(labels).length === 0)
   const changes = [...new Set(lasting.flatMap(({ labels }) => context.changes(labels)))].map(describeChange)

@@ -29,14 +29,20 @@ export function seriesContext(
     groups.flatMap(({ rules, intervalMs }) => rules.map(({ name }) => [name, intervalMs])),
   )
   const slowestMs = Math.min(facts.lookbackMs, largest([facts.scrapeIntervalMs, ...targets.map(intervalMsOf)]))
+  // The rules that lack samples from before the trial, and those that depend on them
   const impaired = impairedRules(state)
+  // Why Prometheus may have sources of series that the trial lacks, such as skipped jobs; '' if it has none
   const whyMissing = whySeriesAreMissing(state)
 
+  /** The version changes that could affect a series, whichever version Prometheus has. */
   const changesOf = (labels: Labels): VersionChangeId[] => {
     const ofMetric = changesAt(instanceKey(labels))?.get(metricName(labels))
     if (ofMetric !== undefined && !ofMetric.unexplained.has(labelsKey(labels))) return [...ofMetric.ids]
+    // Prometheus 3 rejects scrapes without a known Content-Type
     if (targetsOf(labels).some(({ own }) => own?.lacksContentType)) return ['contentType']
+    // It stores `le="1"` as `le="1.0"`, and recording rules pass that spelling on
     if (ruleIntervalsMs.has(metricName(labels)) && !labelsEqual(labels, withFloatBounds(labels))) return ['bounds']
+    // In its regular expressions, `.` also matches a line break
     return labels.some((text) => text.includes('\n')) ? ['lineBreaks'] : []
   }
 
@@ -52,6 +58,7 @@ export function seriesContext(
     doubt(labels, holder) {
       const sources = targetsOf(labels)
       const name = metricName(labels)
+      // It is too early to compare. A target is not settled while one server may only be late to scrape it
       if (impaired.has(name) || sources.some(({ isSettled }) => !isSettled)) return waiting
 
       // A rule that lacks a part of its input may return fewer series, or more

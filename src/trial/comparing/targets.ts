@@ -25,7 +25,10 @@ export const seriesCountMetric = 'scrape_samples_post_metric_relabeling'
 export type ScrapedTarget = ActiveTarget & Readonly<{ lacksContentType?: boolean }>
 /** `counts` is the result of a query for `seriesCountMetric`. */
 export type Scraping = Readonly<{ targets: readonly ScrapedTarget[]; counts: Points }>
-/** A target of either server. `isSettled` is false while the other one may only be late. */
+/**
+ * The same target on both servers; undefined where it is missing. `isSettled` is false while a mismatch may only mean
+ * that one server is late.
+ */
 export type TargetPair = Readonly<{
   name: string
   own: ScrapedTarget | undefined
@@ -39,6 +42,8 @@ type Mismatch = Readonly<{ sinceMs: number; ours: number[]; theirs: number[] }>
 const discoveryMs = 10_000
 /** The longest default of `refresh_interval`. */
 const refreshMs = 300_000
+/** The least and the most checks from which the variation of a series count is estimated. */
+const checksMin = 3
 const checksKept = 5
 const waiting = notCompared('Waits for further scrapes.')
 
@@ -48,6 +53,10 @@ export class TargetComparison {
   #mismatches = new Map<string, Mismatch>()
   #firstMs: number | null = null
 
+  /**
+   * Returns a comparison for each target and, if the target is equal, another for its number of series. `version` is
+   * that of Prometheus.
+   */
   check(ours: Scraping, theirs: Scraping, version: string, nowMs: number): Comparison[] {
     const firstMs = (this.#firstMs ??= nowMs)
     // A mismatch is forgotten unless this check tracks it again
@@ -88,36 +97,53 @@ export class TargetComparison {
 
         const series = printSeries(withLabel(labels, metricNameLabel, seriesCountMetric))
         const countIn = ({ counts }: Scraping): number => Number(counts.get(series)?.values().next().value)
-        const compareCounts = (ownCount: number, otherCount: number): Outcome => {
-          if (own!.health === 'down') return notCompared('The target is down for both.')
-          if (Number.isNaN(ownCount + otherCount)) return waiting
-          if (ownCount === otherCount) return { verdict: 'equal', detail: `${ownCount} series`, series: ownCount }
-
-          const seen = track(key)
-          remember(seen.ours, ownCount)
-          remember(seen.theirs, otherCount)
-          if (nowMs - seen.sinceMs <= settleMs || seen.ours.length < 3) return waiting
-
-          const variation = Math.max(
-            largest(seen.ours) - smallest(seen.ours),
-            largest(seen.theirs) - smallest(seen.theirs),
-          )
-          if (Math.abs(ownCount - otherCount) <= 2 * variation)
-            return notCompared('The number changes from scrape to scrape.')
-          return {
-            verdict: 'different',
-            detail: `${ownCount} series in Promhive, and ${otherCount} in Prometheus.`,
-            series: Math.max(ownCount, otherCount),
-            links: graphLinks(series),
-          }
-        }
+        const ofCounts =
+          own!.health === 'down'
+            ? notCompared('The target is down for both.')
+            : compareCounts(countIn(ours), countIn(theirs), { series, nowMs, settleMs, track: () => track(key) })
 
         return [
           { subject: 'target', name, ...outcome },
-          { subject: 'series', name, ...compareCounts(countIn(ours), countIn(theirs)) },
+          { subject: 'series', name, ...ofCounts },
         ]
       },
     )
+  }
+}
+
+type CountContext = Readonly<{
+  /** The target's series of `seriesCountMetric`, for links. */
+  series: string
+  nowMs: number
+  /** How long a mismatch must last to count. */
+  settleMs: number
+  /** Begins or continues the target's mismatch. */
+  track: () => Mismatch
+}>
+
+/** Compares the numbers of series in a target's last scrapes. A count is NaN if its server has none yet. */
+function compareCounts(
+  ownCount: number,
+  otherCount: number,
+  { series, nowMs, settleMs, track }: CountContext,
+): Outcome {
+  if (Number.isNaN(ownCount + otherCount)) return waiting
+  if (ownCount === otherCount) return { verdict: 'equal', detail: `${ownCount} series`, series: ownCount }
+
+  const seen = track()
+  remember(seen.ours, ownCount)
+  remember(seen.theirs, otherCount)
+  if (nowMs - seen.sinceMs <= settleMs || seen.ours.length < checksMin) return waiting
+
+  // The servers must differ by clearly more than the count varies on either of them
+  const variation = Math.max(largest(seen.ours) - smallest(seen.ours), largest(seen.theirs) - smallest(seen.theirs))
+  if (Math.abs(ownCount - otherCount) <= 2 * variation) return notCompared('The number changes from scrape to scrape.')
+
+  return {
+    verdict: 'different',
+    detail: `${ownCount} series in Promhive, and ${otherCount} in Prometheus.`,
+    series: Math.max(ownCount, otherCount),
+    links: graphLinks(series),
   }
 }
 

@@ -1,4 +1,6 @@
 // Runs the comparisons of a trial one at a time, and so slowly that they can go on for days.
+//
+// The limit is an average rate of samples read from Prometheus. After each comparison, a pause keeps to that rate.
 import type { Cancellation } from '../../base/cancel.ts'
 import { Serial } from '../../base/serial.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -25,7 +27,7 @@ export class Pace {
     this.#signal = signal
   }
 
-  /** The other half of --max-samples is left for pages and rules. */
+  /** Whether half of --max-samples is used. Comparisons then stop, to leave the rest for the web pages and rules. */
   get isExhausted(): boolean {
     return this.#samples.count >= this.#samples.max / 2
   }
@@ -41,6 +43,7 @@ export class Pace {
       const endMs = this.#clock.monotonicMs()
 
       this.#scheduledMs = Math.max(this.#scheduledMs, startMs) + durationMsOf(this.#samples.count - countBefore)
+      // How far the reads are ahead of the rate, beyond the allowed burst
       const aheadMs = this.#scheduledMs - durationMsOf(burstSamples) - endMs
       // Prometheus is left alone for at least half of the time
       await pause(this.#clock, Math.max(aheadMs, endMs - startMs), this.#signal)

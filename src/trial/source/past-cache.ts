@@ -26,7 +26,10 @@ const idleMsMax = 660_000
 /** Long windows are requested in slices, which bounds each response and the memory for parsing it. */
 const sliceMsMin = 86_400_000
 const slicesMax = 32
-/** The window of a rule with an offset ends before the trial began, and will need the samples that follow. */
+/**
+ * An entry is loaded this far beyond the requested end. The window of a rule with an offset ends before the trial
+ * began, and its next evaluations need the samples that follow.
+ */
 const aheadMs = 900_000
 
 export class PastCache {

@@ -50,9 +50,13 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
 
   return {
     ...own,
+    // No query may go straight to the storage, where it would miss the samples of Prometheus
     direct: () => null,
 
-    /** Leaves are the parts of a query that read samples. They get the series of Prometheus as `flat`. */
+    /**
+     * Leaves are the parts of a query that read samples. The series of Prometheus are read here for each leaf, and
+     * passed to the storage workers in `flat`, to be merged with the trial's own.
+     */
     async leaves(stage, query, read) {
       const readAll = (readOne: (selector: ReadQuery) => Promise<FlatSeries[]>): Promise<FlatSeries[][]> =>
         Promise.all(stage.leaves.map(async (leaf) => (await Promise.all(selectorsOf(leaf, false).map(readOne))).flat()))
@@ -63,6 +67,7 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
         return own.leaves({ ...stage, flat, localFromMs: stage.leaves.map(({ endMs }) => endMs + 1) }, query, read)
       }
 
+      // Rules request the form `vector`. They repeat their reads, so they use the cache if the past has an end
       const isRule = query.form === 'vector' && untilMs < Infinity
       if (!isRule) {
         const flat = await readAll((selector) =>

@@ -7,6 +7,9 @@
 //   extremes   3        1              9      the ends, the first minimum and the first maximum
 //
 //   ┌ kept samples │ omitted samples │ omitted changes │ time │ value │ time │ value │ … ┐      64-bit floats
+//
+// `resets` is the summary for functions of counters, such as `rate`, and `extremes` for minima and maxima. A change is
+// a sample whose value differs from the one before. The header counts what was omitted, for functions that count.
 import type { SampleColumns, SummaryKind } from '../../model/samples.ts'
 import { isStaleAt, staleHigh, staleLow } from '../../model/staleness.ts'
 

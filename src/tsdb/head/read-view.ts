@@ -83,6 +83,7 @@ export class ReadView {
   readonly #closed: (caps: Float64Array | null) => void
   readonly #hidden: SeriesCaps | null
   #set: ViewSet | null = null
+  /** The view that must also learn of removals; see `reportRemovalsTo`. */
   #holder: ReadView | null = null
   #isOpen = true
 
@@ -214,6 +215,7 @@ class ViewSet implements SeriesSet {
     return { ids, sets, createdUs: Array.from({ length: this.length }, (_, i) => this.createdUs(i)) }
   }
 
+  /** Reads a series after a removal. The first such read selects again, and finds the kept series by their labels. */
   #readAnew(index: number, into: SampleColumns): void {
     if (this.#inner === null || this.#places === null) {
       const { ids, sets } = this.#kept!

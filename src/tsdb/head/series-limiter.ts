@@ -29,7 +29,10 @@ import {
   type Resumption,
 } from './series-usage.ts'
 
-/** What a snapshot keeps. `refused` has the refused refs of each publisher. */
+/**
+ * What a snapshot keeps. `staleCutMs` and `idleCutMs` are the times of `usage.retirement`, which decide the retired
+ * series. `refused` has the refused refs of each publisher.
+ */
 export type LimiterState = Readonly<{
   staleCutMs: number
   idleCutMs: number
@@ -139,7 +142,7 @@ export class SeriesLimiter {
     // The limits per label value
     for (const rule of this.#rules) {
       const pair = this.#pairNamed(rule.by)
-      // The head has at least the series that count, so most groups need not be counted
+      // Fast path: the head's series with this pair are an upper bound for the active ones, which take longer to count
       if (pair < 0 || postings.count(pair) < rule.shareMin) continue
       const limit = rule.except.get(pairs.value(pair)) ?? rule.seriesMax
       if (usage.count(pair) >= shardShare(limit, shards))
@@ -169,6 +172,7 @@ export class SeriesLimiter {
     const freedBytes = this.writesBlocks ? memory.retire(retirement) : 0
     if (freedBytes === 0) return false
 
+    // Jobs that have taken memory from the reserve are credited for their retired series
     for (const series of memory.hasGrowth ? usage.retirable(retirement) : []) {
       const job = this.#pairNamed('job', this.#head.pairsOf(series))
       memory.refund(job < 0 ? '' : pairs.value(job), usage.bytesAtMostOf(series))
@@ -253,9 +257,12 @@ export class SeriesLimiter {
   hold(series: number, labelBytes: number): void {
     const { usage } = this
     const { holders, labelLists } = this.#head
+    // Other replicas may have removed this series already. To agree with them, forget which server of an HA pair it
+    // came from
     if (holders[series] === 0 && usage.mayBeRemoved(series) && !usage.hasResumed(series))
       this.#head.replicas.clear(series)
     if (!usage.isActive(series)) usage.change(series, 1)
+    // A series' label list begins with the number of its labels
     if (!usage.isKept(series))
       this.#memory?.add(SeriesUsage.bytesAtMost(labelLists.page(series)[labelLists.start(series)]!, labelBytes))
     holders[series]!++

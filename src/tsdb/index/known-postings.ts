@@ -11,7 +11,10 @@ import type { IndexReader } from './reader.ts'
 import { selectPostings } from './select.ts'
 import { selectByShortLists } from './short-postings.ts'
 
-/** `refs` are ascending, and must not be changed. `id`: see `PartSet.selectionId`. */
+/**
+ * `refs` are the series, ascending, and must not be changed. A cached selection has a unique `id`, by which callers
+ * recognize it.
+ */
 export type IndexSelection = Readonly<{ refs: Uint32Array; id?: number | undefined }>
 export const noSeries: IndexSelection = { refs: new Uint32Array(0) }
 
@@ -20,6 +23,7 @@ export const knownPostingsMax = 1 << 12
 /** The memory of a selection's objects or of a Map, without their content. */
 const selectionBytes = 256
 
+/** The results of one selector, by the id of the index. */
 type ByIndex = Map<string, IndexSelection>
 const bySelector = new Map<string, ByIndex>()
 let indexes = 0

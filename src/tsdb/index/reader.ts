@@ -10,7 +10,10 @@ import type { IdList, LabelIds } from '../../model/label-ids.ts'
 import { PostingsTable } from './postings-table.ts'
 import { Symbols } from './symbols.ts'
 
-/** The longest length of a series' entry. The table of contents follows all entries, so these bytes exist. */
+/**
+ * A series' entry begins with its length, a varint of at most this size. Reading so many bytes is always safe, because
+ * the table of contents follows all entries.
+ */
 const lengthBytesMax = 5
 
 /** One series of the index. The same object is filled by every read. */
@@ -139,6 +142,7 @@ export class IndexReader {
     this.seriesLabels(reference, into)
     const cursor = sharedCursor
     const chunks = cursor.uvarint()
+    // A chunk takes at least three bytes, so a damaged count is caught before memory is allocated for it
     if (chunks * 3 > cursor.remaining) throw cursor.fail(`${chunks} chunks in ${cursor.remaining} bytes`)
     into.reserveChunks(chunks)
     const { minTimes, maxTimes, chunkRefs } = into

@@ -32,6 +32,7 @@ export function selectWithPauses(
     const removals = view?.removals
     const mayPause = attempt < pausingAttemptsMax
     const beforeMatch = (): void => {
+      // Reports work to the query, which may pause within this call
       tick(workOfPattern, mayPause)
       if (view?.removals !== removals) throw new RemovedDuringPause()
     }

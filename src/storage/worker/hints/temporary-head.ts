@@ -52,12 +52,14 @@ export class TemporaryHead {
     return maxTime - this.#startMs >= windowsMax * head.options.chunkRangeMs || head.chunks.live > chunksMax
   }
 
+  /** Skips a record that either head already has, as its sequence shows (`hasPassed`). */
   apply({ publisher, sequence, bytes }: HintedRecord): void {
     const { shard } = this
     if (this.#main?.hasPassed(publisher, sequence) === true || shard.hasPassed(publisher, sequence)) return
 
     if (this.#main !== undefined) this.#copySeries(this.#main, publisher, bytes)
     shard.apply(shard.applied + 1, publisher, sequence, bytes, new Float64Array(countsLength), [])
+    // Makes the samples visible to later queries
     shard.head.views.advance()
     if (this.#startMs === -Infinity) this.#startMs = shard.maxTime
   }
@@ -128,6 +130,7 @@ export class TemporaryHead {
       labels.length = 0
       main.head.writeLabels(entry - 1, labels)
       const series = head.series(labels.written(), 0, labels.length, main.id, main.head.created[entry - 1]!)
+      // `holders` counts the refs to a series
       head.holders[series]!++
       inHints.refs[ref] = series + 1
       setReplica(inHints, ref, inMain.replicas?.[ref] ?? 0)

@@ -70,6 +70,7 @@ export class DecisionJournal {
     const file = this.#disk.open(draft, 'create')
     try {
       file.write(out.written(), 0)
+      // The caller of the steps returns true if it has awaited the sync. Otherwise the sync blocks here
       if ((yield () => file.sync()) !== true) file.syncNow()
       // Another call has saved or discarded these decisions during the pause
       if (this.#unsaved !== unsaved) return
