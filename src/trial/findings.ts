@@ -51,6 +51,7 @@ export async function rulesThatCannotFire(
             (await stored.isCurrent(matchers)) ? null : await diagnose(stored, matchers),
           )
 
+      // `unmet` returns the empty selectors that rule out a result
       const emptySelectors = unmet(need, ({ matchers, reachMs }) => {
         const diagnosis = diagnoses.get(matchersKey(matchers))
         // A selector is not empty if its range or offset (`reachMs`) still reaches its last sample

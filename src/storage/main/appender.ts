@@ -51,7 +51,7 @@ export class LogAppender implements Appender {
   /** The number of a handle's bits below its ref. */
   readonly #shardBits: number
   readonly #labels = new ByteWriter(1024)
-  /** Creation time of the newest series. */
+  /** Creation time of the newest series. Queries use these times to return series in the order of their creation. */
   #createdUs = 0
   /**
    * Part of every record: how far a late sample may be behind the newest one of its shard; 0 to reject late samples.
@@ -174,7 +174,9 @@ export class LogAppender implements Appender {
     return {
       admit: () => {
         const bytes = this.#sender.bytes + this.#acks.bytes
-        // Waiting records take about twice their size, and the admitted requests need room too
+        // A request is admitted before its samples are appended, so the limit here is lower: a quarter, but no less
+        // than one worker may have unapplied. Waiting records take about twice their size, and the admitted requests
+        // need room too
         const { receivedBytesMax = Infinity } = this.#options
         if (bytes <= Math.min(receivedBytesMax, Math.max(unappliedBytesMax, receivedBytesMax / 4))) return
         this.appendsRefused++
@@ -322,6 +324,7 @@ export class LogAppender implements Appender {
   #distributeRuns(batch: SampleBatch, startTimes: Float64Array | null, pending: PendingAppend): void {
     const bits = this.#shardBits
     const { handles, values, times, timeMs, length, histograms = [], zeros } = batch
+    // `zeros` has, by series, the times of synthetic samples of value 0. Their rejections must not count for the append
     const ofZeros = zeros === undefined ? pending : syntheticAppend(pending)
     const ownerOf = (handle: SeriesHandle, atMs: number): PendingAppend =>
       zeros?.get(handle)?.has(atMs) ? ofZeros : pending
@@ -392,7 +395,7 @@ export class LogAppender implements Appender {
     return this.#sender.limitsOf(shard)
   }
 
-  /** What a query that begins now must not see of this node's appends. */
+  /** This node's unfinished appends, which a query that begins now must not see in part (../shared/isolation.ts). */
   readonly hidden = (): HiddenAppends => hiddenAppends(this.publisher, this.#sender.outboxes)
 
   get publisher(): number {

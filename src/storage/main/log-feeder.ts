@@ -7,7 +7,7 @@
 // records that were already applied (`regressed`), or a record is damaged (`corrupt`).
 import { every } from '../../ports/clock.ts'
 import type { RunningWorker } from '../../ports/compute.ts'
-import type { Log, LogRecord } from '../../../cluster/ports.ts'
+import type { Log, LogReadFailure, LogRecord } from '../../../cluster/ports.ts'
 import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
 import { endReplay, noteApplied, unfollow, type HeldShard } from './held-shard.ts'
 import { splitReplica, type SplitSteps } from './replica-split.ts'
@@ -238,53 +238,68 @@ export class LogFeeder {
         outbox.sendDeferred([shard])
         outbox.flush()
 
-        // In a hive, the other nodes may help to recover
-        const { logger, logDirectory, others } = this.#options
-        if (others !== undefined && isLogLost(others, shard, { log: held.log!, offset: last }, why)) {
-          logger.warn(
-            { shard, applied: last, ...why },
-            'NATS lacks records that this node has: it finds where the log continues',
-          )
-          return void this.#rejoinLog(owner, log, shard, last)
-        }
-        if (why.kind === 'truncated' && others?.isPartial(shard) === true) {
-          send(owner, { kind: 'skip', shard, until: why.first - 1, cause: 'partialReplica' })
-          this.#follow(owner, log, shard, why.first)
-          return
-        }
-        if (why.kind === 'truncated' && others?.isCopiedAnew(shard) === true) {
-          endReplay(held)
-          return
-        }
-
-        // Otherwise the records are lost, and the shard continues with what the log has
-        if (why.kind === 'regressed') {
-          logger.error(
-            { shard, log: logDirectory, applied: last, ...why },
-            'the log ends before what a shard has applied: its newest records are lost',
-          )
-          noteApplied(held, why.last)
-          send(owner, { kind: 'regressed', shard, last: why.last })
-          this.#follow(owner, log, shard, why.last + 1)
-          return
-        }
-
-        const until = why.kind === 'truncated' ? why.first - 1 : why.offset
-        if (why.kind === 'truncated') this.recordsLost += until - last
-        else {
-          this.recordsLost++
-          this.recordsCorrupt++
-        }
-        logger.error(
-          { shard, log: logDirectory, until, ...why },
-          'records of the log are damaged: the shard continues after them',
-        )
-        send(owner, { kind: 'skip', shard, until, cause: 'damage' })
-        this.#follow(owner, log, shard, until + 1)
+        this.#recover(owner, log, held, shard, last, why)
       },
       () => outbox.backlog.room(),
     )
     held.cancelFollow = cancel
+  }
+
+  /**
+   * Decides where a shard continues when its log cannot be read.
+   * @param last the offset of the last record that was read.
+   */
+  #recover(
+    owner: FedWorker,
+    log: ReadableLog,
+    held: HeldShard,
+    shard: number,
+    last: number,
+    why: LogReadFailure,
+  ): void {
+    // In a hive, the other nodes may help to recover
+    const { logger, logDirectory, others } = this.#options
+    if (others !== undefined && isLogLost(others, shard, { log: held.log!, offset: last }, why)) {
+      logger.warn(
+        { shard, applied: last, ...why },
+        'NATS lacks records that this node has: it finds where the log continues',
+      )
+      return void this.#rejoinLog(owner, log, shard, last)
+    }
+    if (why.kind === 'truncated' && others?.isPartial(shard) === true) {
+      send(owner, { kind: 'skip', shard, until: why.first - 1, cause: 'partialReplica' })
+      this.#follow(owner, log, shard, why.first)
+      return
+    }
+    if (why.kind === 'truncated' && others?.isCopiedAnew(shard) === true) {
+      endReplay(held)
+      return
+    }
+
+    // Otherwise the records are lost, and the shard continues with what the log has
+    if (why.kind === 'regressed') {
+      logger.error(
+        { shard, log: logDirectory, applied: last, ...why },
+        'the log ends before what a shard has applied: its newest records are lost',
+      )
+      noteApplied(held, why.last)
+      send(owner, { kind: 'regressed', shard, last: why.last })
+      this.#follow(owner, log, shard, why.last + 1)
+      return
+    }
+
+    const until = why.kind === 'truncated' ? why.first - 1 : why.offset
+    if (why.kind === 'truncated') this.recordsLost += until - last
+    else {
+      this.recordsLost++
+      this.recordsCorrupt++
+    }
+    logger.error(
+      { shard, log: logDirectory, until, ...why },
+      'records of the log are damaged: the shard continues after them',
+    )
+    send(owner, { kind: 'skip', shard, until, cause: 'damage' })
+    this.#follow(owner, log, shard, until + 1)
   }
 
   /** A record with a larger modulus than its shard's marks the point in the log at which the shard splits. */

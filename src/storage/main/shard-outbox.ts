@@ -45,7 +45,10 @@ export interface ShardOutbox {
   releasedAt: number
 
   readonly queue: Sealed[]
-  /** Records that may have samples of unfinished appends, even if this shard has applied them. */
+  /**
+   * Records that may have samples of appends which some shard has yet to apply. Queries hide those samples
+   * (unfinished-appends.ts).
+   */
   unfinished: (Pick<Sealed, 'sequence' | 'parts' | 'floats'> & Readonly<{ sealedMs: number }>)[]
   /** The newest record whose appends have stopped waiting for its ack; null once it or a later one is acked. */
   unackedSequence: number | null
@@ -74,8 +77,8 @@ export interface ShardOutbox {
   readonly quarantinedRefs: { readonly sinceMs: number; refs: readonly number[]; isSifted: boolean }[]
 
   /**
-   * The next record requests a clock check if the wall clock is before this time: that of the previous record, or
-   * Infinity to force a check.
+   * In a clock check, the shard looks for samples far ahead of the writer's clock. The next record requests one if the
+   * wall clock is before this time: that of the previous record, or Infinity to force a check.
    */
   checkClockBeforeMs: number
   /** The open series. Null outside a hive, where they never have to be announced again. */
@@ -182,6 +185,7 @@ export function giveBackRefs(
   if (open === null) return appendAll(freeRefs, refs)
 
   if (refs.length > 0) quarantinedRefs.push({ sinceMs: nowMs, refs, isSifted: false })
+  // Frees the refused refs of the entries that are old enough and not yet sifted
   for (const quarantined of quarantinedRefs.slice(quarantinedRefs.findLastIndex(({ isSifted }) => isSifted) + 1)) {
     if (nowMs - quarantined.sinceMs < siftAfterMs) break
     appendAll(freeRefs, quarantined.refs.filter(isRefused))

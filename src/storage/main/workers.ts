@@ -237,6 +237,7 @@ export class StorageWorkers {
    * Stops sending records, and has every shard saved. If one is not, the workers continue, and the reason is returned.
    */
   async #handOver(): Promise<HandedOver[] | string> {
+    // Kept to detect a worker that crashes during the handover
     const threads = this.#running.map(({ worker }) => worker)
     this.#stopFollowing()
     const responses = await Promise.all(
@@ -454,23 +455,9 @@ export class StorageWorkers {
         running.leaving.get(message.shard)?.()
         running.leaving.delete(message.shard)
         return
-      case 'applied': {
-        const { offsets, refusals, areStored, recordBytes } = message
-        if (recordBytes !== undefined) running.applying.shift()?.()
-        running.outbox.backlog.applied(recordBytes ?? 0)
-        // Each record has three numbers: shard, offset and publisher
-        for (let i = 0; i < offsets.length; i += 3) {
-          const shard = offsets[i]!
-          const offset = offsets[i + 1]!
-          const held = running.shards.get(shard)
-          if (held !== undefined)
-            held.storedFrom = areStored?.[i / 3] === true ? Math.min(held.storedFrom, offset) : Infinity
-          noteApplied(held, offset)
-          if (this.replay.done < this.replay.total) this.replay.done++
-          this.#options.onApplied(shard, offset, refusals?.get(i) ?? null, offsets[i + 2]!, held?.modulus ?? 1)
-        }
+      case 'applied':
+        this.#handleAcks(running, message)
         return
-      }
       case 'snapshot':
         this.#options.others?.saved(message.shard, message.applied)
         void this.#feeder.trim(running, message.shard, message.trimBefore)
@@ -487,6 +474,25 @@ export class StorageWorkers {
       case 'log':
         this.#options.logger[message.level](message.fields, message.message)
         return
+    }
+  }
+
+  /** Notes the progress of the worker and its shards, and passes each ack on. */
+  #handleAcks(running: Running, message: Extract<FromWorker, { kind: 'applied' }>): void {
+    const { offsets, refusals, areStored, recordBytes } = message
+    // Ends the measurement of load for the oldest batch of records
+    if (recordBytes !== undefined) running.applying.shift()?.()
+    running.outbox.backlog.applied(recordBytes ?? 0)
+    // Each record has three numbers: shard, offset and publisher
+    for (let i = 0; i < offsets.length; i += 3) {
+      const shard = offsets[i]!
+      const offset = offsets[i + 1]!
+      const held = running.shards.get(shard)
+      if (held !== undefined)
+        held.storedFrom = areStored?.[i / 3] === true ? Math.min(held.storedFrom, offset) : Infinity
+      noteApplied(held, offset)
+      if (this.replay.done < this.replay.total) this.replay.done++
+      this.#options.onApplied(shard, offset, refusals?.get(i) ?? null, offsets[i + 2]!, held?.modulus ?? 1)
     }
   }
 

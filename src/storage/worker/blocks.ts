@@ -234,7 +234,8 @@ export class WorkerBlocks {
    */
   sizeOf(block: BlockReader): number {
     if (block.meta.compaction.hints.includes(repairHint)) {
-      // Duplicates that compaction is about to remove must not make retention delete history.
+      // A block from a repair counts only by what it adds to the blocks that it overlaps. Duplicates that compaction is
+      // about to remove must not make retention delete history.
       const others = [...this.of(shardOf(block.meta))].filter(
         (one) => one !== block && overlaps(spanOf(one.meta), spanOf(block.meta)),
       )
@@ -441,7 +442,17 @@ export class WorkerBlocks {
     for (const [ulid, block] of this.#blocks) if (!present.has(ulid)) this.#forget(block)
     for (const ulid of this.broken.keys()) if (!present.has(ulid)) this.broken.delete(ulid)
 
-    // a crash may have left the sources of a compaction next to its result
+    this.#removeCompacted()
+
+    if (this.#foreign.keep(new Set([...present].filter((ulid) => !this.#blocks.has(ulid))))) this.#changed()
+    this.#onReload()
+  }
+
+  /**
+   * Deletes blocks that are marked as deletable, and the sources that a crash has left beside a compaction's result.
+   */
+  #removeCompacted(): void {
+    // The sources of a damaged result are kept
     const intact = [...this.#blocks.values()].filter(
       ({ meta }) => !this.#manifests.losses.some(({ block }) => block === meta.ulid),
     )
@@ -454,9 +465,6 @@ export class WorkerBlocks {
       deleteBlock(this.#disk, this.#setup.dataDirectory, ulid)
       this.broken.delete(ulid)
     }
-
-    if (this.#foreign.keep(new Set([...present].filter((ulid) => !this.#blocks.has(ulid))))) this.#changed()
-    this.#onReload()
   }
 
   /** Reads a block's meta.json. Only worker 0 repairs that of an old Prometheus; until then, the others return null. */
@@ -496,7 +504,10 @@ export class WorkerBlocks {
       // The main thread turns it into a foreign block (src/replication/repair/block-origins.ts)
       if (isOfOtherStorage(meta, this.#setup.hive)) return void this.broken.delete(ulid)
 
-      if (isForeign(meta) ? this.#setup.worker !== foreignBlocksWorker : !this.#shards.has(shardOf(meta))) {
+      const isManagedHere = isForeign(meta)
+        ? this.#setup.worker === foreignBlocksWorker
+        : this.#shards.has(shardOf(meta))
+      if (!isManagedHere) {
         if (isForeign(meta) && this.#foreign.open(ulid)) this.#changed()
         this.broken.delete(ulid)
         return

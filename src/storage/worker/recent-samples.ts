@@ -4,6 +4,9 @@
 //
 // An entry is one sample of a record. Its position counts all entries ever noted; modulo the ring's size, a power of
 // two, it is the index in the ring. Samples are hidden by a cap: the newest time that a query may see of a series.
+//
+// An append is unfinished until all shards have applied it. A query's `Isolation` has a report from each publisher: its
+// newest sequence for each shard, and its `unfinished` entries as ranges [shard, sequence, from, to].
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { verdict } from '../../pairs/series-state.ts'

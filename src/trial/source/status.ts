@@ -81,7 +81,10 @@ function alertOf(alert: AlertData): AlertStatus {
 
 type Request = <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A>
 
-/** Answers requests for targets and rules with those of Prometheus, for a trial that has none of its own. */
+/**
+ * For a trial that does not scrape: wraps the bus requests of the API, and answers those for targets and rules with the
+ * data of Prometheus. All others go to `own`.
+ */
 export function mirroredStatus(own: Request, prometheus: Prometheus, clock: Clock): Request {
   const targets = cached(clock, 10_000, () => readTargets(prometheus))
   const dropped = cached(clock, 300_000, async () =>

@@ -156,8 +156,8 @@ export class BlockReader implements SeriesSource {
     { startMs, endMs }: ReadRange,
   ): SummaryTable | null {
     if (this.isDamaged || endMs - startMs < summarizedMsMin) return null
-    // Windows that contain the block share their summaries. Others contain different chunks, and would replace each
-    // other's
+    // All ranges that contain the block share one table. Other ranges get a table for each length, because they contain
+    // different chunks and would overwrite the summaries of one another
     const window = this.#isWithin(startMs, endMs) ? 'all' : endMs - startMs
     return this.#indexFile.cache.summaries.table(this, `${kind} ${window} ${matchersKey(matchers)}`, kind, refs)
   }
@@ -302,7 +302,8 @@ export class BlockReader implements SeriesSource {
     if (from < to && !hasSummary) {
       const first = into.length
       this.#decodeChunks(from, to, startMs, endMs, into)
-      // Blocks of an old Prometheus may have chunks beyond their range, so a window may contain the block but not these
+      // No summary is kept if chunks reach beyond the block's range, as in blocks of an old Prometheus. The fast path
+      // above assumes that a range which contains the block contains all its chunks
       if (minTimes[0]! >= this.#meta.minTime && maxTimes[chunkCount - 1]! < this.#meta.maxTime)
         hasSummary = summaries.keep(ref, into, first)
     }

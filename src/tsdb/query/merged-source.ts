@@ -167,16 +167,7 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
     // Parts may have samples with the same times, so their counts cannot simply be added
     const hints = query.countsOnly === true && others.length > 0 ? { ...query, countsOnly: false } : query
 
-    // Later parts win, so they are in the reverse order of their arrival: samples in blocks came before late samples
-    const pending = others.filter(({ isPending }) => isPending === true)
-    const retired = others.filter(({ isRetired }) => isRetired === true)
-    const stored = others.filter(({ isPending, isRetired }) => isPending !== true && isRetired !== true)
-    const storedAndHead =
-      stored.length > 0 && head.outOfOrder.size > 0
-        ? [headPart(head, scope, 'late'), ...stored, headPart(head, scope, 'timely')]
-        : [...stored, headPart(head, scope)]
-
-    for (const part of [...pending, ...storedAndHead, ...retired]) {
+    for (const part of inMergeOrder(head, others, scope)) {
       const startMs = startOf(part)
       if (part.minTime > endMs || part.maxTime < startMs) continue
       const set = part.select(compiled, startMs, endMs, hints)
@@ -201,6 +192,23 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
       return view === null ? selectNow() : view.hold(selectNow, reserve)
     },
   }
+}
+
+/**
+ * Adds the head to the other parts, and orders them. Of samples with the same time, the first to arrive must count, and
+ * the merge takes that of the last part. So the parts are in the reverse order of arrival. The head is divided where
+ * necessary, because its late samples arrived after those in blocks.
+ */
+function inMergeOrder(head: Head, others: readonly SeriesPart[], scope: SourceScope): SeriesPart[] {
+  const pending = others.filter(({ isPending }) => isPending === true)
+  const retired = others.filter(({ isRetired }) => isRetired === true)
+  const stored = others.filter(({ isPending, isRetired }) => isPending !== true && isRetired !== true)
+  const storedAndHead =
+    stored.length > 0 && head.outOfOrder.size > 0
+      ? [headPart(head, scope, 'late'), ...stored, headPart(head, scope, 'timely')]
+      : [...stored, headPart(head, scope)]
+
+  return [...pending, ...storedAndHead, ...retired]
 }
 
 const emptySet: PartSet = { length: 0, labels: () => [], idReader: () => () => {}, read: () => {} }
@@ -232,7 +240,10 @@ function mergeSets(sets: readonly PartSet[], isSummarized: boolean, reservePeak:
   const { ids, merged, starts, first, last, next } = seriesUnion(sets, reservePeak)
   let scratch: SampleColumns | null = null
 
-  /** Returns false if the series has to be read without summaries. */
+  /**
+   * Returns false if the series has to be read again without summaries, because its parts overlap in time, or it has
+   * more than plain floats.
+   */
   const read = (index: number, into: SampleColumns, withSummaries: boolean): boolean => {
     scratch ??= takeColumns()
     scratch.reusedBuckets = into.reusedBuckets

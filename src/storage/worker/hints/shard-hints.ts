@@ -118,7 +118,8 @@ export class ShardHints {
 
     this.#addHead()
     this.open.continueFrom(open.announcements(), open)
-    // The full head is written only after a delay, because a block cannot hide unfinished appends from queries
+    // Queries must not see an append that has reached only some shards, and only a head can hide such samples. So the
+    // full head is written after the longest time for which samples are hidden
     this.#timer = clock.after(hiveHiddenMsMax, () => this.#startWriting())
   }
 

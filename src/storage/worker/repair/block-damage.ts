@@ -5,6 +5,9 @@
 // A loss is a time range in which a shard may lack samples; the shard's manifest lists it. A scrub checks all files of
 // a block. A foreign block has series of all shards. In a hive, each replica imports its series from such a block, and
 // the pending import counts as a loss. This file also applies the deletions that came after a foreign block's arrival.
+//
+// An import key identifies a foreign block in the manifests. To set a block aside is to stop serving it, and to keep
+// its files under another name.
 import type { ForeignBlock, Loss, TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
@@ -94,24 +97,8 @@ export class BlockDamage {
 
   /** Compares the blocks with the manifests. To be called after each reload. */
   reconcile(): void {
-    const { setup, log, shards, blocks, manifests } = this.#deps
-    // Blocks that a manifest lists, but that are not open
-    for (const shard of shards.keys()) {
-      for (const listed of manifests.of(shard).blocks) {
-        const { ulid, startMs, endMs } = listed
-        if (blocks.get(ulid) !== undefined) continue
-        if (this.#wasCompacted(shard, listed)) manifests.unlist(ulid)
-        else if (
-          this.#addLoss(
-            shard,
-            ulid,
-            { startMs, endMs },
-            blocks.broken.get(ulid)?.why ?? `block ${ulid} is missing or unreadable`,
-          )
-        )
-          log.error({ shard, block: ulid }, 'a replica lacks a block: reads use another replica, or get a warning')
-      }
-    }
+    const { setup, shards, blocks, manifests } = this.#deps
+    this.#noteMissingBlocks()
 
     // Blocks that could not be opened
     for (const [ulid, { meta, why }] of blocks.broken) {
@@ -129,6 +116,27 @@ export class BlockDamage {
     if (setup.hive !== undefined) for (const shard of shards.keys()) this.expect(shard, this.foreignBlocks())
     this.deleteInForeign(manifests.ledger())
     this.#save()
+  }
+
+  /** Records a loss for each block that a manifest lists, but that is neither open nor compacted into another. */
+  #noteMissingBlocks(): void {
+    const { log, shards, blocks, manifests } = this.#deps
+    for (const shard of shards.keys()) {
+      for (const listed of manifests.of(shard).blocks) {
+        const { ulid, startMs, endMs } = listed
+        if (blocks.get(ulid) !== undefined) continue
+        if (this.#wasCompacted(shard, listed)) manifests.unlist(ulid)
+        else if (
+          this.#addLoss(
+            shard,
+            ulid,
+            { startMs, endMs },
+            blocks.broken.get(ulid)?.why ?? `block ${ulid} is missing or unreadable`,
+          )
+        )
+          log.error({ shard, block: ulid }, 'a replica lacks a block: reads use another replica, or get a warning')
+      }
+    }
   }
 
   /**
