@@ -70,7 +70,7 @@ export function panelOf(
   const {
     queries,
     sources,
-    others,
+    others: otherSources,
     transformations: listed,
   } = queriesOf(withoutQueries.includes(kind) ? {} : panel, sourceOf, byId)
   const checked = listed
@@ -95,14 +95,15 @@ export function panelOf(
   ]
 
   // Nothing can be drawn if the type is unknown, or if all visible queries go to other data sources
-  const isUnsupported = kind === 'none' || (others.length > 0 && queries.every(({ isHidden }) => isHidden))
+  const isUnsupported = kind === 'none' || (otherSources.length > 0 && queries.every(({ isHidden }) => isHidden))
   const remarks = isUnsupported
-    ? [notShown(type, kind, others)]
+    ? [notShown(type, kind, otherSources)]
     : [
-        ...(others.length > 0 ? [`what it asks ${others.join(', ')}`] : []),
+        ...(otherSources.length > 0 ? [`what it asks ${otherSources.join(', ')}`] : []),
         ...sources
           .filter((name) => distinctSources.has(name))
           .map((name) => `the data source ${name} (these values are this server's)`),
+        // The panel is repeated over a variable that selects Prometheus data sources
         ...(sourceOf(`$${textOf(panel['repeat'])}`).kind === 'own' ? ['a copy for each data source'] : []),
         ...checked.flatMap((one) => one.remarks),
         ...variableRemarks(JSON.stringify(texts)),
@@ -188,6 +189,7 @@ function heatColorsOf(color: Json): HeatColors {
   })
 }
 
+/** The remark for a panel that cannot be drawn at all. @param others its data sources other than Prometheus. */
 function notShown(type: string, kind: PanelKind, others: readonly string[]): string {
   if (type === 'logs') return `log lines from ${others[0] ?? 'another data source'}`
   if (type === 'library-panel') return "a library panel, which lives in Grafana's database"

@@ -2,9 +2,10 @@
 // one and rename it to `damaged-snapshot-…`, even if they then refuse to start. The log no longer has the samples in
 // it, up to three hours. For each such file with a valid checksum:
 //
-//   no server has moved on from it      ─▶ it gets its name back, and the start continues as if nothing had happened
-//   a server has run on without it      ─▶ its samples become blocks beside what that server has stored, which stays as it is
-//   … and unknown series were deleted   ─▶ the blocks are put in ‹data›/promhive/recovered/, because serving them could undo a deletion
+// - If it is still the shard's newest snapshot, and the log continues where it ends, it gets its name back.
+// - Otherwise a server has run without it, so its samples become blocks beside what that server has stored.
+// - If that server may have deleted series that the snapshot still has, serving those blocks could undo the deletion.
+//   They go to ‹data›/promhive/recovered/ instead, and the operator decides.
 //
 // The file is removed last, and the names of the blocks depend only on it, so a crash at any point is followed by the
 // same steps.
@@ -24,6 +25,7 @@ type RecoveryOptions = Readonly<{
   samplesPerChunk: number
   chunkRangeMs: number
   blockSegmentBytesMax: number
+  /** True for an agent, which has no blocks. */
   forgetsChunks?: boolean | undefined
 }>
 
@@ -62,6 +64,7 @@ async function recoverShard(options: RecoveryOptions, id: number, dependencies: 
   const { dataDirectory, samplesPerChunk, chunkRangeMs } = options
   const directory = shardDirectory(dataDirectory, id)
 
+  // The names come newest first. This is the newer snapshot that has already got its name back, if any.
   let takenBack: SetAsideSnapshot | null = null
   for (const name of setAsideNames(disk, dataDirectory, id)) {
     const snapshot = SetAsideSnapshot.load(disk, directory, name, { samplesPerChunk, chunkRangeMs })
@@ -85,15 +88,16 @@ async function recoverShard(options: RecoveryOptions, id: number, dependencies: 
       continue
     }
 
-    // Nothing is missing if the log was complete, because the server has then replayed all of it. Agents have no
-    // blocks.
-    if (continuingLog?.first(id) !== 1 && options.forgetsChunks !== true)
+    // If the log still has its first record, the server has replayed all samples of the snapshot from there
+    const isLogComplete = continuingLog?.first(id) === 1
+    if (!isLogComplete && options.forgetsChunks !== true)
       await writeBlocks(options, snapshot, continuingLog, dependencies)
     disk.remove(path)
     disk.syncDirectory(directory)
   }
 }
 
+/** Writes the snapshot's samples as blocks: in the data directory if that undoes no deletion, else in recovered/. */
 async function writeBlocks(
   { dataDirectory, chunkRangeMs, blockSegmentBytesMax: segmentBytesMax }: RecoveryOptions,
   snapshot: SetAsideSnapshot,
@@ -102,14 +106,19 @@ async function writeBlocks(
 ): Promise<void> {
   const { shard, offset, chunksLost } = snapshot
 
-  let isProgressDamaged = false
-  // Deletions from this offset on are applied to all blocks when the log is replayed, so also to the new ones
-  const { deletedUntil } = loadManifest(disk, shardDirectory(dataDirectory, shard.id), () => (isProgressDamaged = true))
+  let isManifestDamaged = false
+  // The shard has finished the deletions before the offset `deletedUntil` (0 if there were none), and will not repeat
+  // them for the new blocks. Later deletions reach all blocks when the log is replayed.
+  const { deletedUntil } = loadManifest(disk, shardDirectory(dataDirectory, shard.id), () => (isManifestDamaged = true))
   const hasCaughtUp = continuingLog !== null && (await snapshot.catchUp(continuingLog))
-  // Offsets of a log that was deleted and begun again cannot be compared with that of the snapshot
-  const isTrimmed = log === null || log.first(shard.id) > offset
-  // The samples are safe to serve if the snapshot has applied the rest of the log, or if nothing was deleted after it
-  const hasAllDeletions = hasCaughtUp || (!isProgressDamaged && deletedUntil <= (isTrimmed ? offset + 1 : 0))
+
+  // A log that begins after the snapshot was only trimmed, so its offsets are comparable with the snapshot's. Any other
+  // log may have been removed and begun again at offset 1: then any deletion may be newer than the snapshot.
+  const areOffsetsComparable = log === null || log.first(shard.id) > offset
+  const lastDeletionOffset = deletedUntil - 1
+  const mayLackDeletion = areOffsetsComparable ? lastDeletionOffset > offset : deletedUntil > 0
+  // A snapshot that has caught up has applied the rest of the log, including its deletions
+  const hasAllDeletions = hasCaughtUp || (!isManifestDamaged && !mayLackDeletion)
 
   const directory = hasAllDeletions ? dataDirectory : `${dataDirectory}/promhive/recovered`
   makeDurableDirectory(disk, directory)

@@ -5,6 +5,9 @@
 // The origin matters with a bucket. There, one storage holds the claim on a set of external labels, and renews it with
 // tokens that it keeps on its disk. A copy must know up to which time it shares the samples and deletions of its
 // original (docs/internals/bucket.md#claims).
+//
+// In the stored identity, `renewedMs` is the last renewal of the claim, and `startedMs` the first start since then;
+// both are 0 if there was none. In an origin, `takenMs` is the time up to which the copy shares the samples.
 import type { StorageOrigin } from '../../protocols/bus/peer-message.ts'
 import { silentLogger, type Logger } from '../base/logger.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -45,6 +48,7 @@ export async function originOf(
   const sharedUntilMs = isRestoredBackup ? renewedMs : startedMs
   const takenMs = mayBeCopy ? sharedUntilMs : Math.ceil(clock.nowMs())
 
+  // Each deletion is passed on once, with the labels of the server that made it (`owner`), if those are known
   const requests = new Map(
     [...(earlier?.deletions ?? []), ...requestsOf(await readLedgers(holders))].map((one) => [one.id, one]),
   )

@@ -132,6 +132,7 @@ export class CatalogReader {
    * Faults of single blocks are listed in `problems`.
    */
   async read(signal?: Cancellation): Promise<Catalog> {
+    // Sort the listed objects into records and files of blocks, by ULID
     const found = new Map<string, Files>()
     const recordKeys: string[] = []
     for await (const page of this.#bucket.list('', signal))
@@ -183,14 +184,7 @@ export class CatalogReader {
       if (found.get(ulid)?.marks.has(marks.deletion) !== true) this.#markedMs.delete(ulid)
     await inParallel(marked, descriptionsAtOnce, ([ulid]) => this.#readMark(ulid, signal))
 
-    const entries = whole
-      .filter(([ulid]) => known.has(ulid))
-      .map(([ulid, files]): CatalogEntry => {
-        const markedForDeletionMs = files.marks.has(marks.deletion) ? (this.#markedMs.get(ulid) ?? null) : null
-        return { block: known.get(ulid)!.block, bytes: files.bytes, marks: files.marks, markedForDeletionMs }
-      })
-      .sort((a, b) => a.block.minTime - b.block.minTime || (a.block.ulid < b.block.ulid ? -1 : 1))
-
+    const entries = this.#entriesOf(whole, known)
     const nowMs = this.#clock.nowMs()
     const readable = entries.filter(({ markedForDeletionMs: ms }) => ms === null || nowMs - ms < this.#readAfterMarkMs)
     return {
@@ -199,11 +193,23 @@ export class CatalogReader {
       partial,
       halfRemoved,
       damaged,
+      // Each kind of record is recognized by a field that only it has
       deletions: [...this.#records.values()].filter((record) => 'matchers' in record),
       renames: [...this.#records.values()].filter((record) => 'from' in record),
       claims: [...this.#records.values()].filter((record) => 'token' in record),
       problems: problems.sort(),
     }
+  }
+
+  /** The listed blocks that have a valid description, by start and name. */
+  #entriesOf(whole: readonly [string, Files][], known: ReadonlyMap<string, KnownBlock>): CatalogEntry[] {
+    return whole
+      .filter(([ulid]) => known.has(ulid))
+      .map(([ulid, files]): CatalogEntry => {
+        const markedForDeletionMs = files.marks.has(marks.deletion) ? (this.#markedMs.get(ulid) ?? null) : null
+        return { block: known.get(ulid)!.block, bytes: files.bytes, marks: files.marks, markedForDeletionMs }
+      })
+      .sort((a, b) => a.block.minTime - b.block.minTime || (a.block.ulid < b.block.ulid ? -1 : 1))
   }
 
   /** Reads the deletions and renames that are new, and all claims, because these change. Returns the problems. */

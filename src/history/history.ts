@@ -3,6 +3,11 @@
 //
 // Blocks and deletions are filed under external labels. The server's standing says whether it holds the claim on its
 // labels, and so what it may write (identity/standing.ts).
+//
+// A rename is a recorded change of external labels; the lineage maps former labels to present ones. A copy is a storage
+// made from the blocks of another, its original, whose deletions it inherits. A partner is the other server of an HA
+// pair. An extent is the time range of one server's blocks. A block's sources are the blocks from which it was made.
+// Patch blocks add samples to times that are already uploaded.
 import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
 import type { Deletion } from '../../protocols/bus/history-messages.ts'
 import type { Cancellation } from '../base/cancel.ts'
@@ -122,6 +127,7 @@ export class History {
     this.#options = options
     this.#deps = deps
 
+    // A directory that had blocks and is empty now counts as not mounted
     const hadBlocks = (): boolean => this.#saved.servers?.bucket === deps.bucket.name
     this.#bucket = new GuardedBucket(withMountCheck(withPatches(deps.bucket), hadBlocks), clock)
     this.#catalogs = new CatalogReader(this.#bucket, clock, options.maintenance?.deleteDelayMs, deps.bucket)
@@ -245,6 +251,7 @@ export class History {
     this.#hideDeleted()
   }
 
+  /** Gives the reader the bucket's deletions, and those of the storage that the bucket lacks. */
   #hideDeleted(): void {
     const own = this.#identity.externalLabels
     // The bucket may have a deletion under other labels: those of the original, or of another node of the hive

@@ -135,6 +135,7 @@ export class Maintenance {
     await cleanUp?.(() => this.#removePartial(catalog))
     const nowMs = clock.nowMs()
 
+    // `removeBlocks` updates these counters, so a difference shows that this run has changed the bucket
     const removalsBefore = JSON.stringify(this.#deps.removals)
     const planned: [BlockGroup, Iterable<CompactionJob>][] = []
     for (const group of this.#groups(catalog, labels)) {
@@ -143,6 +144,7 @@ export class Maintenance {
 
       const mayDelete = group.isOwn || deletesOthers
       const staying = group.read.filter(({ markedForDeletionMs }) => markedForDeletionMs === null)
+      // Another server's ranges that ended by this time count as complete
       const endedMs = labelsEqual(group.labels, labels) ? -Infinity : nowMs - retiredAfterMs
       const resolutions = new Resolutions(staying, mayDelete ? retention : keepAll, nowMs, endedMs)
       const expired = resolutions.expired().map(({ block: { ulid, resolutionMs, maxTime } }): BucketRemoval => ({
@@ -157,12 +159,7 @@ export class Maintenance {
 
     for (const [group, jobs] of planned)
       for (const job of jobs) {
-        if (
-          job.parents.some(
-            ({ block }) => clock.monotonicMs() < (this.#pausedBlocks.get(block.ulid)?.untilMs ?? -Infinity),
-          )
-        )
-          continue
+        if (this.#isPaused(job)) continue
         if (hasRoomFor(job, this.#deps)) return this.#carryOut(job, group, labels, catalog)
         // smaller blocks may still fit
         this.#pauseJob(job, `too little space is free in ${this.#deps.directory}`)
@@ -277,6 +274,11 @@ export class Maintenance {
     return marked
   }
 
+  #isPaused({ parents }: CompactionJob): boolean {
+    const { clock } = this.#deps
+    return parents.some(({ block }) => clock.monotonicMs() < (this.#pausedBlocks.get(block.ulid)?.untilMs ?? -Infinity))
+  }
+
   #pauseJob({ parents }: CompactionJob, why: string): void {
     this.failed++
     const nowMs = this.#deps.clock.monotonicMs()
@@ -330,6 +332,7 @@ export class Maintenance {
   }
 }
 
+/** Whether `larger` has the same resolution as a block, and was made from all of its source blocks. */
 function replaces(larger: HistoryBlock, { resolutionMs, sources }: HistoryBlock): boolean {
   return larger.resolutionMs === resolutionMs && hasAll(larger.sources, sources)
 }

@@ -53,7 +53,7 @@ export class IncidentExchange implements GossipedState {
     this.#store = store
     this.#hive = hive
 
-    // Nodes of releases without incidents get no requests
+    // Nodes of releases without incidents get no requests. `reads` is the newest format that a node can read.
     const request: GossipHive['request'] = async (node, ...rest) =>
       (nodeOf(hive.membership.table, node)?.reads ?? 1) < recordFormats.incidents ? absent : hive.request(node, ...rest)
     const serve: GossipHive['serve'] = (respond) =>
@@ -85,6 +85,7 @@ export class IncidentExchange implements GossipedState {
     return !this.peer.hasTriedAll || this.#pulling !== null
   }
 
+  /** The state that `peer` sends to other nodes: the bounds and the digest, but no incidents. */
   encode(): Uint8Array {
     const sinceMs = this.#store.keptSinceMs
     const digest = encodeFrame({
@@ -96,6 +97,7 @@ export class IncidentExchange implements GossipedState {
     return Buffer.concat([this.#store.boundsFrame(), digest])
   }
 
+  /** Queues the frames that another node has sent. */
   merge(data: Uint8Array): void {
     if (this.#receivedBytes > receivedBytesMax) return
     this.#received.push(new Uint8Array(data))

@@ -57,6 +57,7 @@ export function keptAnnotations(annotations: Labels): Labels {
 /** If nodes end an incident at the same time, the reason that comes later here is the better informed one. */
 const endRanks = [undefined, 'unknown', 'expired', 'resolved', 'duplicate'] as const
 
+/** The greater status wins a merge: by version, then by the reason of its end, then the one with the earlier end. */
 function compareStatuses(a: IncidentStatus, b: IncidentStatus): number {
   return (
     a.version - b.version ||

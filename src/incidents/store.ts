@@ -154,6 +154,7 @@ export class IncidentStore {
     const hash = hashOfTexts(facts.labels)
     const known = this.index.find(hash, facts.startMs)
     const before = known && this.read(known)
+    // Merging new facts with themselves sorts and limits their events
     const record = mergeIncidents(before ?? facts, facts)
     const frame = encodeFrame({ kind: 'incident', record })
     if (before && checksumOf(frame) === known.checksum) return known
@@ -162,6 +163,7 @@ export class IncidentStore {
     if (!before && (this.hasExpired(incident) || this.#isEvicted(incident))) return undefined
 
     const isBacklogFull = this.problem !== null && this.#unwrittenBytes > unwrittenBytesMax
+    // Only this node's new incidents, deployments and events need room. Ends, and facts from peers, do not.
     const gainsDeployments = (record.deployments?.length ?? 0) > (before?.deployments?.length ?? 0)
     const needsRoom =
       origin === 'own' &&

@@ -1,4 +1,7 @@
 // Turns a record into what the API shows, without what the scope of the request may not see.
+//
+// The record is that of an incident: one alert from its start to its end. A scope has the matchers that restrict a
+// tenant; null sees everything. An incident is `cleared` if it ended without having fired.
 import type { IncidentRecord, RecordedEvent } from '../../protocols/bus/incident-records.ts'
 import type { Incident, IncidentEvent, IncidentState, ListedIncident } from '../../protocols/http/incidents.ts'
 import { isRelated } from '../../protocols/http/target-events.ts'
@@ -48,6 +51,7 @@ export function wholeIncident(record: IncidentRecord, scope: Scope | null, nowMs
   if (firedMs !== null) stateChanges.push({ kind: 'fired', atMs: firedMs })
   if (endMs !== null) stateChanges.push({ kind: 'ended', atMs: endMs, reason: endReason! })
 
+  // Each node records the same inhibition or mute at a time of its own, so only the first is shown
   const isFirstOfCause = (event: RecordedEvent, i: number): boolean =>
     !record.events.slice(0, i).some((earlier) => hasSameCause(earlier, event))
   const timeline = [
@@ -69,6 +73,7 @@ export function wholeIncident(record: IncidentRecord, scope: Scope | null, nowMs
   }
 }
 
+/** An event for the timeline. Those of silences are left to `silenceEvents`. */
 function shown(event: RecordedEvent, scope: Scope | null): IncidentEvent[] {
   const { kind, atMs } = event
   if (kind === 'muted') return [{ kind, atMs, intervals: event.intervals }]

@@ -5,6 +5,8 @@
 // A kernel handles the windows k in [from, to) of one series (window.ts). Window k has the samples [a, b), with a =
 // lo[k] and b = hi[k]. Its result goes to out[base + k], and present[base + k] = 1 says that there is one. A sample's
 // start time is when its counter began at zero; 0 if that is unknown.
+//
+// `frame.omitted` is the number of samples that the storage has only counted, and `frame.indexes` is scratch memory.
 import type { WindowFrame } from './window.ts'
 import { firstAfter } from './window.ts'
 
@@ -95,6 +97,7 @@ export function growthWithStarts(frame: WindowFrame, from: number, to: number, p
     const lastMs = times[b - 1]!
     const began = starts[a]!
     if (began !== 0 && began > start && began < firstMs) {
+      // The counter began at 0 within the window, so its first value is growth too
       growth += values[a]!
       out[base + k] = growth * growthFactorFromStart(began, firstMs, lastMs, b - a - 1, end, perSecond, rangeMs)
       present[base + k] = 1
@@ -119,6 +122,7 @@ export function growthFactorFromStart(
 ): number {
   const gap = gaps > 0 ? (lastMs - firstMs) / 1000 / gaps : 0
   let toEnd = (endMs - lastMs) / 1000
+  // As in `growthFactor`, a series that ends within the window is extended by only half an interval
   if (toEnd >= gap * 1.1) toEnd = gap / 2
   const sampled = (lastMs - beganMs) / 1000
   let factor = sampled === 0 ? 1 : (sampled + toEnd) / sampled
@@ -237,6 +241,8 @@ export function extendedGrowth(
     const end = rangeEndMs + k * stepMs
     const start = end - rangeMs
 
+    // `first` is the last sample at or before the start, if there is one. If smoothed, `last` is its counterpart at the
+    // end.
     let last = b - 1
     // Like Prometheus, does not search in the last sample
     let first = Math.max(a, firstAfter(times, a, last, start) - 1)
@@ -245,12 +251,14 @@ export function extendedGrowth(
     const firstMs = times[first]!
     const firstStart = starts === null ? 0 : starts[first]!
     const beganInLookback = startedAfter(start - lookbackMs, firstStart, firstMs)
+    // All samples are after the range, and no start time shows that the counter existed within it
     if (smoothed && firstMs > end && (!beganInLookback || startedAfter(end, firstStart, firstMs))) continue
 
     // The value and start time at the range's start, which lies between the points (t1, v1) and (t2, v2)
     let left = values[first]!
     let leftStart = firstStart > start && firstMs !== start ? 0 : firstStart
     if (firstMs > start) {
+      // No sample precedes the range, but the counter may be known to have begun at 0
       if (beganInLookback)
         left = smoothed && firstStart <= start ? interpolated(firstStart, 0, firstMs, left, start, true) : 0
     } else if (firstMs < start) {
@@ -260,9 +268,11 @@ export function extendedGrowth(
       let v2 = values[first + 1]!
       const nextStart = starts === null ? 0 : starts[first + 1]!
       if (startedAfter(start, nextStart, t2)) {
+        // The reset came after the bound, so its zero is the later point
         t2 = nextStart
         v2 = 0
       } else if (startedAnew(firstStart, firstMs, nextStart, t2)) {
+        // The reset came by the bound, so its zero is the earlier point
         t1 = nextStart
         v1 = 0
         leftStart = nextStart

@@ -26,7 +26,7 @@ export type Shape = Readonly<{
   foldCase: boolean
 }>
 
-/** Prefixes do not count, because they are tested together. */
+/** The most globs in a shape. Prefixes do not count, because they are tested together. */
 const globsMax = 4096
 /** Limits: written alternatives, alternatives that result from combining groups, and parts of one alternative. */
 const alternativesMax = 100_000
@@ -44,14 +44,17 @@ export function regexShape(source: string): Shape | null {
   if (source.length > 1 << 20 || !source.isWellFormed()) return null
   const plain = plainAlternatives(source)
   if (plain !== null) return { literals: plain, globs: [], foldCase: false }
+
   const flags = /^\(\?(s|i|si|is)\)/.exec(source)
   const foldCase = flags !== null && flags[1]!.includes('i')
   const reader = new ShapeReader(source, flags === null ? 0 : flags[0].length)
   const sequences = reader.alternation(0)
   if (sequences === null || reader.at !== source.length) return null
+
   const lengthOf = (sequence: Sequence): number =>
     sequence.reduce((sum, part) => sum + ('text' in part ? part.text.length : 0), 0)
   if (sequences.reduce((sum, sequence) => sum + lengthOf(sequence), 0) > charactersMax) return null
+
   const literals: string[] = []
   const globs: Glob[] = []
   for (const sequence of sequences) {
@@ -83,6 +86,8 @@ export function regexPrefix(source: string): string {
     last = char.text
     at = char.to
   }
+
+  // A repetition may make the last character optional
   const next = source[at]
   const optional = next === '*' || next === '?' || next === '{'
   return optional ? prefix : prefix + last
@@ -119,6 +124,7 @@ function hasTopLevelBar(source: string): boolean {
       if (source[i + 1] === 'Q') return true
       i++
     } else if (c === '[') {
+      // Skip the character class. A leading `]` is literal, and `[:alpha:]` does not end the class.
       i++
       if (source[i] === '^') i++
       if (source[i] === ']') i++
@@ -139,6 +145,7 @@ function hasTopLevelBar(source: string): boolean {
   return false
 }
 
+/** Expands a pattern into its alternatives: `a(b|c).*` gives `ab.*` and `ac.*`. Null means that it is not simple. */
 class ShapeReader {
   readonly source: string
   at: number
@@ -192,6 +199,7 @@ class ShapeReader {
       if (this.source[this.at] === '?') this.at++ // a lazy repetition matches the same values
       return isRepeat(this.source[this.at]) ? null : [[{ gap: repeat === '*' ? 'any' : 'some' }]]
     }
+
     const atom = c === '(' ? this.#group(depth) : c === '[' ? this.#class() : this.#literal()
     if (atom === null) return null
     const repeat = this.source[this.at]

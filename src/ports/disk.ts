@@ -106,7 +106,9 @@ export function replaceFile(disk: Disk, path: string, bytes: Uint8Array, draft =
   disk.syncDirectory(directoryOf(path))
 }
 
-/** Syncs a directory in a pause, if the caller grants one. */
+/**
+ * Yields an asynchronous sync of a directory. Unless the caller runs it and resumes with true, a blocking sync follows.
+ */
 export function* syncDirectorySteps(disk: Disk, path: string): Steps {
   if ((yield () => disk.syncNames(path)) !== true) disk.syncDirectory(path)
 }

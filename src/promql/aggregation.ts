@@ -118,7 +118,9 @@ const histogramCellBytes = 1_400
 /** Histograms of one group at one step. */
 type HistogramCell = {
   sum: HistogramSum
+  /** The running mean of an `avg` whose sum would overflow; otherwise null. */
   mean: HistogramSum | null
+  /** Which counter reset hints the histograms had. */
   resetSeen: boolean
   notResetSeen: boolean
   /** Name of the metric of its first histogram, for warnings. */
@@ -136,11 +138,13 @@ export type PartialAggregate = {
   mean: Float64Array
   /** By cell. Not a Map, which would reach another node as an object. */
   histograms: Readonly<Record<number, HistogramCell>> | null
+  /** 1 for each group whose metric name is removed at the end of the query. */
   dropNames: Uint8Array
   /** When the oldest series of each group was created, in µs; null if unknown. */
   createdUs: readonly number[] | null
 }
 
+/** Aggregates rows into cells. A shard calls `add` for each series and then `part`; `merge` combines such parts. */
 export class Accumulator {
   readonly #op: AccumulatedOp
   readonly #steps: number
@@ -230,6 +234,7 @@ export class Accumulator {
     else if (this.#op === 'max') this.#addMaxima(base, values, presence, from)
     else this.#addSpread(base, values, presence, from, 0, this.#steps)
   }
+
   #addSums(base: number, values: Float64Array, presence: Uint8Array, from: number): void {
     const state = this.#state
     const sums = this.#sum
@@ -254,6 +259,7 @@ export class Accumulator {
       sums[cell] = next
     }
   }
+
   #addMeans(base: number, values: Float64Array, presence: Uint8Array, from: number, first: number, end: number): void {
     const state = this.#state
     const sums = this.#sum
@@ -298,6 +304,7 @@ export class Accumulator {
       rests[cell] = rest
     }
   }
+
   #addCounts(base: number, presence: Uint8Array, from: number): void {
     for (let k = 0; k < this.#steps; k++) {
       if (presence[from + k] === 0) continue
@@ -305,6 +312,7 @@ export class Accumulator {
       this.#count[base + k]!++
     }
   }
+
   #addGroup(base: number, presence: Uint8Array, from: number): void {
     for (let k = 0; k < this.#steps; k++) {
       if (presence[from + k] === 0) continue
@@ -312,6 +320,7 @@ export class Accumulator {
       this.#sum[base + k] = 1
     }
   }
+
   #addMinima(base: number, values: Float64Array, presence: Uint8Array, from: number): void {
     const state = this.#state
     const minima = this.#sum
@@ -323,6 +332,7 @@ export class Accumulator {
       state[base + k] = seen
     }
   }
+
   #addMaxima(base: number, values: Float64Array, presence: Uint8Array, from: number): void {
     const state = this.#state
     const maxima = this.#sum
@@ -334,6 +344,7 @@ export class Accumulator {
       state[base + k] = seen
     }
   }
+
   /** For stddev and stdvar, by Welford's algorithm. */
   #addSpread(base: number, values: Float64Array, presence: Uint8Array, from: number, first: number, end: number): void {
     for (let k = first; k < end; k++) {
@@ -382,6 +393,7 @@ export class Accumulator {
     else if (op === 'max') this.#addMaxima(base, row, floatPresence, 0)
     else this.#addSpread(base, row, floatPresence, 0, 0, this.#steps)
   }
+
   #addHistogram(cell: number, labels: Labels, histogram: Histogram): void {
     this.#budget.tick(histogram.positiveBuckets.length + 16)
     const state = this.#state
@@ -420,6 +432,8 @@ export class Accumulator {
       }
       known.mean = scaled(known.sum, 1 / (this.#count[cell]! - 1), this.#count[cell]! - 1)
     }
+
+    // The sum has overflowed, so the running mean is updated instead
     const count = this.#count[cell]!
     const share = (count - 1) / count
     const next = addToSum(
@@ -430,6 +444,7 @@ export class Accumulator {
     if (next.boundsReconciled) this.#annotations.boundsReconciled('aggregation', this.#span)
     known.mean = next.result
   }
+
   #markIncompatible(cell: number, name: string): void {
     this.#annotations.mixedExponentialCustom(name, this.#span)
     this.#state[cell]! |= incompatible
@@ -478,6 +493,7 @@ export class Accumulator {
       }
     }
   }
+
   #mergeCell(cell: number, part: PartialAggregate, from: number): void {
     const state = this.#state
     const op = this.#op
@@ -503,6 +519,7 @@ export class Accumulator {
     if (theirs !== undefined) this.#mergeHistograms(cell, theirs, fresh, op === 'avg' ? part.count[from]! : 0)
     state[cell]! |= part.state[from]!
   }
+
   #mergeSums(cell: number, part: PartialAggregate, from: number): void {
     const avg = this.#op === 'avg'
     const own = avg ? this.#count[cell]! : 0
@@ -536,6 +553,7 @@ export class Accumulator {
     this.#rest[cell] = (this.#rest[cell]! * ownScale + part.rest[from]! * otherScale) / (own + other) / sumScale
     this.#state[cell]! |= incremental
   }
+
   #mergeHistograms(cell: number, theirs: HistogramCell, fresh: boolean, otherCount: number): void {
     this.#histograms ??= new Map()
     const known = this.#histograms.get(cell)

@@ -129,6 +129,7 @@ export class Evaluation {
   provide(index: number, results: readonly LeafResult[], chain: Chain | null = null): void {
     let { leaf } = this.#plan.leaves[index]!
     if (chain !== null) {
+      // `base` is the leaf's node, `links` are the operations above it, and `top` is a final aggregation or null
       const { base, links, top } = chain
       const nodes = [base, ...links.map(({ node }) => node)]
       if (top !== null) leaf = { ...leaf, wantsVector: false, aggregates: [top.aggregate] }
@@ -229,6 +230,7 @@ export class Evaluation {
   *#childSteps(child: Node): Steps<Value> {
     yield* this.#childrenFirst(child)
     const evaluated = this.#evaluate(child)
+    // Without pauses, the parent would use this value at once and release its samples, so they are released here
     if (evaluated.uses === 1) {
       this.#budget.give(evaluated.samples)
       evaluated.samples = 0
@@ -283,7 +285,7 @@ export class Evaluation {
     }
   }
 
-  /** Removes delayed names. This happens at the end of the query. */
+  /** With `delayedNameRemoval`, operations only flag metric names in `dropNames`. This removes them at the end. */
   #dropDelayed(vector: Vector): Vector {
     const { dropNames } = vector
     if (dropNames === null) return mergeDuplicates(vector, this.#budget)
@@ -493,6 +495,7 @@ export class Evaluation {
 
   #aggregate(node: Node & { kind: 'aggregate' }, stats: StepStats): Vector {
     const { op, grouping, without, spans, param, label } = node
+    // Positions in the query, for annotations: of the whole aggregation, its expression, and its parameter
     const span = spans.list[0]!
     const exprSpan = spans.list[1]!
     const params = param === null ? null : this.#scalar(param, stats)

@@ -232,24 +232,28 @@ function panelOf(panel: Panel): Json {
         ),
       ],
     },
-    options: isGraph
-      ? {
-          legend: { displayMode: 'list', placement: 'bottom', showLegend: true, calcs: [] },
-          tooltip: { mode: 'multi', sort: 'desc' },
-        }
-      : kind === 'table'
-        ? { showHeader: true }
-        : {
-            reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
-            ...(kind === 'stat' && { graphMode: 'none', colorMode: steps.length === 1 ? 'none' : 'value' }),
-            ...(panel.isNamed === true && { textMode: 'value_and_name' }),
-            ...(kind === 'bargauge' && { orientation: 'horizontal' }),
-          },
+    options: optionsOf(panel, steps.length === 1),
     ...(kind === 'table' && {
       transformations: [
         { id: 'merge', options: {} },
         { id: 'organize', options: { excludeByName: { Time: true } } },
       ],
     }),
+  }
+}
+
+function optionsOf({ kind = 'timeseries', isNamed }: Panel, hasOneColor: boolean): Json {
+  if (kind === 'table') return { showHeader: true }
+  if (kind === 'timeseries')
+    return {
+      legend: { displayMode: 'list', placement: 'bottom', showLegend: true, calcs: [] },
+      tooltip: { mode: 'multi', sort: 'desc' },
+    }
+
+  return {
+    reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
+    ...(kind === 'stat' && { graphMode: 'none', colorMode: hasOneColor ? 'none' : 'value' }),
+    ...(isNamed === true && { textMode: 'value_and_name' }),
+    ...(kind === 'bargauge' && { orientation: 'horizontal' }),
   }
 }

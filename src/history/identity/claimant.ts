@@ -16,6 +16,10 @@
 // Storages are related if one was copied or restored from the other; an empty disk has the id ''. A probe asks the
 // holder to renew its claim, which expires if the holder does not. Each check ends in a standing, which says what this
 // server may write (standing.ts).
+//
+// In the stored identity, `renewedMs` is the last renewal and `startedMs` the first start since; 0 if there was none.
+// `rivalRenewals` counts how often a rival renewed while this server waited, which shows that both ran at once. A
+// restored backup has no tokens. A fork is a copy with its own labels and id, in the family of its original.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { largest } from '../../base/extremes.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -224,6 +228,7 @@ export class Claimant {
     }
 
     await this.#writeClaim({ labels, isStopped: occasion === 'stop' }, holders, rivals, move)
+    // Record that the labels of the replaced server change back to these, which is final at once
     if (successors.length > 0) await this.#putRename({ ...this.#newRename(successors[0]!.labels, labels), finalMs: 0 })
 
     const problem = `this server deletes nothing in the bucket until it can renew its claim: ${this.#failure}`
@@ -266,16 +271,7 @@ export class Claimant {
     const { id: storedId, renewedMs: storedRenewalMs } = this.#identity.stored
     const isFork = move !== undefined && !move.isOwner
 
-    // A claim continues the id of its predecessor. Without one, a new storage or a fork gets an id of its own.
-    const needsNewId = isFork || storedId === ''
-    const id = (rivals[0] ?? holders.all[0])?.id || (needsNewId ? derivedId(storedId, hive || seed) : storedId)
-
-    // A renewal, or a claim by another node of the hive, stays in the same term. A replacement begins the next.
-    const allies = holders.all.filter((claim) => claim.hive === hive && (hive !== '' || holders.rivals.length === 0))
-    const term = allies[0]?.term ?? (holders.all[0]?.term ?? 0) + 1
-    const earlier = [...holders.all, ...rivals].flatMap((claim) => claim.replaced)
-    const replaced = [...new Set([...earlier, ...rivals.map(({ token }) => token)])].slice(-replacedTokensMax)
-    const renewedMs = largest([Math.ceil(clock.nowMs()), ...holders.all.map((claim) => claim.renewedMs + 1)])
+    const { id, term, replaced, renewedMs } = this.#succession(holders, rivals, isFork)
 
     const rename = move && this.#renameOf(move, labels, rivals)
     if (!this.#identity.hasLabels)
@@ -285,6 +281,7 @@ export class Claimant {
       })
 
     const token = this.#identity.newToken(seed, history.listed!.claims)
+    // The operator has released an unrelated storage's labels, whose earlier deletions are not meant for this one
     const isReuse =
       storedId !== '' && rivals.some((rival) => rival.isReleased && familyOf(rival.id) !== familyOf(storedId))
     const reusedMs = isReuse ? renewedMs : (holders.all[0]?.reusedMs ?? 0)
@@ -308,6 +305,32 @@ export class Claimant {
       renames: [],
       ...(labelsEqual(labels, this.#configuredLabels) && { rivalRenewals: 0 }),
     })
+  }
+
+  /** The fields of a new claim that follow from the earlier claims on its labels. */
+  #succession(
+    holders: Holders,
+    rivals: readonly Claim[],
+    isFork: boolean,
+  ): Pick<Claim, 'id' | 'term' | 'replaced' | 'renewedMs'> {
+    const { seed, hive } = this.#options
+    const { clock } = this.#deps
+    const storedId = this.#identity.stored.id
+
+    // A claim continues the id of its predecessor. Without one, a new storage or a fork gets an id of its own.
+    const needsNewId = isFork || storedId === ''
+    const id = (rivals[0] ?? holders.all[0])?.id || (needsNewId ? derivedId(storedId, hive || seed) : storedId)
+
+    // A renewal, or a claim by another node of the hive, stays in the same term. A replacement begins the next.
+    const allies = holders.all.filter((claim) => claim.hive === hive && (hive !== '' || holders.rivals.length === 0))
+    const term = allies[0]?.term ?? (holders.all[0]?.term ?? 0) + 1
+
+    // An earlier holder that returns finds its token in `replaced`
+    const earlier = [...holders.all, ...rivals].flatMap((claim) => claim.replaced)
+    const replaced = [...new Set([...earlier, ...rivals.map(({ token }) => token)])].slice(-replacedTokensMax)
+    const renewedMs = largest([Math.ceil(clock.nowMs()), ...holders.all.map((claim) => claim.renewedMs + 1)])
+
+    return { id, term, replaced, renewedMs }
   }
 
   /**
@@ -352,6 +375,7 @@ export class Claimant {
         : null
     }
 
+    // Rivals hold the labels: this server replaces them now, waits for them, or is refused
     if (rivals.every(({ isReleased }) => isReleased)) return null
     const haveExpired = await this.#haveExpired(labels, rivals)
     if (!this.#mayReplace(labels, rivals, renames, move)) return refused()
@@ -412,7 +436,10 @@ export class Claimant {
     return clock.monotonicMs() - watched.sinceMs >= missedRenewalsMax * this.#options.renewEveryMs
   }
 
-  /** Null if the blocks with the old labels have nothing to do with this storage, as in another bucket. */
+  /**
+   * The record of a change of labels. Null if the blocks with the old labels have nothing to do with this storage, as
+   * in another bucket.
+   */
   #renameOf({ from, old, isOwner }: Move, to: Labels, rivals: readonly Claim[]): Rename | null {
     const { id, renewedMs, startedMs, tokens } = this.#identity.stored
     const rename = this.#newRename(from, to)
@@ -427,8 +454,10 @@ export class Claimant {
     }
 
     if (isOwner) return { ...shared, isRelated: true, finalMs: this.#startedMs + renameFinalAfterMs }
+    // A copy shares the past of the old labels only if its original holds them
     if (id !== '') return old.all[0]?.id === id && rivals[0]?.id !== id ? { ...shared, isRelated: true } : null
 
+    // Without an id, as after a release without claims, blocks with the old labels are the only evidence
     const mayBeSameBucket = this.#olderBucket === '' || this.#olderBucket === this.#deps.bucket.name
     return hasBlocks(from, this.#deps.history.listed!) && mayBeSameBucket ? shared : null
   }

@@ -8,6 +8,10 @@
 // The ledger is the local storage's list of applied deletions. `state` has the deletions that this node applies to
 // reads of the bucket and to uploads. The standing says whether this server holds the claim on its external labels,
 // without which it stores no deletions in the bucket (../identity/standing.ts).
+//
+// The status sorts the bucket's deletions: `deletions` are meant for this storage, unproven ones may be, unrelated ones
+// are from another storage with the same labels, and a partner's are from the other server of an HA pair. An uploaded
+// block is exempt from a deletion if its samples were written later.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { doubted } from '../coverage.ts'
@@ -112,12 +116,9 @@ export class Deleting {
     await announce()
 
     // After a crash or a restore, it takes some minutes to rule out that this is a copy of a running server
-    for (
-      let i = 0;
-      i <= missedRenewalsMax * pollsPerRenewal && ['recovering', 'waiting'].includes(status().standing.state);
-      i++
-    )
-      await clock.sleep(renewEveryMs / pollsPerRenewal)
+    const isClaimPending = (): boolean => ['recovering', 'waiting'].includes(status().standing.state)
+    const pollsMax = missedRenewalsMax * pollsPerRenewal
+    for (let poll = 0; poll <= pollsMax && isClaimPending(); poll++) await clock.sleep(renewEveryMs / pollsPerRenewal)
 
     await upload().catch((thrown: unknown) => {
       const when = ['refused', 'unclaimed'].includes(status().standing.state)
@@ -204,12 +205,13 @@ export class Deleting {
     await this.#recordWithoutApplying(unrelated)
 
     const missed = this.#missed(deletions)
-    // The ledger drops implied deletions, but uploads need exemptions from them too
+    // The ledger drops deletions that later ones cover, but uploads need exemptions from them too
     await this.#adopt(deletions.filter((deletion) => !missed.includes(deletion)))
     if (missed.length === 0 || this.#unknownOrigin !== null) return
 
     if (deleteInRestored !== null) {
-      // The bucket may have equal samples that were written again after the deletion
+      // The bucket may have equal samples that were written again after the deletion, so these times must be compared
+      // with the bucket again
       state.record(state.target, doubted(state.coverage, missed))
       await deleteInRestored(missed)
     }

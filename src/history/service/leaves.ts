@@ -75,6 +75,7 @@ export async function runHistoryLeaf(request: HistoryLeaf, deps: LeafDependencie
   // In the storage, a leaf may stop early at sparse series, so that the query restarts in slices. Results from the
   // bucket cause no restart, so that option is dropped.
   const { sparse: _, isSurvey = false, ...plain } = request.leaf
+  // A survey only estimates the size of a result, so it needs neither series nor aggregates
   const leaf = isSurvey ? { ...plain, wantsVector: false, aggregates: [] } : plain
   const { reading } = deps
 
@@ -115,6 +116,8 @@ function ownSteps({ leaf, isSkippedLocally, incomplete }: HistoryLeaf, { sources
     leaf,
     own.flatMap((source) => timesRead(source.kind, source, scope)),
   )
+
+  // Add the steps at which local samples have gaps (`incomplete`), if a partner has blocks there
   if (incomplete === null) return steps
   const fillable = stepsWithin(
     leaf,
@@ -194,6 +197,7 @@ async function haveCommonSeries(passes: readonly Pass[], storage: LocalStorage):
   for (const { selector, selection, local } of passes) {
     if (local !== null || selection.length === 0) continue
 
+    // Such a local series would have the other server's external labels (`added`)
     const groups = new Map(selection.parts.map(({ source }) => [labelsKey(source.added), source.added]))
     const matchers = Array.from(groups.values(), (added) => [
       ...selector.matchers,
@@ -206,6 +210,7 @@ async function haveCommonSeries(passes: readonly Pass[], storage: LocalStorage):
   return false
 }
 
+/** Evaluates the leaf on a pass's series, in batches. @param isSkippedLocally the storage has not run this leaf. */
 async function runPass(
   leaf: Leaf,
   pass: Pass,
@@ -220,6 +225,8 @@ async function runPass(
   budget.checkSeries(selection.length)
   const inputBytes = selection.sizeBytes + (local === null ? 0 : localBytes(local))
   budget.reserve(inputBytes)
+
+  // Decide which replica's samples are preferred, which may need the local series of `up`
   const order = await replicaOrder(selection, selector, {
     reading,
     sources: pass.sources,
@@ -268,6 +275,7 @@ function samplesIn({ vector, kept, parts, raw }: LeafResult): number {
 const noSeries: SeriesSet = { length: 0, labels: () => [], read: () => {} }
 
 /**
+ * Presents a batch as the only data that the leaf can select.
  * @param isNative whether the batch has the native histograms that the leaf shows as classic ones, for which it selects
  * a second time.
  */
@@ -277,6 +285,7 @@ function sourceOf({ matchers, work }: Leaf, batch: SeriesSet, isNative: boolean)
     batch.read(index, into)
     if (into.histograms !== null && into.weights !== null) weighHistograms(into, func)
   }
+  // The leaf selects native histograms with other matchers than its own. The batch serves only one of the selections.
   return { select: (query) => ((query.matchers !== matchers) === isNative ? { ...batch, read } : noSeries) }
 }
 

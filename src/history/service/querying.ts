@@ -6,6 +6,9 @@
 //
 // "The storage" is the local data. A partner is a replica that scrapes the same targets, so its blocks can fill gaps in
 // this server's series. A stage is a set of leaves that run together.
+//
+// The scope says at which times this server's own blocks are read (read-scope.ts). A rule reads other servers' blocks
+// only for selectors that ask for them. Rules request their results in the form `vector`.
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { largest, smallest } from '../../base/extremes.ts'
@@ -210,6 +213,8 @@ export class HistoryQueries {
     const { samplesMax, seriesMax, samplesReadMax, timeoutMs, bucket } = query
     const resolution: Resolution = bucket?.resolution ?? (downsampling ? 'auto' : 'finest')
     const limits = { samplesMax, seriesMax, samplesReadMax, timeoutMs }
+
+    // The history thread uses the query's memory reservation, which must last until the call has ended
     const reservation = reservationOf(signal)
     const rawSamplesMax = bucket?.resolution === undefined ? this.#deps.rawSamplesMax : 0
     const request = { ...scope, leaves, resolution, rawSamplesMax, limits, reservation: reservation?.slot ?? 0 }
@@ -319,6 +324,7 @@ function stepsOn({ startMs, endMs }: TimeRange, leaf: Leaf, query: QueryRequest)
   if (hasAtModifier(query.query)) return { startMs: -Infinity, endMs: Infinity }
   // An instant selector needs only the newest sample, and one scrape after the gap every series has a newer one.
   const spareMs = leaf.work.kind === 'lookback' ? Math.max(0, leaf.lookbackMs - scrapedAgainMs) : 0
+  // A step at time t reads from t − (query.startMs − leaf.startMs) to t − (query.endMs − leaf.endMs)
   return { startMs: startMs + (query.endMs - leaf.endMs), endMs: endMs + (query.startMs - leaf.startMs) - spareMs }
 }
 

@@ -4,6 +4,10 @@
 // The coverage (../coverage.ts) records at which times the local storage has all samples of those blocks. The result is
 // a `ReadScope`: the blocks are read before `ownUntilMs`, except at the `covered` times. A `listedMs` of null means
 // that the bucket has not been listed since the start.
+//
+// `isUnrecorded` says that there is no coverage either. `localFromMs` is the time of the oldest local sample. In the
+// status, `trouble` is the last failure of the bucket, and `lastSources` the servers and times of the last saved list.
+// A partner is the other server of an HA pair.
 import type { HistoryState } from './state.ts'
 import { Gaps } from '../../storage/shared/gaps.ts'
 import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
@@ -35,7 +39,7 @@ type ListedBlock = LocalBlock & Readonly<{ promhive?: unknown; compaction: Reado
 const cacheMs = 10_000
 
 /**
- * Returns a function that caches the scope for some seconds, unless the record, the bucket's list or the known damage
+ * Returns a function that caches the scope for some seconds, unless the coverage, the bucket's list or the known damage
  * changes.
  */
 export function readScopes(deps: ReadScopeDependencies): () => Promise<ReadScope> {
@@ -124,6 +128,7 @@ async function scopeOf(coverage: Coverage, status: HistoryStatus, deps: ReadScop
   )
   const ownUntilMs = Math.max(startOf(scraped), largest(uncovered.map(({ endMs }) => endMs + 1)))
 
+  // Retention may have removed the older blocks of only some shards
   const shards = Map.groupBy(blocks, ({ promhive }) => promhive?.shard)
   const allShardsFromMs = largest([
     localFromMs,

@@ -6,6 +6,10 @@
 // A window is the time range of one uploaded block, usually two hours. It is pending if the storage may have samples
 // that the bucket lacks, due once it is complete, and new if it reaches beyond the bucket's newest block. The record of
 // the pending times is the coverage.
+//
+// In the coverage, `uncovered` are times at which the storage may lack samples of the bucket, `lost` those whose blocks
+// the bucket has lost, and `expected` the blocks that it should have. Unlike a `Window`, a `TimeRange` includes its
+// end.
 import type { TimeRange } from '../cover.ts'
 import { compared, neverMs, observed, type Comparison, type Observation } from '../coverage.ts'
 import type { HistoryStatus } from '../status.ts'
@@ -168,6 +172,7 @@ export class Shipping {
   waiting(): Window[] {
     const { state, status, rangeMs } = this.#deps
     const { pending, headsUntilMs } = state.coverage
+    // The coverage says nothing about later times, so all of those count as waiting
     const unobservedMs = Math.max(headsUntilMs, status().uploadedUntilMs)
     const unobserved = unobservedMs === neverMs ? [] : [{ startMs: unobservedMs, endMs: Infinity }]
 
@@ -211,10 +216,11 @@ export class Shipping {
     const nowMs = this.#deps.clock.monotonicMs()
     const skipped = nowMs - this.#stalledSinceMs < stallMsMax ? [] : this.#failed
 
-    const timeMs =
-      (difference(fresh, skipped)[0] ?? fresh[0])?.startMs ??
-      difference(due, this.#failed).at(-1)?.endMs ??
+    const oldestNewMs = (difference(fresh, skipped)[0] ?? fresh[0])?.startMs
+    const newestUnfailedMs = () => difference(due, this.#failed).at(-1)?.endMs
+    const retriedMs = () =>
       this.#failed.find((range) => nowMs - range.atMs >= retryDelayMs && touches(due, range))?.startMs
+    const timeMs = oldestNewMs ?? newestUnfailedMs() ?? retriedMs()
     return timeMs === undefined ? null : (this.#dueParts([this.#windowAt(timeMs)])[0] ?? null)
   }
 

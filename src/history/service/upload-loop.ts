@@ -73,6 +73,7 @@ export function startUploadLoop({
     troubles[task] = why
   }
 
+  // Uploads and retention depend on the wall clock, so they pause while this node's may be wrong
   const isClockDoubted = (): boolean => hive?.membership.clocks.isDoubted ?? false
   const mayWrite = (): boolean => !['waiting', 'refused'].includes(client.status!.standing.state)
 
@@ -81,6 +82,8 @@ export function startUploadLoop({
     try {
       await hive?.exchange.pull()
       isAtWork = hive === null || (await hive.turns.isAtWork())
+      // The uploading node reconciles the deletions of storage and bucket. Others only protect samples of unknown
+      // origin.
       await (isAtWork ? deleting.repeatMissed() : deleting.skipUnrelated())
 
       if (!mayWrite()) {
@@ -92,9 +95,11 @@ export function startUploadLoop({
         return false
       }
 
+      // A recovering server may be a copy of a running one, so it stores no deletions yet
       if (client.status!.standing.state !== 'recovering')
         setTrouble('deletion', await client.call('uploadDeletions', null).then(() => '', messageOf))
 
+      // Blocks left from an earlier run are uploaded, or dropped if another node uploads now
       await client.call(isAtWork ? 'upload' : 'drop', null)
       const hasMore = isAtWork && (await shipping.run())
       if (isAtWork) await hive?.exchange.announce()

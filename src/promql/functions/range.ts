@@ -232,6 +232,7 @@ export class RangeRunner {
 
   /** Evaluates a series that has only floats. */
   #runFloats(labels: Labels): null {
+    // Count the samples for the statistics. `end` is the end of the previous window.
     const { steps, lo, hi, omitted } = this.#frame
     let largestWindow = 0
     let touched = 0
@@ -336,7 +337,9 @@ export class RangeRunner {
     }
   }
 
-  /** Evaluates a series with histograms. */
+  /**
+   * Evaluates a series with histograms: first each window that has some, then the other windows by the float kernel.
+   */
   #runMixed(series: HistogramSeries, labels: Labels): HistogramRow | null {
     const { func, span, rangeMs, anchored, smoothed } = this.#call
     const { firstEndMs, stepMs, steps } = this.#times
@@ -399,6 +402,7 @@ export class RangeRunner {
           result = mixedInstantGrowth({ frame, series, a, b, k }, func === 'irate', noting)
           break
         case 'first_over_time':
+          // If the wanted sample is a float, the window is left to the kernel
           if (floats > 0 && frame.times[lo[k]!]! < series.times[a]!) continue
           result = series.histograms[a]!
           break
