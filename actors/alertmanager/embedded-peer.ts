@@ -28,8 +28,8 @@ export type EmbeddedPeerDependencies = Readonly<{
   gossip: Peer
   hive: GossipHive | null
   /**
-   * Whether earlier notifications may have had alerts that were not stored. New ones then wait until the rules have
-   * found these alerts.
+   * Whether alerts that were notified before this start may be missing from the disk. Notifications then wait until the
+   * rules have found these alerts.
    */
   lacksAlerts: boolean
   clock: Clock
@@ -133,6 +133,7 @@ export class EmbeddedPeer implements Peer {
     return Promise.all([this.#settling?.promise, this.#deps.gossip.settled]).then(() => {})
   }
 
+  /** The time of the last start or freeze, while rules may still confirm the stored alerts; then undefined. */
   get resumedMs(): number | undefined {
     return this.#deps.clock.monotonicMs() < this.#confirmingUntilMs ? this.#resumedMs : undefined
   }
@@ -164,7 +165,15 @@ export class EmbeddedPeer implements Peer {
     if (!hasStalled) alerts.endExpired()
     if (hasStalled || !this.#areRulesRunning || hive?.mayMissAlerts === true) alerts.renew()
 
-    // Settling begins again after a stall, and when this node is no longer a member
+    this.#restartSettlingIfNeeded(nowMs, hasStalled, wasFrozen)
+    hive?.poll()
+    this.#reportAbsent(hive?.addresses('absent') ?? [])
+    this.#endSettlingIfReady(nowMs)
+  }
+
+  /** Settling begins again after a stall, and when this node is no longer a member. */
+  #restartSettlingIfNeeded(nowMs: number, hasStalled: boolean, wasFrozen: boolean): void {
+    const hive = this.#hive
     const mayReconnect = Math.abs(this.#polledMs - this.#reconnectedMs) >= reconnectEveryMs
     if (this.#settling === null && ((hasStalled && mayReconnect) || hive?.isMember === false)) {
       this.#settling = Promise.withResolvers()
@@ -173,13 +182,13 @@ export class EmbeddedPeer implements Peer {
       this.#unawaited = hive?.isMember === true && !wasFrozen ? hive.addresses('down') : []
       hive?.reconnect()
     }
-    // A node that is restored waits for the state of the others like one that starts
+    // The timeout runs only for members, so that a drained node that is taken back waits like one that starts
     if (hive?.isMember === false) this.#settlingSinceMs = nowMs
+  }
 
-    hive?.poll()
-    this.#reportAbsent(hive?.addresses('absent') ?? [])
-
-    // Settling ends when all awaited nodes have sent their state, or after `settleMsMax`
+  /** Settling ends when all awaited nodes have sent their state, or after `settleMsMax`. */
+  #endSettlingIfReady(nowMs: number): void {
+    const hive = this.#hive
     const isAwaiting = hive?.addresses('down').some((address) => !this.#unawaited.includes(address)) === true
     const hasState = hive === null || (hive.isMember && (!isAwaiting || nowMs - this.#settlingSinceMs >= settleMsMax))
     if (!hasState || nowMs < this.#notBeforeMs) return
@@ -201,6 +210,7 @@ export class EmbeddedPeer implements Peer {
     return this.#hive === null || this.#hive.addresses('down').length === 0
   }
 
+  /** Whether all peers have the same alerts: only those in the hive exchange them, and gossip peers do not. */
   get sharesAlerts(): boolean {
     return this.#hive !== null && this.members().length === this.#hive.members().length
   }
@@ -224,9 +234,11 @@ export class EmbeddedPeer implements Peer {
     return this.members().filter(({ name }) => compareText(name, this.name) < 0).length
   }
 
+  /** How many peer timeouts this peer waits before it notifies. */
   turns(): number {
     const position = this.position()
     if (position <= wholeTurns || !this.sharesAlerts) return position
+    // The later peers are spread evenly over one turn, and the last of them waits for all of it
     return wholeTurns + (position - wholeTurns) / (this.members().length - 1 - wholeTurns)
   }
 

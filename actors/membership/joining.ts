@@ -71,7 +71,8 @@ const nodesMax = 64
 export async function join(options: MembershipOptions, deps: MembershipDependencies): Promise<Joined> {
   const { directory } = options
   makeDurableDirectory(deps.disk, directory)
-  // The hive and the node number that this data directory has from an earlier start; null for a new node
+  // The hive's id (`hive`), its name (`called`) and the node's number, as an earlier start has saved them; null for a
+  // new node
   const identity = readIdentity(deps.disk, directory)
   const localTable = new LocalTable({ ...deps, path: `${directory}/table.json` }, identity !== null)
   if (identity !== null && identity.called !== options.hive)
@@ -82,14 +83,14 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
 
   const showsDrain = (table: ClusterTable | null): boolean =>
     identity !== null && table !== null && hasLeft(nodeOf(table, identity.number))
-  // Check the saved table first: if this node was restored while it was down, the table in NATS no longer shows the
-  // drain
+  // Check the saved table first: if an operator took this node back while it was down, the table in NATS no longer
+  // shows the drain
   const wasDrained = showsDrain(localTable.table)
 
   // A returning member can start without NATS, from the table on its disk, so it does not wait.
-  let found: ClusterTable | null
+  let tableInNats: ClusterTable | null
   try {
-    found = await untilAvailable(
+    tableInNats = await untilAvailable(
       deps,
       () => localTable.refresh(),
       identity !== null && localTable.table !== null ? 0 : joinDeadlineMs,
@@ -103,14 +104,10 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
 
   // NATS may hold the table of another hive of the same name. The two merge by themselves, unless this node has lost
   // its saved table (and so has adopted the other one), or both hives use the same streams (have the same scope).
-  const other = localTable.foreign ?? found
+  const other = localTable.foreign ?? tableInNats
   const own = localTable.table
-  if (
-    identity !== null &&
-    other !== null &&
-    other.hive !== identity.hive &&
-    (own === other || scopeOf(own!) === scopeOf(other))
-  )
+  const isOtherHive = identity !== null && other !== null && other.hive !== identity.hive
+  if (isOtherHive && (own === other || scopeOf(own!) === scopeOf(other)))
     throw new PromhiveError(
       'CONFIG_INVALID',
       `cannot join hive ${options.hive}: ${directory} belongs to another one of this name: use the servers it was on, or another data directory. ` +
@@ -119,19 +116,19 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
 
   // The hive may have moved to other NATS servers. A member starts as during an outage, and lost-table.ts then searches
   // for the hive.
-  if (found === null && identity !== null && localTable.table !== null)
+  if (tableInNats === null && identity !== null && localTable.table !== null)
     return { number: identity.number, localTable, wasDrained }
 
   // Without a table, this node founds a hive, unless the hive is known to exist
-  if (found === null && (options.mayFound === false || (await isAnybodyHere(deps)))) {
+  if (tableInNats === null && (options.mayFound === false || (await isAnybodyHere(deps)))) {
     deps.logger.warn({}, 'NATS has lost the table of the hive: this node waits until a member gives it back')
-    found = await untilAvailable(
+    tableInNats = await untilAvailable(
       deps,
       async () => (await localTable.refresh()) ?? fail('they have lost the table of the hive'),
       joinDeadlineMs,
     )
   }
-  if (found === null) {
+  if (tableInNats === null) {
     const first = firstTable(options, deps)
     await untilAvailable(deps, () => localTable.found(first), joinDeadlineMs)
     await untilAvailable(deps, () => localTable.refresh(), joinDeadlineMs)
@@ -150,7 +147,7 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
   const name = nodeOf(localTable.table!, number)?.name ?? options.name
   if (name !== options.name)
     deps.logger.warn({ node: name, wanted: options.name }, 'Another node of the hive has this name')
-  return { number, localTable, wasDrained: wasDrained || showsDrain(found) }
+  return { number, localTable, wasDrained: wasDrained || showsDrain(tableInNats) }
 }
 
 function firstTable(
@@ -174,7 +171,7 @@ export function randomHex(random: Random, bytes: number): string {
   return Buffer.from(random.bytes(bytes)).toString('hex')
 }
 
-/** The node's memory for series, in the form that the table stores. */
+/** The node's memory for series, as the table stores it: 0 for no limit. */
 export function headBytesOf({ headBytes = Infinity }: MembershipOptions): number {
   return headBytes === Infinity ? 0 : headBytes
 }
@@ -209,6 +206,7 @@ async function writeOwnEntry(
 
     if (oldEntry !== undefined) number = oldEntry.number
     if (oldEntry === undefined || hasLeft(oldEntry)) checkRoom(table, name, 'CONFIG_INVALID')
+    // A new entry gets a number above all others. A node that the table has lost keeps its number if that is higher.
     if (oldEntry === undefined)
       number = Math.max(identity?.number ?? 0, 1 + Math.max(0, largest(table.nodes.map((node) => node.number))))
 

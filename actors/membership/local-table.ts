@@ -3,6 +3,8 @@
 // race retries on the newer table.
 //
 //   ‹data›/promhive/table.json   {check, table}
+//
+// If NATS loses the table, a member restores it from its own copy, possibly on other NATS servers (lost-table.ts).
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { isShortage } from '../../src/base/file-errors.ts'
@@ -92,7 +94,10 @@ export class LocalTable {
     const own = this.#table
     const served = this.#tableInNats
     if (own === null || served === undefined) return false
-    return served === null || served.hive !== own.hive || own.revision - served.revision > revisionsAhead / 2
+    if (served === null || served.hive !== own.hive) return true
+
+    // Only a restore makes so large a gap. Half the jump is enough, because the old table may have changed since.
+    return own.revision - served.revision > revisionsAhead / 2
   }
 
   /** The table of another hive of the same name, if NATS has such a table in place of this hive's. */
@@ -227,7 +232,9 @@ export class LocalTable {
     return this.#decoded.table
   }
 
+  /** Makes a table the current one, unless it is outdated. Then saves it, and calls the handlers. */
   #adopt(given: ClusterTable): void {
+    // A split cannot be undone, so shards that the given table lacks are kept
     const table = this.#table === null ? given : withShardsOf(given, this.#table)
     // A member stays with its hive. A node that is still joining takes whichever hive NATS has now.
     const isStale =

@@ -3,6 +3,9 @@
 //
 //   joining ──admitted──▶ active ◀──▶ draining ──▶ left ──restored by an operator──▶ joining
 //   from each of these: superseded, displaced
+//
+// An established member is a node to which the table gives a replica or work. A new node is admitted once such a member
+// knows of it.
 import { setup } from 'xstate'
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { NodeState } from '../../protocols/http/node-states.ts'

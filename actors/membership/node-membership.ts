@@ -195,13 +195,13 @@ export class NodeMembership implements Membership {
    */
   incarnate(newest: number, hasEnded: boolean): number {
     const { disk, clock, random } = this.#deps
-    const claimed = nodeOf(this.table, this.number)?.incarnation?.epoch ?? 0
+    const inTable = nodeOf(this.table, this.number)?.incarnation?.epoch ?? 0
     const stored = readEpoch(disk, this.#directory)
     // An earlier process may still run if the table has a newer epoch than the disk, or after an apparent crash: the
     // copy of a running node's disk looks like one, and the original may only be suspended or partitioned.
-    if (claimed > stored || (stored > 0 && !hasEnded)) this.#predecessorUntilMs = this.#liveness.startMs + partitionedMs
+    if (inTable > stored || (stored > 0 && !hasEnded)) this.#predecessorUntilMs = this.#liveness.startMs + partitionedMs
 
-    const epoch = Math.max(stored, claimed, newest, Math.floor(clock.nowMs() / 1000)) + 1
+    const epoch = Math.max(stored, inTable, newest, Math.floor(clock.nowMs() / 1000)) + 1
     writeEpoch(disk, this.#directory, epoch)
     this.#incarnation = { epoch, id: randomHex(random, 4) }
     void this.#entry.publish()
@@ -239,17 +239,19 @@ export class NodeMembership implements Membership {
   /** Advances the life cycle by what the table says about this node. */
   #followTable(): void {
     const { table, number } = this
-    const { state, incarnation: claimed } = nodeOf(table, number) ?? { state: 'left' }
+    const { state, incarnation: inTable } = nodeOf(table, number) ?? { state: 'left' }
     const own = this.#incarnation
-    if (own !== null && claimed !== undefined && claimed.epoch >= own.epoch && claimed.id !== own.id)
-      this.#supersede(claimed.epoch)
+    // Another process has registered as this node, with an epoch that is at least as new
+    if (own !== null && inTable !== undefined && inTable.epoch >= own.epoch && inTable.id !== own.id)
+      this.#supersede(inTable.epoch)
 
     const { foreign } = this.#localTable
     if (foreign !== null && isOlder(foreign, table))
       this.#fence('displaced', 'an older hive of the same name has returned, and this node joins it')
 
-    if (this.#lifeCycle.send({ type: state }) && this.#lifeCycle.state === 'joining')
-      this.#joinedRevision = table.revision
+    // A drained node that is taken back returns to `joining`, and must be admitted again
+    const hasChangedState = this.#lifeCycle.send({ type: state })
+    if (hasChangedState && this.#lifeCycle.state === 'joining') this.#joinedRevision = table.revision
     if (
       this.#lifeCycle.state === 'joining' &&
       needsNoAdmission(table, number, (node) => this.sinceHeartbeatMs(node) > lostMs)
@@ -451,6 +453,7 @@ export class NodeMembership implements Membership {
     }, changeDeadlineMs)
   }
 
+  /** Sends a heartbeat, and does all periodic work. Repeats every second until the process stops or is fenced. */
   #heartbeat(): void {
     if (this.#stopped) return
     this.#slow.poll()
@@ -470,8 +473,9 @@ export class NodeMembership implements Membership {
   }
 
   /**
-   * A slow node's reads of the table may all time out. It would then keep its work, and its claims would hold back the
-   * acks of the new leaders. So it also polls the other nodes, whose responses bring their table.
+   * A slow node's reads of the table may all time out. It would then keep its work, and keep claiming shards in its
+   * heartbeats, which holds back the acks of the new leaders. So it also polls the other nodes by HTTP, whose responses
+   * bring their table.
    */
   async #fetchTableIfSlow(): Promise<void> {
     if (this.#isFetchingTable || this.#slow.report().slow === undefined) return
@@ -516,6 +520,8 @@ export class NodeMembership implements Membership {
     this.fullNodes.hear(number, heartbeat.isFull === true)
     this.#assigner.hear(heartbeat)
     this.#slow.hear(heartbeat)
+
+    // A joining node is admitted, and may take writes, once a node with replicas or work has a table that lists it
     if (
       this.#lifeCycle.state === 'joining' &&
       knowsOfJoin(heartbeat, this.#joinedRevision) &&

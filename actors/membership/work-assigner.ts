@@ -80,17 +80,15 @@ export class WorkAssigner {
         this.#costs[kind].note(costs[kind], this.#deps.clock.monotonicMs())
 
     const previousChecksum = this.configurationOf(number)
+    // The wall time at which the sender was last known to work, before this heartbeat
     const lastSignMs = this.#liveness.lastSignMs(number)
     this.#liveness.hear(heartbeat)
     this.#deps.backlogged.hear(heartbeat)
 
     // A starting process has no checksum yet. Its work moves at once, so that the scrapes missed during the restart are
     // made up for.
-    if (
-      previousChecksum !== '' &&
-      this.configurationOf(number) === '' &&
-      this.#deps.clock.nowMs() - lastSignMs < lostMs
-    )
+    const hasRestarted = previousChecksum !== '' && this.configurationOf(number) === ''
+    if (hasRestarted && this.#deps.clock.nowMs() - lastSignMs < lostMs)
       this.assign({ node: number, stoppedMs: lastSignMs - unwrittenMs })
 
     // After a reload, a node of release 0.1 does all work until the others send its new checksum
@@ -134,7 +132,10 @@ export class WorkAssigner {
     return able.length > 0 ? able : willing
   }
 
-  /** Whether a candidate runs a release up to 0.3, which hashes a target's options too. All nodes must then do so. */
+  /**
+   * Whether a candidate runs a release up to 0.3, which chooses a target's slot by its full key: URL, labels and scrape
+   * options. All nodes must then do so.
+   */
   get #usesFullKeys(): boolean {
     return this.#candidates.some((node) => usesFullKeys(this.#liveness.latestOf(node)))
   }
@@ -154,7 +155,7 @@ export class WorkAssigner {
 
     // Older releases know nothing of full nodes, but take over from one without a checksum
     const checksum = this.#deps.full.has(number) && !this.#candidates.includes(number) ? '' : this.checksum
-    const unseen = this.#offeredJobs
+    const offeredJobs = this.#offeredJobs
 
     const nowMs = this.#deps.clock.monotonicMs()
     const ownCosts = nowMs - this.#costsReportedMs >= costsEveryMs ? known.costs?.() : undefined
@@ -167,12 +168,13 @@ export class WorkAssigner {
       checksum,
       placesByLabels: true,
       ...checksumForOlder(checksum, this.#candidates, this.#liveness),
-      ...(unseen.length > 0 && { unseen }),
+      ...(offeredJobs.length > 0 && { unseen: offeredJobs }),
       ...(this.#deps.backlogged.has(number) && { isBacklogged: true }),
       ...(ownCosts && { costs: { groups: costsBySlot(ownCosts.groups, slots), targets } }),
     }
   }
 
+  /** The cost of the work in each slot, by which the planner balances the nodes. */
   get weights(): SlotWeights {
     const slots = this.#node.table.work.length
     const { groups, targets } = this.#costs
@@ -190,6 +192,7 @@ export class WorkAssigner {
     return new Set(slots.filter((slot) => moved.has(slot)))
   }
 
+  /** Fetches the candidates' inventories if their configurations differ, and then reassigns the work. */
   poll(): void {
     const heard = this.#candidates.filter((node) => this.configurationOf(node) !== undefined)
     const configurationsDiffer = new Set(heard.map((node) => this.configurationOf(node))).size > 1
@@ -229,6 +232,7 @@ export class WorkAssigner {
     return [...new Set([...failing, ...offered])]
   }
 
+  /** The jobs that a node leaves to others. Heartbeats carry them in the field `unseen`. */
   #failingJobsOf(node: NodeId): readonly string[] {
     const reported = this.#liveness.latestOf(node)?.unseen ?? []
     if (node !== this.#node.number) return reported
@@ -241,11 +245,13 @@ export class WorkAssigner {
   /** The wall time from which a node that has just stopped working may have left gaps; Infinity for other nodes. */
   #stoppedMs(node: NodeId): number {
     const idleMs = Math.max(this.#liveness.idleMs(node), this.#deps.unreached.idleMs(node))
+    // The node is either still working, or has been gone for too long to make up for its gaps
     if (idleMs <= 2 * heartbeatEveryMs || idleMs >= lostMs) return Infinity
     const nowMs = this.#deps.clock.nowMs()
     // If this process was suspended, heartbeats arrived late, and the other node stopped earlier than their arrival
     // suggests.
     const lastSignMs = this.#liveness.lastSignMs(node)
-    return Math.min(nowMs - idleMs, nowMs - lastSignMs < lostMs ? lastSignMs : Infinity) - unwrittenMs
+    const recentSignMs = nowMs - lastSignMs < lostMs ? lastSignMs : Infinity
+    return Math.min(nowMs - idleMs, recentSignMs) - unwrittenMs
   }
 }

@@ -4,6 +4,10 @@
 // For a few seconds after a change, the handover, both the old and the new owner scrape a target, since a duplicate
 // scrape does no harm while a missed one leaves a gap. Neither evaluates a rule group (an exclusive item), since two
 // evaluations would contradict each other, and the new owner can evaluate the missed intervals late.
+//
+// An assignment is all that decides the owners: the table's node for each slot, and the candidates (nodes that take
+// work). The hash of an item's key selects its slot. A target's key is its URL and labels; older releases use the full
+// key, which includes scrape options.
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import {
@@ -92,6 +96,7 @@ export class OwnWork implements WorkShare {
     return ownerOf(this.#current, item) !== this.#node || this.#lastElsewhere(item, movingMs) !== undefined
   }
 
+  /** Whether nodes know a target under different labels, because only some have loaded a change. */
   hasDifferentKeys(item: WorkItem): boolean {
     return hasDifferentKeys(this.#current, item)
   }

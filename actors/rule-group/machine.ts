@@ -27,6 +27,7 @@ export interface GroupWork {
 export type RuleGroupInput = Readonly<{
   work: GroupWork
   intervalMs: number
+  /** The offset of the slots within the interval. */
   phaseMs: number
   nowMs: () => number
   /**
@@ -109,7 +110,8 @@ export const ruleGroup = setup({
     // has evaluated, and goes back at most `catchUpMsMax`.
     resumeAfterLookup: assign(({ context }, lastMs: number | null) => {
       const { slotMs, intervalMs, phaseMs, takenOverMs, evaluations } = context
-      const doneMs = Math.max(lastMs ?? slotMs, evaluations > 0 ? slotMs : 0, takenOverMs! - catchUpMsMax)
+      const evaluatedHereMs = evaluations > 0 ? slotMs : 0
+      const doneMs = Math.max(lastMs ?? slotMs, evaluatedHereMs, takenOverMs! - catchUpMsMax)
       return { catchUpUntilMs: latestSlot(context), slotMs: slotBefore(doneMs, intervalMs, phaseMs) }
     }),
     // A group that has fallen behind is treated as just taken over, because another node may have evaluated it
@@ -197,6 +199,7 @@ export const ruleGroup = setup({
         onDone: [{ guard: 'stopping', target: 'stopped' }, { target: 'waiting' }],
       },
     },
+    // An extra evaluation on request. Its time is now, but after the last slot, so that its samples are in order.
     answering: {
       on: { stop: { actions: 'endEarly' } },
       exit: 'answer',

@@ -84,7 +84,9 @@ const pollEveryMs = 5_000
  */
 type Running = {
   state: GroupState
+  /** The result of `definitionOf`, by which a reload recognizes an unchanged group. */
   readonly definition: string
+  /** Whether the group continues after evaluations of another node, or of this node before its restart. */
   readonly isTakenOver: boolean
   /** In a hive: the last slot of the version that this one replaces, so that a reload skips no slot. */
   readonly replacedSlotMs: number | undefined
@@ -139,6 +141,8 @@ export class RuleManager {
     this.#environment = {
       query,
       ...(batches && { batch: batches.query, batchCostMax: batches.costMax }),
+      // A single server gets a timer, to limit the wait for writes. In a hive, queries are retried instead while shards
+      // are unavailable, and those of recording rules (`wholeQuery`) also while samples are missing.
       ...(share === undefined
         ? { after: (delayMs, task) => clock.after(delayMs, task) }
         : { query: withRetries(query, onUnavailable, clock), wholeQuery: withRetries(query, onIncomplete, clock) }),
@@ -201,8 +205,8 @@ export class RuleManager {
     if (this.#stopped) return
     this.#poll = clock.after(pollEveryMs, () => {
       // Nothing is resent after this node has stalled, because another node may have resolved the alerts meanwhile.
-      if (clock.monotonicMs() - startMs < 2 * pollEveryMs)
-        for (const { state } of this.#groups.values()) state.sendExpiring()
+      const isOnTime = clock.monotonicMs() - startMs < 2 * pollEveryMs
+      if (isOnTime) for (const { state } of this.#groups.values()) state.sendExpiring()
       for (const group of this.#groups.values()) void this.#runIfMissed(group)
       this.#pollLater()
     })
@@ -265,7 +269,10 @@ export class RuleManager {
     return asked.map(({ state }) => this.#statusOf(state))
   }
 
-  /** Pauses or resumes a rule group; see `pauseGroup` in protocols/bus/control.ts. */
+  /**
+   * Pauses or resumes the rule group named `order.of` in the file `order.one`; see `pauseGroup` in
+   * protocols/bus/control.ts.
+   */
   pause(order: Pause): readonly RuleGroupStatus[] {
     this.#deps.pauses?.take([{ ...order, one: this.#endingOf(order.of, order.one) }])
     return this.#named(order.of, order.one).map(({ state }) => this.#statusOf(state))
@@ -280,8 +287,8 @@ export class RuleManager {
   }
 
   /**
-   * How a pause names a file. A PrometheusRule has the same path everywhere, and another namespace may use its name at
-   * any time.
+   * The path ending by which a pause names a file. A PrometheusRule resource keeps its whole path: that is the same on
+   * all nodes, and another namespace may use its name at any time.
    */
   #endingOf(name: string, file: string): string {
     return file.startsWith(resourceFilePrefix) ? file : shortestEnding(name, file, this.#namesakes)
@@ -313,7 +320,8 @@ export class RuleManager {
 
     // Stop the groups that have moved to other nodes, and then those that were changed or removed
     this.#release((group) => configured.has(groupKey(group)) && !wanted.has(groupKey(group)))
-    const leaving = [...this.#groups].filter(([key]) => wanted.get(key)?.state !== null)
+    const isUnchanged = (key: string): boolean => wanted.get(key)?.state === null
+    const leaving = [...this.#groups].filter(([key]) => !isUnchanged(key))
     const lastSlotsMs = new Map<string, number | undefined>()
     const endings: Promise<void>[] = []
     for (const [key, group] of leaving) {
@@ -347,12 +355,15 @@ export class RuleManager {
     this.#selectors?.configure(options, own)
   }
 
-  /** Does the long part of applying a configuration, while the running groups continue. */
+  /**
+   * Does the long part of applying a configuration, while the running groups continue. Returns this node's groups, and
+   * the addresses by which the rules of all nodes find their saved state.
+   */
   *#prepare(
     options: RuleManagerOptions,
   ): Steps<{ wanted: Map<string, Wanted>; namesakes: Namesakes; addresses: RuleAddress[] }> {
     const { share, flags } = this.#deps
-    const before = new Set(this.#options?.groups.map(groupKey))
+    const previousKeys = new Set(this.#options?.groups.map(groupKey))
     const namesakes = namesakesOf(options.groups)
     const addresses: RuleAddress[] = []
     for (const group of options.groups) appendAll(addresses, yield* addressSteps(group, sharedName(group, namesakes)))
@@ -364,12 +375,13 @@ export class RuleManager {
       if (share !== undefined && !share.isOwn(groupItem(group))) continue
 
       const intervalMs = group.intervalMs ?? options.intervalMs
-      // The group continues after the last evaluation of another node, or of this node before its restart
-      const isTakenOver = share !== undefined && (this.#options === null || before.has(key)) && !this.#groups.has(key)
+      const isFirstConfiguration = this.#options === null
+      const isTakenOver =
+        share !== undefined && (isFirstConfiguration || previousKeys.has(key)) && !this.#groups.has(key)
       const running = this.#groups.get(key)
-      const mayHaveRun = this.#options === null || flags.restoreNewRuleGroups || isTakenOver
+      const mayHaveRun = isFirstConfiguration || flags.restoreNewRuleGroups || isTakenOver
 
-      // Rules of an unchanged file are the same objects
+      // The groups of an unchanged file are the same objects, so their definition need not be computed again
       const definition =
         running?.state.options === group && running.state.intervalMs === intervalMs
           ? running.definition

@@ -82,7 +82,7 @@ export class ScrapeManager {
   #reloadTimer: Timer | null = null
   /** Jobs whose targets are applied in the next slices. */
   readonly #unsynced = new Set<string>()
-  /** Null if no job was synced in this turn of the event loop. */
+  /** When the current time slice ends; null if no job was synced in this turn of the event loop. */
   #sliceEndMs: number | null = null
   /** Counts the changes of this node's share of the targets, so that pools notice when to check ownership again. */
   #shareChanges = 0
@@ -223,7 +223,10 @@ export class ScrapeManager {
     return scraped.map((scrape) => this.#status(scrapePool, scrape))
   }
 
-  /** Pauses or resumes targets; see `pauseTargets` in protocols/bus/control.ts. */
+  /**
+   * Pauses or resumes the targets of pool `order.of` with the URL `order.one` ('' for all); see `pauseTargets` in
+   * protocols/bus/control.ts.
+   */
   pause(order: Pause): readonly ActiveTarget[] {
     this.#setup.pauses?.take([order])
     const paused = this.#jobs.get(order.of)?.pool.active() ?? []
@@ -384,8 +387,8 @@ export class ScrapeManager {
   }
 
   /**
-   * Syncs jobs at once, unless this turn of the event loop has had its slice: after a reload, discovery reports all
-   * jobs one by one.
+   * Syncs jobs until the current time slice ends, and the rest in later turns of the event loop. All calls in one turn
+   * share a slice, because after a reload, discovery reports each job in a call of its own.
    */
   #syncSoon(jobNames: readonly string[]): void {
     const { clock } = this.#setup

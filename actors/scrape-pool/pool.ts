@@ -42,6 +42,7 @@ type RunningTarget = {
 /** What all pools of a process share to decide which targets to scrape, and when. */
 export type SlotDependencies = Readonly<{
   timers: SlotTimers
+  /** Derives the spacing of slots from the scrape rates of all pools. Targets share slots, to save wake-ups. */
   steps: SlotSteps
   /** Spreads the slots of targets; see offsetSeed in src/scrape/target.ts. */
   seed: bigint
@@ -94,9 +95,9 @@ export class ScrapePool {
   #dissolved = false
   #hasHadTargets = false
   /**
-   * Targets that a reload or discovery has added to a running job, so they have missed no slot. One may continue the
-   * series of another URL. A scrape for a past slot would then put current values before older ones, and with an
-   * out-of-order window counters would seem reset.
+   * Targets that a reload or discovery has added to a running job. Unlike targets taken over from another node, they
+   * must not make up for missed slots. An added target may continue the series of another URL, so a scrape for a past
+   * slot would put current values before older ones, and with an out-of-order window counters would seem reset.
    */
   readonly #added = new WeakSet<Target>()
 
@@ -145,6 +146,7 @@ export class ScrapePool {
     this.#deps.metrics.poolTargets.labels(this.#job.options.jobName).set(this.#active.size)
   }
 
+  /** Appends the next groups to `relabelled`, until about `targetsPerStep` targets were relabelled anew. */
   #relabelSome(relabelled: RelabelledGroup[]): void {
     const { share, shareChanges } = this.#slotting
     const isOwn = (item: WorkItem): boolean => share?.isOwn(item) !== false
@@ -171,7 +173,7 @@ export class ScrapePool {
     const { share, steps } = this.#slotting
     const previous = this.#relabelled
     this.#relabelled = relabelled
-    for (const member of this.#active.values()) member.present = false
+    for (const running of this.#active.values()) running.present = false
 
     const targets = this.#relabelled.reduce((sum, { targetCount }) => sum + targetCount, 0)
     // In a hive, a target must have the same slot on all nodes, so the slot must not depend on what this node scrapes
@@ -185,11 +187,11 @@ export class ScrapePool {
     if (relabelled.length > 0) metrics.syncFailed.labels(options.jobName).inc(problems)
     this.#keepRescheduled()
 
-    // The first targets after a start may have been scraped before it
+    // The pool's first targets do not count as added: they may have missed slots while this process restarted
     if (share !== null && this.#hasHadTargets && this.#unstarted.size > 0) this.#noteAdded(previous)
     this.#hasHadTargets ||= targets > 0
 
-    for (const [key, member] of this.#active) if (!member.present) this.#leave(key, member)
+    for (const [key, running] of this.#active) if (!running.present) this.#leave(key, running)
     if (this.#handedOver.size > 0) this.#retireHandedOver(this.items)
     this.#applyTargetLimit(share === null ? this.#active.size + this.#unstarted.size : this.#countOfHive(targets))
 
@@ -237,8 +239,8 @@ export class ScrapePool {
    * node.
    */
   stop(): void {
-    for (const member of [...this.#active.values(), ...this.#leaving.values(), ...this.#handedOver])
-      this.#release(member)
+    for (const running of [...this.#active.values(), ...this.#leaving.values(), ...this.#handedOver])
+      this.#release(running)
     this.#active.clear()
     this.#leaving.clear()
     this.#cancelSync()
@@ -264,7 +266,7 @@ export class ScrapePool {
     this.#dissolved = true
     this.#cancelSync()
     this.#slotting.steps.set(this, 0)
-    for (const [key, member] of this.#active) this.#leave(key, member)
+    for (const [key, running] of this.#active) this.#leave(key, running)
     this.#retireHandedOver([])
   }
 
@@ -313,7 +315,7 @@ export class ScrapePool {
 
   /** Targets that this node scrapes, sorted by URL. */
   active(): readonly TargetScrape[] {
-    return Array.from(this.#active.values(), (member) => member.scrape).sort((a, b) =>
+    return Array.from(this.#active.values(), (running) => running.scrape).sort((a, b) =>
       a.target.url < b.target.url ? -1 : a.target.url > b.target.url ? 1 : 0,
     )
   }
@@ -323,7 +325,7 @@ export class ScrapePool {
    * done.
    */
   async scrapeNow(url: string): Promise<readonly TargetScrape[]> {
-    const asked = [...this.#active.values()].filter((member) => url === '' || member.scrape.target.url === url)
+    const asked = [...this.#active.values()].filter((running) => url === '' || running.scrape.target.url === url)
     for (let i = 0; i < asked.length; i += requestedScrapesMax) {
       await Promise.all(
         asked.slice(i, i + requestedScrapesMax).map(
@@ -359,13 +361,13 @@ export class ScrapePool {
    * discovery has removed.
    */
   #handOver(target: Target): void {
-    for (const members of [this.#active, this.#leaving]) {
-      const member = members.get(target.key)
-      if (member === undefined || this.#slotting.share?.hasDifferentKeys?.(this.#itemOf(member)) === true) continue
-      members.delete(target.key)
-      member.scrape.isHandedOver = true
-      if (members === this.#active && member.scrape.health !== 'unknown') this.#handedOver.add(member)
-      else this.#release(member)
+    for (const collection of [this.#active, this.#leaving]) {
+      const running = collection.get(target.key)
+      if (running === undefined || this.#slotting.share?.hasDifferentKeys?.(this.#itemOf(running)) === true) continue
+      collection.delete(target.key)
+      running.scrape.isHandedOver = true
+      if (collection === this.#active && running.scrape.health !== 'unknown') this.#handedOver.add(running)
+      else this.#release(running)
     }
   }
 
@@ -375,11 +377,11 @@ export class ScrapePool {
    */
   #retireHandedOver(remaining: readonly WorkItem[]): void {
     const keys = new Set(remaining.map(({ keyHash }) => keyHash))
-    for (const member of this.#handedOver) {
-      if (keys.has(this.#itemOf(member).keyHash)) continue
-      this.#handedOver.delete(member)
-      member.scrape.isHandedOver = false
-      this.#leave(member.scrape.target.key, member)
+    for (const running of this.#handedOver) {
+      if (keys.has(this.#itemOf(running).keyHash)) continue
+      this.#handedOver.delete(running)
+      running.scrape.isHandedOver = false
+      this.#leave(running.scrape.target.key, running)
     }
   }
 
@@ -394,6 +396,7 @@ export class ScrapePool {
     }
 
     const leaving = this.#leaving.get(target.key)
+    // A leaving target can return until its actor begins to write the staleness markers
     if (leaving !== undefined && leaving.actor.snapshot()?.matches('ending') === false) {
       this.#leaving.delete(target.key)
       this.#active.set(target.key, leaving)
@@ -414,18 +417,18 @@ export class ScrapePool {
   #keepRescheduled(): void {
     if (this.#unstarted.size === 0) return
     const missing = new Map<string, RunningTarget>()
-    for (const member of this.#active.values())
-      if (!member.present) missing.set(keyWithoutOptions(member.scrape.target), member)
+    for (const running of this.#active.values())
+      if (!running.present) missing.set(keyWithoutOptions(running.scrape.target), running)
     if (missing.size === 0) return
     for (const target of this.#unstarted.values()) {
-      const member = missing.get(keyWithoutOptions(target))
-      if (member === undefined || member.present) continue
+      const running = missing.get(keyWithoutOptions(target))
+      if (running === undefined || running.present) continue
       this.#unstarted.delete(target.key)
-      this.#active.delete(member.scrape.target.key)
-      this.#active.set(target.key, member)
-      member.present = true
-      member.item = null
-      this.#reconfigure(member, target)
+      this.#active.delete(running.scrape.target.key)
+      this.#active.set(target.key, running)
+      running.present = true
+      running.item = null
+      this.#reconfigure(running, target)
     }
   }
 
@@ -436,13 +439,14 @@ export class ScrapePool {
       if (!known.has(targetItem(this.#job.options.jobName, target).keyHash)) this.#added.add(target)
   }
 
-  #reconfigure(member: RunningTarget, target: Target): void {
-    const before = member.scrape.target
+  #reconfigure(running: RunningTarget, target: Target): void {
+    const before = running.scrape.target
     if (before === target) return
-    member.scrape.reconfigure(this.#job, target)
-    if (before.key !== target.key) member.actor.send({ type: 'slots', slots: this.#slots(target) })
+    running.scrape.reconfigure(this.#job, target)
+    if (before.key !== target.key) running.actor.send({ type: 'slots', slots: this.#slots(target) })
   }
 
+  /** A target's schedule. Its offset in the interval is rounded down to the spacing of slots. */
   #slots(target: Target): Slots {
     const { steps, seed } = this.#slotting
     const stepMs = steps.stepMs(target.intervalMs)
@@ -452,52 +456,52 @@ export class ScrapePool {
   #start(target: Target): RunningTarget {
     const scrape = new TargetScrape(this.#deps, this.#job, target)
     scrape.forceError(this.#limitError)
-    const member: Omit<RunningTarget, 'actor'> & Partial<RunningTarget> = {
+    const running: Omit<RunningTarget, 'actor'> & Partial<RunningTarget> = {
       scrape,
       ended: new Cancel(),
       present: true,
       item: null,
     }
     const work = {
-      scrape: (slotMs: number) => this.#scrape(member as RunningTarget, slotMs),
-      end: (timeMs: number) => member.scrape.end(timeMs),
+      scrape: (slotMs: number) => this.#scrape(running as RunningTarget, slotMs),
+      end: (timeMs: number) => running.scrape.end(timeMs),
     }
     const { timers, share } = this.#slotting
-    if (share !== null) scrape.isMoving = () => share.isMoving?.(this.#itemOf(member)) === true
+    if (share !== null) scrape.isMoving = () => share.isMoving?.(this.#itemOf(running)) === true
 
     const actor = this.#runtime.start({
       id: target.url,
       kind: 'target',
       machine: targetMachine,
       input: () => ({
-        ...this.#slots(member.scrape.target),
+        ...this.#slots(running.scrape.target),
         work,
         timers,
-        missedFromMs: this.#added.has(target) ? Infinity : (share?.missedFromMs?.(this.#itemOf(member)) ?? Infinity),
+        missedFromMs: this.#added.has(target) ? Infinity : (share?.missedFromMs?.(this.#itemOf(running)) ?? Infinity),
         graceMs: share === null ? 0 : successorDelayMs,
       }),
-      onFailure: (thrown) => this.#renew(member as RunningTarget, thrown),
+      onFailure: (thrown) => this.#renew(running as RunningTarget, thrown),
       onEnd: () => {
-        const { key } = member.scrape.target
-        if (this.#leaving.get(key) === member) this.#leaving.delete(key)
-        member.scrape.release()
+        const { key } = running.scrape.target
+        if (this.#leaving.get(key) === running) this.#leaving.delete(key)
+        running.scrape.release()
       },
     })
-    return Object.assign(member, { actor })
+    return Object.assign(running, { actor })
   }
 
-  #itemOf(member: Pick<RunningTarget, 'item' | 'scrape'>): WorkItem {
-    return (member.item ??= targetItem(this.#job.options.jobName, member.scrape.target))
+  #itemOf(running: Pick<RunningTarget, 'item' | 'scrape'>): WorkItem {
+    return (running.item ??= targetItem(this.#job.options.jobName, running.scrape.target))
   }
 
-  #scrape(member: RunningTarget, slotMs: number): Promise<unknown> {
-    const { scrape } = member
+  #scrape(running: RunningTarget, slotMs: number): Promise<unknown> {
+    const { scrape } = running
     const isPaused = this.#slotting.pausedUntilMs(this.#job.options.jobName, scrape.target.url) > 0
-    const done = isPaused ? scrape.pause(slotMs) : scrape.scrape(slotMs, member.ended)
+    const done = isPaused ? scrape.pause(slotMs) : scrape.scrape(slotMs, running.ended)
     if (!scrape.isHandedOver) return done
     return done.finally(() => {
       // The target may have been retired meanwhile
-      if (member.scrape.isHandedOver) this.#release(member)
+      if (running.scrape.isHandedOver) this.#release(running)
     })
   }
 
@@ -505,37 +509,37 @@ export class ScrapePool {
    * Replaces the scrape state of a target whose machine has failed, because its cached series layout may have caused
    * the failure.
    */
-  #renew(member: RunningTarget, thrown: unknown): void {
-    const { target } = member.scrape
-    member.ended.cancel()
-    member.ended = new Cancel()
+  #renew(running: RunningTarget, thrown: unknown): void {
+    const { target } = running.scrape
+    running.ended.cancel()
+    running.ended = new Cancel()
     const scrape = new TargetScrape(this.#deps, this.#job, target)
     scrape.forceError(this.#limitError)
     scrape.health = 'down'
     scrape.lastError = `BUG: ${messageOf(thrown).replace(/^BUG: /, '')}; scraping starts again`
-    const before = member.scrape
+    const before = running.scrape
     scrape.isMoving = before.isMoving
     scrape.isHandedOver = before.isHandedOver
-    member.scrape = scrape
+    running.scrape = scrape
     // If the target was leaving, it must not be scraped again
-    if (this.#leaving.get(target.key) === member) void member.actor.stop(0)
+    if (this.#leaving.get(target.key) === running) void running.actor.stop(0)
     before.release()
   }
 
   /** Retires a target, whose actor then marks its series stale. */
-  #leave(key: string, member: RunningTarget): void {
+  #leave(key: string, running: RunningTarget): void {
     this.#active.delete(key)
     const before = this.#leaving.get(key)
     if (before !== undefined) this.#release(before)
-    this.#leaving.set(key, member)
-    member.actor.send({ type: 'leave' })
+    this.#leaving.set(key, running)
+    running.actor.send({ type: 'leave' })
   }
 
   /** Stops a target at once, without staleness markers. */
-  #release(member: RunningTarget): void {
-    this.#handedOver.delete(member)
-    member.ended.cancel()
-    void member.actor.stop(0)
+  #release(running: RunningTarget): void {
+    this.#handedOver.delete(running)
+    running.ended.cancel()
+    void running.actor.stop(0)
   }
 
   /**
@@ -556,6 +560,6 @@ export class ScrapePool {
       error = `target_limit exceeded (number of targets: ${count}, limit: ${targetLimit})`
     }
     this.#limitError = error
-    for (const member of this.#active.values()) member.scrape.forceError(error)
+    for (const running of this.#active.values()) running.scrape.forceError(error)
   }
 }

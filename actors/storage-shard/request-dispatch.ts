@@ -46,6 +46,7 @@ export class RequestDispatcher {
     this.#handlers = deps.handlers as Readonly<Record<string, RequestHandler<unknown, unknown>>>
     this.#nextTurn = ports.nextTurn ?? ((task) => void ports.clock.after(0, task))
     this.#cancelFlags = new Int32Array(setup.cancelFlags)
+    // A paused request uses the callback to start the next queued one. It returns whether there was one.
     this.tasks = new WorkerTasks(ports.clock, setup.sliceMs, this.#nextTurn, () => {
       // the request that closes the worker waits until no other one runs
       if (this.#waiting.length === 0 || this.#waiting[0]!.op === closeWorker.name) return false
@@ -108,7 +109,8 @@ export class RequestDispatcher {
     const failed = (thrown: unknown): void => {
       end()
       this.#deps.hinted.noteDamage(thrown)
-      // A read that has met new damage starts over. It then skips that damage, and its caller knows of the loss.
+      // A read of samples that has found a new damage in a block starts over. The damage is now on record as a loss, so
+      // the second attempt skips it, and the caller learns of the loss.
       const isNewDamage = damage.note(thrown) && damage.found > damageBefore
       if (isNewDamage && (request.op === operations.query.name || spansOf(request.op, request.body).length > 0))
         this.take(request, true)

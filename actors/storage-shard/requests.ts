@@ -105,6 +105,9 @@ type SeriesOperation =
 
 /** Memory of a label value in the set and list that are made of it, in this thread and in the main thread. */
 const labelValueBytes = 150
+/** Estimated memory of a series in a response without its labels and samples, and of a sample's time and value. */
+const seriesOverheadBytes = 400
+const sampleBytes = 16
 
 function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
   const { head, blocks, hinted, pages, queried } = state
@@ -148,6 +151,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
     labelNames: (request) => ({ body: limited(names(request), request.limit) }),
     labelValues: (request, { memory }) => ({ body: limited(values(request, memory), request.limit) }),
     series: (request, { memory }) => ({ body: packLabels(limited(series(request, memory), request.limit)) }),
+    // Any of the three lists above as finished JSON, for a worker that has all shards
     listed: (request, { memory }) => {
       const { kind, limit } = request
       refuseLosses(affecting(state.manifests.losses, [request]))
@@ -173,6 +177,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
       return { body: { data, truncated, warnings: [], infos: [], holds } satisfies ListResponse, transfer }
     },
     latest(request, context) {
+      // The selected metrics count as used, unless the server is only checking its own rules
       if (request.isCheck !== true) for (const matchers of request.matchers) queried.exported(matchers)
       return latestOf(state, request, context)
     },
@@ -201,6 +206,8 @@ function limited<T>(list: T[], limit: number): T[] {
 function holdsFor({ setup, head, blocks }: WorkerState, { startMs, endMs }: SelectRequest): Holds | null {
   if (head.minTime > endMs || head.maxTime < startMs || startMs > endMs) return null
 
+  // The response is valid while the stamp, which counts changes of labels, stays the same, and for ranges with
+  // startAfter < start ≤ startUntil and endFrom ≤ end < endBefore. Each block narrows these bounds.
   const stamp = Atomics.load(new Int32Array(setup.labelStamps), setup.worker)
   let startAfter = -Infinity
   let startUntil = head.maxTime
@@ -252,7 +259,9 @@ function samples(
     if (total > samplesMax) throw new PromhiveError('TOO_LARGE', `exceeded sample limit (${samplesMax})`)
     const labels = set.labels(i)
     // twice, because the main thread gets a copy
-    context.memory.reserve(2 * (copiedBytes(labels) + 400 + columns.length * 16 + copiedBytes(columns.histograms)))
+    context.memory.reserve(
+      2 * (copiedBytes(labels) + seriesOverheadBytes + columns.length * sampleBytes + copiedBytes(columns.histograms)),
+    )
     out.push({
       labels,
       times: columns.times.slice(0, columns.length),
@@ -280,25 +289,29 @@ function exemplars(
 
 type AdminOperation = Exclude<keyof Operations, SeriesOperation | QueryOperation>
 
+const isSelected = (mask: Uint8Array | null, shard: number): boolean => mask === null || mask[shard] === 1
+
 function adminRequests(state: WorkerState): Handlers<AdminOperation> {
   const { head, blocks, cuts, compaction, deletions, shards } = state
   const done = { body: null }
   const count: Handlers['cardinality'] = (request, context) => {
-    // for the counts of the pairs, and their fingerprints here and in the main thread
+    // for the counts of the label pairs, and their fingerprints here and in the main thread
     context.memory.reserve(head.count * 5 + head.pairs.count * (request.withFingerprints === true ? 32 : 4))
     return { body: cardinality(head, request, context.shards) }
   }
   return {
-    status(request, { shards: asked }) {
+    // The worker's statistics. On request also the head samples of shards without recent ones (`uncut`), the applied
+    // deletions (`ledger`), and the oldest sample that one shard has received after an offset (`since`).
+    status(request, { shards: mask }) {
       const isIdle = ({ id, maxTime }: Shard): boolean =>
-        maxTime < (request?.idleBeforeMs ?? -Infinity) && (asked === null || asked[id] === 1)
+        maxTime < (request?.idleBeforeMs ?? -Infinity) && isSelected(mask, id)
       const uncut = [...shards.values()].filter(isIdle).flatMap(uncutSamples)
-      const ledger = request?.withLedger === true && { ledger: state.manifests.ledger(asked) }
+      const ledger = request?.withLedger === true && { ledger: state.manifests.ledger(mask) }
 
       const { shard: id = -1, offset = 0 } = request?.since ?? {}
-      const shard = asked === null || asked[id] === 1 ? shards.get(id) : undefined
+      const shard = isSelected(mask, id) ? shards.get(id) : undefined
       const since = shard && { since: { oldestMs: shard.oldestSince(offset), ledger: shard.ledger() } }
-      return { body: { ...status(state), ...(asked !== null && sizeOf(head, asked)), ...ledger, ...since, uncut } }
+      return { body: { ...status(state), ...(mask !== null && sizeOf(head, mask)), ...ledger, ...since, uncut } }
     },
     cardinality: count,
     scopedCardinality: count,
@@ -306,9 +319,10 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
     activeSeries: ({ shard }) => ({ body: shards.get(shard)?.limiter.usage.countOnce() ?? 0 }),
     limitUsage: (limits) => ({ body: limitUsage(head, shards, limits) }),
     shrinkHead: ({ shard, bytesMax, isAlone }) => ({ body: cuts.shrink(shards.get(shard)!, bytesMax, isAlone) }),
+    // The shards that have skipped records, each with the time before which it may lack samples
     lacking: (_, context) => ({
       body: Array.from(shards.values(), ({ id, lacksUntilMs }) => [id, lacksUntilMs] as const).filter(
-        ([id, untilMs]) => untilMs > -Infinity && (context.shards === null || context.shards[id] === 1),
+        ([id, untilMs]) => untilMs > -Infinity && isSelected(context.shards, id),
       ),
     }),
     blocks: (_, context) => ({ body: blocks.metas(context.shards) }),
@@ -322,12 +336,14 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       await cuts.snapshotTo(directory, skipHead ? [] : [...shards.values()])
       return done
     },
+    // Hinted records are refused unless the replica has the earlier records that `after` lists
     addHints: ({ shard, after, records }) => {
       const main = shards.get(shard)
       if (main === undefined || !after.every((id) => state.hinted.has(main, id))) return { body: false }
       for (const record of records) state.hinted.apply(main, record)
       return { body: true }
     },
+    // Writes the samples of records that the replica has not applied as a block
     async sealRecords({ shard, records, directory }) {
       const inMemory = new ChunkStore(state.ports.disk, () => '')
       const unapplied = new TemporaryHead(shard, shards.get(shard), inMemory, state.head.options)
@@ -336,6 +352,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       return done
     },
     linkShard: (request) => ({ body: linkShard(state, request) }),
+    // The time range of the samples received after an offset. If its start is unknown, it begins at the oldest sample.
     since({ shard, offset }) {
       const { maxTime, cutUntil, minTime } = shards.get(shard)!
       const fromMs = shards.get(shard)!.oldestSince(offset)
@@ -386,14 +403,14 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       compaction.startWholeBlocks(directory, plan)
       return done
     },
-    writeHeads: async ({ directory, shards: asked }) => ({
+    writeHeads: async ({ directory, shards: ids }) => ({
       body: await cuts.writeHeads(
         directory,
-        [...shards.values()].filter(({ id }) => asked.includes(id)),
+        [...shards.values()].filter(({ id }) => ids.includes(id)),
       ),
     }),
-    writeWindow: async (request, { shards: asked }) => {
-      const ofWindow = [...shards.values()].filter(({ id }) => asked === null || asked[id] === 1)
+    writeWindow: async (request, { shards: mask }) => {
+      const ofWindow = [...shards.values()].filter(({ id }) => isSelected(mask, id))
       return { body: await cuts.writeWindow(request, ofWindow) }
     },
     dropBlocks: ({ beyondTime, beyondSize }) => {
@@ -428,7 +445,7 @@ function linkShard(
       ...files,
       { name: 'shard/manifest', bytes: writeManifest(ports.disk, `${directory}/shard`, manifests.of(shard)) },
     ]
-  // An older release would take the copy for complete.
+  // An older release takes no manifest, so it would not learn of losses, and would take the copy for complete.
   refuseLosses(manifests.losses.filter((loss) => loss.shard === shard && loss.isCovered !== true))
   return files
 }
@@ -443,7 +460,8 @@ function split(state: WorkerState, { shard: id, modulus, child }: RequestOf<Oper
     throw new PromhiveError('UNAVAILABLE', `cannot split shard ${id}: its snapshot cannot be written`)
 
   const own = [...blocks.of(id)].filter(({ meta }) => !isForeign(meta))
-  // A replica that replays a split from an older snapshot may have blocks that already lack the child's series.
+  // A replica that replays a split from an older snapshot may have blocks that already lack the child's series. A
+  // block's `generation` is the shard's modulus when the block was written.
   const hasChild = child !== null && own.every(({ meta }) => meta.shard!.generation < modulus)
   if (hasChild)
     linkChild(
@@ -453,6 +471,7 @@ function split(state: WorkerState, { shard: id, modulus, child }: RequestOf<Oper
       child,
     )
 
+  // Until `saveSplit`, a crash would undo the split, so compaction must keep the child's series
   state.compaction.unsavedSplits.add(shard)
   narrowShard(shard, modulus)
   hinted.narrow(shard)

@@ -93,7 +93,7 @@ export class WorkerShards {
   }
 
   #afterSnapshot(shard: Shard, isSaved: boolean): boolean {
-    // the snapshot in progress was cancelled
+    // A synchronous snapshot cancels any background snapshot, for whose end the machine would wait
     this.#machines.get(shard.id)!.send({ type: 'snapshotEnded' })
     return isSaved
   }
@@ -111,17 +111,20 @@ export class WorkerShards {
     switch (message.kind) {
       case 'records':
         return this.#apply(message.records)
+      // The records up to `until` cannot be read, and the shard continues after them
       case 'skip':
         this.#startBehindBlocks(this.#shard(message.shard))
         this.#recordSkipAsLoss(this.#shard(message.shard))
         this.#shard(message.shard).skip(message.until, message.cause)
         send({ kind: 'applied', offsets: Float64Array.of(message.shard, message.until, 0), refusals: null })
         return
+      // The log has lost its records after `last`
       case 'regressed':
         this.#shard(message.shard).regress(message.last)
         deletions.regress(message.shard, message.last)
         snapshots.regressed(this.#shard(message.shard), message.last)
         return
+      // A new log, which begins at `first`, replaces a lost one
       case 'replaced':
         deletions.lose(message.shard, this.#shard(message.shard).applied, message.first)
         this.#shard(message.shard).follow(message.first)
@@ -173,6 +176,7 @@ export class WorkerShards {
     if (shard.applied === 0) shard.cutUntil = Math.max(shard.cutUntil, this.#deps.blocks.cutUntil(shard.id))
   }
 
+  /** Connects a loaded shard to the other parts of the worker, and starts its machine. */
   #start(shard: Shard): void {
     const { runtime, setup, clock, blocks, cuts, deletions, snapshots, late } = this.#deps
     const { id } = shard
@@ -198,6 +202,7 @@ export class WorkerShards {
       input: () => ({
         nowMs: () => clock.nowMs(),
         snapshotEveryMs: setup.snapshotEveryMs,
+        // Spreads the snapshots of all shards evenly over the interval
         snapshotOffsetMs: ((id % setup.shardsTotal) * setup.snapshotEveryMs) / setup.shardsTotal,
         isReplaying: !this.#caughtUp.has(id),
         snapshot: () => snapshots.start(shard, () => this.#machines.get(id)!.send({ type: 'snapshotEnded' })),
@@ -237,7 +242,7 @@ export class WorkerShards {
    * for each record. Rejected samples (refusals) are keyed by the index at which the record's triple starts.
    */
   #apply(records: readonly WorkerRecord[]): void {
-    const { schedule, hinted, cuts, send } = this.#deps
+    const { schedule, hinted, send } = this.#deps
     const offsets = new Float64Array(records.length * 3)
     const recordBytes = records.reduce((total, { bytes }) => total + bytes.length, 0)
     let refusalsByAck: Map<number, Uint32Array> | null = null
@@ -264,13 +269,7 @@ export class WorkerShards {
       offsets[i * 3 + 2] = record.publisher
       if (refusals.length > 0) (refusalsByAck ??= new Map()).set(i * 3, Uint32Array.from(refusals))
 
-      if (cuts.canCut(shard)) {
-        this.#machines.get(record.shard)!.send({ type: 'windowPassed' })
-        cuts.catchUp(shard)
-      }
-      cuts.limitLateSamples(shard)
-      if (shard.limiter.hasManyUnused && !this.#deps.deletions.areAhead(shard.id, shard.applied))
-        cuts.removeUnused(shard, !this.#caughtUp.has(shard.id), [...this.#deps.shards.values()])
+      this.#limitHead(shard)
     })
 
     for (let i = 0; i < countsLength; i++) this.counters.totals[i]! += counts[i]!
@@ -284,6 +283,18 @@ export class WorkerShards {
       series: head.live,
       recordBytes,
     })
+  }
+
+  /** Bounds a shard's memory after a record: cuts a finished window, writes late samples, and removes unused series. */
+  #limitHead(shard: Shard): void {
+    const { cuts } = this.#deps
+    if (cuts.canCut(shard)) {
+      this.#machines.get(shard.id)!.send({ type: 'windowPassed' })
+      cuts.catchUp(shard)
+    }
+    cuts.limitLateSamples(shard)
+    if (shard.limiter.hasManyUnused && !this.#deps.deletions.areAhead(shard.id, shard.applied))
+      cuts.removeUnused(shard, !this.#caughtUp.has(shard.id), [...this.#deps.shards.values()])
   }
 }
 

@@ -138,6 +138,7 @@ export async function openPeer(options: GossipOptions, deps: PeerDependencies): 
     health: () => gossip.health,
     queued: () => gossip.queued,
   })
+
   const count = (direction: 'received' | 'sent', type: 'full_state' | 'update', bytes: number): void => {
     metrics[direction].labels(type).inc()
     metrics[`${direction}Bytes`].labels(type).inc(bytes)
@@ -145,7 +146,8 @@ export async function openPeer(options: GossipOptions, deps: PeerDependencies): 
   const merge = (key: string, data: Uint8Array, messageBytes: number): void => {
     const state = byKey.get(key)
     // the sender of a large change sends it to all members, so it need not be passed on
-    if (state !== undefined) state.merge(data, messageBytes <= smallBytes)
+    const passOn = messageBytes <= smallBytes
+    if (state !== undefined) state.merge(data, passOn)
     else logger.debug({ key }, 'A peer shares a state that is not known')
   }
   const guarded = (what: string, work: () => void): void => {
@@ -155,6 +157,7 @@ export async function openPeer(options: GossipOptions, deps: PeerDependencies): 
       logger.warn({ err: messageOf(thrown) }, what)
     }
   }
+
   const gossip = await Gossip.open(
     {
       name,
@@ -222,6 +225,8 @@ export async function openPeer(options: GossipOptions, deps: PeerDependencies): 
     },
   )
   metrics.alive.labels(name).inc()
+
+  // From now on, the states send their changes to the other peers
   for (const state of states) {
     const large = new LargeChanges(state.key, gossip, clock, logger, metrics)
     state.broadcast = (data) => {
@@ -231,6 +236,7 @@ export async function openPeer(options: GossipOptions, deps: PeerDependencies): 
       else gossip.spread(part)
     }
   }
+
   reconnector = new Reconnector(gossip, configured, options, sockets, clock, logger, metrics)
   return new GossipPeer(gossip, reconnector, options, deps, metrics)
 }

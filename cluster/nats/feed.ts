@@ -39,6 +39,7 @@ export type FeedOptions = Readonly<{
   room?: () => Promise<void>
 }>
 
+const nsPerMs = 1e6
 const heartbeatMs = 2000
 const unresponsiveMsMax = 5000
 /** A log without a record for this long is idle. */
@@ -150,7 +151,7 @@ export class Feed {
             deliver_policy: DeliverPolicy.StartSequence,
             opt_start_seq: from,
             ack_policy: AckPolicy.None,
-            inactive_threshold: 10_000 * 1e6,
+            inactive_threshold: 10_000 * nsPerMs,
             mem_storage: true,
             num_replicas: 1,
           }),
@@ -233,8 +234,10 @@ export class Feed {
         consumer.left > 0 && this.#next === next && Math.max(this.#options.end(), consumer.announced) >= next
       consumer.missingMs = isMissing ? consumer.missingMs + (isLate ? 0 : pollEveryMs) : 0
       const isUnresponsive = nowMs - consumer.heardMs >= (consumer.isIdle ? idleUnresponsiveMsMax : unresponsiveMsMax)
-      if (consumer.left === 0 || (!isUnresponsive && consumer.missingMs < this.#missingMsAllowed))
-        return this.#watchForStall(consumer)
+      const isHealthy = !isUnresponsive && consumer.missingMs < this.#missingMsAllowed
+      // Without an open pull request, no message is expected
+      if (consumer.left === 0 || isHealthy) return this.#watchForStall(consumer)
+
       this.#missingMsAllowed = nextWaitMs(this.#missingMsAllowed, missingMsMax)
       this.#restart()
     })
@@ -263,8 +266,8 @@ export class Feed {
     const portion = {
       batch,
       max_bytes: Math.min(recordMessageBytesMax, link.payloadBytesMax) + portionSpareBytes,
-      expires: portionMs * 1e6,
-      ...(!consumer.isIdle && { idle_heartbeat: heartbeatMs * 1e6 }),
+      expires: portionMs * nsPerMs,
+      ...(!consumer.isIdle && { idle_heartbeat: heartbeatMs * nsPerMs }),
     }
     link.connection!.publish(`$JS.API.CONSUMER.MSG.NEXT.${stream}.${consumer.name}`, JSON.stringify(portion), {
       reply: consumer.subscription.getSubject(),
@@ -338,6 +341,7 @@ export class Feed {
  */
 function deliveryOf(reply: string): { offset: number; storedAt: string; pending: number } {
   const words = reply.split('.')
+  // The index of <offset>, without or with domain and account
   const at = words.length === 9 ? 5 : 7
   return { offset: Number(words[at]), storedAt: words[at + 2] ?? '', pending: Number(words[at + 3]) }
 }

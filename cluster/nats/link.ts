@@ -1,6 +1,9 @@
 // A node's connection to NATS, shared by the bus, the log and the table. It checks that the server is suitable,
 // reconnects automatically, and retries JetStream requests during leader elections. `connected` is the current state,
 // and `onConnectionChange` reports changes.
+//
+// A feed (feed.ts) reads one stream. Managed servers are those that the hive runs itself; each set of them is a
+// generation.
 import { Semaphore } from '../../src/base/semaphore.ts'
 import { defaultTlsOptions } from '../../src/model/http-options.ts'
 import { CredentialFiles } from '../../src/ports/node/net/files.ts'

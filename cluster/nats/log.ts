@@ -33,6 +33,7 @@ class NatsLog implements SharedLog {
   readonly #names: HiveNames
   readonly #counts: NatsCounts
   readonly #streams: Streams
+  /** The first and last offset of each log as far as this node knows, and whether the log has lost records. */
   readonly #ends = new SharedEnds()
   /**
    * Shards whose log is known to have existed (`expect`). If such a stream is missing, only `restart` creates it again.

@@ -29,7 +29,7 @@ export interface HiveNames {
   readonly resumedSubject: string
   readonly tableSubject: string
   readonly tableStream: string
-  /** `*` stands for all names. */
+  /** `*` stands for all shards. */
   sentSubject(shard: number | '*'): string
   readonly sentStream: string
   readonly fullSubject: string
@@ -39,8 +39,8 @@ export interface HiveNames {
 }
 
 /**
- * @throws PromhiveError CONFIG_INVALID if the name cannot be used in NATS subjects and stream names. `scope`: see
- * `scopeOf`.
+ * @throws PromhiveError CONFIG_INVALID if the name cannot be used in NATS subjects and stream names.
+ * @param scope the hive's id; '' if release 0.1 founded the hive.
  */
 export function hiveNames(hive: string, scope = ''): HiveNames {
   if (!/^[A-Za-z0-9_-]{1,64}$/.test(hive))

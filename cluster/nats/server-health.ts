@@ -65,6 +65,7 @@ export class ServerHealth {
     if (views.some(({ info }) => info.config.num_replicas < 3)) return 'too-few-replicas'
     if (views.some((view) => spareServers(view) < 1)) return 'server-lost'
 
+    // A machine must not run more servers than any stream can lose
     const byHost = Map.groupBy(new Set(this.#deps.addresses()), (address) => splitHostPort(address).host)
     const exceedsSpares = ({ length }: readonly string[]): boolean => views.some((view) => length > spareServers(view))
     return byHost.values().some(exceedsSpares) ? 'shared-machine' : 'redundant'
@@ -128,8 +129,8 @@ function spareServers({ info, servers }: StreamView): number {
 }
 
 /**
- * Judges a follower, whose `active` is the time since the leader last heard from it. A follower that is not `current`
- * is reported only if it was not at the previous poll (`before`) either.
+ * Judges a follower, whose `active` is the time since the leader last heard from it. A lagging follower
+ * is reported only if it also lagged at the previous poll (`before`).
  */
 function stateOf(peer: PeerInfo, info: StreamInfo, before: StreamInfo | undefined): NatsServerStatus['state'] {
   if (peer.offline || peer.active > missingAfterNs) return 'missing'

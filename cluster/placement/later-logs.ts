@@ -72,6 +72,7 @@ function recordsUntil(row: TableRow, offset: Offset): number {
   let records = 0
   let end = offset
   for (const { first, base } of logs.toReversed()) {
+    // Count this log's records up to `end`, unless the log begins later. Then continue in the previous log.
     if (first <= end + 1) {
       records += end - first + 1
       end = base
@@ -116,9 +117,11 @@ export function withReturned(
   // The loss is recorded in the entry of the following log. The first log, which begins at 1, has no entry.
   const at = log === 1 ? 0 : logs.findIndex(({ first }) => first === log) + 1
   const next = logs[at]
-  if (next?.gone === undefined || (log !== 1 && at === 0) || offset <= next.base) return null
+  const isUnknownLog = log !== 1 && at === 0
+  if (next?.gone === undefined || isUnknownLog || offset <= next.base) return null
 
   const { records, fromMs, toMs } = next.gone
+  // The returned records are no longer lost, and the remaining loss begins at the replica's newest sample
   const left = Math.max(0, records - (offset - next.base))
   const gone =
     left > 0 || isTorn

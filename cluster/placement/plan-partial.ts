@@ -40,6 +40,7 @@ export function planPartial(
     const listedPartial = partial.filter((node) => remaining.has(node))
     if (ready.some(isAlive)) return listedPartial.length === partial.length ? row : withPartial(row, listedPartial)
 
+    // All in-sync replicas are down. A live partial replica takes their place if none can return, and otherwise stays.
     const mayReturn = (node: NodeId): boolean => members.has(node) || isThere(node)
     if (livePartial.length > 0 && !ready.some(mayReturn))
       return { ...withPartial(row, []), ready: livePartial, learning: [] }

@@ -32,12 +32,12 @@ export function planShards(
   const mayLead = (node: NodeId): boolean => isHost(node) && !isSlow(node)
 
   let changed = false
+  // Whether every shard has exactly the wanted number of in-sync replicas, and no learner
   let settled = true
   const rows = table.rows.map((before, shard) => {
     let row = before
     let spare: readonly NodeId[] = []
-    const lost = row.learning.filter((node) => !isHost(node))
-    if (lost.length > 0) row = { ...row, learning: row.learning.filter(isHost) }
+    if (!row.learning.every(isHost)) row = { ...row, learning: row.learning.filter(isHost) }
 
     const inSync = row.ready.filter(isHost)
     if (inSync.length + row.learning.length < replicas) {
@@ -82,11 +82,8 @@ export function shardsWithoutRoom(
   return [...table.rows.keys()].filter((shard) => {
     const { ready, learning } = table.rows[shard]!
     const others = hosts.all.filter((node) => !ready.includes(node) && !learning.includes(node))
-    return (
-      hosts.all.length - others.length < table.copies &&
-      others.length > 0 &&
-      !others.some((node) => hosts.fits(shard, node))
-    )
+    const replicas = hosts.all.length - others.length
+    return replicas < table.copies && others.length > 0 && !others.some((node) => hosts.fits(shard, node))
   })
 }
 
@@ -172,15 +169,21 @@ function balanceLeaders(
  */
 function balanceReplicas(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[] {
   const moved = rows.slice()
+  // By node: the number of replicas that the moves so far will take from it
   const leaving = new Map<number, number>()
   const load = (node: NodeId): number => hosts.replicasOf(node) - (leaving.get(node) ?? 0)
 
-  // the replica that is removed in the end must be on the fuller node, or the shard would move back and forth forever
+  // Without ample room, the receiver's disk must stay less full than the giver's, and only the giver's first move is
+  // allowed
+  const hasRoomForMove = (shard: ShardId, from: NodeId, to: NodeId): boolean =>
+    hosts.hasAmpleRoom(shard, to) || (!leaving.has(from) && hosts.fillOf(to, shard) < hosts.fillOf(from))
+
+  // The replica that is removed in the end must be on the fuller node, or the shard would move back and forth forever
   const canMove = (shard: ShardId, row: TableRow, from: NodeId, to: NodeId): boolean =>
     row.learning.length === 0 &&
     row.ready.includes(from) &&
     hosts.placeFor(shard, row, [to]) !== undefined &&
-    (hosts.hasAmpleRoom(shard, to) || (!leaving.has(from) && hosts.fillOf(to, shard) < hosts.fillOf(from))) &&
+    hasRoomForMove(shard, from, to) &&
     hosts.mostDispensable([...row.ready, to]) === from
 
   /** Zones may allow no move from the fullest node to the emptiest, so the next best pairs are tried too. */

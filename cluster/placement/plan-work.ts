@@ -7,6 +7,8 @@ import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 export const workSlots = 1024
 /** Slots move only when a node's load differs from the average by more than this fraction. */
 const unevenMax = 0.05
+/** Once slots move, they do so until the nodes' loads differ by at most this fraction of the average. */
+const gapMin = 0.01
 
 /** FNV-1a, 32 bits, over UTF-16 code units. Modulo the number of slots, it gives the slot of a key. */
 export function hashOf(key: string): number {
@@ -107,7 +109,7 @@ function balance(
     const slotToMoveFrom = ({ node, load }: typeof least) =>
       movable.find((slot) => work[slot] === node && weights[slot]! < load - least.load)
     const donor = loads.findLast(
-      (one) => one.load > mean && one.load - least.load > mean * 0.01 && slotToMoveFrom(one) !== undefined,
+      (one) => one.load > mean && one.load - least.load > mean * gapMin && slotToMoveFrom(one) !== undefined,
     )
     if (donor === undefined) return
 

@@ -110,22 +110,22 @@ export function ownerOf({ slots, candidates, usesFullKeys, machines }: Assignmen
   )
   // All nodes must use the same version's key, or two could leave a changed target to each other. Releases up to 0.3
   // know only the last key of each name.
-  const { having, key } =
+  const { holders, key } =
     usesFullKeys === true
-      ? { having: named, key: named.map((one) => keysOf(one, nameHash).at(-1)).find((last) => last !== undefined) }
+      ? { holders: named, key: named.map((one) => keysOf(one, nameHash).at(-1)).find((last) => last !== undefined) }
       : placementOf(named, item)
 
-  const discovering = having.filter(({ failingJobs }) => !failingJobs.includes(job))
+  const discovering = holders.filter(({ failingJobs }) => !failingJobs.includes(job))
   // If discovery fails everywhere, each node continues with the targets that it knows
-  const able = (discovering.length > 0 ? discovering : having).map(({ number }) => number)
+  const able = (discovering.length > 0 ? discovering : holders).map(({ number }) => number)
   const slot = (key ?? keyHash) % slots.length
   return able.includes(slots[slot]!) ? slots[slot]! : standIn(slot, able)
 }
 
 /**
  * A loopback target that is named after a node belongs to that node alone: any other would store the wrong machine's
- * samples. The rest stay with the first node, for which they were written, while that can scrape them. Null if the
- * usual rules apply.
+ * samples. Other loopback targets stay with the hive's oldest node, whose configuration first had them, while that node
+ * can scrape them. Null if the usual rules apply.
  */
 function localOwner(
   machines: NonNullable<Assignment['machines']>,
@@ -150,15 +150,16 @@ function localOwner(
 function placementOf(
   named: readonly Candidate[],
   { nameHash, keyHash }: WorkItem,
-): { having: readonly Candidate[]; key: number } {
+): { holders: readonly Candidate[]; key: number } {
   const isChanged = (key: number): boolean => named.some((one) => lacksKey(one, nameHash, key))
-  if (!isChanged(keyHash)) return { having: named, key: keyHash }
+  if (!isChanged(keyHash)) return { holders: named, key: keyHash }
 
   const versions = named.map((one) => keysOf(one, nameHash).find(isChanged))
   const key = versions.find((version) => version !== undefined)
-  // The item is newer than all inventories
-  if (key === undefined) return { having: named, key: named.flatMap((one) => keysOf(one, nameHash)[0] ?? [])[0]! }
-  return { having: named.filter((one, i) => versions[i] !== undefined || keysOf(one, nameHash).length === 0), key }
+  // No inventory has this version yet, so the first key that any candidate reports for the name selects the slot
+  if (key === undefined) return { holders: named, key: named.flatMap((one) => keysOf(one, nameHash)[0] ?? [])[0]! }
+  // A candidate that reports no keys is assumed to have the item
+  return { holders: named.filter((one, i) => versions[i] !== undefined || keysOf(one, nameHash).length === 0), key }
 }
 
 /** Whether the candidates have different keys for the item, because only some of them have loaded a change. */

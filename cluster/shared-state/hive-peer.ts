@@ -39,6 +39,7 @@ const requestTimeoutMs = 10_000
 const probeEveryMs = 5_000
 const lateHeartbeatMs = 2_000
 const pushPullEveryMs = 60_000
+/** A periodic exchange (push-pull) covers the entries that have changed within this time. */
 const recentMs = 3 * pushPullEveryMs
 /** By then, other nodes evaluate the rules of a dead one. */
 const takeoverMs = 30_000
@@ -94,7 +95,7 @@ export class HivePeer {
     return hasLeft(nodeOf(table, number)) || table.revision < this.#leftInRevision
   }
 
-  /** Discards the states when this node leaves, and what it has collected meanwhile when it returns. */
+  /** Discards the states when this node leaves the hive, and again when it returns. */
   #followMembership(): void {
     if (this.#hasLeft === this.#hadLeft) return
     this.#hadLeft = this.#hasLeft
@@ -213,8 +214,8 @@ export class HivePeer {
   }
 
   /**
-   * Nothing is lost if the sender has joined and the table does not show it yet: the first request to it fetches its
-   * whole state.
+   * Merges state from a member, and ignores other senders. That loses nothing of a new member that the table does not
+   * show yet, because the first request to that node will fetch its whole state.
    */
   #merge(from: NodeId, parts: readonly StatePart[]): void {
     const sender = nodeOf(this.#hive.membership.table, from)

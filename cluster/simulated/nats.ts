@@ -107,16 +107,18 @@ const responseWaitMs = 2000
  */
 type Reach = Readonly<Record<'open' | 'hasServer' | 'isConnected', () => boolean>>
 
+/** Builds one node's link to NATS, which delays and loses requests and responses according to `faults`. */
 function wire(clock: Clock, rng: Rng, faults: NatsFaults, { open, hasServer, isConnected }: Reach): Wire {
-  const responds = (one: Stream): boolean => clock.monotonicMs() >= one.leaderlessUntilMs
+  const responds = (target: Stream): boolean => clock.monotonicMs() >= target.leaderlessUntilMs
   const delayMs = (): number => faults.delayMs[0] + rng.next() * (faults.delayMs[1] - faults.delayMs[0])
   let arrivalMs = 0
   return {
     clock,
     delayMs,
+    // A client that has lost its server has noticed that in half of the cases
     refuses: () => !open() || (!hasServer() && rng.chance(0.5)),
-    hears: (one) => isConnected() && responds(one),
-    async request(one, serve, syncMs = 0) {
+    hears: (target) => isConnected() && responds(target),
+    async request(target, serve, syncMs = 0) {
       const startMs = clock.monotonicMs()
       const noResponse = async (): Promise<null> => {
         await clock.sleep(startMs + responseWaitMs - clock.monotonicMs())
@@ -126,7 +128,7 @@ function wire(clock: Clock, rng: Rng, faults: NatsFaults, { open, hasServer, isC
       arrivalMs = Math.max(arrivalMs, startMs + delayMs())
       await clock.sleep(arrivalMs - startMs)
       if (!isConnected() || rng.chance(faults.lostRequest)) return noResponse()
-      if (!responds(one)) {
+      if (!responds(target)) {
         // The old leader may have replicated the request before it died, so it can take effect without a response.
         if (rng.chance(0.2)) serve()
         return noResponse()
@@ -158,7 +160,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   const hasServer = (node: string): boolean => !allDown && !disconnectedNodes.has(node)
   const connected = (node: string): boolean => hasServer(node) && !nodesWithCutServer.has(node)
   const wake = (): void => {
-    for (const { all } of stores) for (const one of all) one.changed()
+    for (const { all } of stores) for (const target of all) target.changed()
   }
 
   const connect = (node: string): SimulatedConnection => {
@@ -230,14 +232,14 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
     },
     loseLeader(shard, forMs) {
       for (const { table, stream } of stores) {
-        const one = shard === null ? table : stream(shard)
-        one.leaderlessUntilMs = Math.max(one.leaderlessUntilMs, clock.monotonicMs() + forMs)
-        clock.after(forMs, () => one.changed())
+        const target = shard === null ? table : stream(shard)
+        target.leaderlessUntilMs = Math.max(target.leaderlessUntilMs, clock.monotonicMs() + forMs)
+        clock.after(forMs, () => target.changed())
       }
     },
     loseEnd: (shard, records) => (shard === null ? stores[0].table : stores[0].stream(shard)).loseEnd(records),
     loseAll() {
-      for (const { all } of stores) for (const one of all) one.erase()
+      for (const { all } of stores) for (const target of all) target.erase()
     },
     move: (node, isBack = false) => void (isBack ? moved.delete(node) : moved.add(node)),
     hasMoved: (node) => moved.has(node),

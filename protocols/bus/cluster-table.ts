@@ -62,7 +62,8 @@ export type GoneRecords = Readonly<{ records: number; fromMs: number; toMs: numb
 export type OwedSamples = Readonly<{ nodes: readonly NodeId[]; toMs: number }>
 
 /**
- * Nodes that started a new log after offset `base`, but were down when that log was continued from a shorter replica.
+ * Replicas that have the lost log up to offset `base`. The new log first continued from there, but while their nodes
+ * were down, it was rebased on a replica with fewer records.
  */
 export type DivergedReplicas = Readonly<{ nodes: readonly NodeId[]; base: Offset }>
 
@@ -178,6 +179,7 @@ const table = object({
   nats: withDefault<Generation | undefined>(generationShape, undefined),
 })
 
+/** Raises the format only if the table uses newer features, so that older releases can read it until then. */
 export function encodeTable(value: ClusterTable): Uint8Array {
   if (value.foundedMs !== undefined || value.split !== undefined)
     return utf8Bytes(JSON.stringify({ ...value, format: Math.max(value.format, tableFormat), needs }))
@@ -215,8 +217,9 @@ function refuseNewer(json: unknown): void {
 }
 
 /**
- * Each successive log of a shard begins in the first half of a later range of this length, so that an offset identifies
- * its log. A busy log outgrows its range within months, and continues in the next one.
+ * Offsets are divided into ranges of this length. A log that replaces a lost one begins in the first half of a later
+ * range, so that an offset identifies its log. A busy log outgrows its range within months, and continues in the next
+ * one.
  */
 export const offsetsPerLog = 2 ** 32
 
@@ -248,7 +251,7 @@ export function logOf({ logs }: TableRow): Offset {
  * counts. Infinity if no node has a limit; null if a member runs a release without limits.
  */
 export function shardHeadBytes({ nodes, rows }: ClusterTable, shard: ShardId = 0): number | null {
-  // While shards split, some have twice the series of others.
+  // While shards split, some have twice the series of others. So each replica counts by its size relative to `shard`.
   const sizeOf = (other: ShardId): number => modulusOf(shard, rows.length) / modulusOf(other, rows.length)
   let least = Infinity
   for (const { number, headBytes } of currentNodes({ nodes })) {

@@ -71,7 +71,10 @@ export type RecordedEvent = Readonly<{ atMs: number }> &
     | Readonly<{ kind: 'muted'; intervals: readonly string[] }>
   )
 
-/** `labels` are those of the series that has the version. The scope of a request is applied to them. */
+/**
+ * A change of a program's version around the incident. `labels` are those of the series that reports the version, and
+ * decide which tenants see the change.
+ */
 export type RecordedDeployment = Readonly<{ atMs: number; text: string; labels: Labels }>
 
 /** Its labels and its start identify an incident. src/incidents/incident.ts merges the other fields. */
@@ -233,6 +236,7 @@ function recordOf([
 }
 
 const magic = Buffer.from([0xff, 0x50, 0x49, 0x31])
+const lengthBytes = 4
 const headerBytes = 12
 /** A longer frame is taken for damage. */
 export const frameBytesMax = 2 << 20
@@ -243,8 +247,9 @@ export function encodeFrame(message: IncidentMessage): Uint8Array {
   const body = utf8Bytes(JSON.stringify(message.kind === 'incident' ? rowOf(message.record) : message))
   const frame = Buffer.alloc(headerBytes + body.length)
   // The padded varint: seven bits in each byte, and the continuation bit in all but the last
-  for (let i = 0; i < 4; i++) frame[i] = (((frame.length - 4) >> (7 * i)) & 0x7f) | (i < 3 ? 0x80 : 0)
-  frame.set(magic, 4)
+  for (let i = 0; i < lengthBytes; i++)
+    frame[i] = (((frame.length - lengthBytes) >> (7 * i)) & 0x7f) | (i < lengthBytes - 1 ? 0x80 : 0)
+  frame.set(magic, lengthBytes)
   frame.writeUInt32LE(crc32c(body), 8)
   frame.set(body, headerBytes)
   return frame
@@ -269,10 +274,10 @@ export function* framesIn(
   until = bytes.length,
 ): Generator<Readonly<{ frame: Uint8Array; offset: number }>> {
   const buffer = bufferOf(bytes)
-  for (let at = buffer.indexOf(magic, 4); at >= 0 && at - 4 < until;) {
-    const offset = at - 4
-    let length = 4
-    for (let i = 0; i < 4; i++) length += (bytes[offset + i]! & 0x7f) << (7 * i)
+  for (let at = buffer.indexOf(magic, lengthBytes); at >= 0 && at - lengthBytes < until;) {
+    const offset = at - lengthBytes
+    let length = lengthBytes
+    for (let i = 0; i < lengthBytes; i++) length += (bytes[offset + i]! & 0x7f) << (7 * i)
     const frame = bytes.subarray(offset, offset + length)
     const isValid = length <= frameBytesMax && frame.length === length && isIntact(frame)
     if (isValid) yield { frame, offset }

@@ -17,7 +17,8 @@
 //   start times           of the samples; see batch-starts.ts. Empty if no sample has one. Release 0.1.0 cannot read
 //                         records that have them
 //
-// older-batches.ts reads the forms that are no longer written: "PWB1", and announcements without flag 8.
+// older-batches.ts reads the forms that are no longer written: "PWB1", and announcements without the flag
+// `announcementsAreDated`.
 import { commonPrefix, commonSuffix, viewOf } from '../../src/base/byte-ranges.ts'
 import { assert } from '../../src/base/assert.ts'
 import { ByteWriter } from '../../src/base/bytes.ts'
@@ -129,8 +130,8 @@ export function wasSpooled(record: Uint8Array): boolean {
 }
 
 /**
- * Asks the shard to compare its newest sample with the record's time, and to rewind if it is far ahead.
- * Versions without rewinding ignore the flag.
+ * Asks the shard to compare its newest sample with the record's time, and to rewind if the sample is far ahead, as
+ * after a wrong clock. Versions without rewinding ignore the flag.
  */
 export function markClockCheck(record: Uint8Array): void {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
@@ -165,7 +166,8 @@ export function modulusOfRecord(record: Uint8Array): number {
 }
 
 /**
- * Whether a record deletes nothing: then it may be applied twice, for samples that are there already change nothing.
+ * Whether a record deletes nothing: then it may be applied twice, because samples that are there already change
+ * nothing.
  */
 export function isRepeatable(record: Uint8Array): boolean {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
@@ -202,6 +204,7 @@ export class WriteBatchBuilder {
   readonly #histograms = new HistogramListWriter()
   #exemplars: BatchExemplar[] = []
   #deletions: BatchDeletion[] = []
+  /** For each change of the samples' origin: the numbers of floats and histograms before it, and the new origin. */
   #origins: OriginRun[] = []
   #cutStaleSeries = false
   /** An upper estimate of the size of histograms, exemplars and requests. */
@@ -251,6 +254,7 @@ export class WriteBatchBuilder {
     out.range(labels, from + prefix, to - suffix)
     this.#lastRef = ref
     this.#lastCreated = createdUs
+    // Keep these labels for the next announcement. The common prefix is already in place.
     last.length = prefix
     last.range(labels, from + prefix, to)
   }
@@ -398,6 +402,7 @@ export class WriteBatchBuilder {
    */
   encode(appendedMs: number, outOfOrderWindowMs = 0, limitsOf?: LimitsOf): Uint8Array {
     const n = this.length
+    // Pack the columns. Times and refs stay plain if packing does not make them smaller.
     packing.length = 0
     packValues(this.#values, this.#bits, n, packing)
     const valueBytes = packing.length
@@ -446,8 +451,8 @@ export class WriteBatchBuilder {
     view.setFloat64(fieldAt.outOfOrderWindowMs, outOfOrderWindowMs, true)
 
     const { bytes } = packing
-    // For a small record, each view costs more than copying its bytes. Packed columns follow each other as in the
-    // record
+    // `packing` has the packed columns in the record's order, so one call copies all up to the first plain column. For
+    // a small record, a view for each column would cost more than the copying.
     record.set(bytes.subarray(0, plainTimes ? refsFrom : startsFrom), headerBytes)
     if (plainTimes) record.set(bytesOf(this.#times, n), timesAt)
     if (plainTimes || plainRefs)
@@ -468,6 +473,12 @@ export class WriteBatchBuilder {
     }
     assert(at === record.length, 'write batch parts do not add up')
 
+    this.#clear(released)
+    return record
+  }
+
+  /** Forgets what was encoded, including the first `released` of the refs that wait for their release. */
+  #clear(released: number): void {
     this.length = 0
     this.#starts = null
     this.#clearAnnouncements()
@@ -477,7 +488,6 @@ export class WriteBatchBuilder {
     if (this.#exemplars.length > 0) this.#exemplars = []
     if (this.#deletions.length > 0) this.#deletions = []
     if (this.#origins.length > 0) this.#origins = []
-    return record
   }
 }
 
@@ -511,6 +521,7 @@ export function decodeWriteBatch(record: Uint8Array, reused?: BatchColumns): Wri
     u32(fieldAt.exemplarBytes) +
     u32(fieldAt.deletionBytes) +
     u32(fieldAt.startTimeBytes)
+  // A packed value takes at least half a byte, which bounds the number of samples
   if (at + tailBytes !== record.length || n > u32(fieldAt.valueBytes) * 2)
     throw corrupt(`parts do not add up to ${record.length} bytes`)
 
@@ -523,6 +534,7 @@ export function decodeWriteBatch(record: Uint8Array, reused?: BatchColumns): Wri
   if ((flags & refsArePlain) === 0) unpackRuns(record, refsAt, releasedAt, refs, n)
   else plainColumn(record, refsAt, releasedAt, refs, n)
 
+  // Each call takes the next part, so the calls below must keep the order of the format
   const part = (length: number): Uint8Array => (length === 0 ? noBytes : record.subarray(at, (at += length)))
   const announcements =
     flags & announcementsAreDated

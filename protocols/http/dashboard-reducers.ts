@@ -1,4 +1,5 @@
-// The reducers that the web application supports. The server names all others in their panels.
+// A reducer turns a series of a dashboard into one value, such as its mean. These are the reducers of Grafana that the
+// web application supports. If a panel uses another one, the server adds a notice to that panel.
 
 /** Titles by id. Later transformations and overrides refer to calculated columns by these titles. */
 const titles = {
@@ -18,6 +19,7 @@ export function reducerNamed(name: string): ReducerId | number | null {
   return Object.hasOwn(titles, name) ? (name as ReducerId) : (aliases.get(name) ?? null)
 }
 
+/** 1st, 2nd, 3rd, 4th and so on. All from 4 to 20 end in "th". */
 const ordinal = (count: number): string =>
   `${count}${(count % 100 > 3 && count % 100 < 21 ? null : ['th', 'st', 'nd', 'rd'][count % 10]) ?? 'th'}`
 

@@ -1,5 +1,5 @@
-// The syntax of variables and times in dashboards. The web application evaluates it, and the server names what is
-// outside of it.
+// The syntax of variables and times in dashboards. The web application evaluates it, and the server uses it to
+// report unsupported syntax in a dashboard.
 
 /** `$name`, `[[name:format]]` or `${name.field:format}`. */
 export const variableReference = /\$(\w+)|\[\[(\w+?)(?::(\w+))?\]\]|\$\{(\w+)(?:\.([^:^}]+))?(?::([^}]+))?\}/g

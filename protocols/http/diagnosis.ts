@@ -1,4 +1,5 @@
-// Why an expression has no result. GET or POST with `query` and `time`; `data` is null if it has one.
+// The endpoint that explains why a PromQL expression returns nothing. It takes `query` and `time` by GET or POST. The
+// response's `data` is a QueryDiagnosis, or null if the expression does return series.
 
 export const diagnosisPath = '/api/promhive/diagnosis'
 

@@ -21,8 +21,8 @@ export type Surroundings = Readonly<{
 export const shortenedTimelineNote = 'Events in the middle of this timeline were dropped.'
 
 /**
- * Also interrupts `://`, `www.` and `@`: renderers would link such an address together with the backslashes that follow
- * it.
+ * Escapes Markdown's special characters, and replaces line breaks and control characters with spaces. Also interrupts
+ * `://`, `www.` and `@`: renderers would link such an address together with the backslashes that follow it.
  */
 const escapedText = (text: string): string =>
   text.replace(/[\\`*_[\]<>|#&~!$@]|:(?=\/\/)|(?<=www)\./gi, '\\$&').replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ')
@@ -39,8 +39,8 @@ function urlLength(word: string): number {
 }
 
 /**
- * For every text of a user. Between angle brackets, a URL needs no escapes.
- * @param bar replaces `|` there, which would end a cell.
+ * Makes a user's text safe for Markdown. URLs become links in angle brackets, where they need no escapes.
+ * @param bar replaces `|` in URLs, which would end the cell of a table.
  */
 function escaped(text: string, bar = '|'): string {
   const link = (word: string, length: number): string =>
@@ -51,6 +51,7 @@ function escaped(text: string, bar = '|'): string {
     .join('')
 }
 
+/** The fence is longer than any run of backticks in the text, so that the text cannot close the block. */
 function codeBlock(text: string): string {
   const fence = '`'.repeat((text.match(/`+/g) ?? []).reduce((most, run) => Math.max(most, run.length + 1), 3))
   return `${fence}\n${text.replace(/[^\P{Cc}\n\t]/gu, ' ')}\n${fence}`
