@@ -99,10 +99,17 @@ export class SlowNodes {
     const declared = alive.flatMap((node, i) =>
       reports[i]?.slow === undefined ? [] : [[node, reports[i].slow] as const],
     )
+    // A node that only waits for its recovery must not take the place of one that is slow now.
+    declared.sort(([a], [b]) => Number(this.#isSlowNow(b)) - Number(this.#isSlowNow(a)))
     // A majority must remain to do the work, so dead nodes count against the limit.
     const slowNodesMax = Math.max(0, alive.length - majority)
     // A node without a report may be a planner of an older release, which would move nothing.
     this.#slowParts = new Map(reports.includes(undefined) ? [] : declared.slice(0, slowNodesMax))
+  }
+
+  #isSlowNow(node: NodeId): boolean {
+    const report = this.#reports.get(node)
+    return measures.some(({ part, key, leastMs }) => part === report?.slow && (report[key] ?? 0) > leastMs)
   }
 
   get #members(): NodeId[] {

@@ -114,3 +114,15 @@ it.each([
   check(1)
   expect([1, 2, 3, 4, 5].filter((number) => nodes[0].detector.partOf(number) === 'disk')).toEqual(relieved)
 })
+
+it('gives work back to a recovering node when another of three becomes slow', () => {
+  const { nodes, check } = hiveOf([slowMs, quickMs, quickMs])
+  const relieved = () => [1, 2, 3].filter((number) => nodes[2].detector.partOf(number) === 'disk')
+  check(11)
+  check(5, { syncMs: quickMs })
+  expect(relieved()).toEqual([1])
+
+  nodes[1].syncMs = slowMs
+  check(11)
+  expect(relieved()).toEqual([2])
+})
