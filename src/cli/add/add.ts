@@ -182,7 +182,8 @@ export function remove(text: string, directory: string | undefined, io: ToolIo):
 
   // Whole files are removed, so each must come from `promhive add` and have no other targets
   const unremovable = matching.find(
-    (target) => !files.isAdded(target) || listed.some((other) => other.file === target.file && !isMatching(other)),
+    (target) =>
+      !files.isAdded(target) || listed.some((other) => other.file === target.file && !matching.includes(other)),
   )
   if (unremovable !== undefined)
     throw new PromhiveError(

@@ -184,7 +184,8 @@ function giveToOwner(directory: string, ulid: string): void {
   const block = `${directory}/${ulid}`
   // Do not follow a symbolic link as root
   if (realpathSync(block) !== block) return
-  for (const entry of readdirSync(block, { recursive: true, withFileTypes: true }))
+  // Contents come first, so that the new owner of a directory cannot replace them meanwhile
+  for (const entry of readdirSync(block, { recursive: true, withFileTypes: true }).reverse())
     lchownSync(`${entry.parentPath}/${entry.name}`, uid, gid)
   lchownSync(block, uid, gid)
 }
