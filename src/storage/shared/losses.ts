@@ -58,16 +58,7 @@ export function unlessLosses<T>(read: Promise<T>): Promise<T | null> {
 }
 
 export function printLoss(loss: Loss): string {
-  return printLosses([loss])[0]!
-}
-
-/** Returns one text for losses that differ only by shard, as those of a block with all shards do. */
-export function printLosses(losses: readonly Loss[]): string[] {
-  const groups = Map.groupBy(losses, (loss) => `${printSpan(loss)}: ${loss.cause}`)
-  return Array.from(groups, ([text, group]) => {
-    const shards = [...new Set(group.map(({ shard }) => shard))].sort((a, b) => a - b)
-    return `${shards.length === 1 ? 'shard' : 'shards'} ${shards.join(', ')} may lack samples ${text}`
-  })
+  return `shard ${loss.shard} may lack samples ${printSpan(loss)}: ${loss.cause}`
 }
 
 export function printSpan({ startMs, endMs }: TimeSpan): string {

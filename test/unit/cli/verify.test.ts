@@ -4,14 +4,14 @@ import { StorageVerification } from '../../../src/replication/repair/verificatio
 
 const span = 'from 1970-01-01T00:00:00.000Z to 1970-01-01T00:00:01.000Z'
 const texts = [
-  `shards 0, 1, 2 may lack samples ${span}: cannot read A`,
+  `shard 0 may lack samples ${span}: cannot read A`,
   `shard 1 may lack samples ${span}: cannot read B`,
 ]
 const lossOf = (shard, block) => ({ shard, id: block, startMs: 0, endMs: 1_000, cause: `cannot read ${block}` })
 
-/** Verifies a node with two damaged blocks, of which A has the series of all shards. */
+/** Verifies a node with two damaged blocks. */
 async function verified(action) {
-  const all = [lossOf(2, 'A'), lossOf(0, 'A'), lossOf(1, 'B'), lossOf(1, 'A')]
+  const all = [lossOf(0, 'A'), lossOf(1, 'B')]
   const losses = { all, uncovered: all, found: all.length }
   const accept = async (_shard, _operation, loss) => (losses.uncovered = losses.uncovered.filter((one) => one !== loss))
   const verification = new StorageVerification(
@@ -24,14 +24,14 @@ async function verified(action) {
   return { node: '', ...verification.handle('status') }
 }
 
-it('names each damaged file once, and no other nodes on a single server', async () => {
+it('names each loss, and no other nodes on a single server', async () => {
   expect(printVerification([await verified('start')])).toEqual([
     ...texts.map((text) => `this node: ${text}`),
     'Restore the blocks from a backup. To do without these samples, use --accept-losses.',
   ])
 })
 
-it('names each accepted file once', async () => {
+it('names each accepted loss', async () => {
   expect(printVerification([await verified('acceptLosses')])).toEqual(
     texts.map((text) => `this node: accepted that ${text}`),
   )
