@@ -16,7 +16,7 @@ export type Series = Readonly<{ labels: Labels; timesMs: ArrayLike<number>; valu
  */
 export type Source = (expr: string, grid: Grid, limit: number) => Promise<readonly Series[]>
 
-/** Asks the server why an expression has no result. Rejects if it cannot say, as any server other than Promhive. */
+/** Asks the server why an expression has no result. Rejects if it cannot say, which only Promhive can. */
 export type Diagnose = (expr: string, timeMs: number) => Promise<QueryDiagnosis | null>
 
 /** Returns the message of an error that a rule would have got as well, and throws all others. */

@@ -168,7 +168,8 @@ it.skipIf(natsMissing !== '')(
     await start('a')
     const pagesSeconds = []
     do {
-      await expectAllSamples(servers.a)
+      // Counting days of samples after every page would slow the replay down
+      if (pagesSeconds.length % 10 === 0) await expectAllSamples(servers.a)
       pagesSeconds.push(await secondsToPage())
     } while ((await servers.b.metric('promhive_cluster_records_kept')) > 0)
     await hive.settled()

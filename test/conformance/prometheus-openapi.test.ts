@@ -76,7 +76,9 @@ function answersAreAsDescribed(document: OpenApi, hasExamples: boolean): void {
   })
   afterAll(() => rig.api.close(0))
 
-  const operations = Object.entries(document.paths).flatMap(([path, methods]) =>
+  // Promhive's own paths have another base URL, and need a real server: see e2e/reference.test.ts
+  const prometheusPaths = Object.entries(document.paths).filter(([, methods]) => !('servers' in methods))
+  const operations = prometheusPaths.flatMap(([path, methods]) =>
     Object.entries(methods)
       .filter(([method]) => ['get', 'post', 'put'].includes(method) && !elsewhere.has(path))
       .map(([method, operation]) => ({ path, method: method.toUpperCase(), operation })),
