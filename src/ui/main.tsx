@@ -60,6 +60,7 @@ function App() {
     }
   }, [name])
 
+  // The server's command-line flags. Null while they load, and on a standalone Alertmanager ('' requests nothing)
   const loadedFlags = useApiState<Flags>(serves === 'prometheus' ? 'api/v1/status/flags' : '')
   const flags = loadedFlags.answer?.data ?? null
   // `caller` is the signed-in user. Without one, the account menu is not loaded
@@ -95,6 +96,7 @@ function App() {
     monitors: flags?.['kubernetes.monitors'] === 'true',
   }
   const links = allowedPages.filter(([path, { needs }]) => needs === undefined || has[needs] || name === path)
+  /** The page needs the embedded Alertmanager, which has its own users and so cannot be reached through this server. */
   const needsOtherLogin = pages[name]!.needs === 'alertmanager' && has.alertmanager && !showsAlertmanager(flags)
   return (
     <FlagsContext.Provider value={flags}>
@@ -157,6 +159,7 @@ function WrongClock() {
 }
 
 applyTheme()
+// Redirects URLs in the format of Prometheus' or Alertmanager's own UI
 followOldLink()
 addEventListener('hashchange', followOldLink)
 addEventListener('click', followLink)

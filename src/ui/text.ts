@@ -6,7 +6,10 @@ import { remember, remembered } from './browser/remembered.ts'
 
 export type LabelSet = Readonly<Record<string, string>>
 
-/** @param first names of labels that are printed before the others. */
+/**
+ * `name{label="value", …}`.
+ * @param first the order of the labels, by name. Labels that it lacks precede those that it lists.
+ */
 export function seriesText(
   labels: LabelSet,
   without: ReadonlySet<string> = new Set(),
@@ -40,7 +43,7 @@ export function valueCounts(all: readonly LabelSet[]): readonly (readonly [name:
 /** Label names, those with the most values first. So even if a text is cut off, rows can be distinguished. */
 export const tellingLabels = (all: readonly LabelSet[]): readonly string[] => valueCounts(all).map(([name]) => name)
 
-/** Labels that have the same value in all label sets. */
+/** Labels that have the same value in all label sets. Empty for fewer than two sets. */
 export function commonLabels(all: readonly LabelSet[]): Record<string, string> {
   const [first, ...rest] = all
   if (first === undefined || rest.length === 0) return {}
@@ -159,7 +162,7 @@ export function pageCalendar(): PageCalendar {
   return cachedCalendar
 }
 
-/** Null if there is no such zone. */
+/** The canonical name of a time zone, or Grafana's `browser` for the local one. Null if there is no such zone. */
 export function zoneNamed(name: string): string | null {
   if (name === '' || name === 'browser') return name || null
   try {
@@ -220,15 +223,15 @@ export const queryLink = (expr: string | readonly string[], tab: 'graph' | 'tabl
 export const alertLink = (labels: LabelSet): string => `alert?${new URLSearchParams(labels).toString()}`
 
 /**
- * The page of an alert, from an Alertmanager, which knows only the address of the alert's query.
- * If that server is not a Promhive, it shows the query.
+ * Links from an Alertmanager to an alert's page on the server that sent it. `source` is the alert's generator URL. The
+ * page is added as a fragment, which Promhive follows. Other servers ignore it, and show the query.
  */
 export const storyLink = (source: string, labels: LabelSet): string =>
   source.includes('#') ? source : `${source}#/${alertLink(labels)}`
 
 export const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)
 
-/** A message of the server, with a full stop. Its first letter stays, because it may be that of a name. */
+/** A message of the server, with a full stop. It is not capitalized, because it may begin with a name. */
 export const sentence = (message: string): string => message.replace(/[^.!?]$/, '$&.')
 
 export const sinceText = (time: string): string => `${clockText(time)}, ${agoText(time)}`

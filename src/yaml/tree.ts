@@ -34,7 +34,10 @@ export type YamlTree = Readonly<{
   /** Number of documents in the file. Only the first one is read. */
   documents: number
   problems: readonly YamlProblem[]
-  /** The digests of the items of the list that `KnownItems` names, including the items that were left out. */
+  /**
+   * With the `known` argument of `parseYamlSteps`: a digest for each item of that list, parsed or left out, by which
+   * the caller finds the items that it already has.
+   */
   itemDigests: readonly string[]
   /** Line and column of an offset, which both begin at 1. */
   place(at: number): { line: number; column: number }
@@ -85,13 +88,14 @@ export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, 
     return empty(1)
   }
 
-  // Rewrites go-yaml's dialect into YAML that the library accepts
+  // Rewrites go-yaml's dialect into YAML that the library accepts. `strict.originalAt` maps offsets back to the file
   const strict = yield* strictYaml(text)
   const remaining = known === undefined ? { text: strict.text, digests: [] } : yield* withoutKnownItems(strict, known)
   let document: FirstDocument | null
   try {
     document = yield* firstDocument(remaining.text)
   } catch (thrown) {
+    // A RangeError is a stack overflow in the library
     const why = thrown instanceof RangeError ? 'exceeded max depth' : messageOf(thrown)
     problems.push({ file, line: 0, column: 0, path: '', message: `yaml: ${why}` })
     return empty(0)

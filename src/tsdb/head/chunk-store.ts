@@ -9,6 +9,10 @@
 //
 // The table's columns are the typed arrays of the class, and an entry is an index into them. `spans` has the time from
 // a chunk's first to its last sample. `previous` links the chunks of a series, from the newest to the oldest.
+//
+// Of a segment's `used` bytes, `saved` are durable. A segment is spilled if it has left memory for an unsynced `.tmp`
+// file, and lost if its file is damaged. Head snapshots refer to the files, so a file outlives its segment until
+// neither of the two newest snapshots names it.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Steps } from '../../base/steps.ts'
 import { syncDirectorySteps, type Disk } from '../../ports/disk.ts'
@@ -27,6 +31,7 @@ const segmentBytesDefault = 1 << 20
 /** Chunks are aligned to this many bytes. */
 const unit = 16
 const headerBytes = 4
+/** The size of the buffers from which `data` cuts its copies. */
 const copiesBytes = 64 << 10
 /** The longest time from the first to the last sample of a chunk, as `spans` has 32 bits: 49.7 days. */
 export const chunkSpanMsMax = 0xffffffff
@@ -71,9 +76,11 @@ export class ChunkStore {
   #count = 0
   /** The first released entry + 1, or 0. Released entries are linked through `previous`. */
   #free = 0
+  /** Indexed by the segment numbers in `places`. Null marks a free index. */
   readonly #segments: (Segment | null)[] = []
   /** By shard: the index of the segment that takes new chunks. */
-  readonly #open = new Map<number, number>()
+  readonly #openSegments = new Map<number, number>()
+  /** By shard: the file number of its next segment. */
   readonly #nextFile = new Map<number, number>()
   /** Files that no segment uses, and how many snapshots have been taken since that do not name them. */
   #unusedFiles: { shard: number; path: string; snapshots: number }[] = []
@@ -81,10 +88,11 @@ export class ChunkStore {
   readonly #directoryOf: (shard: number) => string
   readonly #segmentBytes: number
   readonly #pool: SegmentPool
+  /** Caches the samples of XOR chunks that queries read repeatedly. */
   readonly #decoded = new DecodedChunks(1 << 12)
   /** Where the chunk that `#find` found last begins, and the length of its data. */
-  #at = 0
-  #length = 0
+  #foundAt = 0
+  #foundLength = 0
   /** Unused memory for the results of `data`. */
   #copies = new Uint8Array(0)
   /** Counts segments with damaged files, and their chunks; then failed writes of full segments. */
@@ -121,7 +129,7 @@ export class ChunkStore {
   /**
    * Copies a chunk into the store, and returns its entry + 1.
    * @param previous entry + 1 of the series' previous chunk.
-   * @param samples as in the column.
+   * @param samples their number; 0 if it is unknown, or if there are staleness markers among them.
    */
   add(
     shard: number,
@@ -142,7 +150,7 @@ export class ChunkStore {
     }
 
     const size = Math.ceil((bytes.length + 4) / unit) * unit
-    let index = this.#open.get(shard)
+    let index = this.#openSegments.get(shard)
     if (index === undefined || this.#segments[index]!.used + size > this.#segmentBytes)
       index = this.#newSegment(shard, index, size)
 
@@ -180,14 +188,14 @@ export class ChunkStore {
   }
 
   encoding(entry: number): number {
-    return this.#find(entry)?.bytes[this.#at] ?? emptyEncoding
+    return this.#find(entry)?.bytes[this.#foundAt] ?? emptyEncoding
   }
 
   /** The chunk's data, which is valid until the next chunk is added. */
   data(entry: number): Uint8Array {
     const source = this.#find(entry)
     if (source === null) return emptyChunk
-    const data = source.bytes.subarray(this.#at + headerBytes, this.#at + headerBytes + this.#length)
+    const data = source.bytes.subarray(this.#foundAt + headerBytes, this.#foundAt + headerBytes + this.#foundLength)
     if (!(source instanceof SegmentReader)) return data
     // The next read overwrites the reader's bytes. A buffer for each copy would cost more than the read
     if (this.#copies.length < data.length) this.#copies = new Uint8Array(Math.max(copiesBytes, data.length))
@@ -203,14 +211,15 @@ export class ChunkStore {
     const source = this.#find(entry)
     if (source === null) return
     const { bytes, view } = source
-    const start = this.#at + headerBytes
-    const length = this.#length
-    if (bytes[this.#at] === chunkEncoding.xor && start + length + lookAheadBytes <= bytes.length)
+    const start = this.#foundAt + headerBytes
+    const length = this.#foundLength
+    // Fast path: decodes in place. That decoder reads a few bytes beyond the chunk, so they must exist
+    if (bytes[this.#foundAt] === chunkEncoding.xor && start + length + lookAheadBytes <= bytes.length)
       this.#decoded.read(entry, bytes, view, start, length, startMs, endMs, into)
-    else decodeChunk(bytes[this.#at]!, bytes.subarray(start, start + length), startMs, endMs, into)
+    else decodeChunk(bytes[this.#foundAt]!, bytes.subarray(start, start + length), startMs, endMs, into)
   }
 
-  /** To be called now and then: frees what is kept for queries if there are none. */
+  /** To be called now and then: frees the cache of decoded chunks if no query uses it. */
   trim(): void {
     this.#decoded.trim()
   }
@@ -235,6 +244,7 @@ export class ChunkStore {
     return this.minTimes[entry]! + this.spans[entry]!
   }
 
+  /** Frees a chunk's entry. Its bytes stay until the segment has no chunks left, and takes no new ones. */
   release(entry: number): void {
     this.#decoded.forget(entry)
     const index = this.places[entry]! >>> 16
@@ -247,7 +257,7 @@ export class ChunkStore {
 
   #dropIfUnused(index: number): void {
     const segment = this.#segments[index]!
-    if (segment.chunks === 0 && this.#open.get(segment.shard) !== index) this.#drop(index)
+    if (segment.chunks === 0 && this.#openSegments.get(segment.shard) !== index) this.#drop(index)
   }
 
   /**
@@ -283,7 +293,7 @@ export class ChunkStore {
     this.samples = growTo(this.samples, capacity)
   }
 
-  /** Takes over a segment that a snapshot names. Its chunks are then added by `restore`. */
+  /** Takes over a segment that a snapshot names, and returns its index for `restore` or `restoreAll`. */
   adopt(shard: number, file: number, used: number): number {
     const index = this.#freeSegmentIndex()
     const segment = (this.#segments[index] = new Segment(shard, file))
@@ -301,6 +311,7 @@ export class ChunkStore {
     /** Three numbers for each chunk: its span, its index in `segments`, and its offset in units. */
     places: Uint32Array
     samples: Uint16Array
+    /** The indexes that `adopt` has returned. */
     segments: readonly number[]
     /** Receives the newest entry + 1 of each series, from index `first` on. */
     newest: Uint32Array
@@ -308,7 +319,7 @@ export class ChunkStore {
   }): void {
     const { counts, times, places, newest, first } = given
     const segments = Uint32Array.from(given.segments)
-    const held = new Uint32Array(segments.length)
+    const chunksPerSegment = new Uint32Array(segments.length)
     const n = times.length
     const start = this.#count
 
@@ -325,7 +336,7 @@ export class ChunkStore {
       let link = 0
       for (const end = entry + counts[i]!; entry < end; from += 3) {
         const segment = places[from + 1]!
-        held[segment]!++
+        chunksPerSegment[segment]!++
         spans[entry] = places[from]!
         ownPlaces[entry] = (segments[segment]! << 16) | places[from + 2]!
         previous[entry] = link
@@ -333,7 +344,7 @@ export class ChunkStore {
       }
       newest[first + i] = link
     }
-    for (let i = 0; i < held.length; i++) this.#segments[segments[i]!]!.chunks += held[i]!
+    for (let i = 0; i < chunksPerSegment.length; i++) this.#segments[segments[i]!]!.chunks += chunksPerSegment[i]!
   }
 
   /** Adds a chunk that is in an adopted segment. */
@@ -370,7 +381,7 @@ export class ChunkStore {
    * unfinished files are removed at once.
    */
   sweep(shard: number): void {
-    // A segment that was open may have no chunk whose release would drop it
+    // The snapshot may name an empty segment, which was open then. No call of `release` would ever drop that segment
     for (const [index, segment] of this.#segments.entries()) if (segment?.shard === shard) this.#dropIfUnused(index)
 
     const owned = new Set(
@@ -391,7 +402,7 @@ export class ChunkStore {
   /** Forgets a shard that has been removed with its directory. No series refers to its chunks any more. */
   forget(shard: number): void {
     for (const [index, segment] of this.#segments.entries()) if (segment?.shard === shard) this.#drop(index)
-    this.#open.delete(shard)
+    this.#openSegments.delete(shard)
     this.#nextFile.delete(shard)
     this.#unusedFiles = this.#unusedFiles.filter((file) => file.shard !== shard)
   }
@@ -412,7 +423,10 @@ export class ChunkStore {
     return free === -1 ? this.#segments.push(null) - 1 : free
   }
 
-  /** @param need size of the first chunk. If it is larger than a segment, it gets a segment of its own. */
+  /**
+   * Replaces the shard's open segment, `before`, which may then leave memory. Returns the new segment's index.
+   * @param need size of the first chunk. If it is larger than a segment, it gets a segment of its own.
+   */
   #newSegment(shard: number, before: number | undefined, need: number): number {
     const index = this.#freeSegmentIndex()
     if (index > 0xffff)
@@ -423,7 +437,7 @@ export class ChunkStore {
     const file = this.#nextFile.get(shard) ?? 0
     this.#nextFile.set(shard, file + 1)
     const segment = (this.#segments[index] = new Segment(shard, file))
-    this.#open.set(shard, index)
+    this.#openSegments.set(shard, index)
     if (before !== undefined) {
       if (this.#segments[before]!.chunks === 0) this.#drop(before)
       else this.#pool.unpin(this.#segments[before]!)
@@ -432,7 +446,7 @@ export class ChunkStore {
     return index
   }
 
-  /** The bytes that hold a chunk, from `#at` on; null if its file is damaged. */
+  /** The bytes that hold a chunk, from `#foundAt` on; null if its file is damaged. */
   #find(entry: number): Bytes | null {
     const place = this.places[entry]!
     const segment = this.#segments[place >>> 16]!
@@ -441,10 +455,11 @@ export class ChunkStore {
     try {
       const source = segment.memory ?? segment.reader ?? this.#pool.open(segment)
       const { reader } = segment
+      // From a file, the header is loaded first, for the length. `load` returns the position in the reader's buffer
       const at = reader === null ? offset : reader.load(offset, headerBytes)
       const { bytes } = source
-      this.#length = bytes[at + 2]! | (bytes[at + 3]! << 8) | (bytes[at + 1]! << 16)
-      this.#at = reader === null ? offset : reader.load(offset, headerBytes + this.#length)
+      this.#foundLength = bytes[at + 2]! | (bytes[at + 3]! << 8) | (bytes[at + 1]! << 16)
+      this.#foundAt = reader === null ? offset : reader.load(offset, headerBytes + this.#foundLength)
       return source
     } catch (thrown) {
       if (!isDamage(thrown)) throw thrown

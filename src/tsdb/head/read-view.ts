@@ -21,19 +21,19 @@ import type { SeriesCaps } from './series-caps.ts'
 /** All open views of a head. */
 export class ReadViews {
   readonly #open = new Set<ReadView>()
-  readonly #newest: () => Float64Array
+  readonly #copyNewestTimes: () => Float64Array
   /** Shared by all views that were frozen since the last record was applied. */
   #caps: Float64Array | null = null
 
   /** @param newest copies the newest time of every series. */
   constructor(newest: () => Float64Array) {
-    this.#newest = newest
+    this.#copyNewestTimes = newest
   }
 
-  /** @param hidden for series with samples that the query must not see: the newest time that it sees. */
+  /** @param hidden lower caps that hide unfinished appends (the query's isolation). They apply from the start. */
   open(hidden: SeriesCaps | null = null): ReadView {
     const view = new ReadView(
-      () => (this.#caps ??= this.#newest()),
+      () => (this.#caps ??= this.#copyNewestTimes()),
       (caps) => {
         this.#open.delete(view)
         this.#freeUnused(caps)
@@ -54,7 +54,10 @@ export class ReadViews {
     this.#freeUnused(caps)
   }
 
-  /** A busy server makes many copies between two garbage collections, each with eight bytes for every series. */
+  /**
+   * Frees caps that no view uses, without waiting for the garbage collector: a busy server makes many copies between
+   * two collections, each with eight bytes for every series.
+   */
   #freeUnused(caps: Float64Array | null): void {
     if (caps === null || caps === this.#caps) return
     for (const view of this.#open) if (view.caps === caps) return
@@ -77,10 +80,10 @@ export class ReadViews {
 export class ReadView {
   /** By series, the newest time when the view was frozen; null until then. */
   caps: Float64Array | null = null
-  /** Grows whenever data that the query may be reading is removed or moved. */
+  /** Grows whenever data is removed or moved. A paused selection compares it to decide whether to start over. */
   removals = 0
-  readonly #freeze: () => Float64Array
-  readonly #closed: (caps: Float64Array | null) => void
+  readonly #currentCaps: () => Float64Array
+  readonly #onClose: (caps: Float64Array | null) => void
   readonly #hidden: SeriesCaps | null
   #set: ViewSet | null = null
   /** The view that must also learn of removals; see `reportRemovalsTo`. */
@@ -88,8 +91,8 @@ export class ReadView {
   #isOpen = true
 
   constructor(freeze: () => Float64Array, closed: (caps: Float64Array | null) => void, hidden: SeriesCaps | null) {
-    this.#freeze = freeze
-    this.#closed = closed
+    this.#currentCaps = freeze
+    this.#onClose = closed
     this.#hidden = hidden
   }
 
@@ -103,16 +106,23 @@ export class ReadView {
 
   /** Hides all newer samples from now on. To be called before the query pauses. */
   freeze(): void {
-    if (this.#isOpen) this.caps ??= this.#freeze()
+    if (this.#isOpen) this.caps ??= this.#currentCaps()
   }
 
-  /** Gives the set that the query reads from, which survives removals. Replaces the previous set. */
+  /**
+   * Selects the series that the query reads, as a set that survives removals. Replaces the previous set.
+   * @param select is called now, and again at the first read after each removal.
+   * @param reserve charges the query's memory for the labels that are copied at a removal.
+   */
   hold(select: () => PartSet, reserve?: (bytes: number) => void): SeriesSet {
     this.#set = new ViewSet(select, peakReserver(reserve))
     return this.#set
   }
 
-  /** For the view of a second head, whose series become part of the set that `holder` holds. */
+  /**
+   * For the view of a second head, such as that of hinted records. The query's merged set belongs to `holder`, the view
+   * of the main head, and must also be selected again after a removal in the second head.
+   */
   reportRemovalsTo(holder: ReadView): void {
     this.#holder = holder
   }
@@ -130,13 +140,16 @@ export class ReadView {
 
   close(): void {
     this.#isOpen = false
-    this.#closed(this.caps)
+    this.#onClose(this.caps)
     this.caps = null
     this.#set = null
   }
 }
 
-/** The series of a set by number, and when they were created. */
+/**
+ * What identifies the selected series after a removal: their labels (`sets`, with texts interned in `ids`) and creation
+ * times, by their index in the first selection.
+ */
 type KeptSeries = Readonly<{ ids: LabelIds; sets: LabelSets; createdUs: readonly (number | null)[] }>
 /** Memory of a kept series besides its labels: its creation time and its place. */
 const keptSeriesBytes = 12
@@ -148,9 +161,10 @@ class ViewSet implements SeriesSet {
   readonly #select: () => PartSet
   readonly #reservePeak: ReservePeak
   /** The current selection; null from a removal until the next read. */
-  #inner: PartSet | null
+  #selection: PartSet | null
   /** Null until data is removed. */
   #kept: KeptSeries | null = null
+  /** Why `keep` could not copy the labels, such as the query's memory limit. */
   #failure: Readonly<{ thrown: unknown }> | null = null
   /** For each series, its index + 1 in the set that was selected again; 0: it is not there. */
   #places: Uint32Array | null = null
@@ -158,9 +172,9 @@ class ViewSet implements SeriesSet {
   constructor(select: () => PartSet, reservePeak: ReservePeak) {
     this.#reservePeak = reservePeak
     this.#select = select
-    this.#inner = select()
-    this.length = this.#inner.length
-    this.isInCreationOrder = this.#inner.isInCreationOrder === true
+    this.#selection = select()
+    this.length = this.#selection.length
+    this.isInCreationOrder = this.#selection.isInCreationOrder === true
   }
 
   labels(index: number): Labels {
@@ -177,8 +191,8 @@ class ViewSet implements SeriesSet {
   }
 
   close(): void {
-    this.#inner?.close?.()
-    this.#inner = this.#kept = this.#places = null
+    this.#selection?.close?.()
+    this.#selection = this.#kept = this.#places = null
   }
 
   /**
@@ -187,17 +201,17 @@ class ViewSet implements SeriesSet {
    */
   keep(): void {
     try {
-      if (this.#inner !== null) this.#kept ??= this.#copy()
+      if (this.#selection !== null) this.#kept ??= this.#copy()
     } catch (thrown) {
       this.#failure = { thrown }
     }
-    this.#inner = null
+    this.#selection = null
     this.#places = null
   }
 
   #original(): PartSet {
     if (this.#failure !== null) throw this.#failure.thrown
-    return this.#inner!
+    return this.#selection!
   }
 
   #copy(): KeptSeries {
@@ -217,7 +231,7 @@ class ViewSet implements SeriesSet {
 
   /** Reads a series after a removal. The first such read selects again, and finds the kept series by their labels. */
   #readAnew(index: number, into: SampleColumns): void {
-    if (this.#inner === null || this.#places === null) {
+    if (this.#selection === null || this.#places === null) {
       const { ids, sets } = this.#kept!
       const inner = this.#select()
       const places = new Uint32Array(this.length)
@@ -229,11 +243,11 @@ class ViewSet implements SeriesSet {
         const known = sets.find(list)
         if (known !== -1) places[known] = i + 1
       }
-      this.#inner = inner
+      this.#selection = inner
       this.#places = places
     }
     const place = this.#places[index]!
     if (place === 0) into.clear()
-    else this.#inner.read(place - 1, into)
+    else this.#selection.read(place - 1, into)
   }
 }

@@ -8,7 +8,11 @@
 //
 // The last tenth of the memory is a reserve, of which each job may take only a part (memory-account.ts). Before it is
 // used, ended series are retired: they cease to count, and move to blocks. `accounting` is the version of the rules for
-// counting memory.
+// counting memory: in version 1, ended series never make room, and all native histograms cost the same.
+//
+// Unused series no longer count, but are still in the head, because each replica removes them in its own time. A cause
+// is the limit that has refused a series. In the head, `holders` counts the refs to each series, and a pair is the id
+// of a label's name and value.
 import { growTo } from '../../base/grow-column.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { decodeLabels, labelEnd } from '../../model/label-bytes.ts'
@@ -31,7 +35,7 @@ import {
 
 /**
  * What a snapshot keeps. `staleCutMs` and `idleCutMs` are the times of `usage.retirement`, which decide the retired
- * series. `refused` has the refused refs of each publisher.
+ * series. `resumed` has retired series that returned with older samples, and `refused` each publisher's refused refs.
  */
 export type LimiterState = Readonly<{
   staleCutMs: number
@@ -45,7 +49,7 @@ export type LimiterState = Readonly<{
 
 /** A limit for each value of the label `by`, with other limits in `except`. No value's share is below `shareMin`. */
 type Rule = Readonly<{ by: string; seriesMax: number; except: ReadonlyMap<string, number>; shareMin: number }>
-/** A limit that has refused series, with the labels of some recent ones. */
+/** A limit that has refused series: `series` counts them, and `sample` has the labels of some recent ones. */
 type Refusing = {
   seriesMax: number
   series: number
@@ -54,8 +58,8 @@ type Refusing = {
   readonly sample: Labels[]
 }
 
-/** A job with fewer series in the shard has no part of the memory's reserve for itself. */
-const ownGrowthFrom = 10
+/** Jobs with fewer series in the shard share one part of the reserve, so that inventing jobs gains nothing. */
+const ownReserveSeriesMin = 10
 /** A limit keeps the labels of this many refused series. After the first ones, it takes one in `sampleEvery`. */
 const sampleLength = 32
 const sampleEvery = 61
@@ -63,8 +67,8 @@ const shownValueLengthMax = 200
 /** Series that no longer count are removed from the head when they take this part of the memory. */
 const unusedMax = 0.03
 /**
- * In a full head, late samples may still take this part of the memory, and this size. With less, a backlog would make
- * tiny blocks.
+ * Even in a full head, out-of-order samples may take this part of the memory or this size, whichever is more. With
+ * less, a backlog would make tiny blocks.
  */
 const lateLeast = { part: 0.05, bytes: 256 << 10 }
 /** Marks a refused ref whose cause is not known, because snapshots do not keep causes. */
@@ -85,7 +89,7 @@ export class SeriesLimiter {
   readonly #refused = new Map<number, Uint32Array>()
   readonly #causes = new CauseTable<Refusing>()
   /** The label pairs of the series that is being judged; −1 for those that the head lacks. */
-  readonly #pairs: number[] = []
+  readonly #judgedPairs: number[] = []
   /** About the memory of series that are in the head although they no longer count. It differs between replicas. */
   unusedBytes = 0
   /**
@@ -95,6 +99,7 @@ export class SeriesLimiter {
   main: SeriesLimiter | null = null
   /** False for that temporary head, which therefore cannot retire series. */
   writesBlocks = true
+  /** In that temporary head: an upper bound for the memory of announced series that the main head lacks. */
   #besideMainBytes = 0
 
   constructor(head: Head, shard: number) {
@@ -124,7 +129,7 @@ export class SeriesLimiter {
    */
   admits(publisher: number, ref: number, bytes: Uint8Array, from: number, to: number, isExempt: boolean): boolean {
     const cause = isExempt || this.#limits === null ? 0 : this.#judge(this.#limits, bytes, from, to)
-    this.#mark(publisher, ref, cause)
+    this.#setRefusal(publisher, ref, cause)
     return cause === 0
   }
 
@@ -136,7 +141,8 @@ export class SeriesLimiter {
 
     const { usage } = this
     const { pairs, postings, live } = this.#head
-    const known = this.#head.find(bytes, from, to, this.#pairs)
+    // The number of the series, negative if the head lacks it. The search also fills `#judgedPairs`
+    const known = this.#head.find(bytes, from, to, this.#judgedPairs)
     if (known >= 0 && usage.isActive(known)) return 0
 
     // The limits per label value
@@ -157,14 +163,11 @@ export class SeriesLimiter {
     if (!isInReserve || (known >= 0 && usage.isKept(known))) return 0
     if (this.#retireEnded(this.#memory!) && !this.#memory!.reachesReserve()) return 0
     const job = this.#job(bytes, from, to)
-    if (this.#memory!.admits(job, SeriesUsage.bytesAtMost(this.#pairs.length, to - from))) return 0
+    if (this.#memory!.admits(job, SeriesUsage.bytesAtMost(this.#judgedPairs.length, to - from))) return 0
     return this.#refuse(byMemory, job ?? '', 0, bytes.subarray(from, to))
   }
 
-  /**
-   * Makes the series that have ended cease to count, if that is worth it. Each replica then removes them in its own
-   * time.
-   */
+  /** Retires the series that have ended, if the memory account finds that worthwhile. Returns whether it did. */
   #retireEnded(memory: MemoryAccount): boolean {
     const { usage } = this
     const { pairs } = this.#head
@@ -184,18 +187,18 @@ export class SeriesLimiter {
   }
 
   /**
-   * Series that the main head lacks may take only the memory that it leaves. Counts a series, and returns whether it
-   * fits.
+   * In the head of hinted records, charges a series that the main head lacks to the main head's free memory, and
+   * returns whether it fits. Always true in the main head.
    */
   addBesideMain(bytes: Uint8Array, from: number, to: number): boolean {
     const { main } = this
-    if (main === null || main.#memory === null || main.#head.find(bytes, from, to, main.#pairs) >= 0) return true
-    this.#besideMainBytes += SeriesUsage.bytesAtMost(main.#pairs.length, to - from)
+    if (main === null || main.#memory === null || main.#head.find(bytes, from, to, main.#judgedPairs) >= 0) return true
+    this.#besideMainBytes += SeriesUsage.bytesAtMost(main.#judgedPairs.length, to - from)
     return this.#besideMainBytes <= main.#memory.freeBytes
   }
 
   /** The id of the label pair with this name; −1 if there is none. */
-  #pairNamed(name: string, among: Iterable<number> = this.#pairs): number {
+  #pairNamed(name: string, among: Iterable<number> = this.#judgedPairs): number {
     const { pairs } = this.#head
     const id = pairs.findName(name)
     for (const pair of among) if (pair >= 0 && pairs.nameId(pair) === id) return pair
@@ -205,7 +208,7 @@ export class SeriesLimiter {
   /** The job of the series that is being judged: '' if it has none, null if the job has hardly any series. */
   #job(bytes: Uint8Array, from: number, to: number): string | null {
     const pair = this.#pairNamed('job')
-    if (pair >= 0) return this.usage.count(pair) >= ownGrowthFrom ? this.#head.pairs.value(pair) : null
+    if (pair >= 0) return this.usage.count(pair) >= ownReserveSeriesMin ? this.#head.pairs.value(pair) : null
     // The series may still have a job that the head does not know yet
     for (let at = from; at < to; at = labelEnd(bytes, at))
       if (jobName.every((byte, i) => bytes[at + i] === byte)) return null
@@ -229,7 +232,7 @@ export class SeriesLimiter {
     return id
   }
 
-  #mark(publisher: number, ref: number, cause: number): void {
+  #setRefusal(publisher: number, ref: number, cause: number): void {
     let column = this.#refused.get(publisher)
     if (column === undefined || ref >= column.length) {
       if (cause === 0) return
@@ -246,6 +249,7 @@ export class SeriesLimiter {
     return this.#refused.get(publisher)?.[ref] ?? 0
   }
 
+  /** Describes a cause for the writer. `source` is the metric to which most of the refused series belong. */
   cause(id: number): LimitCause {
     const refusing = this.#causes.get(id)
     if (refusing === undefined) return forgottenCause
@@ -275,6 +279,7 @@ export class SeriesLimiter {
     if (this.#head.holders[series]! > 0) return
 
     const bytesAtMost = usage.bytesAtMostOf(series)
+    // Frees nothing yet: the account only learns that a retirement may now be worthwhile
     this.#memory?.released(bytesAtMost + usage.histogramBytes(series))
     if (usage.isActive(series)) return
     usage.change(series, -1)
@@ -303,13 +308,19 @@ export class SeriesLimiter {
   advance(maxTimeMs: number): void {
     const { usage } = this
     const keptFromMs = usage.keptFrom(maxTimeMs)
+    // Both branches advance `usage`. In the first, the oldest block window ceases to count, so memory is recounted; the
+    // last argument says that the shard has had no samples since that window. In the second, every few minutes, the
+    // jobs' charges to the reserve fade
     if (this.#memory !== null && keptFromMs > usage.keptFromMs)
       this.#memory.passWindow(() => usage.advance(maxTimeMs), this.#maxTimeMs < keptFromMs)
     else if (usage.advance(maxTimeMs)) this.#memory?.age()
     this.#maxTimeMs = maxTimeMs
   }
 
-  /** Must be called when samples were deleted or moved, so that any series may have ceased to count. */
+  /**
+   * Must be called when samples were deleted or moved, so that any series may have ceased to count.
+   * @param series the number of series that a deletion has changed, which may now be unused.
+   */
   samplesRemoved(series: number): void {
     this.usage.forgetCounts()
     this.#memory?.remove()
@@ -331,8 +342,8 @@ export class SeriesLimiter {
   }
 
   /**
-   * Whether retired series, and those without samples, as of failed scrapes, take too much memory to wait for the next
-   * cut.
+   * Whether the unused series take too much memory to wait for the next cut. They include series that never got a
+   * sample, for example because their scrape failed.
    */
   get hasManyUnused(): boolean {
     return this.unusedBytes > (this.#memory?.bytesMax ?? Infinity) * unusedMax
@@ -356,7 +367,7 @@ export class SeriesLimiter {
 
   /**
    * The number of series in the head that would make room for new ones: those that no longer count, and those that can
-   * be retired.
+   * be retired. None is retired during a flood, in which most have ended after a single sample.
    */
   replaceableSeries(): number {
     if (this.#memory === null) return 0
@@ -400,6 +411,6 @@ export class SeriesLimiter {
     this.usage.resumed = new Map(state.resumed)
     this.unusedBytes = state.unusedBytes
     this.#memory = state.memory === null ? null : new MemoryAccount(this.usage, state.memory)
-    for (const [publisher, refs] of state.refused) for (const ref of refs) this.#mark(publisher, ref, forgotten)
+    for (const [publisher, refs] of state.refused) for (const ref of refs) this.#setRefusal(publisher, ref, forgotten)
   }
 }

@@ -15,7 +15,8 @@ const stride = 32
 /** Memory of a cached value, in addition to its text. */
 const cachedValueBytes = 100
 
-interface Name {
+/** Where the entries of one label name are in the file. Each of its `count` values has one. */
+interface NameEntries {
   /** File offsets of the entries 0, 32, 64, … of a name. */
   places: number[]
   count: number
@@ -28,13 +29,14 @@ export type TableValue = readonly [value: string, offset: number]
 
 export class PostingsTable {
   readonly #file: PagedFile
-  readonly #names = new Map<string, Name>()
-  /** Only for version 1. */
+  readonly #names = new Map<string, NameEntries>()
+  /** The whole table of version 1: offsets of posting lists by name, then by value. Null in later versions. */
   readonly #unsorted: Map<string, Map<string, number>> | null
   readonly #cursor = new Cursor()
 
   /** Reads and checks the section once. Throws STORAGE_CORRUPT. */
   constructor(file: PagedFile, version: number, offset: number) {
+    // The section begins with its length and the number of entries
     const head = file.read(offset, 8)
     const view = new DataView(head.buffer, head.byteOffset, 8)
     const length = view.getUint32(0)
@@ -42,10 +44,13 @@ export class PostingsTable {
     this.#file = file
     this.#unsorted = version === 1 ? new Map() : null
 
+    // The stream includes that number, because the checksum covers it. `ensure(n)` buffers the next n bytes, and `blob`
+    // reads bytes that are prefixed with their length
     const stream = new SectionStream(file, offset + 4, offset + 4 + length)
     stream.ensure(4).skip(4)
     let lastName: Uint8Array = new Uint8Array(0)
-    let entry: Name = { places: [], count: 0, bytes: 0 }
+    let entry: NameEntries = { places: [], count: 0, bytes: 0 }
+    // The empty name stands for the posting list of all series
     this.#names.set('', entry)
     for (let i = 0; i < count; i++) {
       const position = stream.position
@@ -119,10 +124,11 @@ export class PostingsTable {
     return this.#file.decoded(name, sizeBytes, () => Array.from(this.#readValues(entry))) ?? this.#readValues(entry)
   }
 
-  *#readValues(entry: Name): Generator<TableValue> {
+  *#readValues(entry: NameEntries): Generator<TableValue> {
     const start = entry.places[0]!
     const stream = new SectionStream(this.#file, start, start + entry.bytes)
     for (let i = 0; i < entry.count; i++) {
+      // Skips the number of keys and the name
       stream.ensure(1).u8()
       stream.blob()
       const value = stream.blob()
@@ -131,7 +137,7 @@ export class PostingsTable {
   }
 
   /** Sets the cursor to the entries from one of a name's places up to the next. */
-  #group({ places, bytes }: Name, index: number): Cursor {
+  #group({ places, bytes }: NameEntries, index: number): Cursor {
     const start = places[index]!
     const end = index + 1 < places.length ? places[index + 1]! : places[0]! + bytes
     return this.#file.seek(this.#cursor, start, end - start)
@@ -140,6 +146,7 @@ export class PostingsTable {
 
 /** Compares the value of the entry at the cursor, and leaves the cursor at the offset of its list. */
 function compareNext(cursor: Cursor, wanted: Uint8Array): number {
+  // Skips the number of keys and the name
   cursor.u8()
   cursor.skip(cursor.uvarint())
   const length = cursor.uvarint()
@@ -152,7 +159,10 @@ function compareNext(cursor: Cursor, wanted: Uint8Array): number {
 
 const encodedValues = new Map<string, Uint8Array>()
 
-/** A selector looks for the same values in each block, and encoding one takes longer than finding it. */
+/**
+ * A value in UTF-8. It is cached, with an estimate of its memory, because a selector looks for the same values in each
+ * block, and encoding one takes longer than finding it.
+ */
 function bytesOf(value: string): Uint8Array {
   return (
     encodedValues.get(value) ??

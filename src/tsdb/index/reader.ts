@@ -1,5 +1,9 @@
 // Reads an index file of version 1, 2 or 3 (layout: format.ts) through the page cache.
 // Tables are read and checked when they are first needed; posting lists and series are checked each time they are read.
+//
+// A symbol is a label name or value, which the index stores once. A posting list has the references of all series with
+// one label pair, and is identified by its file offset. A series' reference is the offset of its entry, divided by
+// `seriesAlign` from version 2 on.
 import { crc32cOfView } from '../../base/crc32c.ts'
 import type { Labels } from '../../model/labels.ts'
 import { corrupt } from '../block/corrupt.ts'
@@ -21,9 +25,10 @@ export class SeriesEntry {
   /** Two symbol references for each label: name, value. */
   symbols = new Uint32Array(64)
   labelCount = 0
+  /** This column and the next two have a value for each of the `chunkCount` chunks that were read. */
   minTimes = new Float64Array(64)
   maxTimes = new Float64Array(64)
-  /** segment × 2^32 + offset. */
+  /** Where a chunk is: the number of its segment file × 2^32 + its offset there. */
   chunkRefs = new Float64Array(64)
   chunkCount = 0
 
@@ -96,7 +101,7 @@ export class IndexReader {
     return out
   }
 
-  /** Those of a few ascending series that are in a posting list, which is searched instead of decoded. */
+  /** Intersects a few ascending series with a posting list, by binary searches instead of decoding the list. */
   postingsAmong(offset: number, series: Uint32Array): Uint32Array {
     const { view, at, remaining } = this.#listAt(offset)
     const count = remaining >>> 2
@@ -163,7 +168,7 @@ export class IndexReader {
     into.chunkCount = count
   }
 
-  /** Like `series`, without any chunks. */
+  /** Reads only the labels of a series. Leaves `sharedCursor` at its chunks, where `series` continues. */
   seriesLabels(reference: number, into: SeriesEntry): void {
     const cursor = this.#entryOf(reference)
     const labels = cursor.uvarint()
@@ -191,6 +196,7 @@ export class IndexReader {
   /** Returns a function that appends the ids of a series' names and values. Each symbol is looked up once. */
   idReader(ids: LabelIds): (entry: SeriesEntry, into: IdList) => void {
     const { symbols } = this
+    // In version 1, references to symbols are file offsets, which cannot index an array of the symbols
     if (this.version === 1) return (entry, into) => this.labels(entry).forEach((text) => into.push(ids.of(text)))
     const known = new Uint32Array(symbols.count)
     return ({ labelCount, symbols: references }, into) => {

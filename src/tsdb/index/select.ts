@@ -32,7 +32,7 @@ export function selectPostings(index: IndexReader, matchers: readonly CompiledMa
     lists.push({ offsets, count: totalPostings(index, offsets) })
   }
   lists.sort((a, b) => a.count - b.count)
-  // A pattern with few values leaves few series; `a!=""` with all values does not
+  // Labels with the fewest values come first, because a matcher is tested on each value of its label
   tests.sort((a, b) => cost(index, a) - cost(index, b))
 
   // The candidates come from those lists, or else from the cheapest test that requires its label
@@ -55,6 +55,7 @@ export function selectPostings(index: IndexReader, matchers: readonly CompiledMa
       perSeries.push(test)
       continue
     }
+    // Series without the label are in none of its lists. If they pass, the failing series are subtracted instead
     if (test.isEmptyMatch) {
       const offsets = failingLists(index, test)
       if (totalPostings(index, offsets) > series.length * entriesPerSeries) perSeries.push(test)
@@ -151,7 +152,7 @@ function filterSeries(index: IndexReader, series: Uint32Array, tests: readonly C
   let n = 0
   outer: for (const ref of series) {
     for (let t = 0; t < tests.length; t++) {
-      // Read for each test, because other queries may run during one, and use `entry` too
+      // Read again for each matcher: testing a pattern may pause this query, and other queries then overwrite `entry`
       index.seriesLabels(ref, entry)
       if (!passes(index, tests[t]!, verdicts[t]!)) continue outer
     }

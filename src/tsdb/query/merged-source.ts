@@ -4,6 +4,9 @@
 // Each head or block is a part, and a selection in one part gives a set of series. In the head, late samples are those
 // that arrived out of order, and timely ones all others. A summary (../block/summary.ts) is a few samples that stand in
 // for whole chunks of a block.
+//
+// A set's `idReader` gives the labels of its series as numbers from a shared dictionary (`LabelIds`), by which equal
+// series of different sets are found. `reservePeak` charges the query for the most memory used so far.
 import { peakReserver, type ReservePeak } from '../../base/query-memory/peak.ts'
 import { forgetResets } from '../../model/histogram-reset.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
@@ -27,12 +30,13 @@ export interface SeriesPart {
   /** Closed range, ms. */
   readonly minTime: number
   readonly maxTime: number
-  /** True for data that is not in the storage; `fromMs` does not apply to it. */
+  /** True for data from remote read, to which `SourceScope.fromMs` does not apply. */
   readonly isElsewhere?: boolean
-  /** True for samples that the storage has yet to receive. Any stored sample with the same time counts instead. */
+  /** True for hinted records, which the log has yet to deliver. A stored sample with the same time wins. */
   readonly isPending?: boolean
   /**
-   * True for series that left the head early. If one returns with a time that it had before, its first sample counts.
+   * True for a block of ended series that left the head early. If such a series returns to the head with a time that it
+   * had before, the block's sample wins.
    */
   readonly isRetired?: boolean
   /** For a head: the view through which it is read. */
@@ -46,10 +50,12 @@ export interface SeriesPart {
  */
 export type SourceScope = Readonly<{ view?: ReadView | null; shards?: Uint8Array | null; fromMs?: number }>
 
+/** Appends samples of one series of the head. `capMs` is the newest time that the query's view shows of it. */
 type HeadReader = (...given: Required<Parameters<typeof readSeries>>) => void
 const readLate: HeadReader = (head, series, startMs, endMs, into) => {
   const from = into.length
   head.outOfOrder.mergeInto(series, { startMs, endMs }, from, into)
+  // The head keeps the start times of counters apart from their samples
   if (!head.starts.isEmpty) head.starts.fill(series, into, from)
 }
 const readTimely: HeadReader = (head, series, startMs, endMs, into, capMs) =>
@@ -74,6 +80,7 @@ export function headPart(
       endMs,
       { newestOnly = false, inAnyOrder = false, names = null, countsOnly = false } = {},
     ) => {
+      // The hints say what the query needs: only counts, only the newest samples, or only the labels in `names`
       let read: HeadReader = readSeries
       if (only === 'late') read = readLate
       else if (only === 'timely') read = readTimely
@@ -105,6 +112,7 @@ export function headPart(
   }
 }
 
+/** The head's series that match. The selection is cached, unless it is only of series with late samples (`isLate`). */
 function selected(
   head: Head,
   matchers: readonly CompiledMatcher[],
@@ -151,8 +159,8 @@ function headIds(head: Head, found: Uint32Array, ids: LabelIds): (index: number,
 }
 
 /**
- * Calls `parts` for every select, so that new and compacted blocks are used. Among samples with the same time, that of
- * the last part counts, which must be the one that was first in the log.
+ * @param parts returns all parts except the head. It is called for every select, so that new and compacted blocks are
+ * used. Of samples with the same time, that of the last part wins, which must be the first in the log.
  */
 export function mergedSource(head: Head, parts: () => readonly SeriesPart[], scope: SourceScope = {}): SeriesSource {
   const { view = null, fromMs = -Infinity } = scope
@@ -182,6 +190,7 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
     const isSummarized = Boolean(query.summary) && sets.some((set) => set.readSummary !== undefined)
     if (sets.length === 1) return isSummarized ? summarized(sets[0]!) : sets[0]!
     const merged = mergeSets(sets, isSummarized, (bytes) => reservePeak(setBytes + bytes))
+    // Series that come only from heads are ordered by creation, as those of a single head are
     return merged.createdUs === undefined || inAnyOrder === true ? merged : inCreationOrder(merged)
   }
   return {
@@ -218,7 +227,10 @@ const emptySet: PartSet = { length: 0, labels: () => [], idReader: () => () => {
  */
 const selectedBytes = { ofWholePart: 4, ofRange: 12 }
 
-/** A block's set, read with summaries. Only the kernels for plain floats allow for omitted samples. */
+/**
+ * A block's set, read with summaries. A series with more than times and float values is read again in full, because
+ * only the kernels for plain floats account for omitted samples.
+ */
 function summarized(set: PartSet): PartSet {
   return {
     length: set.length,
@@ -351,6 +363,7 @@ export function mergeInto(into: SampleColumns, more: SampleColumns): void {
 const bulkSamplesMin = 16
 
 function appendAll(into: SampleColumns, more: SampleColumns): void {
+  // The counts of what summaries have left out
   into.omitted += more.omitted
   into.omittedChanges += more.omittedChanges
   if (more.length >= bulkSamplesMin && more.hasPlainFloats && into.hasPlainFloats) {

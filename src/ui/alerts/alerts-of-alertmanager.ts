@@ -63,7 +63,7 @@ export function regrouped(groups: readonly SentGroup[], names: readonly string[]
   }))
 }
 
-/** Parameters for the history, to find notifications that failed. */
+/** Parameters that restrict the history to delivery attempts, as `deadReceivers` and `lostMessages` expect. */
 export const deliveries: Parameters = { decision: ['sent', 'failed'] }
 
 /**
@@ -125,8 +125,8 @@ export function notificationTimes(history: HistoryResponse | undefined): Readonl
 }
 
 /**
- * Finds an alert in the Alertmanager, where it may have additional external labels. Fast, because there may be
- * thousands of alerts.
+ * Returns a function that finds a rule's alert among those of the Alertmanager, where it may have additional external
+ * labels. It uses indexes, because there may be thousands of alerts.
  */
 export function finderOf<T extends Readonly<{ labels: LabelSet }>>(
   sent: readonly T[],

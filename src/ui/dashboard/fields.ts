@@ -4,6 +4,9 @@
 // A frame is a table of results, and a field is one of its columns. `display` is the combined settings of a field. A
 // mapping replaces certain values by a text or a colour. A reducer, such as `mean`, makes one value from a column. "The
 // file" is the dashboard's JSON.
+//
+// An override has settings for only the fields that it matches. A range is the minimum and maximum to which percentage
+// thresholds and colour gradients refer. `tests(pattern, text)` matches a regular expression.
 import type { FieldData, MappingData, OverrideData, PanelData } from '../../../protocols/http/dashboards.ts'
 import { continuous, palettes, visible, type Theme } from './colors.ts'
 import { isNamed, nameOf, withoutPadding, type Field, type Frame } from './frames.ts'
@@ -68,8 +71,9 @@ export function displayOf(
   frame: Frame,
 ): FieldData {
   const display = { ...ofPanel, ...field.display }
-  // Otherwise a status code beside a rate would read "200 req/s"
+  // Columns of labels do not inherit the unit. Otherwise a status code beside a rate would read "200 req/s"
   if (kind === 'table' && field.kind === 'string') delete display.unit
+  // A name from a transformation takes precedence over the panel's
   if (field.title) delete display.displayName
 
   for (const override of overrides) {
@@ -181,7 +185,7 @@ type ValueContext = Readonly<{
   /** The position of the series, which chooses its colour in a palette. */
   index: number
   theme: Theme
-  /** The least contrast ratio between the colour and the background. Default: any. */
+  /** The least contrast ratio between the colour and the background. The default, 1, changes no colour. */
   ratio?: number
   kind?: Field['kind']
 }>
@@ -220,7 +224,10 @@ export function rangeOf(display: FieldData, fields: readonly Field[]): Range {
   return { min: display.min ?? (min === Infinity ? 0 : min), max: display.max ?? (max === -Infinity ? 100 : max) }
 }
 
-/** The range of each item: a missing end is that of all items, as in Grafana. */
+/**
+ * Returns a function that gives an item's range. An end that is not configured comes from the values of all items, as
+ * in Grafana, or with `hasOwnRange` from the item's own.
+ */
 export function rangesOf(items: readonly Item[]): (item: Item) => Range {
   const all = rangeOf(
     {},
@@ -269,7 +276,7 @@ export function hasOwnName({ frame, display }: Item, { queries }: PanelData): bo
   )
 }
 
-/** A statistic in a legend, such as the mean of a series. */
+/** A statistic in a legend, such as the mean of a series. With `isNullZero`, steps without a sample count as 0. */
 export const figureOf = ({ field: { values }, display }: Item, reducer: string): Cell =>
   reduced(
     display.isNullZero === true && !/^(first|last)/.test(reducer) ? values.map((value) => value ?? 0) : values,
@@ -317,7 +324,7 @@ function rowName(item: Item, columns: readonly Item[], row: number, ownName: str
 
 /**
  * The values that a panel shows: each row of the selected fields (`showsRows`), or else the results of its reducers
- * (`calcs`). `count` and `total`, the sum of positive values, include the values beyond the limit.
+ * (`calcs`). `singles` is cut at a limit. `count` counts all values, and `total` sums all positive ones.
  */
 export function singlesOf(
   panel: PanelData,

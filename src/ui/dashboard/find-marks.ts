@@ -39,7 +39,7 @@ export async function findMarks(
     callApi<SeriesData>('api/v1/query_range', { query, ...steps, limit: '500' }, signal)
   const byVersion = `group by (${targetLabels.join()}, version)`
 
-  // The first steps also find alerts that ended shortly before the range
+  // The first steps of ALERTS also find alerts that ended shortly before the range, so their incidents are needed too
   const incidentFilter = {
     ...inSeconds({ startMs: startMs - Math.max(stepMs, lookbackMs), endMs }),
     state: ['firing', 'resolved'],
@@ -51,7 +51,7 @@ export async function findMarks(
     // 1 for a version that runs at the step; 0 for one that ran only since the previous step
     queryRange(`${byVersion} (${versions}) or 0 * ${byVersion} (last_over_time(${versions}[${steps.step}s]))`),
     queryRange(`${firingAlerts} or last_over_time(${firingAlerts}[${steps.step}s])`),
-    // The samples fill the gaps of the record, so its warnings are left out
+    // Samples of ALERTS stand in for missing incidents, so only a failure of this request is reported, not its warnings
     callApi<IncidentList>(incidentsApi, incidentFilter, signal).then(
       ({ data }) => ({ incidents: data.incidents, warnings: [] }),
       (thrown: unknown) => ({ incidents: [], warnings: [messageOf(thrown)] }),
@@ -91,7 +91,8 @@ export function targetMarks(starts: Series, running: Series): PageMarks {
       labels,
     })
 
-    // The process's start time in ms, by step. If the target has such a series, it precedes those of its versions
+    // The process's start time in ms, by step. A target's series from `starts` comes first in its group. So if the
+    // first series has a version, the target has no start times
     const startAt = new Map(
       'version' in labels ? [] : series[0]!.values?.map(([step, text]) => [step, Number(text) * 1000]),
     )
@@ -133,7 +134,8 @@ function versionChanges(series: Series): VersionChange[] {
     for (const { version } of known.size > 0 ? [...shortLived, ...begun] : shortLived.length > 0 ? begun : [])
       changes.push({ previous, step, version })
 
-    // A target that is down keeps its last version
+    // Remembers the versions that still run, or else the short-lived ones. With neither, the target is down, and
+    // `known` stays
     const last = [all.filter(({ isLast }) => isLast), shortLived].find(({ length }) => length > 0)
     if (last !== undefined) known = new Set(last.map(({ version }) => version))
     previous = step
@@ -143,7 +145,7 @@ function versionChanges(series: Series): VersionChange[] {
 
 type Firing = { labels: LabelSet; fromMs: number; toMs: number }
 
-/** Only what a mark shows or is selected by, because samples and incidents may differ in their external labels. */
+/** Matches series of ALERTS with incidents, by severity, name and target only: their external labels may differ. */
 const alertKey = (labels: LabelSet): string =>
   JSON.stringify([rankOf(labels), ...['alertname', ...targetLabels].map((name) => labels[name])])
 
@@ -167,7 +169,8 @@ export function alertMarks(incidents: readonly ListedIncident[], samples: Series
 
   const sampled = samples.flatMap(({ metric: labels, values = [] }) => {
     const known = indexes.flatMap((index) => index.get(alertKey(labels)) ?? [])
-    // Joins consecutive samples that no incident covers
+    // Joins consecutive samples that no incident covers. The query finds an alert for up to a step or the lookback
+    // after its end, so an incident covers that time too
     const spans: Firing[] = []
     for (const [seconds] of values) {
       const ms = Math.round(seconds * 1000)

@@ -74,7 +74,7 @@ export function framesOf(request: PanelRequest, answer: QueryData, hasSeveralTab
 /** Removes the steps at which a series has no sample. Grafana's transformations and single values never see them. */
 export function withoutPadding(frame: Frame): Frame {
   const [time, series] = frame.fields
-  // In a padded frame, the times are the same array as the steps
+  // Only a padded series with gaps is changed. It is padded if its times are the very same array as its steps
   if (time?.steps !== time?.values || frame.fields.length !== 2 || !series!.values.includes(null)) return frame
   return {
     ...frame,
@@ -102,7 +102,10 @@ export function withPadding(frame: Frame): Frame {
   return { ...frame, fields: frame.fields.map(padded) }
 }
 
-/** Orders the buckets of each histogram, names them by their bounds, and subtracts from each the one below it. */
+/**
+ * Converts the cumulative buckets of classic histograms to counts per bucket, ordered and named by their `le`. Changes
+ * nothing unless all frames are buckets.
+ */
 export function nonCumulative(frames: readonly Frame[]): readonly Frame[] {
   const labelsOf = ({ fields }: Frame): LabelSet => fields[1]!.labels
   if (!frames.every((frame) => 'le' in labelsOf(frame))) return frames
@@ -201,7 +204,7 @@ function singleLabel(series: readonly WireSeries[]): string {
   return names.size === 1 ? [...names][0]! : ''
 }
 
-/** The name of a series, by a template such as `{{job}}`. The legend `__auto` uses the value of `onlyLabel`, if any. */
+/** The name of a series, by a template such as `{{job}}`. Grafana's `__auto` uses the value of `onlyLabel`, if any. */
 export function legendOf(
   { expr, legend }: Pick<PanelRequest, 'expr' | 'legend'>,
   metric: LabelSet,
@@ -223,6 +226,7 @@ export function nameOf(field: Field, frame: Frame): string {
 
   const labels = Object.entries(field.labels).sort(([a], [b]) => (a < b ? -1 : 1))
   if (labels.length > 0) {
+    // If the whole frame uses a single label name, the value alone identifies the field
     const hasOneLabel = frame.fields.every((one) => Object.keys(one.labels).every((name) => name === labels[0]![0]))
     const text = hasOneLabel ? labels[0]![1] : `{${labels.map(([name, value]) => `${name}="${value}"`).join(', ')}}`
     if (text !== '') return field.name === 'Value' ? text : `${field.name} ${text}`
@@ -233,7 +237,8 @@ export function nameOf(field: Field, frame: Frame): string {
 }
 
 /**
- * Whether one of the names is the field's shown or original name. Older files call the values of every metric `Value`.
+ * Whether one of the names is the field's shown or original name. Older dashboards call the values of every metric
+ * `Value`.
  */
 export const isNamed = (names: readonly string[], field: Field, frame: Frame): boolean =>
   names.includes(field.name) ||

@@ -1,4 +1,8 @@
-// The rows and panels of a dashboard.
+// Lays out the rows and panels of a dashboard, or one maximized panel, and loads the events that all graphs share.
+//
+// A section is a row with its panels. A repeated panel or row has a copy for each value of a variable, with that value
+// in its own `scope`. Graphs draw two kinds of events: marks (alerts, restarts and new versions), and annotations,
+// which the dashboard defines. Gaps are the server's warnings that data is missing.
 import { ChevronDown, ChevronRight, LayoutDashboard } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
@@ -32,7 +36,7 @@ type PanelsProps = Readonly<{
   shown: Shown
   /** The time range as the user chose it, for links: `from=…&to=…`. */
   time: string
-  /** The maximized panel, in Grafana's format; '' for none. */
+  /** The maximized panel: the key of a copy, or Grafana's id (`4` or `panel-4`); '' for none. */
   viewed: string
   /** Whether the page has nothing but the maximized panel. */
   isSolo: boolean
@@ -153,6 +157,7 @@ function Row({
   children: (isOpen: boolean) => ComponentChildren
 }) {
   const [isOpen, setOpen] = useState(row?.isCollapsed !== true)
+  // The panels before the first row have no title, and neither has a transparent row
   const hasTitle = row !== null && !row.isTransparent
   const title = hasTitle ? readable(row.title, { ...scope, ...own }) || 'Row' : ''
 

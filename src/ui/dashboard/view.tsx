@@ -51,6 +51,7 @@ function setParameters(values: Readonly<Record<string, string | readonly string[
 }
 
 export function Dashboard({ dashboard, parameters, action, editor }: Props) {
+  // Sets the time zone during rendering. An effect would run only after times have been formatted
   useMemo(() => setDashboardCalendar(parameters.get('uid') ?? '', dashboard.calendar), [dashboard])
   const leaveKiosk = (): void => setParameters({ kiosk: null })
   const mode = useDisplayMode(parameters, leaveKiosk)
@@ -72,7 +73,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   const changed = useRef<ReadonlySet<string>>(new Set())
   /** Null while loading. `held` lists the variables with their chosen values, and `scope` has them by name. */
   const state = useVariables(dashboard, parameters, shown, `${from} ${to}`, changed)
-  // Loads while the options are requested
+  // The code of the variables' controls loads while their options are requested. Null until then
   const Control = useLater(
     dashboard.variables.length > 0,
     async () => (await import('./variables/control.tsx')).VariableControl,
@@ -82,19 +83,23 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
     setParameters({ [`var-${name}`]: values.length === 0 ? '' : values })
   }
 
+  /** The range as URL parameters, for links. Unlike `shown`, which is in ms, it stays relative. */
   const time = new URLSearchParams({ from, to }).toString()
   const visibleVariables = state?.held.filter(({ variable }) => !variable.isHidden && variable.kind !== 'source') ?? []
   const { choices, values } = summaryOf(visibleVariables)
 
-  // the URL takes precedence over the file
+  /** Whether one of the file's annotations is switched on. The URL takes precedence over the file. */
   const isMarked = ({ name, isOn }: AnnotationData): boolean =>
     (parameters.get(`mark-${name}`) ?? String(isOn)) === 'true'
   const annotations = dashboard.annotations.filter(({ isHidden }) => !isHidden)
+  /** Whether graphs show the built-in marks: alerts, restarts and new versions. */
   const hasMarks = parameters.get('marks') !== 'false'
 
+  // Narrow screens fold the variables away behind a button
   const [showsVariables, setShowsVariables] = useState(false)
   const hasControls = mode === '' || mode === 'tv'
   const hasVariables = visibleVariables.length + annotations.length + dashboard.links.length > 0
+  /** Why the server cannot be reached; '' if it can. */
   const outage = useOutage()
   const link = (panel?: string): string => sharedLink(shown, state?.held ?? [], panel)
   const menu = {
@@ -223,7 +228,10 @@ function summaryOf(held: readonly Held[]) {
   }
 }
 
-/** The range in milliseconds. A relative range moves on with each refresh. */
+/**
+ * Resolves the range to milliseconds. A relative range moves on at each `refresh` interval, and when `again` is called.
+ * With `nowDelay`, a range up to now ends that much earlier.
+ */
 function useShownTime({ from, to }: TimeRange, refresh: string, { nowDelay, calendar }: DashboardData) {
   const [loadedAtMs, setLoadedAt] = useState(nowMs)
   const again = (): void => setLoadedAt(nowMs())

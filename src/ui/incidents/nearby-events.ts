@@ -1,4 +1,4 @@
-// Loads what else happened around an incident: events of targets, and other alerts.
+// Loads what else happened around an incident: events of targets, such as restarts, and other alerts.
 //
 // The subject is that incident. An event is related to it if it concerns the same machine or pod; if the alert names
 // neither, the same namespace or job.
@@ -70,6 +70,7 @@ async function loadRange(subject: Subject, whole: Range, signal: AbortSignal) {
   const query = async (text: string) =>
     (await request<SeriesData>('api/v1/query', { query: text, time: inSeconds(range).end })).result
 
+  // The query only finds which targets had events. The events themselves come from their raw samples, below
   const [changed, list] = await Promise.all([
     query(changedTargetsQuery(range)),
     request<IncidentList>(incidentsApi, { ...inSeconds(range), limit: String(alertsMax) }),
@@ -108,7 +109,7 @@ const verbs = { pending: 'became pending', fired: 'started firing', ended: 'was 
 /** The beginnings and resolutions of other alerts in the range. Many alerts of one name become a single event. */
 function alertEvents(incidents: readonly ListedIncident[], subject: Subject, range: Range): NearbyEvent[] {
   const isInRange = (ms: number | null): ms is number => ms !== null && ms >= range.startMs && ms <= range.endMs
-  // An alert that became pending within the range belongs to it, even if it fired only afterwards
+  /** When the alert fired, if that is within the range. Otherwise, when it became pending. */
   const beginOf = ({ firedMs, startMs }: ListedIncident): number => (isInRange(firedMs) ? firedMs : startMs)
 
   const others = incidents.filter(({ id }) => id !== subject.id)
@@ -135,7 +136,7 @@ function alertEvents(incidents: readonly ListedIncident[], subject: Subject, ran
 
     const ended = namesakes.filter(({ endMs, endReason }) => isInRange(endMs) && endReason === 'resolved')
     const event = (one: ListedIncident, atMs: number, kind: keyof typeof verbs): NearbyEvent => {
-      // The severity is only needed to distinguish another alert of the same name
+      // Shows only labels that differ from the subject's, and the severity only if the alert has the subject's name
       const hidden = name === subject.labels['alertname'] ? ['alertname'] : ['alertname', 'severity']
       const omittedLabels = new Set([
         ...hidden,

@@ -48,6 +48,7 @@ const labelCount = ({ labels }: Readonly<{ labels: LabelSet }>): number => Objec
 
 export default function AlertPage() {
   const { __at: at = '', __from: _from, __to: _to, ...labels } = Object.fromEntries(useAddress().parameters)
+  /** The labels without external ones, as incidents and series have them. Null while they load. */
   const stored = useStoredLabels(labels)
 
   const linksToIncident = /^\d+$/.test(at)
@@ -66,6 +67,7 @@ export default function AlertPage() {
         </Empty>
       </>
     )
+  // Shows nothing while the redirect to the incident may still happen
   if (linksToIncident && (linked.state === 'loading' || id !== undefined)) return null
 
   return (
@@ -106,17 +108,19 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
   const filter = { 'match[]': selectorOf(stored ?? {}), limit: '200' }
   const list = useApiState<IncidentList>(stored === null ? '' : incidentsApi, filter, 10_000, { start })
   const incidents = list.answer?.data.incidents ?? []
+  /** The open incident of the rule's alert. If no rule has the alert: an open incident, or else the newest. */
   const latest =
     alert === undefined
       ? (incidents.find(({ endMs }) => endMs === null) ?? incidents[0])
       : incidents.find((one) => one.endMs === null && areSameLabels(one.labels, alert.labels))
 
-  // Several rules may have this name
+  // Several rules may have this name. Prefers the one that has the alert, then one whose labels fit
   const rule =
     alertingRules.find(({ alerts }) => alerts?.some((one) => one === alert)) ??
     alertingRules.find((one) => hasLabels(latest?.labels ?? labels, one.labels)) ??
     alertingRules[0]
   const annotations = alert?.annotations ?? latest?.annotations ?? {}
+  /** `pending` or `firing`; null if the alert is not active. */
   const state = alert?.state ?? (latest?.endMs === null ? latest.state : null)
   /** The period that the graph is to include. */
   const around = latest ?? (alert && { startMs: Date.parse(alert.activeAt), endMs: null })
@@ -127,8 +131,9 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
   const sent = finderOf(known.alerts)(labels)
 
   const kind = stateKind(state, labels, rule?.health)
+  // "Not firing" may be shown only once the sources have loaded. `isReliable` means current and complete
   const isStateKnown = state !== null || (isReliable(rules) && list.state !== 'loading')
-  /** No source knows the alert, so the side cards would be empty. `isReliable` means current and complete. */
+  /** No source knows the alert, so the side cards would be empty. */
   const isUneventful = isStateKnown && isReliable(list) && (alert ?? latest ?? sent) === undefined
   const figures = [
     ...timesOf(latest),
@@ -208,7 +213,10 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
   )
 }
 
-/** @param state null if the alert is not active, which is good news only if its rule works. */
+/**
+ * Chooses the colour of the alert's badge.
+ * @param state null if the alert is not active, which is good news only if its rule works.
+ */
 function stateKind(state: string | null, labels: LabelSet, ruleHealth: string | undefined) {
   if (state === 'firing') return levelOf(labels)
   if (state !== null) return 'waiting'

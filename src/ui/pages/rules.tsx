@@ -1,4 +1,7 @@
 // /rules: rule groups and the state of their rules; failing and slow groups come first.
+//
+// A rule is broken if its evaluation fails, or if a metric that it needs has vanished from a target that is up. A saved
+// group was created through the UI or API, not in a rule file.
 import { FolderPlus, ListChecks, Plus, SearchX } from 'lucide'
 import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
 import type { SavedGroupData } from '../../../protocols/http/saved-rules.ts'
@@ -50,6 +53,7 @@ export default function RulesPage() {
     .sort(
       (a, b) => Number(b.rules.some(isBroken)) - Number(a.rules.some(isBroken)) || loadOf(b.group) - loadOf(a.group),
     )
+  // `more` is a button that shows further groups, or null
   const [shown, more] = useFirst(found, shownMax(), shownMax())
 
   return (

@@ -25,6 +25,7 @@ import { PageHeader } from '../design/page-header.tsx'
 import { SilenceRow, type Silence } from './silences/silence-row.tsx'
 import styles from './silences/silences.module.css'
 
+/** A notice about the last change. For `undoMs`, it offers `run`, which reverts the change. */
 type Undo = Readonly<{ text: string; run: () => Promise<unknown> }>
 
 const undoMs = 10_000
@@ -81,7 +82,7 @@ export default function SilencesPage() {
   const isEditing = parameters.has('new') && may('silence')
   /** @param createdId '' if the form has created no silence. */
   const closeForm = (createdId: string): void => {
-    // The back button must not offer to set the same silence again
+    // Replaces the history entry, because the back button must not offer to set the same silence again
     go('silences', new URLSearchParams(), true)
     reload()
     if (createdId !== '')
@@ -91,7 +92,7 @@ export default function SilencesPage() {
       })
   }
 
-  // expired silences are only displayed on request
+  // Expired silences are shown only if the user chooses that state, or selects one by its id
   const wanted = state.length > 0 ? state : id === '' ? ['active', 'pending'] : ['active', 'pending', 'expired']
   const filter = parameters.get('filter') ?? ''
   const shown = all.filter(

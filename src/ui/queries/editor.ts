@@ -20,7 +20,9 @@ import { completion } from './completion.ts'
 
 export type EditorDependencies = Readonly<{
   text: string
+  /** The field's name for screen readers. */
   label: string
+  /** The placeholder of the empty field. */
   hint: string
   changed: (text: string) => void
   run: () => void
@@ -28,6 +30,7 @@ export type EditorDependencies = Readonly<{
 }>
 export type Editor = Readonly<{
   setText: (text: string) => void
+  /** Also selects the text between two offsets, with the cursor at `head`. */
   focus: (anchor: number, head: number) => void
   destroy: () => void
 }>
@@ -120,6 +123,7 @@ function replaceSelected({ inputType, data }: InputEvent, view: EditorView): boo
   if (inputType !== 'insertText' || data === null || empty || view.composing) return false
   const insert = () =>
     view.state.update(view.state.replaceSelection(data), { userEvent: 'input.type', scrollIntoView: true })
+  // As with normal typing, extensions go first: `closeBrackets`, for example, wraps the selection
   const handlers = view.state.facet(EditorView.inputHandler)
   if (!handlers.some((handle) => handle(view, from, to, data, insert))) view.dispatch(insert())
   return true

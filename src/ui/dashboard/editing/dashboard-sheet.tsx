@@ -1,6 +1,7 @@
 // The settings of a whole dashboard: title, tags, folder, time range, variables, and its earlier versions.
 //
 // `draft` is the unsaved dashboard: `apply` sends an edit to the server at once, and `type` when the user pauses.
+// `replace` sets its whole JSON text, and `base` is the saved version on which the edits began.
 import { Download, Trash2 } from 'lucide'
 import { useState } from 'preact/hooks'
 import type { VersionData } from '../../../../protocols/http/dashboard-edits.ts'
@@ -59,7 +60,7 @@ export function DashboardSheet({
       </>
     ),
     Versions: <Versions draft={draft} uid={uid} />,
-    // Browsers remove the carriage returns from the text of a field
+    // Browsers remove the carriage returns from the text of a field, so they are restored if the file had them
     JSON: (
       <JsonField
         label="JSON of the dashboard"
@@ -141,7 +142,10 @@ const usualRanges = ['5m', '15m', '1h', '3h', '6h', '12h', '24h', '7d', '30d', '
   to: 'now',
 }))
 
-/** The range of the page is offered too, so any other one can be chosen with the time picker. */
+/**
+ * Chooses the time range with which the dashboard opens. The page's current range is among the options, so the time
+ * picker can supply a range that is not listed.
+ */
 function DefaultRange({ draft, dashboard: { from, to } }: Readonly<{ draft: Draft; dashboard: DashboardData }>) {
   const { parameters } = useAddress()
   // Addresses have absolute times in ms, and files as dates

@@ -51,8 +51,9 @@ export function Editor({ uid, parameters, close }: Props) {
   /** The data of the selected panel, from which its sheet lists series and columns. */
   const [result, report] = useState<PanelResult | null>(null)
   const { data } = draft
-  // Selecting a panel must not draw the dashboard again
+  // Selecting a panel replaces `data`, but keeps its version. The dashboard must not be drawn again then
   const dashboard = useMemo(() => data?.dashboard, [data?.version])
+  // The layout as in the file: without variables, and with repeated panels only once
   const sections = useMemo(() => arranged(dashboard?.panels ?? [], {}, true).sections, [dashboard])
 
   const PanelSheet = useLater(data !== null, async () => (await import('./panel-sheet.tsx')).PanelSheet)
@@ -93,6 +94,7 @@ export function Editor({ uid, parameters, close }: Props) {
     )
   }
 
+  /** The buttons on a panel. After `draft.select`, the server describes that panel in `data.panel`. */
   const toolsOf: ToolsOf = (placed, section) => {
     const { path } = placed.panel
     const edit = (): void => {
@@ -171,6 +173,7 @@ function SaveBar({
       if (invalid !== null)
         throw new Error('cannot save the dashboard: correct the JSON, or close the settings to discard it')
 
+      // Saves nothing if a pending edit fails. `draft.problem` then shows why
       if (!(await draft.settled())) return
       const leaveEditor = await store(draft.data!)
       draft.discard()

@@ -69,7 +69,7 @@ export const TextArea = (props: FieldProps) => (
   <textarea class={styles.text} {...useTyped(props)} aria-label={props.label} />
 )
 
-/** Reads `0,5` like `0.5`; NaN for `1,000`, which has two meanings. */
+/** Reads `0,5` like `0.5`. NaN for `1,000`, which could mean one or a thousand. */
 const numberOf = (text: string): number =>
   /^\s*-?[1-9]\d{0,2},\d{3}\s*$/.test(text) ? NaN : Number(text.replace(',', '.'))
 
@@ -117,7 +117,7 @@ export const NumberField = (props: NumberProps) => (
 
 type Options<T> = readonly (readonly [value: T, text: string, icon?: IconNode])[]
 
-/** A value that the options lack is offered too, so that it is kept. */
+/** A drop-down list. If the options lack the current value, it is added, so that it stays selected. */
 export function ChoiceField({
   options,
   ...props
@@ -148,7 +148,7 @@ export function SegmentsField<T extends string>({
   )
 }
 
-/** With children, these are shown in place of the label. */
+/** A checkbox. Children are shown in place of the label, which screen readers still get. */
 export function CheckField(
   props: FieldProps<boolean> & Readonly<{ isDisabled?: boolean; children?: ComponentChildren }>,
 ) {

@@ -2,6 +2,9 @@
 //
 // Each name on the axis has a group of bars, one for each series. Scales, stacking and legend are shared with graphs,
 // so a series is called a line here. uPlot draws only the axes, and `drawBars` the bars.
+//
+// A group stands for a time, a row of a table or a single series, as `kind` says. Group n is at x = n, which is its
+// entry in `drawn.times`. An item is a series with its display settings. "The file" is the dashboard's JSON.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot, { type AlignedData } from 'uplot'
 import { fitted } from '../../graphs/canvas.ts'
@@ -21,6 +24,7 @@ import styles from './panel-plot.module.css'
 import type { PanelProps } from './props.ts'
 import { drawThresholds } from './thresholds.ts'
 
+/** Draws horizontal bars. Its code is loaded on first use. */
 const Bars = later(async () => (await import('./bars.tsx')).Bars)
 
 const characterPx = 6.4
@@ -30,6 +34,7 @@ const horizontalBarsMax = 1_000
 /** Limits the values in the tooltip, and the groups in the text for screen readers. */
 const listedMax = 12
 
+/** The estimated width of the longest name, with padding. */
 const namePxOf = (names: readonly string[]): number => 12 + characterPx * largest(names.map(({ length }) => length))
 
 export default function BarChartPanel(props: PanelProps) {
@@ -38,6 +43,7 @@ export default function BarChartPanel(props: PanelProps) {
   const { names, items, kind } = groups
 
   const { orientation } = panel.options
+  // Names may be shortened to fit only if the file asks for vertical bars
   const neededPx = names.length * Math.min(namePxOf(names), orientation === 'vertical' ? namePxMin : Infinity)
   // An axis of times needs only some of its labels
   if (orientation !== 'horizontal' && names.length > 0 && items.length > 0 && (kind === 'times' || neededPx <= widthPx))

@@ -28,7 +28,9 @@ type ExemplarStyle = Readonly<{ color: string; display: FieldData; topPx: (value
 export type ExemplarPlace = Readonly<{ plot: uPlot; locate: (ref: string, series: LabelSet) => ExemplarStyle | null }>
 export type ExemplarProps = Readonly<{ requests: readonly PanelRequest[]; linking: Linking }>
 
+/** The exemplars of the query with the letter `ref`. */
 type Found = Readonly<{ ref: string; data: ExemplarsData | undefined }>
+/** `labels` are the exemplar's own. `x` and `y` are pixels within `plot.over`, uPlot's element over the lines. */
 type Point = Readonly<{
   labels: LabelSet
   series: LabelSet
@@ -41,7 +43,7 @@ type Point = Readonly<{
 
 /** Points keep this distance, so that each can be clicked. */
 const spacingPx = 24
-/** The Tab key stops only at the largest ones. */
+/** The Tab key stops at only this many points: those with the largest values. */
 const tabStopsMax = 5
 
 /** The largest values first. They also win where points would overlap, because people look for the slow requests. */
@@ -91,7 +93,7 @@ export function ExemplarPoints({ requests, place, linking }: ExemplarProps & Rea
 
   const points = useMemo(() => pointsOf(answer ?? [], place), [answer, place])
   const [chosen, setChosen] = useState<Point | null>(null)
-  // Each refresh replaces the graph and its points, but not the box around them
+  // The popover is anchored to the box around the graph, because each refresh replaces the graph and its points
   const anchor = useRef(place.plot.root.parentElement)
 
   const buttons = points.map((point, i) => (

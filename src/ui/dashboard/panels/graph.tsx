@@ -23,7 +23,7 @@ import { valueText } from '../fields.ts'
 /** `at` is the index of the time under the pointer, and `near` that of the nearest line. */
 type Pointed = Readonly<{ at: number; near: number | null; pointer: Pointer }>
 
-/** The share of a step's width that a bar takes. */
+/** The share of a step's width that a bar takes, given the number of steps. */
 const barShareOf = (count: number): number => (count > 50 ? 0.6 : 0.8)
 
 export default function GraphPanel({ panel, answer, shown, zoom, marks, linking, widthPx }: PanelProps) {
@@ -36,6 +36,7 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
   /** The pointer's position, which is restored when a refresh replaces the plot. Null while it is outside. */
   const pointer = useRef<Readonly<{ left: number; top: number }> | null>(null)
   const [pointed, setPointed] = useState<Pointed | null>(null)
+  /** Lets `Exemplars` position its points on the plot. Null until a plot with exemplars has been drawn. */
   const [exemplarPlace, setExemplarPlace] = useState<ExemplarPlace | null>(null)
 
   const drawn = useMemo(() => linesOf(answer.items, colors.theme), [answer, colors.theme])
@@ -58,9 +59,11 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
     chart.over.addEventListener('pointerenter', () => (pointer.current = { left: -10, top: -10 }))
     chart.over.addEventListener('pointerleave', () => ((pointer.current = null), setPointed(null)))
     let near: number | null = null
+    // uPlot calls this hook when another line becomes the nearest to the pointer
     chart.hooks.setSeries = [(_self: uPlot, index: number | null) => (near = index === null ? null : index - 1)]
     chart.hooks.setCursor = [
       ({ cursor: { idx, left = 0, top = 0 } }: uPlot) => {
+        // The cursor also follows the pointer in other graphs, which must not open a tooltip here
         if (pointer.current === null) return
         pointer.current = { left, top }
         setPointed(typeof idx === 'number' ? { at: idx, near, pointer: pointerOf(chart) } : null)
@@ -90,7 +93,7 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
 
   useEffect(() => plot.current?.redraw(false), [marks])
 
-  // Shows only the line that was chosen in the legend, or all lines
+  // Shows only the line that was chosen in the legend, or all lines. Runs again for each new plot
   useEffect(() => {
     const chart = plot.current
     if (chart === null) return
@@ -138,7 +141,7 @@ const tooltipRowsMax = 12
 
 /** Events near this time: within a hundredth of the range. */
 function eventsAt(marks: readonly Mark[], times: readonly number[], at: number): readonly string[] {
-  // Seconds times 10 are a hundredth in ms
+  // `times` are in seconds: × 1000 for ms, ÷ 100 for the hundredth
   const aroundMs = Math.max(1, ((times.at(-1) ?? 0) - times[0]!) * 10)
   const ms = times[at]! * 1000
   return [
@@ -190,6 +193,7 @@ function optionsOf(
   const valueAxes = axesOfLines(drawn, colors)
   return {
     legend: { show: false },
+    // An axis on the right (side 1) takes the place of the padding there
     padding: [8, valueAxes.some(({ side }) => side === 1) ? 0 : 8, 0, 0],
     cursor: { ...sharedCursor(), focus: { prox: 20, dist: distanceOf }, points: { size: 7 } },
     focus: { alpha: 0.4 },
@@ -213,7 +217,10 @@ function optionsOf(
   }
 }
 
-/** Only the graph under the pointer emphasizes a line. The others share just its time. */
+/**
+ * The distance by which uPlot chooses the line to emphasize. It is infinite in graphs that only follow the pointer of
+ * another graph, so that they emphasize none.
+ */
 const distanceOf = (plot: uPlot, _series: number, _at: number, linePx: number, pointerPx: number): number =>
   plot.over.matches(':hover') ? linePx - pointerPx : Infinity
 
@@ -224,7 +231,7 @@ const filled = (color: string, opacity = 0): string =>
     .padStart(2, '0')}`
 
 /** More gradients than this are slow to draw, and cannot be distinguished. */
-const fadedMax = 10
+const gradientLinesMax = 10
 
 /** A fill that is strongest far from zero, so that overlapping areas stay clear. `opacity` is its average. */
 const faded = (color: string, opacity: number, scale: string) => (plot: uPlot) => {
@@ -246,21 +253,24 @@ function seriesOf({ item: { display }, color, scale }: Line, pointCount: number,
     fillOpacity = 0,
     isDashed = false,
     isStepped = false,
-    points: wanted = 'auto',
+    points: pointsMode = 'auto',
     spansGaps = false,
   } = display
   const isPoints = drawStyle === 'points'
-  const isFaint = drawStyle === 'line' && (display.stacking ?? 'none') === 'none' && fillOpacity <= 25
+  const hasLightFill = drawStyle === 'line' && (display.stacking ?? 'none') === 'none' && fillOpacity <= 25
   // Overlapping fills would add up to a grey area
-  const opacity = isFaint ? fillOpacity / Math.sqrt(lineCount) : fillOpacity
+  const opacity = hasLightFill ? fillOpacity / Math.sqrt(lineCount) : fillOpacity
   return {
     scale,
     stroke: color,
+    // The default width is increased unless the graph is crowded
     width: isPoints ? 0 : lineWidth * (lineWidth === 1 && lineCount <= 30 ? 1.5 : 1),
     spanGaps: spansGaps,
     ...(isDashed && { dash: [6, 4] }),
     ...(fillOpacity > 0 &&
-      !isPoints && { fill: isFaint && lineCount <= fadedMax ? faded(color, opacity, scale) : filled(color, opacity) }),
+      !isPoints && {
+        fill: hasLightFill && lineCount <= gradientLinesMax ? faded(color, opacity, scale) : filled(color, opacity),
+      }),
     ...(drawStyle === 'bars' && { paths: uPlot.paths.bars!({ size: [barShareOf(pointCount), 60] }) }),
     ...(isStepped && drawStyle === 'line' && { paths: uPlot.paths.stepped!({ align: 1 }) }),
     ...(isPoints && { paths: () => null }),
@@ -268,7 +278,9 @@ function seriesOf({ item: { display }, color, scale }: Line, pointCount: number,
       size: isPoints ? 5 : 4,
       ...(isPoints && { stroke: color, fill: color }),
       show: (self, series) =>
-        isPoints || wanted === 'always' || (drawStyle === 'line' && lineCount < 100 && isSparse(self.data[series]!)),
+        isPoints ||
+        pointsMode === 'always' ||
+        (drawStyle === 'line' && lineCount < 100 && isSparse(self.data[series]!)),
     },
   }
 }

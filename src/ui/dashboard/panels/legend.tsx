@@ -15,6 +15,7 @@ import { Button } from '../../design/button.tsx'
 import { Icon } from '../../design/icon.tsx'
 import styles from './panel-legend.module.css'
 
+/** The number of entries that are shown at first. Each click on "more" adds five times this number. */
 const entriesStep = 40
 const names: Readonly<Record<string, string>> = { lastNotNull: 'Last', firstNotNull: 'First', sum: 'Total' }
 const nameOf = (calc: string): string => names[calc] ?? calc.charAt(0).toUpperCase() + calc.slice(1)
@@ -25,8 +26,9 @@ type LegendProps = Readonly<{
   /** The index of the only line that is shown; null if all are. */
   only: number | null
   choose: (index: number) => void
+  /** Opens the data links of a series. */
   linking: Linking
-  /** Of the panel. */
+  /** The width of the whole panel. */
   widthPx: number
 }>
 
@@ -136,6 +138,7 @@ export function Legend({ lines, options, only, choose, linking, widthPx }: Legen
             )}
           </span>
           {figures.map((calc) => {
+            // Percentage changes (`diffperc`) and counts are shown without the unit of their series
             const value = figureOf(item, calc)
             return (
               <b key={calc}>

@@ -39,12 +39,14 @@ type Series = Pick<Line, 'item' | 'values'>
 const scaleOf = ({ unit = '', axis = '', logBase = 0 }: FieldData): string =>
   `${axis === 'right' ? 'right ' : ''}${unit} ${logBase}`
 
+/** The least contrast ratio between a line and the background. */
 const lineContrast = 3
 /** uPlot's number for a logarithmic scale. */
 const logarithmic = 3
 
 export function linesOf(items: readonly Item[], theme: Theme): Lines {
   const itemByField = new Map(items.map((item) => [item.field, item]))
+  // Aligns the items' tables of results (frames) on common times. `columns[at]` has the values of `fields[at]`
   const { times, columns, fields } = joined([...new Set(items.map(({ frame }) => frame))])
   const shown = fields.flatMap(({ field }, at): Series[] => {
     const item = itemByField.get(field)
@@ -91,6 +93,7 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
 
 /** The key of a line's stack. Negative values are stacked downwards, separately from positive ones. */
 function stackKeyOf({ display }: Item, values: Line['values']): string {
+  // `isNegative` mirrors a line, so the line is below zero if it is either mirrored or has negative values
   const isBelow = values.some((value) => typeof value === 'number' && value < 0) !== (display.isNegative === true)
   return [scaleOf(display), display.stackGroup ?? 'A', display.drawStyle === 'bars', isBelow].join(' ')
 }
@@ -125,7 +128,8 @@ export function scalesOfLines({ lines, scales }: Lines): uPlot.Scales {
       if (logBase > 0) return [name, { distr: logarithmic, log: logBase === 2 ? 2 : 10 }]
 
       const own = lines.filter(({ scale }) => scale === name)
-      // Bars and stacks are compared by their heights. A line from 66,600 to 67,000 would look flat above zero
+      // Bars and stacks are compared by their heights, so their axis includes zero. That of plain lines need not: a
+      // line from 66,600 to 67,000 would look flat
       const includesZero = own.some(({ item, below }) => below >= 0 || item.display.drawStyle === 'bars')
       return [name, { range: (_, min, max) => axisRange(display, includesZero, min, max) }]
     }),
@@ -168,6 +172,7 @@ export function axisTexts(ticks: readonly (number | null)[], { unit, decimals }:
   const texts = (digits?: number): string[] => ticks.map((tick) => (tick === null ? '' : withUnit(tick, unit, digits)))
   const areDistinct = (found: readonly string[]): boolean => new Set(found).size === found.length
   const plain = durationTicks(ticks, unit) ?? texts()
+  // A null is a tick that uPlot leaves unlabelled, as on a logarithmic axis
   if (areDistinct(plain) || ticks.includes(null)) return plain
 
   for (let digits = decimals ?? 1; digits <= 6; digits++) {

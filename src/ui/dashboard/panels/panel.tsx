@@ -35,16 +35,20 @@ type Props = Readonly<{
   shown: Shown
   /** The values of the page's variables. */
   scope: Scope
+  /** The scrape interval, from which the steps of queries and `$__rate_interval` follow. */
   scrapeMs: number
   /** Width of all 24 columns. */
   pageWidthPx: number
   zoom: PanelProps['zoom']
   /** The restarts, new versions and alerts of the whole page. */
   marks: PageMarks
+  /** The events that the dashboard's own annotations have found. */
   annotations: readonly AnnotationMarks[]
   /** The time range as the user chose it, for links: `from=…&to=…`. */
   time: string
-  /** Shows only this panel, or all panels again. Null if the page has no other panels. */
+  /**
+   * Maximizes the panel with this key; with '', shows all panels again. Null in the editor and in an embedded panel.
+   */
   view: ((key: string) => void) | null
   /** Returns a URL that shows a panel alone. */
   link: (key: string) => string
@@ -89,6 +93,7 @@ export function Panel(props: Props) {
   const scope = { ...pageScope, ...placed.scope }
   const panel = usePanelWithValues(placed.panel, scope)
   const { place: element, isInView } = useInView()
+  // The code of `Body` is loaded only once the panel has been in view
   const wasSeen = useRef(false)
   wasSeen.current ||= isInView
 
@@ -106,10 +111,12 @@ export function Panel(props: Props) {
   const linking: Linking = { scope, time, choose: (choice, anchor = header.current!) => setLinks({ choice, anchor }) }
 
   const Body = useBody(panel.kind, wasSeen.current)
+  // A panel may override the page's range with a length (`timeFrom`) or a shift of its own
   const panelRange = timeOfPanel(panel, shown, scope)
   const hasOwnTime = (panel.timeFrom !== '' || panel.timeShift !== '') && panelRange.startMs !== shown.startMs
   const title = titleOf(panel, shown, widthPx, scrapeMs, scope)
   const answer = hasNoQueries(panel.kind) ? emptyAnswer : loaded.answer
+  // The page's marks for the targets that this panel queries. If they are too many, only their `count` is shown
   const events = marksFor(marks, answer?.requests ?? [], panel.kind)
   const allMarks = useMarksOfPanel(annotations, panel.id, events.marks)
   const needsHeader = title.trim() !== '' || isAlone || Boolean(props.tools) || (answer?.gaps.length ?? 0) > 0
@@ -121,6 +128,7 @@ export function Panel(props: Props) {
     if (answer === null || Body === null)
       return wasSeen.current && <p class={classes(styles.loading, 'late')}>Loading …</p>
 
+    // `Body` still draws an empty result that the panel maps to a text of its own, such as "DOWN"
     if (!hasNoQueries(panel.kind) && isEmpty(answer) && !mapsNoData(panel, answer))
       return emptyMessage(panel, answer, panelRange)
     if (panel.kind === 'graph' && hasNoNumbers(answer))

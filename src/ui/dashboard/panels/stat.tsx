@@ -1,7 +1,8 @@
 // Shows one large number for each series, with a small graph below it.
 //
 // A "single" is one value to show: a reduced series, or a cell of a table. Each gets a cell of a grid, and all use the
-// font size at which the longest text fits. The modes are Grafana's options of the same names.
+// font size at which the longest text fits. As in Grafana, `colorMode` colours the value or the background, `graphMode`
+// switches the small graph, and `textMode` chooses between value, name, both and none.
 import { Link } from 'lucide'
 import { Icon } from '../../design/icon.tsx'
 import { largest } from '../../graphs/extremes.ts'
@@ -18,8 +19,9 @@ import { lengthOf, ValueText } from './value-text.tsx'
 
 /** From this size on, bold text needs less contrast, and so keeps a brighter colour. */
 const largeTextPx = 20
-const namePx = 18
-/** What a name above a value needs. */
+/** The height of a line with the name, or with the change in percent. */
+const captionHeightPx = 18
+/** The least size in px of a cell that has a name above its value. */
 const namedCell = { width: 72, height: 44 }
 /** The preferred width of a cell, divided by its height. */
 const cellAspect = 2.2
@@ -47,6 +49,7 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
     return { ...single, text: largeText.slice(0, 300), color: colorMode === 'none' ? '' : color }
   })
 
+  /** The panel is too low for a name above the value, but wide enough for a name beside it. */
   const isFlat = size.height < namedCell.height && size.width > 2 * namedCell.width
   // In a list, each name stands beside its value
   const isList = showsName && (stats.length > 1 ? orientation === 'horizontal' : isFlat)
@@ -60,7 +63,7 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
     ? { ...cell, width: cell.width / 2 }
     : {
         width: cell.width - (isFilled ? 8 : 0),
-        height: cell.height - (Number(showsName) + Number(showsChange)) * namePx,
+        height: cell.height - (Number(showsName) + Number(showsChange)) * captionHeightPx,
       }
   const fontPx = fontSizeOf(room, largest(stats.map(({ text }) => lengthOf(text))))
   const isTiny = cell.width < namedCell.width
@@ -79,7 +82,7 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
     <>
       <div ref={place} class={styles.cells} style={style} tabIndex={stats.length > 1 ? 0 : undefined}>
         {stats.map(({ name, shortName, value, item, text, color }, i) => {
-          const ink = visible(color, colors.theme, fontPx >= largeTextPx ? ratios.largeText : ratios.text)
+          const textColor = visible(color, colors.theme, fontPx >= largeTextPx ? ratios.largeText : ratios.text)
           const hasBackground = isFilled && color !== ''
           // A text that is too wide wraps if two lines fit
           const isWrapped = textWidthPx(lengthOf(text), fontPx) > room.width && room.height > 2.3 * fontPx
@@ -101,7 +104,7 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
                   {isTiny ? shortName.slice(0, 200) : nameWithin(shortName, room.width)}
                 </span>
               )}
-              <b style={{ fontSize: `${fontPx}px`, color: hasBackground ? '' : ink }} title={text}>
+              <b style={{ fontSize: `${fontPx}px`, color: hasBackground ? '' : textColor }} title={text}>
                 <Linked choice={choiceOf(item, value)} linking={linking} {...(text === '' && { label: name })}>
                   {text === '' && item.display.links !== undefined ? <Icon of={Link} /> : <ValueText text={text} />}
                 </Linked>
@@ -123,6 +126,7 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
   )
 }
 
+/** The change from the first to the last value, such as `+5%`; '' if it cannot be calculated. */
 function changeText(values: readonly Cell[]): string {
   const change = Number(reduced(values, 'diffperc'))
   return values.length > 0 && Number.isFinite(change) ? `${change > 0 ? '+' : ''}${withUnit(change, 'percent')}` : ''

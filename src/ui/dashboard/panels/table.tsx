@@ -25,13 +25,15 @@ import tableStyles from '../../design/table.module.css'
 import styles from './panel-table.module.css'
 import { matches } from '../../text.ts'
 
+/** The number of rows that are shown at first. Each click on "more" adds five times this number. */
 const rowsStep = 100
 /** Cells up to this length stay on one line. */
 const unbrokenMax = 60
 
 /** Merges the frames of series into one table. Other frames stay separate tables, among which the user chooses. */
 function asTables({ transformations }: PanelData, frames: readonly Frame[]): readonly Frame[] {
-  // `labelsToFields` leaves a table for each series. Grafana shows one at a time; here they are merged
+  // `labelsToFields` leaves a table for each series. Grafana shows one at a time; here they are merged. Merging drops
+  // titles and labels, so each column's shown name is first saved as its legend
   if (
     frames.length > 1 &&
     transformations.some(({ id, options }) => id === 'labelsToFields' && options['mode'] !== 'rows')
@@ -95,6 +97,7 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
     [sortColumn, sort, count],
   )
 
+  /** The minimum and maximum of each column, which scale its gauges and colours. */
   const ranges = useMemo(() => {
     const rangeOf = rangesOf(columns)
     return new Map(columns.map((item) => [item, rangeOf(item)]))
@@ -123,7 +126,7 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
       })),
     })
 
-  // Such a column is pinned, so that it stays in view while the labels scroll sideways
+  // If the last column is the only numeric one, it is pinned, so that it stays in view while the labels scroll sideways
   const endsWithOnlyNumber =
     items.length > 1 && items.findIndex(({ field }) => field.kind === 'number') === items.length - 1
   return (
@@ -209,13 +212,18 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
   )
 }
 
-/** The column's own reducers, or else that of the whole table. @param rows those that pass the filters. */
+/**
+ * The statistics below a column, by reducers such as `sum`: the column's own (`display.footer`), or else that of the
+ * whole table (`footer`), which applies to the numeric columns that it names, or to all if it names none.
+ * @param rows the indexes of the rows that pass the filters.
+ */
 function footerText(
   { field, display, name }: Item,
   rows: readonly number[],
   footer: PanelData['options']['footer'],
   isFirst: boolean,
 ): string {
+  // In the original order, so that `first` and `last` do not depend on the sorting
   const values = rows.toSorted((a, b) => a - b).map((row) => field.values[row] ?? null)
   // A count does not have the unit of its column
   const textOf = (reducer: string): string =>

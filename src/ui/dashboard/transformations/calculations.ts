@@ -2,6 +2,9 @@
 //
 // A frame is a table of results, and a field is one of its columns. `options` is unchecked JSON from the dashboard's
 // file, with Grafana's names.
+//
+// `text`, `number`, `record` and the like read an option as that type, and give an empty value if it is missing.
+// `columnOf(name, rows, cell)` builds a column, and `shownAs` finds one by the name that users see.
 import { reducerTitle } from '../../../../protocols/http/dashboard-reducers.ts'
 import { isNamed, type Field, type Frame } from '../frames.ts'
 import { reduced } from '../reduce.ts'
@@ -17,6 +20,7 @@ const operators: Readonly<Record<string, (a: number, b: number) => number>> = {
   '%': (a, b) => a % b,
   '**': (a, b) => a ** b,
 }
+/** The operations of the mode `unary`. `total` is the sum of the column. */
 const functions: Readonly<Record<string, (value: number, total: number) => number>> = {
   abs: Math.abs,
   exp: Math.exp,
@@ -35,7 +39,10 @@ const inputsOf = (names: readonly string[], frame: Frame): readonly Field[] =>
 
 const callText = (name: string, argument: string): string => (argument === '' ? name : `${name}(${argument})`)
 
-/** One side of a binary operation: the name of a column, or a number. Older files have it as a plain text. */
+/**
+ * The text of one side of a binary operation. The file has `{ matcher: { options: name } }` for a column, and `{ fixed:
+ * number }` for a constant. Older files have either as plain text.
+ */
 const sideOf = (side: unknown): string =>
   text(side) || text(record(record(side)['matcher'])['options']) || text(record(side)['fixed'])
 
@@ -60,6 +67,7 @@ function binary(
 
   return columnOf(`${leftName} ${sign} ${sideOf(side)}`, rowsOf(frame), (i) => {
     const result = operators[sign]!(numberAt(left, i), numberAt(right, i))
+    // A result that fails because of an empty cell is empty too, not NaN
     return Number.isNaN(result) && (left.values[i] === null || right.values[i] === null) ? null : result
   })
 }
@@ -71,7 +79,7 @@ const modes: Readonly<Record<string, (frame: Frame, options: Options) => Field |
     const inputs = inputsOf(texts(include), frame)
     const reducer = text(given) || 'sum'
     const empty = nullValueMode === 'null as zero' ? 0 : null
-    // Unlike elsewhere, Grafana counts empty cells here
+    // Unlike elsewhere, Grafana's `count` includes empty cells here, unless the mode `connected` ignores them
     const used = reducer === 'count' && nullValueMode !== 'connected' ? 'countAll' : reducer
 
     return columnOf(reducerTitle(reducer), rowsOf(frame), (i) => {

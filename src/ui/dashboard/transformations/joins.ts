@@ -2,6 +2,9 @@
 //
 // A frame is a table of results, and a field is one of its columns. `options` is unchecked JSON from the dashboard's
 // file, with Grafana's names.
+//
+// `rowsOf` gives the indexes of a frame's rows. `withRows` and `atRows` pick rows of a frame or field by such indexes.
+// `refOf` names a result, so that later transformations can select it.
 import { isNamed, type Field, type Frame } from '../frames.ts'
 import type { Cell } from '../reduce.ts'
 import { atRows, columnOf, isTime, refOf, rowsOf, withRows, type Transform } from './columns.ts'
@@ -31,6 +34,7 @@ export function merged(frames: readonly Frame[]): readonly Frame[] {
   const rowsByKey = new Map<string, number[]>()
   let count = 0
   for (const table of tables) {
+    // Pairs each column of this table (`values`) with the result's column of the same name (`cells`)
     const own = table.fields.map(({ name, values }) => ({ values, cells: columns.get(name)! }))
     const keys = common.map((name) => table.fields.findLast((field) => field.name === name)!)
     for (const i of rowsOf(table)) {
@@ -62,8 +66,8 @@ export function merged(frames: readonly Frame[]): readonly Frame[] {
 type Keyed = readonly [key: Field, ...rest: Field[]]
 
 /**
- * Has one row for each key. Of a table's rows with the same key, the last one counts, unless all tables have identical
- * keys.
+ * An outer join with one row for each key, in numeric order. If a table repeats a key, its last row wins. But if all
+ * key columns are identical, the tables are put side by side, and keep all their rows.
  */
 function aligned(tables: readonly Keyed[]): readonly Field[] {
   const first = tables[0]![0]
@@ -106,6 +110,7 @@ function paired([leftKey, ...left]: Keyed, [rightKey, ...right]: Keyed, isOuter:
     for (const [key, rows] of partners) if (!matched.has(key)) for (const row of rows) add(noRow, row)
   }
 
+  // After such a join, Grafana's calculations read empty cells as 0
   const picked = (fields: readonly Field[], rows: readonly number[]): Field[] =>
     fields.map((field) => ({ ...atRows(field, rows), isEmptyZero: true }))
   const values = leftRows.map((row, i) => leftKey.values[row] ?? rightKey.values[rightRows[i]!] ?? null)
@@ -139,6 +144,7 @@ export const joinedByTime = (frames: readonly Frame[]): readonly Frame[] =>
 
 /** A column for each value of one label, and a row for each combination of the others. */
 export const joinByLabels: Transform = (frames, options) => {
+  // The name of the label whose values become columns. Each cell is the last value of its series
   const value = text(options['value'])
   const series = frames.flatMap(({ fields }) => fields.filter(({ labels }) => value in labels))
   const given = texts(options['join'])

@@ -2,6 +2,9 @@
 //
 // A frame is a table of results, and a field is one of its columns. `ref` names the query or transformation that a
 // frame comes from. `options` is unchecked JSON from the dashboard's file, with Grafana's names.
+//
+// `rowsOf` gives the indexes of a frame's rows, and `withRows` picks rows by them. `column` makes a field from values,
+// and `columnOf(name, list, cell)` from a list, with one cell for each element.
 import { isNamed, isTimeSeries, nameOf, type Field, type Frame } from '../frames.ts'
 import type { Cell } from '../reduce.ts'
 import { column, columnOf, isTime, refOf, rowsOf, shownAs, withRows, type Transform } from './columns.ts'
@@ -16,6 +19,7 @@ export function withinColumnLimit<T>(sources: readonly T[]): readonly T[] {
   return sources
 }
 
+/** What fills empty cells, by the option `emptyValue`. With other settings, they stay empty. */
 const emptyValues: Readonly<Record<string, Cell>> = { zero: 0, true: 'true', false: 'false' }
 const hasLabels = ({ labels }: Field): boolean => Object.keys(labels).length > 0
 
@@ -51,6 +55,7 @@ function labelsAsColumns(frame: Frame, kept: readonly string[], valueLabel: stri
     .filter(([name]) => name !== valueLabel && isKept(name))
   const pairsByName = Map.groupBy(pairs, ([name]) => name)
   const labelColumns = [...pairsByName].flatMap(([name, ofName]) => {
+    // If the fields differ in a label, each of its values gets a column, which repeats that value in every row
     const values = new Set(ofName.map(([, value]) => value))
     return Array.from(values, (value) => columnOf(name, rowsOf(frame), () => value, 'string'))
   })
@@ -124,6 +129,7 @@ export const transpose: Transform = (frames, options) =>
   frames.map((frame) => {
     const header = frame.fields[0]?.kind === 'number' ? undefined : frame.fields[0]
     const rows = frame.fields.filter((field) => field !== header)
+    // A new column has a cell from each old one, so mixed kinds are converted to text
     const kind = new Set(rows.map((field) => field.kind)).size === 1 ? rows[0]!.kind : 'string'
     const asText = (value: Cell = null): Cell | undefined =>
       value === null ? emptyValues[text(options['emptyValue'])] : String(value)
@@ -182,6 +188,7 @@ export const prepareTimeSeries: Transform = (frames, options) => {
 /** A column for each row: one cell gives its name, one its value, and the other texts its labels. */
 export const rowsToFields: Transform = (frames, options) =>
   frames.map((frame) => {
+    // Each of Grafana's `mappings` gives a column a role: it supplies the names or the values, or is ignored
     const fieldsWithRole = (role: string): Field[] =>
       records(options['mappings'])
         .filter(({ handlerKey }) => handlerKey === role)

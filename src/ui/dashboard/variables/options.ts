@@ -12,6 +12,7 @@ import type { Option } from './variables.ts'
 export type OptionsRequest = Readonly<{
   path: string
   parameters: Readonly<Record<string, string>>
+  /** Converts the response's data to the texts from which options are made. */
   read: (data: unknown) => readonly string[]
 }>
 
@@ -116,7 +117,7 @@ export function optionsOf(
   return sorted(unique, sort)
 }
 
-/** Adds the options that the file lists beside the query. */
+/** Adds the fixed options from the dashboard's JSON to those that the query has found. Drops found duplicates. */
 export function withFixedOptions(
   found: readonly Option[],
   { options, optionsOrder, sort }: VariableData,
@@ -163,7 +164,7 @@ export async function matchingOptions(
 }
 
 /**
- * Values of variables that follow from labels, for links from an alert. A variable that lists the values of one of
+ * Chooses the variables' values for a link from an alert with `labels`. A variable that lists the values of one of
  * these labels gets that value. One that lists another label of the same metric is looked up: an alert has a machine's
  * `instance`, but not its `nodename`.
  * @param labelValues returns the values of a label in the series of a selector.
@@ -195,6 +196,7 @@ export async function valuesForLabels(
   const found = sources.map(async ({ name, metric, label, pattern }) => {
     const value = labels[label] ?? (await lookUp(metric, label))
     if (value === undefined) return []
+    // The variable's pattern may extract a part of the value, such as a host without its port
     const [option] = await matchingOptions([value], pattern, 0)
     return [[name, option?.value ?? value] as const]
   })

@@ -30,13 +30,16 @@ export type VariableState = Readonly<{
   gaps: readonly string[]
 }>
 
-/** The value of `$datasource`. */
+/** The only option of a variable that chooses a data source, such as `$datasource`. */
 const ownSource: readonly Option[] = [{ text: 'Promhive', value: 'Promhive' }]
 
 /** A dashboard that refreshes requests options again this often, so that *All* includes new values. */
 const reloadEveryMs = 60_000
 
-/** The last response for each variable. Those of another `version` are outdated. */
+/**
+ * The last response for each variable, by name. The current `version` changes whenever options must be requested again;
+ * responses with another version are outdated.
+ */
 type OptionCache = Readonly<{
   version: string
   responses: Map<
@@ -46,10 +49,11 @@ type OptionCache = Readonly<{
 }>
 
 /**
- * Null until all variables have their options.
+ * Null until all variables have their options. `isPrevious` is true while a new choice in the address is loading.
  * @param shown the time range in ms, which moves with each refresh.
  * @param range the time range as the user chose it, which does not.
- * @param changed names of variables that depend on one that the user has just changed.
+ * @param changed names of variables that depend on one that the user has just changed. Their values in the address are
+ * ignored if the new options lack them.
  */
 export function useVariables(
   dashboard: DashboardData,
@@ -130,6 +134,7 @@ export function useVariables(
       setState({ scope, held: dashboard.variables.map(({ name }) => scope[name] as Held), problems, gaps })
     }
 
+    // An aborted load rejects. Failed requests are reported through `problems`
     load().catch(() => {})
     return () => controller.abort()
   }, [dashboard, given, version])
@@ -152,7 +157,7 @@ export const timesFor = ({ startMs, endMs }: Shown): Record<string, string> => (
   __range_ms: String(endMs - startMs),
 })
 
-/** `$__interval` and the like for the queries of variables, which have no width. */
+/** `$__interval` and the like for the queries of variables. No panel's width applies, so 1,000 points are assumed. */
 function intervalsOf({ scrapeInterval }: DashboardData, rangeMs: number): Record<string, string> {
   const scrapeMs = durationMs(scrapeInterval) ?? 15_000
   const steps = stepsOf({ rangeMs, points: 1_000, panelInterval: '', queryInterval: '', factor: 1, scrapeMs })

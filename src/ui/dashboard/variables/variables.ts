@@ -1,4 +1,7 @@
 // Variables of a dashboard: their present values, and how these are inserted into expressions, titles and links.
+//
+// "The file" is the dashboard's JSON, and `variable.current` is the selection saved there. "The address" is the page's
+// URL. A format says how values are written: `glob`, for example, gives `{a,b}`.
 import { escapedRegex } from '../../alerts/matchers.ts'
 import type { VariableData } from '../../../../protocols/http/dashboards.ts'
 import { variableReference as reference } from '../../../../protocols/http/dashboard-syntax.ts'
@@ -7,6 +10,7 @@ import { formats } from './formats.ts'
 import { roundStep } from '../steps.ts'
 import { durationMs, oneUnit } from '../../time/times.ts'
 
+/** Marks the choice *All*. In contrast, `variable.allValue` is a custom expression for it, such as `.*`, or ''. */
 export const allValue = '$__all'
 
 export type Option = Readonly<{ text: string; value: string }>
@@ -69,7 +73,7 @@ export function withAuto(held: Held, rangeMs: number): Held {
   }
 }
 
-/** The values of a variable. */
+/** The chosen values, with *All* expanded to those of all options. */
 export const valuesOf = ({ options, chosen }: Held): readonly string[] =>
   chosen[0] === allValue ? options.map(({ value }) => value) : chosen
 
@@ -96,7 +100,10 @@ export function shownText(held: Held | string): string {
 export const namesIn = (text: string): readonly string[] =>
   Array.from(text.matchAll(reference), ([, bare, bracketed, , braced]) => (bare ?? bracketed ?? braced)!)
 
-/** Replaces variables. Unknown ones stay unchanged. @param plain for those without a format. */
+/**
+ * Replaces variables. Unknown ones stay unchanged.
+ * @param plain gives the text for a reference that names no format.
+ */
 function replaced(text: string, scope: Scope, plain: (held: Held) => string): string {
   // The three forms are `$name`, `[[name:format]]` and `${name.field:format}`
   return text.replace(
@@ -110,6 +117,7 @@ function replaced(text: string, scope: Scope, plain: (held: Held) => string): st
       field?: string,
       bracedFormat?: string,
     ) => {
+      // Some built-in names contain a dot, such as `__dashboard.uid`. Otherwise the field is ignored
       const name = `${braced}.${field}` in scope ? `${braced}.${field}` : (bare ?? bracketed ?? braced)!
       const format = bracketedFormat ?? bracedFormat
       if (!Object.hasOwn(scope, name)) return whole
@@ -172,7 +180,10 @@ function forRegex(held: Held, scope: Scope, quote: string): string {
 const without = (scope: Scope, name: string): Scope =>
   Object.fromEntries(Object.entries(scope).filter(([one]) => one !== name))
 
-/** Finds strings, each with the `=` or `!=` before it, comments, and variables outside of both. */
+/**
+ * Matches three kinds of tokens in PromQL: a string literal, a comment, or a variable outside of both. For a literal,
+ * the groups are the `=` or `!=` before it (if there is one), the space between, and the literal with its quotes.
+ */
 const tokens = new RegExp(
   `(?:(!?=)(\\s*))?("(?:[^"\\\\]|\\\\.)*"|'(?:[^'\\\\]|\\\\.)*'|\`[^\`]*\`)|#.*|${reference.source}`,
   'g',
@@ -220,7 +231,7 @@ function formatted(name: string, format: string, scope: Scope): string {
   const write = (values: readonly string[], isList = false): string =>
     formats[known]({ name, values, isList }, parameters)
 
-  // The parameters of an address are encoded already
+  // These two built-in variables are URL parameters, which are encoded already
   if (typeof held === 'string') return name === '__url_time_range' || name === '__all_variables' ? held : write([held])
   if (id === 'queryparam') return write(held.chosen)
 

@@ -1,4 +1,7 @@
 // The sections of the hive's page: a card for each node, replicas that are being copied, and a tile for each shard.
+//
+// A hive is `settled` when every replica is on its intended node. Until then, `underWay` describes the remaining steps.
+// The kind of a `State`, such as `good` or `bad`, chooses its colour.
 import { hasLeft } from '../../../../protocols/http/node-states.ts'
 import type { ClusterStatus, ReplicaStatus } from '../../../../protocols/http/cluster-responses.ts'
 import { Chips, stateChips } from '../../design/choices.tsx'
@@ -73,6 +76,10 @@ export const Nodes = ({ status, replicas }: Props) => (
   </section>
 )
 
+/**
+ * The progress of new replicas. Each first fetches files from another node (while `bytesAll` is above 0), and then
+ * catches up with the log. A shard's `copying` names the nodes that are building one.
+ */
 export function Moves({ status, replicas }: Props) {
   const numberOf = new Map(status.nodes.map(({ name, number }) => [name, number]))
   const moves = status.shards.flatMap(({ copying }, shard) => copying.map((node) => ({ shard, node })))

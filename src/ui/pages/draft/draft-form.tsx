@@ -1,4 +1,7 @@
-// The fields of a drafted rule. A comparison with a number at the end of its expression has fields of its own.
+// The form for drafting an alerting rule. Submitting it starts a backtest.
+//
+// An expression such as `rate(errors[5m]) > 3` is edited in three fields: query, operator and threshold. `ruleOf` joins
+// them again.
 import { FlaskConical, Plus, X } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
@@ -30,7 +33,7 @@ type Props = Readonly<{
    * The expression as the server has divided it into query, operator and threshold; null if it is no such comparison.
    */
   comparison: QueryParts['comparison']
-  /** Whether the expression is a whole condition, even if it has no comparison. */
+  /** Whether the expression needs no threshold. If it does need one, the form suggests `>`. */
   isCondition: boolean
   submit: (rule: DraftRule) => void
   /** Reports whether the fields differ from the rule that was last submitted. */
@@ -149,7 +152,7 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
   )
 }
 
-/** A line break at the end of a label's value would be hard to see, and no route would match that value. */
+/** In a label's value, Enter submits the form. A line break there would be hard to see, and no route would match. */
 function submitOnEnter(event: KeyboardEvent): void {
   if (event.key !== 'Enter' || event.shiftKey || event.isComposing) return
 

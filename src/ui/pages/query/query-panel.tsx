@@ -47,10 +47,14 @@ type PanelProps = {
   prefix: string
   /** Writes parameters of this panel. With `replace`, the browser's history gets no new entry. */
   set: (values: PanelValues, replace?: boolean) => void
+  /** Removes the panel; null if it cannot be removed. */
   remove: (() => void) | null
 }
 
-/** Parses the values of all versions of Prometheus: 0 and 1, or words. */
+/**
+ * Parses the URL's `tab`: a name, or 0 (graph) and 1 (table) from older versions of Prometheus. The default is the
+ * graph, or the table if the panel has no expression (`isEmpty`).
+ */
 function tabOf(text: string, isEmpty: boolean): Tab {
   if (text === '1') return 'table'
   return tabs.find(([tab]) => tab === text)?.[0] ?? (text === '' && isEmpty ? 'table' : 'graph')
@@ -71,7 +75,8 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
   const range = chosenRange ?? defaultRange
   /** Counts repeated runs of the same expressions, so that each moves a relative range to the present. */
   const [runs, setRuns] = useState(0)
-  // A range such as Today grows with the clock, which must not start a query at each rendering
+  // Memoized, because a range such as Today grows with the clock, and would start a query at each rendering. An `endMs`
+  // of null means the time of the request
   const { rangeMs, endMs } = useMemo(
     () => queriedTimes(range, tab === 'graph', nowMs()),
     [range.from, range.to, tab, exprs.join(), runs, useClockOffset()],
@@ -86,9 +91,11 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
     stepMs,
     compareMs: readDuration(read('compare')) ?? 0,
   }
+  // Sends the queries whenever `asked` changes, except on the Explain tab
   const queries = useQueries(asked, tab === 'explain')
   const isAnswered = queries.answers.length > 0 || queries.problems.length > 0
 
+  /** Changed expressions run by being written into the URL. Unchanged ones must be requested again explicitly. */
   const run = (): void => {
     const { wanted, isChanged } = submit()
     if (isOn('history')) for (const expr of wanted) noteQuery(expr)
@@ -203,10 +210,11 @@ function useTypedExpressions(prefix: string, exprs: readonly string[]) {
   /** An increase makes the editors take over `typed`. */
   const [version, setVersion] = useState(0)
   /**
-   * The last expressions that this panel wrote into the URL. The URL changes after this, when the user may already have
-   * typed more.
+   * The expressions that the URL has, or will have after `submit`. When that change arrives, it must not overwrite what
+   * the user has typed since.
    */
   const lastWritten = useRef(inUrl)
+  /** Like `typed`, but also has keystrokes that are not rendered yet. */
   const latest = useRef(typed)
   latest.current = typed
 

@@ -1,5 +1,8 @@
 // The card of a rule group on /rules, with its rules. An order is a request to evaluate or pause the group. A saved
 // group was created through the UI or API, and can be edited.
+//
+// Promhive adds to Prometheus' data. A group's `owner` has the labels of the only series that it reads and writes, and
+// `saved` says where it is stored. A rule has `emptySelectors` if it cannot have a result for lack of series.
 import { ChartLine, Ellipsis, FlaskConical, MessageSquareText, Pencil, Sigma } from 'lucide'
 import { Fragment } from 'preact'
 import { useState } from 'preact/hooks'
@@ -27,6 +30,7 @@ import styles from './rule-list.module.css'
 export type Group = RulesData['groups'][number]
 export type Rule = Group['rules'][number]
 
+/** The rule fails, or needs a metric that has vanished from a target that is up. */
 export const isBroken = (rule: Rule): boolean => rule.health === 'err' || hasVanished(rule)
 export const isInState = (rule: Rule, state: 'firing' | 'pending'): boolean =>
   rule.type === 'alerting' && rule.state === state
@@ -45,6 +49,7 @@ export function GroupCard({ group, rules, opens, ordered }: Props) {
   const { name, file, owner, saved, interval, evaluationTime, lastEvaluation, pausedUntil, warmUpUntil } = group
   const flags = useFlags()
   const { isUnderWay, problem, send } = useOrder(ordered)
+  // The first 100 rules, and a button for 500 more
   const [shown, more] = useFirst(rules, 100, 500)
 
   const address = { group: name, file }
@@ -243,7 +248,7 @@ function RuleState({ of: rule }: { of: Rule }) {
   )
 }
 
-/** A saved rule also gets its address, so that the draft can replace it. */
+/** Opens the rule as a draft. For a saved rule, the link also names its position, so that the draft can replace it. */
 function backtestLink(group: Group, rule: AlertingRuleData): string {
   const { saved, rules } = group
   const parameters = draftOfRule(group, rule)

@@ -43,12 +43,13 @@ export function SilenceForm({
   /** The initial matchers of a new silence. */
   filter: string
   comment: string
-  /** @param id of the new silence, '' if the change can't be undone. */
+  /** Closes the form. `id` is that of a new silence, for an undo; '' after an edit or a cancellation. */
   done: (id: string) => void
 }) {
   const initialMatchers =
     edited === null ? matchersText(readMatchers(filter) ?? []) || filter : matchersText(edited.matchers)
-  // `text` has the matchers, `why` the comment, and `timeChanges` only the time fields that the user has edited
+  // The fields survive a reload until `discard`. `text` has the matchers, `why` the comment, and `timeChanges` only the
+  // time fields that the user has edited
   const [fields, change, discard] = useForm(`silence ${edited?.id ?? ''} ${initialMatchers}`, {
     text: initialMatchers,
     timeChanges: {} as Partial<TimeFields>,
@@ -77,7 +78,7 @@ export function SilenceForm({
   const { found } = matches
 
   const send = async (): Promise<void> => {
-    // Time has passed since the last rendering
+    // Calculated again, because the start may have passed since the last rendering
     const current = silenceTimes(stored, timeChanges, nowMs())
     if (typeof current === 'string') return setProblem('The start has passed. Leave it empty to start now.')
 
@@ -113,6 +114,7 @@ export function SilenceForm({
     why === '' && 'a comment',
   ].filter((what) => what !== false)
   const isReady = missing.length === 0
+  // Rank 0 is the highest severity
   const critical = found?.filter(({ labels }) => rankOf(labels) === 0).length ?? 0
 
   return (
@@ -275,6 +277,7 @@ function useMatches(text: string) {
     return () => window.clearTimeout(timer)
   }, [text])
 
+  // While the user types, there are no matchers. The empty path and the null key then prevent both requests
   const matchers = settled === text ? (readMatchers(text) ?? []) : []
   const filter = matchers.map(matcherText)
   const pathOf = (path: string): string => (filter.length === 0 ? '' : alertmanagerPath(path))
