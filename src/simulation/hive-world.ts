@@ -1,7 +1,10 @@
 // A hive in one process and in virtual time: whole nodes and Alertmanagers with simulated NATS servers, networks and
 // disks, all from one seed. It runs the code of the server, and only the ports are simulated.
 //
-//   exporters ──scrape──▶ nodes a, b, c, … ◀──▶ NATS          nodes ──alerts──▶ Alertmanagers ◀─gossip─▶          Alertmanagers ──▶ pager
+//   exporters ──scrape──▶ nodes a, b, c, … ──alerts──▶ Alertmanagers ──▶ pager
+//
+// Nodes are connected by NATS, and Alertmanagers by gossip. A fault may make a node found a second hive of the same
+// name. When the hives meet, that node is displaced: it exits, and joins the first hive at its next start.
 import type { HistoryQueries } from '../history/service/querying.ts'
 import { NodeMembership } from '../../actors/membership/node-membership.ts'
 import { startOver } from '../replication/replicas/sealed-blocks.ts'
@@ -44,7 +47,7 @@ import { honest, type Mistake } from './mistakes.ts'
 import { oldOffsets, oldSequences } from './old-counters.ts'
 import { smallWorld, type WorldOptions } from './small-storage.ts'
 
-/** A running node. */
+/** A running node. `member` connects its storage to the hive, and `roles` runs its scrapes, rules and queries. */
 export type HiveNode = Readonly<{
   name: string
   membership: NodeMembership
@@ -79,6 +82,7 @@ export type HiveWorldOptions = Readonly<{
   zones?: Readonly<Record<string, string | null>>
   /** Whether nodes have `remote_write` to a receiver. */
   isSending?: boolean
+  /** Whether the nodes only take writes, or also evaluate rules, or also send alerts. */
   work?: Work
   /** Whether each node has an Alertmanager of its own. */
   isEmbedded?: boolean
@@ -96,7 +100,7 @@ export type HiveWorldOptions = Readonly<{
   configuration?: NodeConfiguration | ((version: number) => NodeConfiguration)
   /** A power of two just below which counters start; see old-counters.ts. Default: they start as in a new hive. */
   countersNear?: number
-  /** Replaces settings of the small storage. */
+  /** Overrides the storage settings of `smallWorld`. */
   storage?: Partial<
     Pick<
       WorldOptions,
@@ -161,6 +165,7 @@ export class HiveWorld {
   readonly #options: HiveWorldOptions
   /** Samples that are older than others by more than this are refused. */
   readonly oldestMs: number
+  /** Wraps ports to plant a bug. `honest` leaves them unchanged. */
   readonly #mistake: Mistake
   /**
    * Nodes whose clone is running. They are not crashed or restarted meanwhile, because the disk of one of the two is
@@ -222,6 +227,7 @@ export class HiveWorld {
     return this.#alertmanagers.get(host)?.running ?? null
   }
 
+  /** Adds a line to `log`, with the virtual time in seconds. */
   say(text: string): void {
     this.log.push(`${(this.clock.monotonicMs() / 1000).toFixed(3).padStart(9)} ${text}`)
   }
@@ -291,6 +297,7 @@ export class HiveWorld {
     // It may have crashed and restarted meanwhile
     if (place!.machine !== machine || machine.isDead) return false
     running.membership?.stop()
+    // A shutdown that could not write its files does not count as orderly
     if (hasStopped && !this.log.slice(linesBefore).some((line) => line.includes(`${name} error cannot write`))) ended()
     this.crash(name)
     return true
@@ -391,6 +398,7 @@ export class HiveWorld {
     if (place?.isWanted === true) return
 
     const disk = place?.disk ?? simulatedDisk(this.#rng.fork())
+    // A wrong clock, a slow disk and a slow network outlast a restart
     const { skewMs, syncMs, distanceMs } = place?.machine ?? { skewMs: 0, syncMs: 0, distanceMs: 0 }
     const machine = Object.assign(new Machine(this.clock, disk), { skewMs, syncMs, distanceMs })
     if (place === undefined)
@@ -444,6 +452,7 @@ export class HiveWorld {
     const wire = (streams: Partial<Connection>): Connection =>
       this.#mistake.connection(machine.connection({ ...connection, ...streams }), name)
 
+    // If the node has left a second hive, keeps only the blocks that it has saved for the first one
     startOver(ports.disk, '/data')
     const { shards, openHistory } = this.#options
     const membership = await NodeMembership.open(
@@ -463,6 +472,7 @@ export class HiveWorld {
     )
     this.#hive ??= membership.table.hive
 
+    // Each hive has its own streams, so the logs can be connected only now that the node knows its hive
     const wired = { ...wire(connection.streamsOf(scopeOf(membership.table))), bus: membership.bus }
     const deps = { ...wired, ...ports }
     const member = new MemberStorage({
@@ -506,6 +516,7 @@ export class HiveWorld {
     roles.start()
     keepMaintained(storage, ports)
 
+    // The node exits when a clone supersedes it, or when its hive is displaced
     void member.fenced.then((fence) => {
       if (machine.isDead) return
       this.say(`${name} exits: ${fence}`)
@@ -629,6 +640,7 @@ export class HiveWorld {
       logger: this.#logger(name, machine),
       metrics: new MetricsRegistry(),
       embedded,
+      // In a hive with the default configuration, the team is a tenant with routes of its own
       ...(embedded?.hive &&
         this.#options.alertmanagerConfiguration === undefined && {
           tenancy: () => ({ label: team.label, separatesGroups: true }),
@@ -651,6 +663,7 @@ export class HiveWorld {
     const { name, machine } = place
     const opened = await this.#openAlertmanager(name, machine)
     place.end = this.network.serve(`${name}:9093`, async ({ body }) => {
+      // Waits while the machine is suspended
       await machine.arrive(Promise.resolve())
       const problems = await opened.alertmanager.postInSlices(
         await readAlerts(JSON.parse(utf8Text(body!)), machine.clock),

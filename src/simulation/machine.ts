@@ -7,8 +7,10 @@ import type { Disk, DiskFile } from '../ports/disk.ts'
 import type { Http } from '../ports/http.ts'
 import type { SimulatedDisk } from '../ports/simulated/disk.ts'
 
+/** What a node uses of NATS. `sent` stores the progress of remote write. */
 export type Connection = Pick<SimulatedConnection, 'bus' | 'log' | 'table' | 'sent'>
 
+/** Ends the work of a crashed machine: code that awaits this promise never continues. */
 const never = new Promise<never>(() => {})
 
 /** A machine from a start to its next crash. */
@@ -54,7 +56,7 @@ export class Machine {
     return this.#isDead
   }
 
-  /** Runs a task on this machine: now, when it continues after standing still, or, if it has crashed, never. */
+  /** Runs a task on this machine. The task waits while the machine is suspended, and is dropped if it has crashed. */
   readonly pass = (task: () => void): void => {
     if (this.#isDead) return
     if (this.#isPaused || this.#waitingTasks.length > 0) this.#waitingTasks.push(task)
@@ -71,7 +73,7 @@ export class Machine {
     })
   }
 
-  /** Like `pass`, for a message to or from this machine. */
+  /** Like `pass`, for a message to or from this machine: delays it by `distanceMs`, and keeps messages in order. */
   #travel(task: () => void): void {
     const nowMs = this.#worldClock.monotonicMs()
     if (this.distanceMs === 0 && nowMs > this.#arrivalMs) return this.pass(task)
@@ -91,6 +93,7 @@ export class Machine {
     this.#isPaused = true
   }
 
+  /** Runs the waiting tasks, each in its own turn, as an event loop would. */
   resume(): void {
     this.#isPaused = false
     const next = (): void => {
@@ -137,6 +140,7 @@ export class Machine {
         append: (shard, record, id) => this.exchange(() => log.append(shard, record, id)),
         read: (shard, from) => log.read(shard, from),
         follow: (shard, from, handler, failed, room) => {
+          // Records that are still on their way must not be delivered after a cancellation
           let isOver = false
           const cancel = log.follow(
             shard,

@@ -1,5 +1,5 @@
 // Plans a simulated run from a seed: the outages of scraped hosts, which should page, and the faults of the hive
-// itself.
+// itself. Times count from the start of the run. `planOfLength` draws the basic plan, and `planOf` adds variations.
 import { seededRng } from '../base/rng.ts'
 import type { Sizes } from './bulk-client.ts'
 import { hosts, type Work } from './configuration.ts'
@@ -48,10 +48,9 @@ export type HivePlan = Readonly<{
 
 export const firstFaultMs = 15_000
 const faultsForMs = 50_000
+/** How long a run continues after its faults have ended. */
 const quietMs = 40_000
-/**
- * How long the run continues without faults, so that the Alertmanagers can time out alerts whose end was not reported.
- */
+/** Replaces `quietMs` where the Alertmanagers may have to time out alerts whose resolution was not reported. */
 const longQuietMs = 100_000
 
 // Each variation of a plan adds its own `…Seed` to the run's seed, so that it does not change the random numbers of the
@@ -99,13 +98,16 @@ export function planOf(seed: number, hours = 0): HivePlan {
   return seed % embeddedEvery === 0 ? withEmbeddedAlertmanagers(sized) : sized
 }
 
-/** The run is longer, because a node that has just started does not resolve alerts. */
+/**
+ * Gives each node its own Alertmanager, and drops the faults of separate ones. The run is longer, because a node that
+ * has just started does not resolve alerts.
+ */
 export function withEmbeddedAlertmanagers(plan: HivePlan): HivePlan {
   const faults = plan.faults.filter(({ kind }) => !aboutAlertmanagers.includes(kind))
   return { ...plan, faults, isEmbedded: true, endMs: Math.max(plan.endMs, plan.healedMs + longQuietMs) }
 }
 
-/** Adds a part that is slow while the other faults happen. */
+/** Makes a disk, a node's network or a NATS server slow until all other faults have ended. */
 export function withSlowPart(plan: HivePlan): HivePlan {
   const { seed, shards, faults, healedMs } = plan
   const drawn = drawFaults(seededRng(seed + slowSeed).fork(), 1, firstFaultMs, 2 * firstFaultMs, shards, slowKinds)[0]!
@@ -167,12 +169,14 @@ export function planOfLength(seed: number, forMs = faultsForMs): HivePlan {
   const rng = seededRng(seed)
   const healedMs = firstFaultMs + forMs
   const shards = 4
+  // One to six faults for each `faultsForMs`, and none in a few runs
   const count = rng.chance(0.05) ? 0 : Math.round((1 + rng.below(6)) * (forMs / faultsForMs))
   const between = (from: number, to: number): number => Math.round(from + rng.next() * (to - from))
   const fromMs = between(15_000, 30_000)
   const chunkRangeMs = rng.chance(0.3) ? 40_000 : 240_000
 
-  // The kinds of faults that were added later, and those that fence a process, have random numbers of their own
+  // Kinds of faults that were added to the simulator later have their own random numbers, so that old seeds keep their
+  // other faults. So do those that fence a process (force it to exit): a clone of a node, or a second hive
   const later = seededRng(seed + laterSeed)
   const laterCount = later.chance(0.3) ? Math.max(1, Math.round(forMs / faultsForMs / 10)) : 0
   const faults = [
@@ -231,7 +235,7 @@ export function machinesPlan(seed: number): HivePlan {
     replicas,
     shards: rng.chance(0.5) ? 1 : 4,
     chunkRangeMs: 240_000,
-    // The third machine has no separate Alertmanager
+    // Only two machines have a separate Alertmanager, so losing two could leave none
     isEmbedded: faults.length > 1 || rng.chance(0.5),
     faults,
     outages: [

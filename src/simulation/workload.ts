@@ -34,6 +34,7 @@ export type Written = {
   ackedMs: number
   /** Since when queries must see it: a replica has applied it. */
   readableMs: number
+  /** The hive has rightly rejected the sample, because its retries took too long. */
   isTooOld: boolean
 }
 
@@ -46,14 +47,15 @@ const readEveryMs = 6_000
 const afterBeginMs = [500, 1_000, 1_500, 2_000, 2_500, 3_000, 3_500]
 const afterEndMs = [500, 1_500, 2_500, 4_000, 8_000, 11_500, 13_000]
 /**
- * Age of the newest sample that a rule sees at most: targets are scraped every `intervalMs`,
- * and the nodes of a hive write their scrapes every two seconds.
+ * The greatest age of the newest sample that a rule sees: targets are scraped every `intervalMs`, and the nodes of a
+ * hive write their scrapes every two seconds.
  */
 const sampleAgeMsMax = intervalMs + 2_000
-/** If an end is reported later than this, it is judged as if it had been reported at this time. */
+/** A resolved alert is taken to have ended at most this long before its notification, whatever its `endsAt` says. */
 const notifiedLateMsMax = 20_000
 const retryMs = 500
 const writeTimeoutMs = 10_000
+/** The window in which readers count samples ends this long before the query. */
 const readDelayMs = 10_000
 
 export class Workload {
@@ -68,6 +70,7 @@ export class Workload {
   readonly #rng: Rng
   readonly #outages: readonly Outage[]
   readonly #readWindowMs: number
+  /** By node, then by client: the appender's handle of the client's series. */
   readonly #handles = new WeakMap<HiveNode, Map<string, number>>()
   #isOver = false
 
@@ -87,6 +90,7 @@ export class Workload {
 
     for (const host of hosts)
       world.network.serve(host, ({ from, headers }) => this.#serveScrape(host, from, probeHeader in headers))
+    // HTTP service discovery, which hangs for the nodes in `unregistered`
     const found = utf8Bytes(JSON.stringify([{ targets: registered.map((host) => `${host}:80`) }]))
     world.network.serve(registry, async ({ from }) => {
       while (world.unregistered.has(from)) await world.clock.sleep(1_000)
@@ -153,10 +157,11 @@ export class Workload {
       // A resolution is wrong only if the host was already down in the oldest sample that the rule may have seen.
       // Otherwise it may be the late end of an earlier outage. `endedMs` is the alert's end in simulation time
       const endedMs = atMs - Math.min(notifiedLateMsMax, Math.max(0, this.#world.clock.nowMs() - Date.parse(endsAt)))
-      // An alert from before this outage may also expire, until the rule has had the time to fire again
+      // If the alert last fired before this outage, it may expire before the rule fires again. So two more evaluations
+      // are allowed for
       const firedMs = this.calls.findLast((one) => one.instance === instance && one.status === 'firing')?.atMs ?? atMs
-      const beforeMs = sampleAgeMsMax + (this.isDown(instance, firedMs) ? 0 : 2 * evaluationMs)
-      if (status === 'resolved' && this.isDown(instance, atMs) && this.isDown(instance, endedMs - beforeMs))
+      const graceMs = sampleAgeMsMax + (this.isDown(instance, firedMs) ? 0 : 2 * evaluationMs)
+      if (status === 'resolved' && this.isDown(instance, atMs) && this.isDown(instance, endedMs - graceMs))
         this.broken.push({
           promise: `${from} tells the pager that ${instance} is back, and it is down`,
           atMs,
@@ -184,6 +189,7 @@ export class Workload {
       samples.push(sample)
       while (sample.ackedMs === Infinity && !sample.isTooOld) {
         const nodes = this.#world.servers
+        // Each client has its usual node, and sometimes uses the next one
         const node = nodes[(Number(client) + (this.#rng.chance(0.1) ? 1 : 0)) % Math.max(1, nodes.length)]
         if (node === undefined || !(await this.#send(node, client, sample))) await clock.sleep(retryMs)
       }
@@ -210,7 +216,7 @@ export class Workload {
         // A sample that takes longer than the out-of-order window is refused, as on a single server
         sample.isTooOld = outOfBounds === 1 && clock.nowMs() - sample.timeMs > this.#world.oldestMs
         if (sample.isTooOld) return true
-        // A node that stood still may find out much later that another node has accepted the sample
+        // Other rejections are wrong, unless this attempt was delayed and another node has accepted the retry
         if (appended !== 1 && sample.ackedMs === Infinity)
           this.#report(`${node.name} refuses sample ${sample.value} of client ${client}: ${firstError}`)
         // The sample is not readable yet after a refusal, because the other node may only have spooled it. Nor is it

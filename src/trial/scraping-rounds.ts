@@ -25,11 +25,14 @@ import { readAlerts, readGroups, readTargets } from './source/status.ts'
 
 export type ScrapingDependencies = Readonly<{
   prometheus: Prometheus
+  /** Reads samples from Prometheus, and counts them. */
   samples: PrometheusSamples
   features: PromqlFeatures
+  /** The trial's own server. */
   backend: ApiBackend
   queries: () => QueryService
   ownTargets: () => Promise<readonly ScrapedTarget[]>
+  /** The jobs that the trial does not scrape (`--skip-job`). */
   skippedJobs: readonly string[]
   queriesWithoutPast: ReadonlySet<string>
   /** The CPU time and memory of the trial's process. */
@@ -125,6 +128,7 @@ export class ScrapingRounds {
     const ours = groups.flatMap(({ rules }) => rules.flatMap((rule) => (rule.kind === 'alerting' ? rule.alerts : [])))
 
     const context = alertContext({ ...this.state, groups })
+    // Labels whose templates show the server's address are left out, because they always differ
     this.#alerts.check(
       withoutServerAddress(ours, groups),
       withoutServerAddress(theirs, groups),
@@ -153,8 +157,8 @@ export class ScrapingRounds {
   }
 
   /**
-   * The number of series in each target's last scrape. A PromQL query could find that of Prometheus from before the
-   * trial, so this reads the storage.
+   * The number of series in each target's last scrape by the trial. This reads the storage directly, because a PromQL
+   * query could find the count that Prometheus recorded before the trial.
    */
   async #ownCounts(): Promise<Points> {
     const { queries, clock } = this.#deps

@@ -1,6 +1,6 @@
 // Compares the series that a trial has stored with those of the Prometheus beside it: for each instance, and for each
 // selector of a rule or panel. Comparing the engines on the samples of Prometheus is not enough, because a target may
-// send each server other names.
+// expose different metric names to each server.
 //
 // Each instance and selector has an entry with its own schedule. trial.ts calls `run` periodically, which reads the
 // series of the due entries from both servers. A `SeriesCheck` then gives a verdict, or asks for another check later to
@@ -30,6 +30,7 @@ import { readCurrentSeries, type SeriesSources } from './source/current-series.t
 import type { Pace } from './source/pace.ts'
 import { literalPattern } from './source/samples.ts'
 
+/** `pace` runs the checks one at a time, and limits the rate at which they read from Prometheus. */
 export type StoredDependencies = SeriesSources & Readonly<{ pace: Pace }>
 
 /** An instance or a selector. The report names only instances. */
@@ -79,7 +80,10 @@ export class StoredRounds {
     return combinedOutcome(ofEngines, ofSelectors ?? [waiting])
   }
 
-  /** Brings the next checks forward, because a reload may have applied a remedy. */
+  /**
+   * Brings the next checks forward, because a reload may have fixed a difference. Entries that are waiting to see
+   * whether a mismatch lasts keep their time.
+   */
   checkAgainIn(waitMs: number): void {
     const dueMs = this.#deps.clock.monotonicMs() + waitMs
     for (const entry of [...this.#instances.values(), ...this.#selectors.values()])
@@ -129,7 +133,7 @@ export class StoredRounds {
     if (isEmpty && exactName(matchers) !== '' && ofMetric.length < matchers.length)
       found = await this.#read(ofMetric, state)
 
-    // The spelling of a bound matters only to a selector that then finds other series
+    // Treats le="1" and le="1.0" as equal. If a selector depends on the spelling, it has already found different series
     return matchSeries(found, withFloatBounds)
   }
 
@@ -188,7 +192,8 @@ function entriesOf(selections: ReadonlyMap<string, Selection>, before: ReadonlyM
 }
 
 /**
- * The targets that both servers scrape, and the other instances in the trial's series, as `honor_labels` gives them.
+ * The instances to compare: the targets that are up in Prometheus and not down in the trial, and the instances that
+ * occur only in the trial's series, as with `honor_labels`.
  */
 async function instancesOf(
   { targets, facts }: ScrapingState,

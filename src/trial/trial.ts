@@ -34,9 +34,11 @@ export type TrialDependencies = ScrapingDependencies &
     ownSeries: () => Queryable
     /** Has the series of Prometheus up to the present. */
     theirSeries: () => Queryable
-    /** The text of the trial's file, which may have remedies that the file of Prometheus lacks. */
+    /** The trial's prometheus.yml, in which the user may already have fixed obstacles. */
     ownConfigYaml: () => string
+    /** The notifications that the trial would have sent. */
     notifications: UnsentNotifications
+    /** The flags on the trial's command line that `promhive serve` would refuse. */
     unknownFlags: readonly string[]
     /** The settings that have no effect in a trial, such as remote write. */
     switchedOff: () => readonly Remark[]
@@ -45,15 +47,18 @@ export type TrialDependencies = ScrapingDependencies &
     random: Pick<Rng, 'next'>
   }>
 
+/** How often the trial looks for rules that cannot fire. */
 const findingsEveryMs = 3_600_000
-/** The first report does not wait longer for slow jobs. */
+/** The longest time that the first report waits for the first scrapes of slow jobs. */
 const firstScrapesMsMax = 90_000
 
 export class Trial {
   readonly #deps: TrialDependencies
   readonly #signal = new Cancel()
   readonly #tasks: Tasks
+  /** Limits the rate at which comparisons read samples from Prometheus. */
   readonly #pace: Pace
+  /** Reloads the trial whenever Prometheus reloads, and has the current `facts`. */
   readonly #reloads: Reloads
   readonly #queries = new QueryRounds()
   readonly #scraping: ScrapingRounds
@@ -111,7 +116,7 @@ export class Trial {
     this.#progress = ''
   }
 
-  /** A failure is shown in the report. */
+  /** Reloads the trial's configuration. A failure is shown in the report. */
   reload(): Promise<void> {
     return this.#reloads.reload()
   }
@@ -124,6 +129,7 @@ export class Trial {
     const { prometheus, samples, scrapes, notifications, switchedOff } = this.#deps
     const cleaned = <T extends Remark>(all: readonly T[]): T[] =>
       all.map((one) => ({ ...one, name: withoutSecrets(one.name), detail: withoutSecrets(one.detail) }))
+    // If the trial scrapes, the verdict on a query also depends on the stored series that its selectors find
     const ofQueries = this.#queries.list((query, outcome) => (scrapes ? this.#stored.amended(query, outcome) : outcome))
 
     return {
@@ -204,6 +210,7 @@ export class Trial {
     this.#configObstacles = this.#settingObstacles()
   }
 
+  /** The changes of behaviour since this version of Prometheus, and the flags and settings that Promhive refuses. */
   #settingObstacles(): Remark[] {
     const { scrapes, ownConfigYaml, unknownFlags } = this.#deps
     const { facts } = this.#reloads
@@ -214,6 +221,7 @@ export class Trial {
     return [...changes, ...otherFlags, ...settingObstacles(facts)]
   }
 
+  /** Starts comparing the stored series, and waits a limited time for their first verdicts. */
   async #startStoredRounds(): Promise<void> {
     const { clock } = this.#deps
     const everyMs = Math.min(15_000, this.#reloads.facts.scrapeIntervalMs)

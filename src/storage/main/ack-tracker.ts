@@ -2,8 +2,10 @@
 // rejected samples by index, so callers that share a record each get their own result. Acks may be lost, be overdue, or
 // overtake the log's confirmation.
 //
-// A record has a part for each append that shares it (shard-outbox.ts). When an append stops waiting for an ack, it
-// resolves as `pending`: its samples are durable, but queries may not see them yet.
+// An encoded record (`Sealed`, see shard-outbox.ts) has a part for each append that shares it: the part's `owner`. An
+// append settles when all its parts have ended. If no ack comes, two timeouts apply:
+// - After `appliedWaitMs`, the appends resolve as `pending`: their samples are durable, but queries may not see them.
+// - After `forgetMs`, the record is dropped too, so that its size no longer counts against the limit for new appends.
 import { PromhiveError } from '../../base/errors.ts'
 import { counted } from '../shared/counts.ts'
 import { overLimit, readRefusals, unannounced } from '../shared/refusals.ts'
@@ -19,6 +21,7 @@ type RecordWaiter = {
   /** The number of float samples. In an ack, the indexes of histograms follow those of the floats. */
   readonly floats: number
   readonly size: number
+  /** Monotonic time at which the record became durable. */
   readonly sinceMs: number
   /** The encoded record, which the new shard needs too if this one splits before the ack. Null outside a hive. */
   readonly bytes: Uint8Array | null
@@ -36,8 +39,8 @@ interface ShardAcks {
   /** Whether an ack is overdue and none has arrived since. While this is set, appends do not wait for acks. */
   isUnresponsive: boolean
   /**
-   * The newest durable offset when all series were last announced again. Unknown refs up to there need no further
-   * announcement.
+   * The value of `durable` when all series were last announced again; −1 if never. Records up to this offset precede
+   * that announcement, so their unknown refs do not call for another.
    */
   announcedAt: number
   /** Offset of the last record that a partial replica has acknowledged. */
@@ -49,13 +52,14 @@ interface ShardAcks {
 type AckOptions = Pick<AppenderOptions, 'clock' | 'appliedWaitMs' | 'forgetMs' | 'safeAgeMs' | 'announceAgain'>
 
 /**
- * In a clock check, a shard rewinds if its newest sample is far ahead of the writer's clock. This interval limits the
- * rewinds while two nodes of a hive disagree about the time.
+ * In a clock check, a shard compares its newest sample with the writer's clock. If the sample is far ahead, the shard
+ * rewinds: it reclassifies its samples as out-of-order ones, so that it accepts samples of the present again. This
+ * interval limits the rewinds while two nodes of a hive disagree about the time.
  */
 const forcedCheckEveryMs = 30_000
 
 export class AckTracker {
-  /** The size of the records that await an ack. */
+  /** The size of the records that await an ack. The appender rejects appends while it is too large. */
   bytes = 0
   readonly #options: AckOptions
   readonly #limits: WriterLimits
@@ -123,7 +127,9 @@ export class AckTracker {
     if (!this.#isSweepScheduled) this.#sweepLater()
   }
 
+  /** Lets a record's appends settle without its ack. */
   #stopWaiting({ outbox }: ShardAcks, waiter: RecordWaiter): void {
+    // Shows queries that this record may not be applied yet, although its appends have ended (unfinished-appends.ts)
     outbox.unackedSequence = Math.max(outbox.unackedSequence ?? 0, waiter.sequence)
     this.#failIfTooOld(waiter)
     // Resolves the appends as `pending`
@@ -137,10 +143,12 @@ export class AckTracker {
    */
   #failIfTooOld({ parts, sinceMs }: RecordWaiter): void {
     const { clock } = this.#options
+    // The shard is certain to accept samples up to this age
     const safeAgeMs = Math.max(this.#options.safeAgeMs ?? Infinity, this.#outOfOrderWindowMs())
-    const durableMs = clock.nowMs() - (clock.monotonicMs() - sinceMs)
+    const durableAtMs = clock.nowMs() - (clock.monotonicMs() - sinceMs)
     for (const { owner } of parts) {
-      if (owner.lingers || durableMs - owner.oldestMs <= Math.max(safeAgeMs, owner.lateMs)) continue
+      // Only scrapes have `lingers`. `lateMs` is an out-of-order window that applies to this append alone
+      if (owner.lingers || durableAtMs - owner.oldestMs <= Math.max(safeAgeMs, owner.lateMs)) continue
       owner.failure ??= new PromhiveError(
         'UNAVAILABLE',
         'cannot append: samples may be too old, and no node with an in-sync replica has said whether they are stored',
@@ -172,6 +180,7 @@ export class AckTracker {
 
     const waiter = acks.waiting.get(offset)
     if (waiter === undefined) {
+      // The ack may be for the record in flight, whose offset is not known yet. `durable` then picks the ack up
       if (offset > acks.durable && acks.outbox.sending) acks.earlyAcks.set(offset, refusals)
       return
     }
@@ -223,6 +232,7 @@ export class AckTracker {
 
   /** Passes the result of an applied record to its appends. */
   #finish({ shard, outbox }: ShardAcks, waiter: RecordWaiter, refusals: Uint32Array | null): void {
+    // The records that `#stopWaiting` has reported to queries are now known to be applied
     if (waiter.sequence >= (outbox.unackedSequence ?? Infinity)) outbox.unackedSequence = null
     this.bytes -= waiter.size
     assert(this.bytes >= 0, 'more bytes were acked than sent')
@@ -249,6 +259,7 @@ export class AckTracker {
             needsNextSweep = true
             break
           }
+          // An overdue record stays in `waiting`, so a later sweep must forget it
           if (forgetMs < Infinity) needsNextSweep = true
           if (now - waiter.sinceMs > forgetMs) {
             acks.waiting.delete(offset)
@@ -263,7 +274,10 @@ export class AckTracker {
   }
 }
 
-/** Passes each rejected sample of a record to its append. */
+/**
+ * Passes each rejected sample of a record to its append, which counts it. A sample over a series limit goes through
+ * `limits`, which remembers the refused series. An unknown ref fails the whole append, so that its client retries.
+ */
 function passRefusals(shard: number, waiter: RecordWaiter, refusals: Uint32Array, limits: WriterLimits): void {
   readRefusals(refusals, (index, reason, why) => {
     const histogram = index - waiter.floats

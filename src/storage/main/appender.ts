@@ -7,6 +7,9 @@
 //
 // Callers identify a series by a handle, which has the ref in its upper bits. Each shard has an outbox
 // (shard-outbox.ts) with the record that is being built. Sealing that record encodes it and queues it for sending.
+//
+// A `PendingAppend` collects the result of one call. It has a part in each record with its samples, and settles once it
+// is `sealed` (gets no more parts) and all parts have ended. Appends of scrapes linger: they wait briefly for others.
 import { assert } from '../../base/assert.ts'
 import { ByteWriter } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -38,13 +41,14 @@ export type { RecordLog }
 const runMax = 4096
 
 export class LogAppender implements Appender {
+  /** Sends the series limits with the records, and remembers the series that shards have refused. */
   readonly limits: WriterLimits
   readonly #options: AppenderOptions
   readonly #sender: RecordSender
   readonly #acks: AckTracker
-  /** Null on a lone node, whose log shares its syncs by itself. */
+  /** Lets concurrent write requests share records. Null on a single server, whose log batches its syncs itself. */
   readonly #group: GroupCommit | null
-  /** By handle: the lowest bits of the series' placement hash. */
+  /** By handle: the lowest bits of the hash that selects the series' shard. They stay valid when shards split. */
   #hashes = new Uint16Array(0)
   /** Indexed by a value of `#hashes`: the outbox of the shard that has the series now. */
   #routes: readonly ShardOutbox[] = []
@@ -66,6 +70,7 @@ export class LogAppender implements Appender {
   activeDeletions = 0
   /** Set by `fence`. */
   #fenced: PromhiveError | null = null
+  /** Called just before an append resolves or rejects. */
   readonly #settled = (append: PendingAppend): void => {
     this.activeAppends--
     append.failure ??= this.#fenced
@@ -144,6 +149,7 @@ export class LogAppender implements Appender {
     return handle
   }
 
+  /** Ends the use of a handle, so that its ref can later name another series. */
   release(handle: SeriesHandle): void {
     const outbox = this.#outboxOf(handle)
     const ref = handle >>> this.#shardBits
@@ -163,6 +169,7 @@ export class LogAppender implements Appender {
   lingering(): Appender {
     return {
       ...this.receiving(),
+      // Of scraped series, only the server's own metrics are exempt from the series limits by default
       open: (labels, isExempt) => this.open(labels, isExempt ?? isOwnMetric(labels)),
       openBytes: (labels) => this.openBytes(labels, isOwnMetricBytes(labels)),
       append: (batch) => this.#append(batch, true),
@@ -174,9 +181,9 @@ export class LogAppender implements Appender {
     return {
       admit: () => {
         const bytes = this.#sender.bytes + this.#acks.bytes
-        // A request is admitted before its samples are appended, so the limit here is lower: a quarter, but no less
-        // than one worker may have unapplied. Waiting records take about twice their size, and the admitted requests
-        // need room too
+        // `admit` is called before a request's samples are appended, and must leave room for them. Waiting records also
+        // take about twice their size. So the limit is a quarter of that of `append`, but no less than one worker's
+        // queue of unapplied records may hold
         const { receivedBytesMax = Infinity } = this.#options
         if (bytes <= Math.min(receivedBytesMax, Math.max(unappliedBytesMax, receivedBytesMax / 4))) return
         this.appendsRefused++
@@ -223,6 +230,7 @@ export class LogAppender implements Appender {
     return this.#broadcast(({ builder }) => builder.cutStaleSeries(), isMeant)
   }
 
+  /** Makes one append that spans the selected shards. `write` adds its content to each shard's record. */
   #broadcast(
     write: (outbox: ShardOutbox) => void,
     isMeant: (shard: number) => boolean = () => true,
@@ -265,6 +273,7 @@ export class LogAppender implements Appender {
   /** Fails all pending and later appends, because this process may no longer write to its hive. */
   fence(why: string): void {
     this.#fenced = new PromhiveError('UNAVAILABLE', `cannot append: ${why}`)
+    // Ends all waits for acks, as if the logs were lost. `#settled` then turns the results into failures
     for (const { shard } of this.#sender.outboxes) this.replaced(shard, Infinity)
   }
 
@@ -333,7 +342,8 @@ export class LogAppender implements Appender {
       this.#addHistogram(sample, ownerOf(sample.handle, sample.timeMs))
     }
 
-    // a large append is split into several records, and the older samples of a series must be in the earlier ones
+    // A large append is split into several records, and the older samples of a series must be in the earlier ones. So
+    // `order.before` adds the histograms that precede a float of their series, and `order.rest` the remaining ones
     const order = histograms.length === 0 ? null : new HistogramOrder(histograms, (index) => histograms[index]!.handle)
     for (let i = 0; i < length;) {
       const handle = handles[i]!
@@ -391,6 +401,7 @@ export class LogAppender implements Appender {
     if (outbox.builder.byteLength > this.#sender.sealBytes) this.#sender.seal(outbox)
   }
 
+  /** Returns the function that gives a record of this shard its series limits. */
   limitsOf(shard: number): LimitsOf {
     return this.#sender.limitsOf(shard)
   }

@@ -5,6 +5,9 @@
 // `options.others` stands for the rest of a hive, and is undefined on a single server. A log is identified by its first
 // offset. Reading a log can fail in three ways: the next record has been trimmed (`truncated`), the log ends before
 // records that were already applied (`regressed`), or a record is damaged (`corrupt`).
+//
+// `held` is the main thread's state of a shard (held-shard.ts). Each transition replaces the object `held.state`, so
+// asynchronous work compares it by identity to learn that it is obsolete (`isOver`).
 import { every } from '../../ports/clock.ts'
 import type { RunningWorker } from '../../ports/compute.ts'
 import type { Log, LogReadFailure, LogRecord } from '../../../cluster/ports.ts'
@@ -41,7 +44,7 @@ interface ShardOwners {
 const stalledMs = 3_000
 
 export class LogFeeder {
-  /** The highest publisher epoch of the records so far. */
+  /** The highest publisher epoch in the records so far. An epoch numbers the starts of a node's appender. */
   publisher = 0
   /** Records that shards have skipped, because the log was damaged. */
   recordsLost = 0
@@ -74,6 +77,7 @@ export class LogFeeder {
 
   /**
    * Resolves when a shard has applied all records that its log contained when it was opened.
+   * @param opened resolves when the worker has loaded the shard's snapshot.
    * @param endsWithoutLog also resolves if NATS fails meanwhile, because a node must not wait for NATS to start
    * scraping and paging.
    */
@@ -90,6 +94,7 @@ export class LogFeeder {
     const log = await this.#log!
     if (held === undefined || !isStillHeld()) return
 
+    // The hive has replaced the log that the snapshot belongs to. The caller does not wait for the recovery
     if (this.#options.others?.isInUse(shard, held.log!) === false) {
       send(owner, { kind: 'caughtUp', shard })
       return void this.#rejoinLog(owner, log, shard, held.applied)
@@ -97,10 +102,11 @@ export class LogFeeder {
 
     const end = log.end(shard)
     let { applied } = held
+    // Reports the offset that the loaded snapshot covers
     this.#options.others?.saved(shard, applied)
     if (end === 0 && this.#options.others !== undefined) {
-      // NATS may be down for long, so the replica catches up from the records on the local disk. The log is trimmed
-      // only up to the snapshot, because the next start needs these records again.
+      // An end of 0 may mean that NATS is down, perhaps for long. So the replica catches up from the records on the
+      // local disk. The log is trimmed only up to the snapshot, because the next start needs these records again.
       await log.trim(shard, applied + 1)
       applied = await this.#replayFromDisk(owner, held, shard, applied, () => !isStillHeld())
       if (!isStillHeld()) return
@@ -134,6 +140,7 @@ export class LogFeeder {
     const check = async (): Promise<void> => {
       const offset = checkedTo
       checkedTo = held.followedTo
+      // Acts only if no record has come since the previous check, nor while NATS was being probed
       if (!isWaitingAt(offset) || !(await others.isLogDown(shard)) || !isWaitingAt(offset)) return
 
       logger.warn(
@@ -148,7 +155,9 @@ export class LogFeeder {
     return every(clock, stalledMs, () => void check())
   }
 
-  /** Follows the log again for a shard that has all records that it was sent. */
+  /**
+   * Follows the log again after a handover between workers. The shard must have applied all records that it was sent.
+   */
   async resume(owner: FedWorker, shard: number): Promise<void> {
     const { worker } = owner
     const log = await this.#log!
@@ -174,6 +183,7 @@ export class LogFeeder {
     const position = await this.#options.others!.continueLog(shard, before, isOver)
     if (isOver()) return
     held.state = { kind: 'open' }
+    // The replica has diverged from the others, and will be replaced
     if (position === null) return
     if (position.log !== before.log) {
       held.log = position.log
@@ -266,11 +276,13 @@ export class LogFeeder {
       )
       return void this.#rejoinLog(owner, log, shard, last)
     }
+    // A partial replica is meant to have only what the log still contains
     if (why.kind === 'truncated' && others?.isPartial(shard) === true) {
       send(owner, { kind: 'skip', shard, until: why.first - 1, cause: 'partialReplica' })
       this.#follow(owner, log, shard, why.first)
       return
     }
+    // The replica will be replaced by a copy from another node, so it stops following the log
     if (why.kind === 'truncated' && others?.isCopiedAnew(shard) === true) {
       endReplay(held)
       return
@@ -339,6 +351,10 @@ export class LogFeeder {
     return !steps.isOver()
   }
 
+  /**
+   * Passes a record to the worker. Outside a replay, it is deferred if another node acks the shard's records and serves
+   * its queries (`mayWait`). During a replay, records share messages until the last one.
+   */
   #forward(owner: FedWorker, shard: number, record: LogRecord): void {
     this.publisher = Math.max(this.publisher, record.publisher % publisherEpochs)
     const replay = owner.shards.get(shard)?.replay ?? null

@@ -12,7 +12,8 @@
 // (wound-wait): the oldest always proceeds.
 //
 // A reservation is the memory of one attempt, and `restart` cancels the attempt so that it is repeated. Clients'
-// queries are all but those of rules; together they may use `pool.clientBytes`.
+// queries are all but those of rules; together they may use `pool.clientBytes`. A query is small if it needs at most
+// 1/32 of the pool. Its rank is its priority and time of arrival.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
@@ -48,10 +49,11 @@ type Waiter = Readonly<{ rank: Rank; isPart: boolean; bytes: number; admit: (res
  * slow.
  */
 const checkMs = 500
+/** While queries run, the free memory of the process is measured this often. */
 const measureMs = 100
 /**
- * A repeated attempt gets this multiple of what the last one wanted, because it is known only up to the point of
- * failure.
+ * A repeated attempt gets this multiple of the memory that the last one wanted when it failed, because the rest of the
+ * query may need more.
  */
 const growth = 1.5
 
@@ -67,6 +69,7 @@ export class MemoryQueue {
   readonly #waiting: Waiter[] = []
   readonly #freeBytes: (() => number) | undefined
   #isCheckScheduled = false
+  /** Whether the timer for the next measurement is set. */
   #isMeasuring = false
   #isPaused = false
   #lastArrivedMs = -Infinity
@@ -90,10 +93,12 @@ export class MemoryQueue {
     const { priority, signal } = demand
     const rank = { priority, arrivedMs: demand.arrivedElsewhereMs ?? this.#arrival() }
     const deadlineMs = this.#clock.monotonicMs() + demand.timeoutMs
+    // The first attempt begins with 0 bytes, and reserves more as it runs
     let reservation = this.#tryReserve(rank, 0) ?? (await this.#wait(demand, rank, 0, deadlineMs))
 
     for (;;) {
       const attempt = reservation
+      // The memory is freed when all who have retained the reservation have released it
       const release = attempt.retain()
       const cancel = (): void => attempt.cancel()
       if (signal.aborted) cancel()
@@ -201,6 +206,7 @@ export class MemoryQueue {
     })
   }
 
+  /** Queues a query until `bytes` can be reserved for it. */
   #wait(
     { arrivedElsewhereMs, signal, advice }: MemoryDemand,
     rank: Rank,
@@ -256,6 +262,7 @@ export class MemoryQueue {
     const first = this.#waiting[0]
     this.pool.setWaiting(first !== undefined)
     if (first === undefined) return
+    // Rules must not be late, and a waiting part may be in a deadlock with another node
     if (first.rank.priority === priorities.rule || this.#waiting.some(({ isPart }) => isPart))
       this.#preempt(first, isCheck)
 

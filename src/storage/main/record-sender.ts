@@ -5,6 +5,9 @@
 // Scrapes linger: they wait briefly, so that they share records. A record is due when it must wait no longer. Besides
 // samples, records carry announcements, which assign a number (ref) to a series, and releases, which free refs. The
 // announcements of a failed record are carried over to the next one.
+//
+// A record has a part for each append that shares it: the part's `owner`. In a hive, `outbox.open` keeps the
+// announcements, so that they can be sent again if a log is lost.
 import { limits } from '../../base/limits.ts'
 import { untilMark } from '../../ports/clock.ts'
 import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
@@ -42,6 +45,7 @@ export class RecordSender {
   readonly #acks: AckTracker
   readonly #outOfOrderWindowMs: () => number
   readonly #outboxes: ShardOutbox[]
+  /** Whether `schedule` has set its timer, and whether it has queued its microtask. */
   #isLingering = false
   #isFlushing = false
 
@@ -75,6 +79,7 @@ export class RecordSender {
   split(): number {
     const child = this.#outboxes.length
     const parent = this.#outboxes[parentOf(child)]!
+    // The child begins with copies of the parent's unacked records, so all samples must be in sealed ones
     while (!parent.builder.empty) this.seal(parent)
     const outbox = childOutbox(
       parent,
@@ -125,6 +130,7 @@ export class RecordSender {
       released,
     })
     this.bytes += bytes.length
+    // Lets queries hide the record's samples while their appends are unfinished
     noteSealed(outbox, floats, this.#options.clock.monotonicMs())
 
     outbox.parts = []
@@ -133,6 +139,7 @@ export class RecordSender {
     outbox.lateMs = 0
     outbox.histograms = 0
 
+    // If releases have waited for too many records, seals one without samples, which can carry them
     if (outbox.released.length === 0) outbox.releasedAt = outbox.sequence
     else if (outbox.sequence - outbox.releasedAt >= releaseEveryRecords) this.seal(outbox)
   }
@@ -157,6 +164,7 @@ export class RecordSender {
     if (!part.empty) sealPart()
   }
 
+  /** Returns the function that gives a record of this shard its series limits. */
   limitsOf(shard: number): LimitsOf {
     return (announcements) => this.#limits.forRecord(shard, announcements)
   }
@@ -183,7 +191,7 @@ export class RecordSender {
     })
   }
 
-  /** Sends the records that have samples of appends which do not linger. */
+  /** Ends the wait of a group commit (group-commit.ts): sends the records with samples that are not from scrapes. */
   sendReceived(): void {
     for (const outbox of this.#outboxes) outbox.isDue ||= outbox.parts.some(({ owner }) => !owner.lingers)
     this.schedule(false)
@@ -209,8 +217,8 @@ export class RecordSender {
     for (;;) {
       if (outbox.queue.length === 0) {
         const { isDue, builder, open, shard } = outbox
-        // In a hive, `open` keeps the announcements that may have to be resent, and `tidy` drops obsolete ones. The
-        // queue must be empty for that, because `resendsFrom` only knows the records that were passed to the log
+        // `tidy` drops the announcements that will never be resent. The queue must be empty for that, because
+        // `resendsFrom` only knows the records that were passed to the log
         if (open?.needsTidying === true) open.tidy(this.#options.resendsFrom!(shard))
         // a record with samples does not release refs, so pending releases get a record of their own if no samples are
         // waiting
@@ -230,6 +238,8 @@ export class RecordSender {
           await this.#options.clock.sleep(100 << tries)
           result = await log.append(outbox.shard, record.bytes, { publisher, sequence: record.sequence })
         }
+        // These appends will succeed without an ack. If the shard is about to split, the hive first spools their
+        // records, which the new shard may need
         if (result.kind === 'ok' && this.#acks.isUnresponsive(outbox.shard))
           await this.#options.beforeUnacked?.(outbox.shard)
       } catch (thrown) {

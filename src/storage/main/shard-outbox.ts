@@ -1,7 +1,10 @@
-// The appender's state for one shard: the record being built, and the sealed records that wait to be sent. It also
-// allocates refs, the numbers by which records identify series.
+// The appender's state for one shard: the record being built, and the sealed (encoded) records that wait to be sent. It
+// also allocates refs, the numbers by which records identify series.
 //
 // A record announces the labels of a ref once. The series is then open until a later record releases the ref.
+//
+// Several appends share a record, each with its own part. An append counts its outstanding parts in `owner.parts`, and
+// `owner.settle` resolves or rejects it once none is left.
 import type { AppendOutcome } from '../../../cluster/ports.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { appendAll } from '../../base/append-all.ts'
@@ -44,6 +47,7 @@ export interface ShardOutbox {
   /** The sequence of the last record after which no ref was waiting to be released. */
   releasedAt: number
 
+  /** The sealed records that wait to be sent, oldest first. */
   readonly queue: Sealed[]
   /**
    * Records that may have samples of appends which some shard has yet to apply. Queries hide those samples
@@ -135,6 +139,7 @@ export function childOutbox(
     floats: one.floats,
     released: [],
   }))
+  // The appends now wait for the child's acks too
   for (const { parts } of queue) for (const { owner } of parts) owner.parts++
   const open = parent.open!.split(parent.shard, child, modulus)
   const unfinished = [...parent.unfinished]
@@ -157,8 +162,8 @@ export function childOutbox(
  */
 const quarantineMs = 900_000
 /**
- * After this time, the acks have said whether a limit refused a released ref. A refused ref names no series, so it is
- * reused at once.
+ * After this time, the acks have shown whether a series limit refused the series of a released ref. Replicas have no
+ * series for such a ref, so it needs no quarantine.
  */
 const siftAfterMs = 5_000
 
@@ -238,6 +243,7 @@ export function failQueue(outbox: ShardOutbox, record: Sealed, result: Exclude<A
   )
 
   const queued = outbox.queue.splice(0)
+  // Newest first, because `carryOver` puts a record's announcements and releases before those in the builder
   for (const one of [record, ...queued].reverse()) {
     outbox.builder.carryOver(decodeWriteBatch(one.bytes))
     outbox.released = one.released.concat(outbox.released)

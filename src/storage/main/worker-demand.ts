@@ -28,6 +28,7 @@ const keptShare = 0.5
 export const coldBacklogsMax = 3
 /** Backlogs within this time after the first one are the same burst. */
 const burstMs = 60_000
+/** How long workers must be unneeded before they are removed: at first, and at most after doubling. */
 export const idleMs = {
   ingestion: { first: 30 * 60_000, max: 8 * 3_600_000 },
   bursts: { first: 3 * 60_000, max: 12 * 60_000 },
@@ -61,7 +62,9 @@ export class WorkerDemand {
   reason: 'series' | 'load' | 'idle' = 'idle'
   readonly #ingestion: Need
   readonly #bursts: Need
+  /** The number of windows so far in which records had a backlog. */
   #backlogs = 0
+  /** The time of the first backlog that was not ignored; Infinity until then. */
   #firstBacklogMs = Infinity
 
   constructor(workers: number, nowMs: number) {
@@ -81,7 +84,7 @@ export class WorkerDemand {
 
   /**
    * Takes one window of measurements. `busy` is the mean number of workers that had work, and `cores` the mean number
-   * of cores that the process used.
+   * of cores that the process used. `slowestMs` has the duration of the longest task of each kind.
    * @param workers the number that ran during the window.
    */
   noteLoad({ busy, cores, slowestMs }: LoadWindow, workers: number, limits: WorkerLimits, nowMs: number): void {
@@ -92,7 +95,7 @@ export class WorkerDemand {
     const isOverloaded =
       running >= workers * saturatedShare && (slowestMs.query >= slowMs.query || slowestMs.records >= slowMs.records)
 
-    // Records that only wait behind a query take less time than that query
+    // Records are the cause only if they were slower than all queries. Otherwise they may just have waited behind one
     const isBacklog = isOverloaded && slowestMs.records > slowestMs.query
     if (isBacklog && ++this.#backlogs <= coldBacklogsMax) return
     if (isBacklog) this.#firstBacklogMs = Math.min(this.#firstBacklogMs, nowMs)

@@ -64,8 +64,8 @@ export class StorageWorkers {
   restarts = 0
   readonly load: WorkerLoad
   /**
-   * For each change of the number of workers: the last status of the old ones, and the first of the new ones. The
-   * reader empties it.
+   * For each change of the number of workers: the last status of the old ones, and the first of the new ones.
+   * `storageMetrics` takes the entries out, and uses them to continue the counters of the old workers.
    */
   readonly replacements: Readonly<Record<'before' | 'after', readonly WorkerStatus[]>>[] = []
 
@@ -191,7 +191,7 @@ export class StorageWorkers {
     if (running.worker === worker) running.restart = null
   }
 
-  /** The requests and responses that would fail if the workers were replaced now. Only their identity matters. */
+  /** The requests and responses that would fail if the workers were replaced now. A resize waits for them to end. */
   unrepeatable(): readonly object[] {
     return [...this.#requests.unreserved(), ...this.queryMemory.responses()]
   }
@@ -331,6 +331,7 @@ export class StorageWorkers {
   /** Log and last record of a shard's replica; null if this node has none, or is opening it. */
   positionOf(shard: number): ReplicaPosition | null {
     const held = this.#workerOf(shard).shards.get(shard)
+    // While a replica without a log replays records from the local disk, its position is not final
     if (held === undefined || held.log === null || (held.state.kind === 'joining' && held.replay !== null)) return null
     return { log: held.log, offset: this.receivedTo(shard) }
   }
@@ -351,6 +352,7 @@ export class StorageWorkers {
 
   /** Whether a replica that has yet to split has the series of this shard, and will create its replica. */
   awaitsSplit(shard: number): boolean {
+    // Checks each ancestor: at a smaller modulus, the series of this shard belong to `shard % modulus`
     for (let modulus = 1; modulus <= shard; modulus *= 2) {
       const held = this.#workerOf(shard % modulus).shards.get(shard % modulus)
       if ((held?.splitsFrom ?? held?.modulus) === modulus) return true
@@ -373,8 +375,8 @@ export class StorageWorkers {
   }
 
   /**
-   * Opens another shard from its directory or, if `inLog` is given, as an empty shard at the start of the log with that
-   * first offset. Resolves when the shard has caught up.
+   * Opens another shard from its directory. Resolves when the shard has caught up.
+   * @param inLog the first offset of the log at whose start an empty shard begins. A shard's original log starts at 1.
    * @param modulus the least modulus that the shard gets; an empty shard has no snapshot to take it from.
    */
   async hold(shard: number, inLog = 1, modulus = 1): Promise<void> {
@@ -488,6 +490,7 @@ export class StorageWorkers {
       const shard = offsets[i]!
       const offset = offsets[i + 1]!
       const held = running.shards.get(shard)
+      // `storedFrom` begins the latest run of records whose samples were all stored in order; see `decisions`
       if (held !== undefined)
         held.storedFrom = areStored?.[i / 3] === true ? Math.min(held.storedFrom, offset) : Infinity
       noteApplied(held, offset)
@@ -499,6 +502,7 @@ export class StorageWorkers {
   /** Fails the requests of a thread that has ended. Unless the end was intended, restarts it after a back-off. */
   #exited(running: Running, why: string): void {
     running.worker = null
+    // Invalidates the cached responses about this worker's labels
     Atomics.add(this.#labelStamps, running.index, 1)
     running.outbox.clear()
     for (const end of running.applying.splice(0)) end()
@@ -506,6 +510,7 @@ export class StorageWorkers {
       running.index,
       new PromhiveError('UNAVAILABLE', `storage worker ${running.index} ended: ${why}`),
     )
+    // The shards of a replaced worker belong to its successors
     if (running.isRetired) return
 
     for (const held of running.shards.values()) close(held)
@@ -565,8 +570,8 @@ export class StorageWorkers {
     transfer: readonly ArrayBuffer[] = [],
   ): Promise<A> {
     const running = this.#running[worker]
-    // A recovering worker lacks samples. In a hive, queries name their shards; other requests pass, because a replayed
-    // split needs them.
+    // A recovering worker lacks samples, so it must not serve queries. A single server refuses all requests. A hive
+    // refuses only queries, which name their shards, because replaying a split needs other requests.
     const isRefusedInRecovery = this.#options.others === undefined || shards !== null
     if (!running?.worker || (running.restart !== null && isRefusedInRecovery))
       return Promise.reject(new PromhiveError('UNAVAILABLE', `storage worker ${worker} is not running`))
@@ -582,6 +587,7 @@ export class StorageWorkers {
       ),
     )
 
+    // Slows the feeding of records meanwhile, so that a backlog cannot starve the request
     const endRequest = running.outbox.backlog.beginRequest()
     response.then(endRequest, endRequest)
     if (reservation !== null) {

@@ -30,14 +30,15 @@ import type { Gaps } from './gaps.ts'
 import type { BlockOptions, MaintainResponse, WorkerStatus } from './worker-protocol.ts'
 import type { ReadIndex, Visibility } from './isolation.ts'
 
+/** Selects the series in a time range that match at least one of the selectors in `matchers`. */
 export type SelectRequest = Readonly<{
   matchers: readonly (readonly Matcher[])[]
   startMs: number
   endMs: number
   limit: number
   /**
-   * The server checks its own rules: any series will do within the limit, and no metric counts as used. Releases before
-   * 0.5 ignore it.
+   * Set when the server checks the selectors of its own rules. The worker may then return whichever series it finds
+   * first, and does not record their metrics as queried. Releases before 0.5 ignore it.
    */
   isCheck?: boolean
 }>
@@ -62,6 +63,7 @@ export type Holds = Readonly<{
   endFrom: number
   endBefore: number
 }>
+/** One sample for each series, in parallel columns. */
 export type LatestResponse = Readonly<{
   labels: readonly Labels[]
   times: Float64Array
@@ -84,7 +86,7 @@ export type ChunksRequest = RangeRequest & Readonly<{ bytesMax: number }>
 export type SeriesChunks = Readonly<{ labels: Labels; chunks: readonly ChunkData[] }>
 export type SeriesWithExemplars = Readonly<{ seriesLabels: Labels; exemplars: readonly Exemplar[] }>
 
-/** `lastMs` has a wall time for each metric, or 0. Reads before `sinceMs` may be unknown. */
+/** `lastMs` has the wall time of each metric's last read; 0 if none is known. Reads before `sinceMs` may be unknown. */
 export type QueriedResponse = Readonly<{ sinceMs: number; lastMs: readonly number[] }>
 
 /** How much of the series limits is used. */
@@ -133,7 +135,10 @@ export interface SeriesHolders {
   holdsAll?(): boolean
   /** In a hive: waits until this node alone can answer a query. Resolves with null if that is in doubt. */
   prepareLocal?(visibility: Visibility): Promise<LocalRead | null>
-  /** In a hive: this node's part of a read index; null while something is wrong. */
+  /**
+   * In a hive: this node's part of a read index, the offsets that replicas must have applied before they serve a query.
+   * Null if it cannot be given now.
+   */
   progress?(): ShardProgress | null
   /** In a hive: whether this node has so many spooled records that replicas may lack them for long. */
   hasBacklog?(): boolean
@@ -158,6 +163,7 @@ export const operations = {
   queryProvide: operation<ProvideRequest, StageResponse>('queryProvide'),
   /** Writes the next piece of a streamed response. `id` is the slot of the query's reservation. */
   queryMore: operation<Readonly<{ id: number }>, ResponsePiece>('queryMore'),
+  /** Frees an unfinished query, or the unsent rest of a streamed response. */
   queryDrop: operation<Readonly<{ id: number }>, null>('queryDrop'),
 
   labelNames: operation<SelectRequest, readonly string[]>('labelNames'),
@@ -165,7 +171,9 @@ export const operations = {
   series: operation<SelectRequest, PackedLabels>('series'),
   /** Returns label names, label values or series as JSON, if one worker has all shards. */
   listed: operation<ListRequest, ListResponse>('listed'),
+  /** The newest sample of each series in the range, unless the series has ended. */
   latest: operation<SelectRequest, LatestResponse>('latest'),
+  /** The newest float of each series in the range, even if it is a staleness marker. */
   lastFloats: operation<RangeRequest, LastSamples>('lastFloats'),
   samples: operation<SamplesRequest, readonly SeriesColumns[]>('samples'),
   chunks: operation<ChunksRequest, readonly SeriesChunks[]>('chunks'),
@@ -240,9 +248,8 @@ export const operations = {
   /** Like `save`, but first finishes the cuts that would prevent a snapshot. */
   saveSplit: operation<Readonly<{ shard: number }>, boolean>('saveSplit'),
   /**
-   * If the worker's only shard takes more than `bytesMax`, writes its ended series to blocks; if that is not enough and
-   * `isAlone` is set, all of them. Returns their number, and the memory of the rest. With `isAlone`, all publishers
-   * must have ended.
+   * If the worker's only shard takes more than `bytesMax`, moves its ended series to blocks. If that is not enough and
+   * no writer is left (`isAlone`), moves all series. Returns the number of moved series, and the memory of the rest.
    */
   shrinkHead: operation<
     Readonly<{ shard: number; bytesMax: number; isAlone: boolean }>,
@@ -267,6 +274,7 @@ export const operations = {
    * block to a directory. Returns the name of the block; null if there are no samples.
    */
   writeWindow: operation<Readonly<{ directory: string; startMs: number; endMs: number }>, string | null>('writeWindow'),
+  /** Deletes the blocks with these ULIDs, which exceed the retention time or size. */
   dropBlocks: operation<Readonly<{ beyondTime: readonly string[]; beyondSize: readonly string[] }>, null>('dropBlocks'),
   /** Adds the tombstones in the directory `from`, which are those of another node's copy, to a foreign block. */
   mergeTombstones: operation<Readonly<{ ulid: string; from: string }>, null>('mergeTombstones'),

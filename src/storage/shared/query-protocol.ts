@@ -44,8 +44,8 @@ export type QueryRequest = Readonly<{
   /** Plans leaves without further operations, which a node of an older release would ignore. */
   plainLeaves?: boolean
   /**
-   * Joins and label functions may move to the shards only with leaves that read no samples before this time. Default:
-   * never.
+   * Joins and label functions may run on the shards only with leaves that read no samples before this time, because
+   * older samples may come from elsewhere, such as the bucket. Default: Infinity.
    */
   pushdownFromMs?: number
   promql: PromqlFeatures
@@ -63,13 +63,17 @@ export type QueryRequest = Readonly<{
   /** Whether a large response may end after its first piece, so that the rest has to be fetched with `queryMore`. */
   isStreamed?: boolean
   bucket?: BucketOptions
+  /** The unfinished appends, which the query must not see. */
   isolation?: Isolation
 }>
 
-/** How the bucket is read. `replicaLabels` []: replicas are not merged. `resolution`: the coarsest one in ms. */
+/** How the history in object storage is read. */
 export type BucketOptions = Readonly<{
+  /** The labels that tell the servers of an HA pair apart. With an empty list, their series are not merged. */
   replicaLabels?: readonly string[]
+  /** The coarsest resolution of downsampled blocks that may be read, in ms. */
   resolution?: number | 'auto'
+  /** By default, a rule reads the series of other servers only with selectors that ask for them. */
   isRule?: boolean
   /** In a trial: reads only the samples of Prometheus. */
   isComparison?: boolean
@@ -92,6 +96,7 @@ type Timings = Readonly<{
   /** Warnings about samples that could not be read; undefined if the result is complete. */
   lacks?: readonly string[]
 }>
+/** A piece of a response's bytes. Unless `isLast` is set, `queryMore` fetches the next one. */
 export type ResponsePiece = Readonly<{ data: readonly Uint8Array[]; isLast: boolean }>
 export type QueryResponse = Timings &
   ResponsePiece &
@@ -121,7 +126,7 @@ export type LeavesRequest = Readonly<{
   isolation?: Isolation
   /** In a batch: the first leaf of each query, at which a new budget begins. */
   starts?: readonly number[]
-  /** Whether the response may be bytes. */
+  /** Whether the response may be MessagePack; see `LeavesResponse`. */
   mayEncode?: boolean
   remote?: readonly (readonly RemoteColumns[])[]
   /** Like `remote`, but as chunks. Only trials (`promhive try`) set it, because nodes before 0.6 would ignore it. */
@@ -135,7 +140,7 @@ export type LeavesRequest = Readonly<{
 
 /**
  * A result for each leaf, or the same list as MessagePack. Main threads only pass results on, and bytes cost them far
- * less than many small columns. Results with `coverage` are never encoded.
+ * less than many small columns. Results with `coverage` (how far samples fill each step's window) are never encoded.
  */
 export type LeavesResponse = readonly PackedLeafResult[] | Uint8Array
 
@@ -145,7 +150,9 @@ export type LeavesResponse = readonly PackedLeafResult[] | Uint8Array
  */
 export type FlatSeries = Readonly<{
   texts: readonly string[]
+  /** Label names and values, alternating. */
   labelIds: Uint32Array
+  /** By series: the id of its metric name, and the hash of its labels. */
   nameIds: Uint32Array
   hashes: Uint32Array
   labelStarts: Uint32Array
@@ -163,6 +170,7 @@ export type FlatSeries = Readonly<{
   endMs: number
 }>
 
+/** The samples of a series from outside this storage. */
 export type RemoteColumns = Readonly<{
   labels: Labels
   times: Float64Array
@@ -182,6 +190,7 @@ export type LeafOverlay = Readonly<{ steps: Uint8Array; results: readonly Packed
  * Results of a stage's leaves, for each worker that ran them. `hidden`: steps for which some samples cannot be read.
  */
 export type ProvideRequest = Readonly<{
+  /** Identifies the query in its coordinator, as given in the `StageResponse`. */
   id: number
   results: LeavesResponse[]
   overlays?: LeafOverlay[]

@@ -1,6 +1,6 @@
 // Reads, writes and links the files in `‹data›/promhive/shards/‹shard›/`: head snapshots (`snapshot-‹applied offset›`),
 // `chunks/`, `manifest` and `decisions-…`. Two snapshots are kept, so that a start can use the older one if the newer
-// one is damaged.
+// one is damaged. The manifest lists the shard's blocks, and decisions say which samples of each record were stored.
 import { crc32 } from '../../base/crc32.ts'
 import { messageOf } from '../../base/errors.ts'
 import { ifUsable, isInaccessible } from '../../base/file-errors.ts'
@@ -176,6 +176,7 @@ export function readSnapshot(
       const before = head.count
       if (problem === null) return { state: restoreSnapshot(head, bytes, shard), series: head.count - before }
     } catch (thrown) {
+      // A file that merely cannot be read now must not be set aside as damaged
       if (isInaccessible(thrown)) throw thrown
       // nothing of this snapshot is in the head, because it is checked as a whole first
       problem = messageOf(thrown)
@@ -251,7 +252,10 @@ export function removeReplicaFiles(
       deleteBlock(disk, dataDirectory, name)
 }
 
-/** Whether a block belongs to a shard; false if its metadata can't be read. */
+/**
+ * Whether a block belongs to a shard of this storage; false if its metadata can't be read.
+ * @param hive the id of this node's hive; undefined on a single server.
+ */
 export function isBlockOf(disk: Disk, path: string, shard: number, hive?: string): boolean {
   const meta = ifUsable(() => readMeta(disk, path))
   return meta?.shard?.shard === shard && !isOfOtherStorage(meta, hive)
@@ -261,7 +265,7 @@ export type WrittenSnapshot = Readonly<{ applied: number; series: number; bytes:
 
 /**
  * Writes a durable snapshot of the shard as it is at the first step, then removes all but the two newest snapshots. The
- * caller must cancel it if anything is removed from the shard between two steps.
+ * caller must cancel it if anything is removed from the shard between two steps. `packs` compresses the file.
  * @param saveFirst writes what must be durable before the snapshot gets its name.
  */
 export function* writeSnapshot(

@@ -1,5 +1,8 @@
 // The setup of a storage worker, and its messages to and from the main thread. The worker gets records in log order and
 // requests, and sends back acks and responses.
+//
+// A foreign block has series of all shards, such as one that Prometheus wrote. A shard's modulus is the power of two by
+// which it selects series hashes; a split doubles it. A loss is a time range in which a shard may lack samples.
 import type { ErrorCode } from '../../base/errors.ts'
 import type { FloatEncoding } from '../../tsdb/chunks/join.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
@@ -22,6 +25,7 @@ export const foreignBlocksWorker = 0
 type ForeignDeletions = Readonly<{ kind: 'foreignDeletions'; deletions: readonly BatchDeletion[] }>
 
 export type WorkerSetup = Readonly<{
+  /** The worker's index, from 0. */
   worker: number
   dataDirectory: string
   /** Shards that the worker opens at its start. */
@@ -36,6 +40,7 @@ export type WorkerSetup = Readonly<{
    */
   salt?: string | undefined
   samplesPerChunk: number
+  /** The length of a window: the time range that is cut from the head as one block. */
   chunkRangeMs: number
   /** Whether full chunks are discarded. Set in agent mode, which only forwards samples. */
   forgetsChunks?: boolean
@@ -69,7 +74,7 @@ export type WorkerSetup = Readonly<{
   labelStamps: SharedArrayBuffer
   /** The memory that queries share; default: no limit. */
   queryPool?: PoolSetup
-  /** Set if this worker replaces others. */
+  /** If this worker replaces others: the part of their state that is not on disk. */
   inherited?: InheritedState | undefined
   blocks: BlockOptions
 }>
@@ -135,8 +140,8 @@ export type ToWorker =
   /** The replay is over: all records that the log had at startup have been sent. */
   | Readonly<{ kind: 'caughtUp'; shard: number }>
   /**
-   * `shards` limits the request to the series of these shards; null means all. `reservation` is a slot of the query
-   * pool, or 0.
+   * `shards` limits the request to the series of these shards; null means all. `reservation` is the slot of
+   * `queryPool` that the request's memory is charged to; 0 for none.
    */
   | Readonly<{
       kind: 'request'
@@ -187,7 +192,9 @@ export type FromWorker =
        * record's first number in `offsets`. Null if nothing was rejected.
        */
       refusals: ReadonlyMap<number, Uint32Array> | null
-      /** For each record, whether all its entries were stored in order. */
+      /**
+       * For each record, whether all its samples were stored in order, so that remote write need not ask about them.
+       */
       areStored?: readonly boolean[]
       headBytes?: number
       series?: number
@@ -257,6 +264,7 @@ export type WorkerStatus = Readonly<{
    * that offset is older than `oldestMs`. `ledger` is that shard's. Releases before 0.6 do not send it.
    */
   since?: Readonly<{ oldestMs: number; ledger: readonly LedgerEntry[] }>
+  /** The offset of each shard's last applied record. */
   applied: readonly Readonly<{ shard: number; applied: number }>[]
   /** The number of damaged files without a metric of their own. */
   filesDamaged: number

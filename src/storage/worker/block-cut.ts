@@ -7,6 +7,8 @@
 // Only deletions can change a passed window, so the block is started over after a deletion. A block's name is derived
 // from its window. A cut that is repeated after a crash thus finds that its block exists, or has been compacted into
 // another one.
+//
+// A series is identified by its number in the head. `members` lists the series of a block, sorted by labels.
 import { largest, smallest } from '../../base/extremes.ts'
 import { stepsWhile, type Steps } from '../../base/steps.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -49,6 +51,7 @@ export type BlockCutDependencies = Readonly<{
   clock: Clock
   metrics: BlockMetrics
   segmentBytesMax: number
+  /** The id of the node's hive, which goes into each block's meta.json. */
   hive?: string | undefined
   /** A random text that makes the names of blocks differ from those of other servers. */
   salt?: string | undefined
@@ -92,6 +95,7 @@ export class BlockCut {
     return this.#encoded(head, series, columns)
   }
 
+  /** Encodes a series' samples, with their start times, as chunks for a block. */
   #encoded(head: Head, series: number, columns: SampleColumns): ChunkData[] {
     head.starts.fill(series, columns, 0)
     return this.#packed(head, encodeChunks(columns, 0, columns.length, this.histogramStarts))
@@ -100,8 +104,9 @@ export class BlockCut {
   /** Writes the shard's oldest window and its late samples to blocks, and drops them from the head. */
   *oldestWindow(shard: Shard, destination: Destination): Steps {
     const start = shard.windowStart
-    // Late samples go first, in case of a crash. A replay may treat a late sample as in order, if its series leaves the
-    // head sooner than it did originally. If the window's block exists, the replay then drops the sample unwritten.
+    // Late samples must be on disk before the window's block is. A replay after a crash may take a late sample for an
+    // in-order one, if its series leaves the head sooner than it did originally. If the replay then found the window's
+    // block, it would drop that sample without writing it.
     yield* this.lateSamples(shard, destination)
     yield* restartedOnChange([shard], () => this.#writeWindow(shard, start, destination))
     yield* this.#timedDrop(shard.dropUntil(start + destination.chunkRangeMs))
@@ -111,6 +116,7 @@ export class BlockCut {
 
   *#writeWindow(shard: Shard, start: number, { directory, chunkRangeMs, present, written, hints }: Destination): Steps {
     const end = start + chunkRangeMs
+    // After a clock was set back, the shard may cut the same window again. `rewoundAt` gives that block a new name
     const ulid = this.#salted(blockUlid(shard.id, start, end, 'head', shard.rewoundAt))
     if (!present(ulid)) {
       const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: hints() }
@@ -125,10 +131,10 @@ export class BlockCut {
   }
 
   /**
-   * Writes the `stale` series to blocks, one per window. Then drops those from the head that are still in the shard's
-   * `retiring`. `offset` is that of the record that requested this. With `kind` it determines the names of the blocks.
-   * A replay of that record finds the blocks by name and drops all `stale` series, so the blocks must also have the
-   * series that were announced again meanwhile.
+   * Writes the `stale` series to blocks, one per window, and drops those from the head that are still in
+   * `shard.retiring`. A series leaves that set if a writer announces it again meanwhile. It is written nonetheless,
+   * because a replay that finds the blocks drops all `stale` series.
+   * @param offset that of the record that requested the cut. With `kind`, it determines the names of the blocks.
    */
   *staleSeries(
     shard: Shard,
@@ -291,6 +297,7 @@ export class BlockCut {
       yield
     }
 
+    // Running queries may still refer to these chunks
     shard.head.views.beforeRemoval()
     late.drop(frozen)
     // Another cut may have frozen the same chunks. This counter makes it start over (`restartedOnChange`)
@@ -317,6 +324,7 @@ export class BlockCut {
       }
       yield
 
+      // Only the block of a single shard names its owner. `generation` later shows whether the shard has split since
       const shard =
         shards.length === 1 && first !== undefined
           ? { shard: first.id, generation: first.modulus, hive: this.#hive }

@@ -5,6 +5,9 @@
 // A foreign block has series of all shards, so all workers read it, but only `foreignBlocksWorker` manages it: changes
 // or removes its files. A wide block is from before a split of its shard, and still has the series of both halves.
 // Reads filter both kinds by series hash. A shard's manifest lists its blocks and its known losses of samples.
+//
+// In a hive, each shard imports its series from a foreign block, and then stops reading that block. A damaged block is
+// open, but reads skip parts of it; a broken one could not be opened.
 import type { Logger } from '../../base/logger.ts'
 import { cacheBytes, memoryBudget } from '../../base/memory/memory-budget.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
@@ -44,6 +47,7 @@ type Selectors = readonly (readonly CompiledMatcher[])[]
 
 export type WorkerBlocksDependencies = Readonly<{
   disk: Disk
+  /** The running reads, which must be notified before a block is closed. */
   views: ReadViews
   setup: Pick<WorkerSetup, 'dataDirectory' | 'shardsTotal' | 'worker' | 'memory' | 'workers' | 'hive'>
   log: Logger
@@ -53,7 +57,7 @@ export type WorkerBlocksDependencies = Readonly<{
   onChange: () => void
   onReload: () => void
   manifests: Manifests
-  /** Lists of labels and series include the blocks of hinted records. */
+  /** The temporary blocks of records that arrived while NATS was down. Lists of labels and series include them. */
   hinted?: Readonly<{ blocks(): readonly BlockReader[] }>
 }>
 
@@ -141,7 +145,7 @@ export class WorkerBlocks {
     return this.#blocks.get(block.meta.ulid) === block || this.#foreign.blocks().some((other) => other === block)
   }
 
-  /** Blocks that a shard has cut; for the first shard, also those of other programs. */
+  /** The blocks that a shard has cut. Foreign blocks count as those of shard 0, here and wherever `shardOf` is used. */
   *of(shard: number): Generator<BlockReader> {
     for (const block of this.#blocks.values()) if (shardOf(block.meta) === shard) yield block
   }
@@ -265,7 +269,7 @@ export class WorkerBlocks {
     return linkBlocks(this.#disk, blocks, directory)
   }
 
-  /** Closes the blocks of a shard, and deletes their files unless `keepsFiles` is set. */
+  /** Closes the blocks of a shard, and deletes their files unless `keepsFiles` is set. Damaged ones are set aside. */
   abandon(shard: number, keepsFiles: boolean): void {
     const damaged = this.#manifests.of(shard).losses.flatMap(({ block }) => block ?? [])
     this.#manifests.close(shard)
@@ -342,6 +346,8 @@ export class WorkerBlocks {
   /** Stops serving a block that may be open, broken or missing, and keeps its files under another name. */
   setAside(ulid: string): void {
     const { dataDirectory, worker } = this.#setup
+    // Every worker closes the block, but only one that manages it renames the files. Of a broken block that names a
+    // shard, any worker may
     const isOwn =
       this.#blocks.has(ulid) ||
       this.#shards.keys().some((id) => this.#manifests.of(id).blocks.some((one) => one.ulid === ulid))
@@ -444,6 +450,7 @@ export class WorkerBlocks {
 
     this.#removeCompacted()
 
+    // Closes the foreign blocks that the managing worker has removed
     if (this.#foreign.keep(new Set([...present].filter((ulid) => !this.#blocks.has(ulid))))) this.#changed()
     this.#onReload()
   }
@@ -467,7 +474,10 @@ export class WorkerBlocks {
     }
   }
 
-  /** Reads a block's meta.json. Only worker 0 repairs that of an old Prometheus; until then, the others return null. */
+  /**
+   * Reads a block's meta.json. An old Prometheus wrote wrong version numbers, which only worker 0 corrects. Until it
+   * has, the other workers return null.
+   */
   #metaOf(path: string): BlockMeta | null {
     try {
       return readMeta(this.#disk, path)
@@ -501,7 +511,8 @@ export class WorkerBlocks {
     try {
       meta = this.#metaOf(path)
       if (meta === null) return
-      // The main thread turns it into a foreign block (src/replication/repair/block-origins.ts)
+      // A block of another storage is skipped until the main thread has turned it into a foreign block
+      // (src/replication/repair/block-origins.ts)
       if (isOfOtherStorage(meta, this.#setup.hive)) return void this.broken.delete(ulid)
 
       const isManagedHere = isForeign(meta)

@@ -59,6 +59,7 @@ export function awaitsCut({ windowPassed, windowStart, retiring, head }: Shard, 
   return retiring !== null || (windowPassed && windowStart + head.options.chunkRangeMs <= untilMs)
 }
 
+/** The unused series that have samples, which must go to a block before the series can be dropped. */
 function retiredSeries(shard: Shard): number[] {
   return shard.members().filter((series) => shard.limiter.usage.isRetired(series))
 }
@@ -185,7 +186,8 @@ export class HeadCuts {
   limitLateSamples(shard: Shard): void {
     const { jobs, deletions } = this.#deps
     const late = shard.head.outOfOrder
-    // Nothing is cut while a replay has yet to reach deletions that already count as done
+    // `late.size` counts series. Nothing is cut while a replay has yet to reach deletions that were finished before the
+    // restart, because the head may still have the deleted samples
     if (late.size === 0 || deletions.areAhead(shard.id, shard.applied)) return
 
     const name = `late cut ${shard.id}`
@@ -218,9 +220,11 @@ export class HeadCuts {
     shard.dropUnused()
     const { size } = new Set([...retiredSeries(shard), ...unusedLateSeries(shard)])
     if (size > 0) yield* this.#reported(shard, size, this.#retireSteps(shard))
+    // Subtracts only the initial amount, because more series may have become unused during the cut
     if (!this.#hasJustFailed(shard)) shard.limiter.unusedBytes -= unusedBytes
   }
 
+  /** Writes the late samples first, because a series cannot leave the head while it has some. */
   *#retireSteps(shard: Shard): Steps {
     const { head } = shard
     const target = this.#destinationOf(shard)
@@ -240,8 +244,8 @@ export class HeadCuts {
     const { clock, deletions } = this.#deps
     // A replay may choose other series at this offset, so the name depends on the series
     const digest = members.reduce((sum, series) => (sum + shard.head.hashes[series]!) % 2 ** 52, 0)
-    // A replay repeats unfinished deletions in these blocks, which hides the samples that were appended after them. A
-    // unique name then makes the replay write the blocks again
+    // If a deletion is unfinished, a replay would repeat it in these blocks, and so hide samples that were appended
+    // after the deletion. With the time in their names, the replay does not recognize the blocks, and writes new ones
     const unique = deletions.retry(shard.id) ? '' : ` ${clock.nowMs()}`
     shard.retiring = new Set(members)
     return this.#cut.staleSeries(
@@ -280,6 +284,7 @@ export class HeadCuts {
     this.#deps.jobs.finish(`cut ${shard.id}`)
     const { live } = head
     if (headBytes(head) > bytesMax) {
+      // Releases the series that the former writers have left open
       if (isAlone) shard.forgetRefs()
       const ended = shard.endedSeries()
       const takesAll = isAlone && headBytes(head) * (1 - ended.length / live) > bytesMax
@@ -296,6 +301,7 @@ export class HeadCuts {
         )
       } finally {
         shard.retiring = null
+        // Makes the limiter count the series again
         shard.limiter.samplesRemoved(0)
       }
     }
@@ -320,6 +326,7 @@ export class HeadCuts {
   #finishDeletions({ id, retiring }: Shard): void {
     const { deletions, jobs } = this.#deps
     if (deletions.retry(id) || retiring === null) return
+    // A running stale cut may be what holds up the deletions
     jobs.finish(`stale cut ${id}`)
     deletions.retry(id)
   }
@@ -356,13 +363,14 @@ export class HeadCuts {
   }
 
   *#snapshotSteps(directory: string, heads: readonly Shard[]): Steps {
-    // A block that was restored from a snapshot of the same head has the same name
+    // The head's block counts as linked, because a storage that was restored from a snapshot may have one of that name
     const linked = new Set([yield* this.#cut.whole(heads, directory)])
     for (;;) {
       const block = this.#deps.blocks.inOrder().find(({ meta }) => !linked.has(meta.ulid))
       if (block === undefined) break
       linked.add(block.meta.ulid)
-      // Opening the block again throws if its tombstones are lost, which would go unnoticed in a restored copy
+      // Opening the block again throws if its tombstones are lost, which would go unnoticed in a restored copy. A block
+      // with known damage is left out only if it cannot be opened at all
       if (!block.isDamaged) BlockReader.open(this.#deps.disk, new PageCache(0), block.path).close()
       else if (isDamaged(this.#deps.disk, block.path)) continue
       linkBlock(this.#deps.disk, block.path, `${directory}/${block.meta.ulid}`)

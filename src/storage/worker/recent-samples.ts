@@ -26,7 +26,9 @@ export class RecentSamples {
   readonly #head: Head
   readonly #clock: Pick<Clock, 'monotonicMs'>
   readonly #sequenceStep: number
+  /** Records are forgotten after this time, so their samples become visible even if their append never finishes. */
   readonly #hiddenMsMax: number
+  /** The records whose entries are in the ring, oldest first. */
   readonly #records: RecentRecord[] = []
   /** By publisher, then by shard: the sequence of the newest record. */
   readonly #newest = new Map<number, number[]>()
@@ -91,7 +93,10 @@ export class RecentSamples {
       records.shift()
   }
 
-  /** Returns false for a record that is larger than the ring, which is empty then. */
+  /**
+   * Grows the ring or, at its limit, forgets the oldest records. Returns false if the record does not fit even into the
+   * empty ring; its samples then cannot be hidden.
+   */
   #makeRoom(length: number, nowMs: number): boolean {
     this.#expire(nowMs)
     while (this.#used + length > this.#series.length) {
@@ -105,6 +110,7 @@ export class RecentSamples {
 
   /** The newest time that a query may see, for the series that have hidden samples; null if there are none. */
   capsOf(isolation: Isolation = []): SeriesCaps | null {
+    // Fast path: no append is unfinished, and no record is newer than its publisher's report
     const mayHide = isolation.some(({ publisher, sequences, unfinished }) => {
       return (
         unfinished.length > 0 || this.#newest.get(publisher)?.some((sequence, shard) => sequence > sequences[shard]!)
@@ -128,7 +134,7 @@ export class RecentSamples {
         if (series >= 0) caps.set(series, Math.min(caps.get(series), Math.ceil(ringTimes[at & mask]!) - 1))
       }
 
-    // Raises the cap where a finished append has continued a series of an unfinished one, or repeated its sample
+    // Samples of finished appends must be visible, so a cap is raised if it would hide one
     for (const [from, to] of shown)
       for (let at = from; at < to; at++) {
         const series = Math.abs(ringSeries[at & mask]!) - 1

@@ -20,9 +20,11 @@ export type WorkerSnapshotDependencies = Readonly<{
   dataDirectory: string
   clock: Clock
   jobs: WorkerJobs
+  /** The files of the head's full chunks, to which snapshots refer. */
   chunks: ChunkStore
   deletions: BlockDeletions
   manifests: Manifests
+  /** Decides when snapshots are due, and is notified of each attempt. */
   schedule: SnapshotSchedule
   log: Logger
   send: (message: FromWorker) => void
@@ -68,6 +70,7 @@ export class WorkerSnapshots {
     this.#deps.jobs.start(jobOf(shard), this.#steps(shard), { urgent: true, done })
   }
 
+  /** Cancels the snapshot in progress, if there is one. */
   giveUp(shard: Shard): void {
     if (this.#running.delete(shard.id)) this.#deps.jobs.cancel(jobOf(shard))
   }
@@ -115,9 +118,11 @@ export class WorkerSnapshots {
       this.written++
 
       const replacesNewest = this.#newest.get(shard.id) === snapshot.applied
+      // Removes the chunk files that neither of the two kept snapshots needs
       chunks.snapshotTaken(shard.id, replacesNewest)
       const ms = Math.round(clock.monotonicMs() - started)
       log.debug({ shard: shard.id, applied: snapshot.applied, bytes: snapshot.bytes, ms }, 'head snapshot written')
+      // The older snapshot is still the same, and needs the same part of the log
       if (replacesNewest) return
 
       send({

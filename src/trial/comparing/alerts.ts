@@ -26,6 +26,7 @@ type Episode = {
   checkedMs: number
 }
 
+/** What the caller knows about an alert. `toleranceMs` is how long its mismatch may last without counting. */
 export type AlertContext = Readonly<{
   toleranceMs: (labels: Labels) => number
   /** A doubt that the caller knows of: why the trial may lack the samples for this alert; '' if it has them. */
@@ -34,7 +35,7 @@ export type AlertContext = Readonly<{
 
 /** An outage of Prometheus, from its last response before the outage to the first one afterwards. */
 type Outage = Readonly<{ fromMs: number; untilMs: number }>
-/** `unseenMs` has passed since the previous check. */
+/** One poll of both servers. `unseenMs` is the time since the previous one. */
 type Check = Readonly<{ nowMs: number; unseenMs: number; outages: readonly Outage[] }>
 
 /** A check as it applies to one alert. `own` and `other` are undefined where the alert is not active. */
@@ -177,6 +178,7 @@ function findDoubt(episode: Episode, observation: Observation, context: AlertCon
 function judgeMismatch(episode: Episode, { nowMs, toleranceMs, hasGap }: Observation, doubt: string): void {
   if (episode.mismatchMs > toleranceMs) markUnknown(episode, doubt || 'A part of the mismatch may be due to the trial.')
 
+  // A doubt or a gap restarts the unexplained time
   if (episode.unexplainedSinceMs === null || hasGap || doubt !== '') episode.unexplainedSinceMs = nowMs
   else if (nowMs - episode.unexplainedSinceMs > toleranceMs) episode.outcome = { verdict: 'different', detail: '' }
 }

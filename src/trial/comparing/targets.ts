@@ -21,7 +21,7 @@ import { withoutDefaultPort } from './series-changes.ts'
 
 export const seriesCountMetric = 'scrape_samples_post_metric_relabeling'
 
-/** `lacksContentType`: the trial has refused its last response for that reason. */
+/** `lacksContentType`: Promhive has refused the target's last response for lack of a usable Content-Type. */
 export type ScrapedTarget = ActiveTarget & Readonly<{ lacksContentType?: boolean }>
 /** `counts` is the result of a query for `seriesCountMetric`. */
 export type Scraping = Readonly<{ targets: readonly ScrapedTarget[]; counts: Points }>
@@ -38,7 +38,7 @@ export type TargetPair = Readonly<{
 /** When a mismatch was first seen and, if it concerns the number of series, each server's recent numbers. */
 type Mismatch = Readonly<{ sinceMs: number; ours: number[]; theirs: number[] }>
 
-/** Both servers delay updates of their targets, twice by 5 s. */
+/** Both servers delay updates of their targets in two stages of 5 s each. */
 const discoveryMs = 10_000
 /** The longest default of `refresh_interval`. */
 const refreshMs = 300_000
@@ -80,6 +80,7 @@ export class TargetComparison {
 
         const outcome = compareTarget(own, other, version)
         if (outcome.verdict !== 'equal') {
+          // The health is part of the key, so that a change of it begins a new mismatch
           const { sinceMs } = track(`${key} ${own?.health} ${other?.health}`)
           // After the first check, one server may see a target come or go a whole refresh before the other
           const awaitsRefresh = (own === undefined || other === undefined) && sinceMs > firstMs
@@ -165,6 +166,7 @@ function byKey({ targets }: Scraping): Map<string, ScrapedTarget> {
 
 function compareTarget(own: ScrapedTarget | undefined, other: ActiveTarget | undefined, version: string): Outcome {
   const differs = (detail: string): Outcome => ({ verdict: 'different', detail })
+  // If Prometheus is older than a known change of behaviour, its version explains the mismatch
   const changed = (id: VersionChangeId, detail: string): Outcome => {
     const change = describeChange(id)
     return predates(version, id)
@@ -179,6 +181,7 @@ function compareTarget(own: ScrapedTarget | undefined, other: ActiveTarget | und
     const detail = `It is ${own.health} in Promhive, and ${other.health} in Prometheus: ${own.lastError || other.lastError}`
     return own.lacksContentType ? changed('contentType', detail) : differs(detail)
   }
+  // The targets have the same key, so their labels can differ only in a default port (:80 or :443)
   if (!labelsEqual(own.labels, other.labels))
     return changed('defaultPort', `Promhive has the instance ${labelValue(own.labels, 'instance')}.`)
   if (parseDuration(own.scrapeInterval).ms !== parseDuration(other.scrapeInterval).ms)

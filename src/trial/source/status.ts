@@ -1,4 +1,5 @@
-// The targets and rules of Prometheus, in the form in which Promhive has its own.
+// For a trial (`promhive try`): reads targets, rules and alerts from the HTTP API of Prometheus, and converts them to
+// Promhive's types, so that they can be compared or shown on Promhive's pages.
 import { channels, type Channel } from '../../../protocols/bus/control.ts'
 import type {
   ActiveTarget,
@@ -16,7 +17,7 @@ import { parseGoFloat } from '../../model/number-text.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Prometheus } from './prometheus.ts'
 
-/** Go writes the year 1 for "never". */
+/** Returns 0 for a missing time, and for the year 1, which Go writes for "never". */
 const timeOf = (text: string | undefined): number => Math.max(0, Date.parse(text ?? '') || 0)
 
 export async function readTargets(prometheus: Prometheus): Promise<ActiveTarget[]> {

@@ -30,13 +30,15 @@ interface Entry {
 }
 
 export class PageCache {
-  /** For chunks, which are not cached. */
+  /** Buffers for reading chunks, which bypass the cached pages. */
   readonly buffers: ReadBuffers
+  /** The label names and values of the blocks' indexes. */
   readonly symbols: SymbolCache
+  /** Samples that stand in for whole chunks in queries with long windows. */
   readonly summaries: SummaryCache
   /** For pages and decoded values, and for summaries, which may take half of it. */
   readonly budgetBytes: number
-  /** Pages have numbers as keys, and decoded values strings. */
+  /** Pages have numbers as keys, and decoded values strings. The order of insertion is the queue for eviction. */
   readonly #entries = new Map<number | string, Entry>()
   #bytes = 0
   #files = 0

@@ -1,6 +1,6 @@
 // Reads a block, of Prometheus or of Promhive.
 // Its index is read through a page cache. Each section, series and chunk is checked when it is read.
-// Damage leads to an error that names file and offset, never to a wrong answer, unless the owner has set `isDamaged`.
+// Damage leads to an error that names file and offset, never to a wrong answer, unless a caller has set `isDamaged`.
 //
 // A `ref` identifies a series in the index. Reading a series fills the shared `entry` with its labels and its list of
 // chunks. A summary (summary.ts) is a few cached samples that stand in for whole chunks in queries with long windows.
@@ -43,6 +43,7 @@ export class BlockReader implements SeriesSource {
   readonly chunks: ChunkSegmentsReader
   readonly #disk: Disk
   readonly #indexFile: PagedFile
+  /** Caches the series that selectors have found. */
   readonly #postings: KnownPostings
   #meta: BlockMeta
   #tombstones: Tombstones
@@ -55,8 +56,8 @@ export class BlockReader implements SeriesSource {
 
   /**
    * Reads meta.json, tombstones, and header and table of contents of the index. Throws STORAGE_CORRUPT, NOT_FOUND.
-   * @param foreignEncoding encoding of chunks that `chunksOf` returns but nothing else here can read; 0: there are
-   * none.
+   * @param foreignEncoding a further chunk encoding to accept, such as that of downsampled blocks; 0 for none. Only
+   * `chunksOf` can return such chunks.
    */
   static open(disk: Disk, cache: PageCache, path: string, foreignEncoding = 0): BlockReader {
     return new BlockReader(disk, cache, path, foreignEncoding)
@@ -67,11 +68,13 @@ export class BlockReader implements SeriesSource {
     this.#disk = disk
     this.#meta = readMeta(disk, path)
     const name = path.slice(path.lastIndexOf('/') + 1)
+    // A directory that is named by a ULID must contain that block
     if (/^[0-9A-Z]{26}$/.test(name) && name !== this.#meta.ulid) {
       throw corrupt(`${path}/${metaFile}`, 0, `it describes block ${this.#meta.ulid}`)
     }
 
     this.#tombstones = readTombstones(disk, path)
+    // Lost tombstones would bring back deleted samples. Only blocks of Promhive's shards are checked
     if (this.#meta.stats.numTombstones > 0 && this.#meta.shard !== null && this.#tombstones.count === 0)
       throw corrupt(`${path}/tombstones`, 0, 'the tombstones that meta.json counts are missing')
 
@@ -145,10 +148,12 @@ export class BlockReader implements SeriesSource {
     return new BlockSeriesSet(this, n === found.length ? selection : { refs: kept.subarray(0, n) }, range, onlyChunks)
   }
 
+  /** Whether the whole block lies within the closed range. The block's `maxTime` is exclusive. */
   #isWithin(startMs: number, endMs: number): boolean {
     return startMs <= this.#meta.minTime && endMs >= this.#meta.maxTime - 1
   }
 
+  /** The cached summaries for a selector; null if none can be used. */
   #summariesOf(
     matchers: readonly Matcher[],
     kind: SummaryKind,
@@ -259,8 +264,8 @@ export class BlockReader implements SeriesSource {
 
   /**
    * Appends the samples of a series in the closed range, without deleted ones.
-   * @param windows if given, chunks between them are skipped, and others are decoded only up to the end of their last
-   * window.
+   * @param windows the time ranges that a query's steps read. Chunks between them are skipped, and others are decoded
+   * only up to the end of their last window.
    */
   readSeries(
     ref: number,
@@ -286,7 +291,7 @@ export class BlockReader implements SeriesSource {
 
   /**
    * Like `readSeries`, for a series without deletions. If possible, a summary takes the place of the chunks that lie
-   * wholly within the range. Returns whether it has.
+   * wholly within the range. Returns whether a summary was used.
    */
   readSummary(ref: number, startMs: number, endMs: number, into: SampleColumns, summaries: SummaryTable): boolean {
     if (this.#isWithin(startMs, endMs) && summaries.read(ref, into)) return true
@@ -324,6 +329,7 @@ export class BlockReader implements SeriesSource {
     if (deleted.length > 0) dropDeleted(into, from, deleted)
   }
 
+  /** Both refs are those of chunks. `lastRef` is the last one that the caller needs, so that one read fetches many. */
   #decode(ref: number, lastRef: number, startMs: number, endMs: number, into: SampleColumns): void {
     try {
       this.chunks.decode(ref, lastRef, startMs, endMs, into)
@@ -421,6 +427,7 @@ const severalChunks = -1
 export class BlockSeriesSet implements SeriesSet {
   /** Series references, ascending. This is also the order of their labels. */
   readonly refs: Uint32Array
+  /** Sets with the same id have the same labels at each index. */
   readonly selectionId: number | undefined
   readonly #block: BlockReader
   readonly #range: ReadRange

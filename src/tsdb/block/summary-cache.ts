@@ -11,7 +11,7 @@ import { appendSummary, summarize, summaryLength, summarySpans } from './summary
 
 /** The memory of a table's objects, without their content. */
 const tableBytes = 512
-/** The length of a summary with two samples, as most counters have. */
+/** The number of floats in a summary with two samples, as most counters have. */
 const usualLength = 7
 /**
  * A table is freed after this many calls of `trim` without a use. `trim` is called once a minute, and rules with long
@@ -21,6 +21,7 @@ export const idleTrimsMax = 10
 
 export class SummaryCache {
   readonly #bytesMax: number
+  /** By block, then by a key for the selector, the window and the kind of summary. */
   readonly #tables = new Map<object, Map<string, SummaryTable>>()
   #bytes = 0
 
@@ -33,7 +34,7 @@ export class SummaryCache {
   }
 
   /**
-   * Null if the table is new and there is no room.
+   * Finds or creates a table. Null if the table is new and there is no room.
    * @param refs the series that a selector finds; the same for each use of `key`.
    */
   table(block: object, key: string, kind: SummaryKind, refs: Uint32Array): SummaryTable | null {
@@ -108,8 +109,8 @@ export class SummaryTable {
   }
 
   /**
-   * Replaces the samples from index `from` on by their summary, and keeps that. Returns false if they have none, or
-   * there is no room.
+   * Replaces the samples from index `from` on by their summary, and caches it. Returns false, and changes nothing, if
+   * the samples cannot be summarized or there is no room.
    */
   keep(ref: number, columns: SampleColumns, from: number): boolean {
     const summary = summarize(columns, from, this.#kind)
@@ -144,6 +145,7 @@ export class SummaryTable {
     return true
   }
 
+  /** A binary search. The table must have the series. */
   #indexOf(ref: number): number {
     const refs = this.#refs
     let low = 0

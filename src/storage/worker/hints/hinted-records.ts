@@ -6,7 +6,8 @@
 // or outdated are simply discarded.
 //
 // `main` is always the regular shard, which follows the log. Its hints are in temporary heads and blocks beside it
-// (shard-hints.ts). A parameter `shards` has a 1 for each shard that is read; null means all.
+// (shard-hints.ts). The newest of these heads, `open`, takes the records. A parameter `shards` has a 1 for each shard
+// that is read; null means all.
 import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { damagedFileOf } from '../../../tsdb/block/corrupt.ts'
@@ -81,7 +82,7 @@ export class HintedRecords {
     this.#change(shard, (hinted) => deletions.forEach((deletion) => hinted.deleteSamples(deletion)))
   }
 
-  /** Follows a split of the shard. */
+  /** After a split of the shard, drops the series that now belong to the new shard. */
   narrow({ id, modulus }: Shard): void {
     this.#change(id, (hinted) => narrowShard(hinted, modulus))
   }
@@ -112,13 +113,14 @@ export class HintedRecords {
     return this.#hintsOf(null).flatMap(({ blocks }) => blocks)
   }
 
+  /** The heads and blocks of hints, as sources that a query can merge. */
   parts(shards: Uint8Array | null): SeriesPart[] {
     return this.#hintsOf(shards).flatMap((hints) => partsOf(hints, () => null))
   }
 
   /**
-   * Like `parts`, without unfinished appends and later hints. The parts stay readable until `close`, even if they are
-   * discarded: the query's view of the main head does not show the records that the log has delivered meanwhile.
+   * Like `parts`, but hides unfinished appends and hints that arrive later. The parts stay readable until `close`, even
+   * if the log delivers their records meanwhile, because the query would not see those in the main head.
    */
   openParts(
     shards: Uint8Array | null,
@@ -174,7 +176,10 @@ export class HintedRecords {
   }
 }
 
-/** Newest first: if two samples have the same time, that of the last part counts, which must be the older one. */
+/**
+ * Returns the newest part first. Of two samples with the same time, a merge keeps that of the later part, and the one
+ * that arrived first must win. `isPending` lets a stored sample win over both.
+ */
 function partsOf({ heads, blocks }: ShardHints, viewOf: (shard: Shard) => ReadView | null): SeriesPart[] {
   const parts = [...blocks.map(blockPart), ...heads.map((shard) => headPart(shard.head, { view: viewOf(shard) }))]
   return parts.reverse().map((part) => ({ ...part, isPending: true }))

@@ -4,7 +4,8 @@
 //   records ─▶ open head ──full──▶ frozen head ──a background job──▶ block ─▶ checkpoint
 //
 // Nothing is ever removed from a head or a block. Each is replaced as a whole, and stays readable for the queries that
-// have it.
+// have it. The checkpoint is a file that lets a restarted process keep the blocks. It lists them, and has the
+// announcements (the labels of series) that later records refer to.
 import { messageOf } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Steps } from '../../../base/steps.ts'
@@ -40,8 +41,8 @@ export type ShardHintsDependencies = Readonly<{
 }>
 
 /**
- * A head or a block with the folder of its files. `users` counts the open queries, and the shard while it has this
- * layer.
+ * A head or a block with the folder of its files, which is removed when `users` reaches 0. Each open query is a user,
+ * and so is the `ShardHints` while it lists the layer.
  */
 type Layer = Readonly<{ folder: string }> & { users: number }
 type HeadLayer = Layer & Readonly<{ head: TemporaryHead }>
@@ -62,6 +63,7 @@ export class ShardHints {
   /** Both oldest first. The last head is the open one. */
   readonly #heads: HeadLayer[] = []
   readonly #blocks: BlockLayer[] = []
+  /** Starts writing the newest frozen head. */
   #timer: Timer | null = null
 
   constructor(main: Shard, deps: ShardHintsDependencies) {
@@ -96,6 +98,7 @@ export class ShardHints {
   load(): void {
     const { disk, setup, openBlock } = this.#deps
     const checkpoint = readCheckpoint(disk, this.directory)
+    // Hints of another hive, or from before a split of the shard, are not used
     if (checkpoint !== null && checkpoint.hive === setup.hive && checkpoint.modulus === this.#main.modulus) {
       for (const { folder, ulid } of checkpoint.blocks)
         this.#blocks.push({ folder, users: 1, block: openBlock(`${this.directory}/${folder}/${ulid}`) })
@@ -157,6 +160,7 @@ export class ShardHints {
     const chunks = new ChunkStore(disk, () => `${this.directory}/${folder}`, residentBytesMax, onProblem, segmentBytes)
 
     const head = new TemporaryHead(id, this.#main, chunks, mainHead.options)
+    // Lets queries hide the samples of unfinished appends
     head.shard.recent = new RecentSamples(head.shard.head, clock, true)
     this.#heads.push({ folder, users: 1, head })
   }
@@ -211,7 +215,7 @@ export class ShardHints {
 
   #release(layer: HeadLayer | BlockLayer): void {
     if (--layer.users > 0) return
-    // Reads that hold no layers select their series again
+    // Notifies the running reads that have not called `hold`, so that they select their series again
     this.#main.head.views.beforeRemoval()
     if ('block' in layer) layer.block.close()
     else layer.head.shard.head.chunks.close()

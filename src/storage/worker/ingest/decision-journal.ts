@@ -38,6 +38,7 @@ export class DecisionJournal {
 
   /** Must be called for each applied record. @param decisions null if all entries were stored in order. */
   add(offset: number, decisions: Uint8Array | null): void {
+    // A file covers consecutive offsets, so a gap in them begins a new one
     if (this.#unsaved !== null && (offset !== this.#unsaved.until + 1 || this.#unsaved.bytes > unsavedBytesMax))
       this.#saveOrDiscard()
 
@@ -101,6 +102,7 @@ export class DecisionJournal {
       return { until: unsaved.until, records: recordsFrom(unsaved.records, from) }
 
     const file = decisionFiles(this.#disk, this.#directory).find(({ until }) => until >= from)
+    // No file has this record, so decisions are unknown up to the next file or the unsaved ones
     if (file === undefined || file.from > from) {
       const nextKnown = Math.min(
         file?.from ?? Infinity,
@@ -126,6 +128,7 @@ export class DecisionJournal {
     this.#saveOrDiscard()
     for (const { from, until } of decisionFiles(this.#disk, this.#directory)) {
       if (from > last) this.#disk.remove(this.#pathOf(from, until))
+      // The name determines the range of a file, so renaming it is enough
       else if (until > last) this.#disk.rename(this.#pathOf(from, until), this.#pathOf(from, last))
     }
   }

@@ -85,6 +85,7 @@ export class BlockDamage {
   #lacksFile(block: BlockReader, file: string): boolean {
     const { disk, blocks } = this.#deps
     const { ulid } = block.meta
+    // The worker that manages this foreign block has replaced it
     if (blocks.get(ulid) !== block && !disk.exists(block.path)) return false
     return !disk.exists(block.path + file.slice(file.lastIndexOf(ulid) + ulid.length))
   }
@@ -202,6 +203,7 @@ export class BlockDamage {
     const path = `${setup.dataDirectory}/${meta.ulid}/arrival.json`
     const hive = setup.hive ?? ''
     const stored = readState(disk, path, arrivalFormat)
+    // A string describes damage to the file. A time from another hive does not count either
     const isStored = typeof stored !== 'string' && stored?.hive === hive
     // A new arrival is dated after all known deletions, even if the clock has been set back
     const arrivedMs = isStored
@@ -220,7 +222,7 @@ export class BlockDamage {
     return arrivedMs
   }
 
-  /** Only the worker that manages a block writes its tombstones. */
+  /** Only the worker that manages a block writes its tombstones. The others hide the samples in memory. */
   #delete(block: BlockReader, { matchers, startMs, endMs }: BatchDeletion): void {
     if (this.#deps.blocks.get(block.meta.ulid) === block) block.delete(matchers, startMs, endMs)
     else block.hide(matchers, startMs, endMs)
@@ -295,8 +297,8 @@ export class BlockDamage {
   }
 
   /**
-   * A block with a loss that has just been opened counts as damaged until a scrub says otherwise, and may have missed
-   * deletions.
+   * For a block with a recorded loss that has just been opened: marks it as damaged until a scrub finds it intact, and
+   * applies the deletions that it may have missed. The ledger lists all deletions of the shard.
    */
   #distrust(shard: number, ulid: string): void {
     const { blocks, manifests } = this.#deps
@@ -312,7 +314,10 @@ export class BlockDamage {
     }
   }
 
-  /** The manifest misses a compaction if the disk was full, or if an older release has used the directory since. */
+  /**
+   * Whether an open block has replaced the listed one. The manifest misses a compaction if the disk was full, or if an
+   * older release has used the directory since.
+   */
   #wasCompacted(shard: number, { source, startMs, endMs }: ListedBlock): boolean {
     return this.#deps.blocks
       .of(shard)
@@ -328,7 +333,10 @@ export class BlockDamage {
     return { startMs: -Infinity, endMs: Math.min(ulidTimeMs(ulid), headsFromMs) - 1 }
   }
 
-  /** Passes the intact foreign blocks to the manifests, and saves them. */
+  /**
+   * Saves the manifests. First marks the pending imports whose foreign block is intact here as covered, because queries
+   * can still read their samples from that block.
+   */
   #save(): void {
     const { shards, blocks, manifests } = this.#deps
     manifests.cover(
