@@ -17,6 +17,10 @@
 //   start times           of the samples; see batch-starts.ts. Empty if no sample has one. Release 0.1.0 cannot read
 //                         records that have them
 //
+// The limits are those for the number of series, which the shard applies to the announced ones. A sample's origin is
+// the kind of its sender, such as a tenant or the standby of an HA pair. The out-of-order window is how far a sample
+// may lie behind the shard's newest one. All three are in the record, so that all replicas accept the same samples.
+//
 // older-batches.ts reads the forms that are no longer written: "PWB1", and announcements without the flag
 // `announcementsAreDated`.
 import { commonPrefix, commonSuffix, viewOf } from '../../src/base/byte-ranges.ts'
@@ -63,13 +67,16 @@ const checksClock = 32
 /** Bits 8–11 of `flags` hold log2 of the shard's modulus, if the shard has split. */
 const modulusShift = 8
 
-/** The size of an item without its texts in msgpack, which repeats the names of all fields. */
+/** The estimated size of an exemplar, deletion or similar item without its texts. msgpack repeats all field names. */
 const itemBytes = 70
 /** Most parts of most records are empty. */
 const noBytes = new Uint8Array(0)
 const noRefs = new Uint32Array(0)
 
-/** Memory for decoded columns, which is reused from one batch to the next. `bits` is a view of `values`. */
+/**
+ * Memory for decoded columns, which is reused from one batch to the next. `bits` is a view of `values` with two u32 for
+ * each, because staleness markers are recognized by their bits.
+ */
 export class BatchColumns {
   refs = new Uint32Array(0)
   values = new Float64Array(0)
@@ -130,8 +137,9 @@ export function wasSpooled(record: Uint8Array): boolean {
 }
 
 /**
- * Asks the shard to compare its newest sample with the record's time, and to rewind if the sample is far ahead, as
- * after a wrong clock. Versions without rewinding ignore the flag.
+ * Asks the shard to compare its newest sample with the record's time. If a wrong clock has put that sample far into the
+ * future, the shard would reject all new ones, so it sets its own time back (it "rewinds"). Older releases ignore the
+ * flag.
  */
 export function markClockCheck(record: Uint8Array): void {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
@@ -148,8 +156,8 @@ export function hasDeletions(record: Uint8Array): boolean {
 }
 
 /**
- * Marks a record as made for a shard with this modulus (protocols/bus/shard-numbers.ts). A replica whose modulus is
- * smaller splits before it applies the record.
+ * Marks a record as made for a shard with this modulus. Shard `s` has the series whose hash is `s` modulo its modulus,
+ * which a split doubles. A replica whose modulus is smaller splits before it applies the record.
  */
 export function markModulus(record: Uint8Array, modulus: number): Uint8Array {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
@@ -158,8 +166,8 @@ export function markModulus(record: Uint8Array, modulus: number): Uint8Array {
 }
 
 /**
- * The modulus that a record is marked with, or 1. In a shard with a larger one, the record may have series of other
- * shards.
+ * The modulus that a record is marked with, or 1. If the shard's modulus is larger, the record was made before a split,
+ * and may have series that now belong to other shards.
  */
 export function modulusOfRecord(record: Uint8Array): number {
   return 1 << ((headerField(record, fieldAt.flags) >> modulusShift) & 15)
@@ -174,20 +182,22 @@ export function isRepeatable(record: Uint8Array): boolean {
   return record.length >= headerBytes && view.getUint32(fieldAt.deletionBytes, true) === 0
 }
 
-/** Number of bytes that a record has of labels of new series. */
+/** The size of a record's announcements. */
 export function announcementBytesOf(record: Uint8Array): number {
   return headerField(record, fieldAt.announcementBytes)
 }
 
-/** When a record was written, in every version. */
+/** When a record was written. "PWB1" has this field at the same offset, so the magic is not checked. */
 export function appendedMsOf(record: Uint8Array): number {
   return record.length < 24 ? 0 : new DataView(record.buffer, record.byteOffset).getFloat64(fieldAt.appendedMs, true)
 }
 
+/** Returns the series limits for a record with these announcements; null if none apply. */
 export type LimitsOf = (announcements: Uint8Array) => BatchLimits | null
 
 /** Collects what goes into one record; reused after `encode`. */
 export class WriteBatchBuilder {
+  /** The number of float samples. */
   length = 0
   #refs = new Uint32Array(firstCapacity)
   #values = new Float64Array(firstCapacity)
@@ -196,9 +206,9 @@ export class WriteBatchBuilder {
   /** Start times of the samples so far, then zeros. Null if no sample has one. */
   #starts: Float64Array | null = null
   #announcements = new ByteWriter(firstCapacity)
-  /** Of the last announcement: its ref and its label bytes. */
+  // The last announcement, from which the next one is encoded as a difference
   #lastRef = -1
-  #lastCreated = 0
+  #lastCreatedUs = 0
   readonly #lastLabels = new ByteWriter(firstCapacity)
   #released: number[] = []
   readonly #histograms = new HistogramListWriter()
@@ -207,7 +217,10 @@ export class WriteBatchBuilder {
   /** For each change of the samples' origin: the numbers of floats and histograms before it, and the new origin. */
   #origins: OriginRun[] = []
   #cutStaleSeries = false
-  /** An upper estimate of the size of histograms, exemplars and requests. */
+  /**
+   * The estimated size of histograms, exemplars, deletions and origins. `cutStaleSeries` adds to it too, so that the
+   * builder is not `empty`.
+   */
   #otherBytes = 0
   readonly #releasesMax: number
 
@@ -247,13 +260,13 @@ export class WriteBatchBuilder {
     const suffix = commonSuffix(last.view, last.length, labels, to, most - prefix)
     const out = this.#announcements
     out.varint(ref - this.#lastRef - 1)
-    out.varint(createdUs - this.#lastCreated)
+    out.varint(createdUs - this.#lastCreatedUs)
     out.uvarint(prefix)
     out.uvarint(suffix)
     out.uvarint(length - prefix - suffix)
     out.range(labels, from + prefix, to - suffix)
     this.#lastRef = ref
-    this.#lastCreated = createdUs
+    this.#lastCreatedUs = createdUs
     // Keep these labels for the next announcement. The common prefix is already in place.
     last.length = prefix
     last.range(labels, from + prefix, to)
@@ -262,7 +275,7 @@ export class WriteBatchBuilder {
   #clearAnnouncements(): void {
     this.#announcements.length = 0
     this.#lastRef = -1
-    this.#lastCreated = 0
+    this.#lastCreatedUs = 0
     this.#lastLabels.length = 0
   }
 
@@ -271,8 +284,8 @@ export class WriteBatchBuilder {
   }
 
   /**
-   * Whether the next record releases refs. A record with samples leaves this to the one after it, because it may be
-   * applied twice, and its samples then need their refs again.
+   * Whether the next record may release refs, which only a record without samples does. A record may be applied twice,
+   * and the second time, its samples would lack the refs that it has released.
    */
   get releasesNow(): boolean {
     return this.length === 0 && this.#histograms.byteLength === 0
@@ -421,6 +434,7 @@ export class WriteBatchBuilder {
     const exemplars = packedExemplars(this.#exemplars, limitsOf?.(this.#announcements.written()) ?? null, this.#origins)
     const deletions = packed(this.#deletions)
 
+    // Lay out the record. Its tail is all parts from the announcements on.
     const timesAt = headerBytes + valueBytes
     const refsAt = timesAt + timeBytes
     const releasedAt = refsAt + refBytes
@@ -530,9 +544,9 @@ export function decodeWriteBatch(record: Uint8Array, reused?: BatchColumns): Wri
   const { values, bits, times, refs } = columns
   unpackValues(record, headerBytes, timesAt, values, bits, n)
   if ((flags & timesArePlain) === 0) unpackRuns(record, timesAt, refsAt, times, n)
-  else plainColumn(record, timesAt, refsAt, times, n)
+  else copyPlainColumn(record, timesAt, refsAt, times, n)
   if ((flags & refsArePlain) === 0) unpackRuns(record, refsAt, releasedAt, refs, n)
-  else plainColumn(record, refsAt, releasedAt, refs, n)
+  else copyPlainColumn(record, refsAt, releasedAt, refs, n)
 
   // Each call takes the next part, so the calls below must keep the order of the format
   const part = (length: number): Uint8Array => (length === 0 ? noBytes : record.subarray(at, (at += length)))
@@ -562,7 +576,7 @@ export function decodeWriteBatch(record: Uint8Array, reused?: BatchColumns): Wri
   }
 }
 
-function plainColumn(
+function copyPlainColumn(
   record: Uint8Array,
   from: number,
   to: number,

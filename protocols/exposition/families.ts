@@ -1,4 +1,4 @@
-// Metric families that client libraries push: read from text or protobuf, stored, and written in either format.
+// The Pushgateway's metric families: read from a push in text or protobuf, and written in either format for scrapes.
 // A metric is stored as the bytes of its protobuf message without the labels, so that fields of newer clients are kept.
 import protobuf from 'protobufjs/minimal.js'
 import type { Writer } from 'protobufjs'
@@ -22,12 +22,16 @@ import { broken, messageEnd, readMetricMessage, skip, text, uvarint, type Metric
 import { checkText } from './text-strict.ts'
 import { putText } from './text-writer.ts'
 
+/** The index of each type is its number in protobuf. */
 export const familyTypes = ['COUNTER', 'GAUGE', 'SUMMARY', 'UNTYPED', 'HISTOGRAM', 'GAUGE_HISTOGRAM'] as const
 export type FamilyType = (typeof familyTypes)[number]
 export type PushedMetric = Readonly<{
   /** Sorted, without the name. */
   labels: Labels
-  /** The Metric message without its labels, with a character for each byte. A typed array would take 170 bytes more. */
+  /**
+   * The bytes of the Metric message without its labels, as a Latin-1 string, which takes 170 bytes less memory than a
+   * typed array.
+   */
   rest: string
 }>
 export type PushedFamily = Readonly<{
@@ -49,6 +53,7 @@ const compoundTag = { count: 8, sum: 17, part: 26, floatCount: 33 } as const
 const quantileTag = { quantile: 9, value: 17 } as const
 const upperBoundTag = 17
 
+/** The highest field number of MetricFamily that this file knows. */
 const lastFamilyField = 5
 const lineFeed = 10
 
@@ -59,7 +64,7 @@ export function valuesOf({ rest }: PushedMetric): MetricMessage {
   return readMetricMessage(bytesOf(rest), 0, rest.length)
 }
 
-/** Whether a metric's message has a field. `valuesOf` reads a missing value as 0. */
+/** Whether a metric's `rest` has the field with this number. `valuesOf` cannot tell a missing value from 0. */
 export function hasField(message: string, field: number): boolean {
   const reader = protobuf.Reader.create(bytesOf(message))
   while (reader.pos < message.length) {
@@ -122,9 +127,7 @@ export function readPushedFamily(bytes: Uint8Array): PushedFamily {
   return family
 }
 
-/**
- * A copy that shares equal strings with the previous series, which usually has the same names and most of the values.
- */
+/** A copy of the labels that reuses equal strings of the previous series, to save memory. */
 const sharingTexts = (labels: Labels, previous: Labels): Labels =>
   labels.map((own, i) => (own === previous[i] ? previous[i] : own))
 
@@ -181,9 +184,10 @@ export function readPushedText(body: Uint8Array, utf8Names = true): PushedFamily
     refuse(line, thrown.message)
   }
 
+  // The scrape's parser, used above, accepts repeated metadata and labels. A push must not have them.
   const problem = checkText(body, utf8Names)
   if (problem !== null) refuse(problem.line, problem.message)
-  return Array.from(gathered.values(), finished).filter(({ metrics }) => metrics.length > 0)
+  return Array.from(gathered.values(), toPushedFamily).filter(({ metrics }) => metrics.length > 0)
 }
 
 const metadataLine = /(?<=^|\n)[ \t]*#[ \t]*(HELP|TYPE)[ \t]+("(?:[^"\\\n]|\\.)*"|[\w:]+)(?=[ \t\n])[ \t]*([^\n]*)/g
@@ -201,6 +205,10 @@ function normalizeMetadata(body: Uint8Array): Uint8Array {
   return normal === pushed ? body : Buffer.from(normal, 'latin1')
 }
 
+/**
+ * A metric whose lines of text are being collected. Summaries and histograms use `count`, `sum` and `parts` instead of
+ * `value`.
+ */
 type GatheredMetric = {
   labels: Labels
   value: number
@@ -214,7 +222,9 @@ type GatheredFamily = {
   name: string
   help: string
   type: FamilyType
+  /** Summaries and histograms by their labels, other metrics by their position. */
   metrics: Map<string | number, GatheredMetric>
+  /** The labels of the previous line, for `sharingTexts`. */
   lastLabels: Labels
 }
 
@@ -225,6 +235,7 @@ const textTypes: Readonly<Record<string, FamilyType>> = {
   histogram: 'HISTOGRAM',
   gaugehistogram: 'GAUGE_HISTOGRAM',
 }
+/** The label that distinguishes the quantiles or buckets of one metric. */
 const partLabel: Readonly<Partial<Record<FamilyType, string>>> = {
   SUMMARY: 'quantile',
   HISTOGRAM: 'le',
@@ -239,6 +250,7 @@ function gatherSample(
   value: number,
   timeMs: number | null,
 ): void {
+  // `x_sum`, `x_count` and `x_bucket` belong to the family `x` only if a TYPE line has given it a type with such series
   const name = metricName(labels)
   const [, base, suffix] = /^(.+)_(sum|count|bucket)$/.exec(name) ?? []
   const compound = base === undefined ? undefined : gathered.get(base)
@@ -255,7 +267,7 @@ function gatherSample(
   )
   family.lastLabels = own
 
-  // each line of a counter, gauge or untyped family is a metric of its own, so that duplicates are found
+  // each line of a counter, gauge or untyped family is a metric of its own: merging would hide duplicates
   const key = boundLabel === undefined ? family.metrics.size : labelsKey(own)
   let metric = family.metrics.get(key)
   if (metric === undefined)
@@ -271,7 +283,7 @@ function gatherSample(
   }
 }
 
-function finished({ name, help, type, metrics }: GatheredFamily): PushedFamily {
+function toPushedFamily({ name, help, type, metrics }: GatheredFamily): PushedFamily {
   return {
     name,
     help,
@@ -281,7 +293,7 @@ function finished({ name, help, type, metrics }: GatheredFamily): PushedFamily {
   }
 }
 
-/** Encodes `PushedMetric.rest`. */
+/** Encodes `PushedMetric.rest`. In protobufjs, `fork` begins a nested message and `ldelim` ends it. */
 function restOf(type: FamilyType, { value, count, sum, parts, timeMs }: GatheredMetric): string {
   const out = protobuf.Writer.create()
   if (type === 'COUNTER') out.uint32(metricTag.counter).fork().uint32(valueTag).double(value).ldelim()
@@ -374,6 +386,7 @@ function moveDelimited(out: ByteWriter, message: ByteWriter): void {
 export function escapeFamily(family: PushedFamily, escaping: NameEscaping): PushedFamily {
   if (escaping === 'allow-utf-8') return family
   const metrics = family.metrics.map((metric) => {
+    // Only `dots` changes legacy names: it doubles their underscores
     if (escaping !== 'dots' && metric.labels.every((text, i) => i % 2 === 1 || isLegacyLabelName(text))) return metric
     const byName = new Map<string, string>()
     for (let i = 0; i < metric.labels.length; i += 2) {

@@ -1,5 +1,18 @@
 // Dashboards for the web application. The server converts all formats of Grafana's history to this one, so options,
 // units, reducers and transformations have their names from Grafana's newest classic format.
+//
+// Grafana's terms:
+// - variable: a value that viewers choose, and that queries use. One of the kind `source` chooses a data source, and
+//   one of the kind `filters` (ad hoc filters) adds label matchers to queries.
+// - field: one series of a result, or one column of a table. An override changes the display of the matching fields.
+// - reducer: a function that turns a field into one value, such as `mean`.
+// - transformation: a step that reshapes the results of a panel before they are drawn.
+// - the new format: the successor of the classic one. Its rows and tabs, the sections, can be nested, have their own
+//   variables, and be hidden by conditions.
+//
+// The step of a query is about its time range divided by the panel's `maxPoints` (0: its width in pixels), but at least
+// `interval`, and is then multiplied by `factor`. A panel's `timeFrom` replaces the page's time range by one that ends
+// now, and `timeShift` moves the range into the past.
 
 /** How a panel is drawn; `none` shows only the reason why it can't be. */
 export type PanelKind =

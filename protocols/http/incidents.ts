@@ -6,8 +6,8 @@
 //   GET /api/promhive/incidents/‹id›            Incident          status 404 if it is unknown, has expired, or is another tenant's
 //   GET /api/promhive/incidents/‹id›/markdown   a string          parameter: `timezone`
 //
-// All have the envelope of /api/v1: the types below are its `data`, and its `warnings` say what is incomplete. The
-// filter:
+// All have the envelope of /api/v1: the types below are its `data`, and its `warnings` say what is incomplete.
+// The filter consists of these parameters:
 //
 //   start, end   incidents that were active at some time in this range, as RFC 3339 or Unix seconds. Default: all
 //   match[]      selectors such as {alertname="Down"}, of which one must match `labels`, with or without `addedLabels`

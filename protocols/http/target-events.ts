@@ -33,9 +33,12 @@ const timeMetrics = {
 export const versionMetrics = '.+_build_info'
 export const eventMetrics = ['up', ...Object.keys(timeMetrics), versionMetrics].join('|')
 
-/** A start time is computed from the boot time, so it varies by a second. */
+/**
+ * Times within this distance count as one event. A reported start time varies by a second, because it is computed from
+ * the boot time.
+ */
 const jitterMs = 2_000
-/** A program reads its configuration while it starts. */
+/** A reload within this time after a start is only the program's first reading of its configuration. */
 const startupMs = 60_000
 
 const minuteMs = 60_000
@@ -60,7 +63,7 @@ type Described = Pick<NearbyEvent, 'atMs' | 'text'>
 export const isSameEvent = (a: Described, b: Described): boolean =>
   a.text === b.text && Math.abs(a.atMs - b.atMs) <= jitterMs
 
-/** A query, for the end of the range, of the targets that may have events. */
+/** An instant query, to be evaluated at `endMs`, that finds the targets that may have events within the range. */
 export function changedTargetsQuery({ startMs, endMs }: Range): string {
   const span = `${Math.ceil((endMs - startMs) / 1000)}s`
   const versions = `{__name__=~"${versionMetrics}", version!=""}`
@@ -73,11 +76,14 @@ export function changedTargetsQuery({ startMs, endMs }: Range): string {
   return `group by (job, instance) (${changes.map((one) => `(${one})`).join(' or ')})`
 }
 
-/** What two targets, or a target and an alert, on the same machine have in common: `instance` without its port. */
+/** The machine of a target or alert: its `instance` without the port; '' if it has no such label. */
 export const machineOf = (labels: LabelSet): string => (labels['instance'] ?? '').replace(/:\d+$/, '')
 
 /**
- * Whether something is on the machine of an alert. An alert that names no machine is about its pod, namespace or job.
+ * Whether a target with these labels concerns an alert.
+ * - If the alert names a machine, the target must have the same machine or pod.
+ * - Otherwise, the first of `pod`, `namespace` and `job` that the alert has must be equal.
+ * - An alert with none of these labels is related to all targets.
  */
 export function isRelated(labels: LabelSet, alert: LabelSet): boolean {
   if (machineOf(alert) !== '' && machineOf(alert) === machineOf(labels)) return true
@@ -97,6 +103,7 @@ type Target = Readonly<{
 export function targetEvents(all: readonly RawSeries[], { startMs, endMs }: Range): NearbyEvent[] {
   const byTarget = Map.groupBy(all, ({ metric }) => JSON.stringify([metric['job'], metric['instance']]))
   const targets = Array.from(byTarget.values(), (series): Target => {
+    // `up` is preferred, because it has no labels besides its name and those of the target
     const { metric: labels } = series.find(({ metric }) => metric['__name__'] === 'up') ?? series[0]!
     return { labels, series, versions: versionsOf(series) }
   })
@@ -182,6 +189,8 @@ function versionChanges(
 ): Readonly<{ afterMs: number; atMs: number; text: string }>[] {
   return [...target.versions].flatMap(([metric, samples]) =>
     samples.flatMap(({ atMs, version }, i) => {
+      // The first sample is compared with the replaced target. The two may have overlapped, so the last sample of that
+      // target sets no lower bound: `afterMs` is -Infinity.
       const previous = samples[i - 1] ?? replacedVersion(target, metric, all)
       if (previous === undefined || previous.version === version) return []
       return [{ afterMs: i === 0 ? -Infinity : previous.atMs, atMs, text: `${previous.version} → ${version}` }]

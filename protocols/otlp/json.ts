@@ -5,6 +5,10 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import { ProtoWriter } from '../remote/protobuf.ts'
 import { itemsOf, membersOf, parseInPieces } from './json-pieces.ts'
 
+/**
+ * How a value is converted. `fixed` is an integer of 64 fixed bits, `hex` and `base64` are bytes, and `temporality` is
+ * an enum, given by name or number.
+ */
 type Scalar = 'text' | 'bool' | 'int' | 'uint' | 'sint' | 'fixed' | 'double' | 'hex' | 'base64' | 'temporality'
 /**
  * The schema of a message: the protobuf field number and type for each JSON name. The schema of a nested message is a
@@ -97,6 +101,7 @@ const depthMax = 100
 /** Throws PromhiveError DECODE, which names the invalid field. */
 export function protobufOfJson(body: Uint8Array): Uint8Array {
   const writer = new ProtoWriter(body.length)
+  // Large objects and arrays stay unparsed until `membersOf` or `itemsOf` reaches them, which saves memory
   writeMessage(writer, parseInPieces(body), request, [])
   return writer.written()
 }
@@ -114,6 +119,7 @@ function writeMessage(w: ProtoWriter, given: unknown, fields: Fields, path: read
     const camel = name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase())
     if (!Object.hasOwn(fields, camel) || inner === null) continue
     const [field, type] = fields[camel]!
+    // An array becomes a repeated field
     for (const one of itemsOf(inner) ?? [inner]) {
       if (typeof type === 'string') writeScalar(w, field, type, one, [...path, name])
       else w.message(field, () => writeMessage(w, one, type(), [...path, name]))

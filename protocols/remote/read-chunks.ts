@@ -101,6 +101,10 @@ function readFrame(reader: ProtoReader, results: { labels: Labels; chunks: ReadC
   }
 }
 
+/**
+ * Like the other readers of nested messages, this moves `reader.end` to the message's end, which `span` returns, so
+ * that no field can reach beyond it.
+ */
 function readSeries(reader: ProtoReader): { labels: Labels; chunks: ReadChunk[] } {
   const outerEnd = reader.end
   const stop = reader.span()

@@ -1,12 +1,16 @@
-// The silences of an Alertmanager, shared with its peers: of two versions of one the newer wins, everywhere.
+// Stores the silences of an Alertmanager, and shares them with its peers. Each change makes a new version of a silence,
+// and every peer keeps the version with the latest update time.
 //
 //   set, expire ─▶ a new version ─▶ appended to the file, synced ─▶ visible to readers ─▶ sent to the peers
 //   from a peer ─▶ newer than ours? ─▶ visible to readers ─▶ appended without waiting ─▶ passed on to other peers
 //
 // If the file cannot be written, a change takes effect all the same.
-// An ended silence is listed until its retention is over. Its last version is remembered longer, because a peer that
-// returns after months could otherwise bring an older, active version back. Such a peer is sent the end of the silence
-// again.
+//
+// A silence goes away in three steps:
+// 1. At `endsAt`, it stops muting alerts. The API calls it "expired", and still lists it.
+// 2. At `expiresAt`, one retention period later, it is hidden from readers and peers.
+// 3. At `rememberNs`, if that is later, it is forgotten. This is for silences that were ended early: a peer that
+//    returns after months may still have the older, active version, and is then sent the ended one.
 import { decodeSilence, encodeSilence, silenceBytes, type MeshSilence } from '../../protocols/alertmanager/silence.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import { msToNs, nsToMs } from '../../protocols/alertmanager/timestamp.ts'
@@ -44,8 +48,7 @@ export type SilenceOptions = StateOptions &
 
 /**
  * The last version of a silence. `mesh` is the silence with the fields that peers exchange, and `bytes` is its
- * encoding. `expiresAtMs` is the end of its retention, not the end of the silence. After that, the version is hidden,
- * but kept until `mesh.rememberNs`.
+ * encoding.
  */
 type Version = Readonly<{ mesh: MeshSilence; bytes: Uint8Array; expiresAtMs: number; memoryBytes: number }>
 
@@ -59,7 +62,7 @@ function memoryOfSilence({ matcherSets, annotations }: Silence, encodedBytes: nu
   return matcherSets.flat().reduce((sum, matcher) => sum + 400 + 2 * keptPatternBytes(matcher), ownBytes)
 }
 
-/** How long ended silences are remembered, because no peer is away for longer. */
+/** The longest time for which an ended silence is remembered. No peer is expected to be down for longer. */
 const rememberMs = 366 * 86_400_000
 
 const earlierOf = (aNs: bigint, bNs: bigint): bigint => (aNs < bNs ? aNs : bNs)
@@ -68,6 +71,7 @@ const laterOf = (aNs: bigint, bNs: bigint): bigint => (aNs > bNs ? aNs : bNs)
 export class SilenceStore implements Silences, GossipedState {
   /** The name of this state in messages between peers. */
   readonly key = 'sil'
+  /** Sends a change to the other peers. The cluster replaces this function. */
   broadcast: (data: Uint8Array) => void = () => {}
   readonly #options: SilenceOptions
   readonly #versions = new Map<string, Version>()
@@ -81,7 +85,7 @@ export class SilenceStore implements Silences, GossipedState {
   readonly #file: StateFile | null
   readonly #maintenance: Maintenance
   #closed = false
-  /** New silences that are being written to the disk, by id. */
+  /** New silences that are being written to the disk, by id. They already count against `silencesMax`. */
   readonly #creating = new Map<string, Silence>()
   /** The last unfinished change of each existing silence, by id. */
   readonly #changing = new Map<string, Promise<unknown>>()
@@ -183,6 +187,10 @@ export class SilenceStore implements Silences, GossipedState {
     return () => void this.#listeners.delete(listener)
   }
 
+  /**
+   * Creates a silence if `draft.id` is '', or else changes one. Returns its id. A change that would alter what was
+   * silenced in the past ends the old silence, and creates one with a new id.
+   */
   set(draft: SilenceDraft): Promise<string> {
     return draft.id === '' ? this.#set(draft) : this.#inOrder(draft.id, () => this.#set(draft))
   }
@@ -290,8 +298,8 @@ export class SilenceStore implements Silences, GossipedState {
   }
 
   /**
-   * Gives a silence an update time that is newer than the known version's, even if the clock has not advanced or a
-   * peer's clock is ahead.
+   * Completes a new version: sets its update time, the end of its retention, and its times in milliseconds. The update
+   * time is newer than the known version's, even if the clock has not advanced or a peer's clock is ahead.
    */
   #stamped(mesh: MeshSilence, nowMs = this.#options.clock.nowMs()): MeshSilence {
     const nowNs = msToNs(nowMs)
@@ -310,6 +318,7 @@ export class SilenceStore implements Silences, GossipedState {
     }
   }
 
+  /** Writes a version that this peer has made, and then makes it visible and broadcasts it. */
   async #change(mesh: MeshSilence): Promise<void> {
     const bytes = encodeSilence(mesh)
     const apply = (): void => {
@@ -320,13 +329,14 @@ export class SilenceStore implements Silences, GossipedState {
     else await this.#file.append(bytes, apply)
   }
 
+  /** All silences within their retention, for a peer's `merge`. */
   encode(): Uint8Array {
     const parts: Uint8Array[] = []
     for (const version of this.#versions.values()) if (!this.#isPastRetention(version)) parts.push(version.bytes)
     return Buffer.concat(parts)
   }
 
-  /** Takes silences from a peer. With `passOn`, those that are news here are broadcast to the other peers. */
+  /** Takes silences from a peer. With `passOn`, those that are new to this store are broadcast to the other peers. */
   merge(data: Uint8Array, passOn: boolean): void {
     if (this.#closed) return
     const { logger, clock } = this.#options
@@ -348,8 +358,9 @@ export class SilenceStore implements Silences, GossipedState {
   }
 
   /**
-   * A peer has sent an old version of a silence that has ended and that the other peers have forgotten.
-   * Sends them its end, or the silence would become active again.
+   * Answers a peer that has sent an outdated version. If the current version is past its retention, `encode` omits it,
+   * so that peer would go on muting alerts. The current version is therefore broadcast, with a new retention, because
+   * `merge` ignores versions that are past theirs.
    */
   #resendEnd(old: MeshSilence): void {
     const version = this.#versions.get(old.silence.id)!
@@ -367,7 +378,10 @@ export class SilenceStore implements Silences, GossipedState {
     void this.#file?.append(bytes)
   }
 
-  /** Stores a version if it is newer than the known one. @returns the stored bytes, or null */
+  /**
+   * Stores a version if it is newer than the known one, and returns the stored bytes; otherwise null.
+   * @param stage only labels the metric of compile errors.
+   */
   #storeIfNewer(mesh: MeshSilence, encoded: Uint8Array, stage: 'index' | 'load_snapshot'): Uint8Array | null {
     const { silence } = mesh
     const before = this.#versions.get(silence.id)?.mesh
@@ -421,8 +435,9 @@ export class SilenceStore implements Silences, GossipedState {
   }
 
   /**
-   * Null if a silence of this size fits beside the others. A change that does not enlarge a silence is always allowed.
-   * Silences of peers are never refused, because all peers must agree.
+   * The total size of all silences and the limit that it exceeds, or null if this silence fits. A change that does not
+   * enlarge a silence always fits. Silences from peers are not checked, because all peers must agree.
+   * @param sizeOf measures a version like `size`: as encoded, or in memory.
    */
   #excess(
     silence: Silence,
@@ -436,7 +451,8 @@ export class SilenceStore implements Silences, GossipedState {
       versions.reduce((sum, version) => sum + sizeOf(version), growth)
     const held = [...this.#versions.values()].filter((version) => !this.#isPastRetention(version))
     const total = totalOf(held)
-    // The last part of the limit is reserved for tenants that hold little. Below it, the tenant's size is irrelevant.
+    // `limitForTenant` is lower for a tenant that holds much, which leaves a reserve for the others. If the silence
+    // would fit even if its tenant held everything, the tenant's real size need not be computed.
     if (growth <= 0 || total <= limitForTenant(limit, total)) return null
 
     const tenants = this.#tenantsOf(silence)

@@ -1,9 +1,11 @@
-// A state file in Alertmanager's own format: a sequence of messages, of which the last one for each entry counts.
-// Alertmanager rewrites the whole file every 15 minutes, and a crash loses all later changes.
+// Keeps a state on disk, such as the silences or the notification log. The file has Alertmanager's format: a sequence
+// of protobuf messages, each after its length. The last message for each entry counts.
+//
+// Prometheus' Alertmanager rewrites the whole file every 15 minutes, and a crash loses all later changes.
 // Here every change is appended and synced, and the file is rewritten from time to time.
 //
 //   append ─▶ waits ─▶ one write and one sync for all that wait ─▶ `apply` of each, in order ─▶ …
-//   compact ──────────▶ everything there is into a new file, synced, in the place of the old one
+//   compact ──────────▶ all current entries go into a new file, which is synced and replaces the old one
 //
 // Alerting does not depend on the disk. After a failed write, changes are applied in memory only,
 // and a rewrite is retried until one succeeds.
@@ -46,6 +48,7 @@ export class StateFile {
   #compactedBytes = 0
   #pendingAppends: PendingAppend[] = []
   #compactions: { done: (bytes: number) => void; fail: (thrown: unknown) => void }[] = []
+  /** The loop that performs the queued appends and compactions, one at a time; null while there are none. */
   #running: Promise<void> | null = null
   /** Whether the file may lack changes, so that only a rewrite makes it complete again. */
   #isFailing = false
@@ -74,8 +77,8 @@ export class StateFile {
   }
 
   /**
-   * Also removes an unfinished message that a crash has left at the end, because Prometheus' Alertmanager would not
-   * start with it.
+   * Reads the file, and opens it for appends. Moves a damaged or unfinished end to a separate file, because Prometheus'
+   * Alertmanager would not start with it.
    */
   #open(): DiskFile {
     const disk = this.#disk
@@ -87,7 +90,7 @@ export class StateFile {
       if (!existed) disk.syncDirectory(directoryOf(path))
       const { validBytes, rest, problem } = this.#load()
       if (rest.length > 0) {
-        // a damaged length that points past the end looks like an unfinished message, but whole ones may follow it
+        // Even what looks like an unfinished message is saved: it may be a damaged length with whole messages after it
         const copy = this.#setAside(rest)
         file.truncate(validBytes)
         this.#dependencies.logger.warn(
@@ -118,6 +121,7 @@ export class StateFile {
     }
   }
 
+  /** Loads what it can from a file that `#open` has failed on, as on a read-only disk. */
   #loadReadOnly(): void {
     let problem: string | null
     try {
@@ -189,7 +193,7 @@ export class StateFile {
       else {
         const requests = this.#compactions.splice(0)
         try {
-          const size = await this.#replace()
+          const size = await this.#rewrite()
           for (const { done } of requests) done(size)
         } catch (thrown) {
           for (const { fail } of requests) fail(thrown)
@@ -224,9 +228,10 @@ export class StateFile {
     }
   }
 
-  async #replace(): Promise<number> {
+  async #rewrite(): Promise<number> {
     const disk = this.#disk
     const path = this.#path
+    // A file that could not be opened so far is read first, so that the rewrite keeps its entries
     const before = this.#file ?? this.#open()
     const parts = this.#all()
     makeDurableDirectory(disk, directoryOf(path))
@@ -239,7 +244,7 @@ export class StateFile {
     })
     this.#end = this.#compactedBytes = end
     try {
-      // a crash may bring the old file back until the new name is synced, so nothing is durable before
+      // a crash may bring the old file back until the new name is synced, so recovery waits for this sync
       disk.syncDirectory(directoryOf(path))
       this.#recover()
     } catch (thrown) {

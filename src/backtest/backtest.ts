@@ -36,7 +36,9 @@ export type BacktestedServer = Readonly<{
   /** The groups that it runs. A backtested group with the name of one of them gets the same evaluation times. */
   groups: readonly Readonly<{ name: string; file: string }>[]
   isHive: boolean
+  /** Runs a query. */
   source: Source
+  /** Explains why a query is empty. */
   diagnose?: Diagnose
 }>
 
@@ -78,6 +80,7 @@ export async function backtest(
   const warnings: string[] = []
   const rules: RuleBacktest[] = []
   const replays: RuleReplay[] = []
+  // Warns of selectors whose samples are missing or begin late, which would make a rule look quiet
   const coverage = new Coverage(options, server, allowance)
 
   for (const rule of scheduled) {
@@ -134,7 +137,10 @@ export function schedule(
   )
 }
 
-/** What the notifier does to the labels of an alert. @param own the relabelling for one Alertmanager. */
+/**
+ * What the notifier does to the labels of an alert: it adds external labels, applies `alert_relabel_configs`, and then
+ * `own`, the relabelling for one Alertmanager. The function returns null for a dropped alert.
+ */
 function relabelling({ alerting }: BacktestedServer['config'], own: Relabel | null): Relabel {
   const compiled = compileRelabel(alerting.alertRelabelConfigs)
   return (labels) => {
@@ -174,7 +180,9 @@ async function notificationsOf(
     )
   if (own.length === 0) return { origin: routing.origin, receivers: [], first: [] }
 
-  // The replayed alerts take the place of those that the same rules have really stored
+  // Alerts of other rules may inhibit the replayed ones or share their groups, so they are read from the series ALERTS.
+  // Stored alerts of the replayed rules are skipped, or they would count twice. The metric name is '', because the
+  // labels of an alert have none.
   const replaced = replays.map(({ alerting }) => writtenMatchers(alerting, ''))
   const isReplaced = (labels: Labels): boolean =>
     replaced.some((all) => all.every(({ name, value }) => labelValue(labels, name) === value))
@@ -189,7 +197,7 @@ async function notificationsOf(
     resendDelayMs,
   }
 
-  // Instead of postings, this gives the message of a failed query, or null if there are too many alerts
+  // The postings of the other alerts; or the error message if their query has failed; or null if there are too many
   const others = await otherAlerts(query, source, allowance).catch(evaluationFailure)
   const isKnown = Array.isArray(others)
   if (!isKnown)

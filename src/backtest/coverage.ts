@@ -16,11 +16,14 @@ type Server = Readonly<{ source: Source; diagnose?: Diagnose; features: PromqlFe
 /** The first step at which a selector of a rule has samples. */
 type Beginning = Readonly<{ rule: string; selector: string; firstMs: number }>
 
+/** PromQL's default lookback. Each step sees the samples of this period, so closer steps would find no more. */
 const lookbackMs = 5 * 60_000
 const stepsMax = 10_000
 
 export class Coverage {
-  /** Selectors without samples whose recording rules, which a backtest does not evaluate, would have had results. */
+  /**
+   * Selectors that lack samples only because their recording rule has not run. A backtest does not evaluate such rules.
+   */
   readonly unrecorded = new Set<string>()
   readonly #subject: Subject
   readonly #server: Server
@@ -43,13 +46,14 @@ export class Coverage {
   }
 
   /**
-   * Returns warnings about the selectors of a rule that have no samples, or else about a part that cannot have a
-   * result. Notes when the other selectors begin.
+   * Returns a warning for each selector of a rule that has no samples. Without such a warning, checks whether something
+   * else keeps the rule from having a result. Also notes when each selector's samples begin, for `lateWarnings`.
    * @param mayBeEmpty whether an empty selector is intended, as in an `absent` that has fired.
    */
   async check(rule: string, expr: Expr, mayBeEmpty: boolean): Promise<string[]> {
     const warnings: string[] = []
     for (const [selector, name] of plainSelectors(expr)) {
+      // Metrics such as ALERTS have series only while something is wrong
       if (usuallyEmpty.has(name)) continue
       const firstMs = await this.#firstResultMs(selector)
       if (firstMs !== Infinity) this.#beginnings.push({ rule, selector, firstMs })
@@ -68,7 +72,7 @@ export class Coverage {
     // The rule may still be unable to fire: its operands never match (`join`), or a range has too few samples (`range`)
     const diagnosis = await this.#diagnose(printExpr(expr))
     if (diagnosis?.cause !== 'join' && diagnosis?.cause !== 'range') return []
-    // New series also have too few samples, but only for a moment
+    // New series also have too few samples, but only for a moment. So the cause must hold at an earlier time too.
     const earlier = await this.#diagnose(printExpr(expr), this.#subject.endMs - lookbackMs)
     return earlier?.cause === diagnosis.cause ? [`${rule}: ${diagnosis.message}`] : []
   }
@@ -95,6 +99,7 @@ export class Coverage {
     const late = this.#beginnings.filter(({ firstMs }) => firstMs > this.#grid.startMs)
     if (late.length < 2 || late.length < this.#beginnings.length) return late.map(describe)
 
+    // All selectors begin late: one warning covers them, and only those that begin later still get their own
     const earliestMs = late.reduce((least, { firstMs }) => Math.min(least, firstMs), Infinity)
     // The first scrapes of different targets may fall into neighbouring steps
     const later = late.filter(({ firstMs }) => firstMs > earliestMs + stepMs)

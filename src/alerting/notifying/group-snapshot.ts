@@ -43,16 +43,18 @@ export type GroupSnapshot = Readonly<{
   followed: readonly Alert[]
   /** The followed alerts that fire and are acknowledged. They keep the receiver's incident open. */
   acknowledged: readonly Alert[]
-  /** Ids of the acknowledgements to expire. */
+  /** Ids of the acknowledgements whose incident is over. The pipeline expires these silences after it has notified. */
   endedAcknowledgements: readonly string[]
   /**
-   * When a notifiable alert last began to fire again after an acknowledged incident; 0 if none did. Receivers whose
-   * last notification is older are paged.
+   * The latest time at which a notifiable alert fired again after its acknowledged incident had ended; 0 if none did.
+   * The notification log may still list the alert as firing, so decide.ts uses this time to page the receivers whose
+   * last notification is older.
    */
   refiredAtMs: number
-  /** Resolved alerts of the whole group. */
+  /** All resolved alerts, including muted ones. The pipeline removes them from the group after it has notified. */
   resolved: readonly Alert[]
   inhibited: readonly Readonly<{ alert: AlertIdentity; by: Inhibition }>[]
+  /** `by` has the ids of the silences. */
   silenced: readonly Readonly<{ alert: AlertIdentity; by: readonly string[] }>[]
   /** Alerts that the route's time intervals mute, and the names of these intervals. */
   muted: readonly AlertIdentity[]
@@ -61,7 +63,7 @@ export type GroupSnapshot = Readonly<{
   muteReason: 'active_time_interval' | 'mute_time_interval'
 }>
 
-/** Hashes of the alerts that nobody is notified of, sorted, so that the same alerts are the same bytes. */
+/** Hashes of the alerts that nobody is notified of, for the notification log. Sorted, so that lists can be compared. */
 export function mutedHashes({ inhibited, silenced, muted }: GroupSnapshot): BigUint64Array {
   return BigUint64Array.from(
     [...inhibited, ...silenced].map(({ alert }) => alert.hash).concat(muted.map(({ hash }) => hash)),
@@ -106,7 +108,7 @@ export function snapshotOf(
     else if (isSilenced) silenced.push({ alert: identity, by: silencedBy })
     else {
       notifiable.push(alert)
-      // A time in the future would stay later than the next notification, and cause another one at each flush
+      // A future time is ignored: every notification would be older than it, so each flush would page again
       if (!isResolved(alert, nowMs) && refiredMs <= nowMs) refiredAtMs = Math.max(refiredAtMs, refiredMs)
     }
   }

@@ -6,7 +6,11 @@
 //     └─────────────────── wait, longer each time ───────────────────────┘
 //
 // Terms:
+// - integration: one destination of a configured receiver, such as `slack[0]`. In the code, it is the `Receiver`, and
+//   `name.groupName` is the name of the configured receiver.
 // - flush: one pass of a group through the pipeline. A round is the attempts of one flush for one integration.
+// - outcome of a round: `settled` if the receiver is up to date, `earlier` if only as of the first snapshot, or
+//   `failed`. After `failed`, the pipeline keeps the group's resolved alerts for the next flush.
 // - turn: each Alertmanager peer waits one peer timeout for each peer before it, so that only one of them sends.
 // - lease: a peer's announcement that its request is still running (running-sends.ts).
 // - gate: limits the concurrent requests to a receiver, and closes while the receiver asks for a pause (gate.ts).
@@ -42,8 +46,8 @@ import { sendMsMax } from './running-sends.ts'
 /** Attempts to notify a receiver continue for at least this time, even if `group_interval` is shorter. */
 const flushMsMin = 10_000
 /**
- * No attempt begins with less time left than this.
- * If a receiver accepted an alert but its response came too late, it would never get the alert's end.
+ * No attempt begins with less time left than this. It would probably be aborted before the response, which leaves
+ * unknown whether the receiver has the alerts.
  */
 const attemptMsMin = 1_000
 /** After waiting this long for a receiver, the group is checked again before the notification is sent. */
@@ -78,7 +82,7 @@ type Round = {
   endMs: number
   /** When the first attempt began; null before that. */
   startedMs: number | null
-  /** Until when this round waits at most for each peer that it has seen sending. */
+  /** For each peer that was seen sending: when this round stops waiting for it, even if its lease continues. */
   readonly waitsUntilMs: Map<string, number>
   /** The group's alerts for this receiver, as of the latest decision. */
   snapshot: GroupSnapshot
@@ -115,7 +119,8 @@ export class IntegrationNotifier {
   /**
    * Notifies a receiver of a group, and tries again after failures for as long as the next flush allows.
    * @param first the snapshot before this peer waited for its turn; the same as `second` if it did not wait.
-   * @param snapshotAgain takes a new snapshot of the group when a busy receiver is ready
+   * @param second the snapshot after that wait, whose alerts are sent.
+   * @param snapshotAgain takes a snapshot that replaces `second` after a further wait, for a peer or at the gate.
    */
   async notify(
     group: AlertGroup,
@@ -150,6 +155,7 @@ export class IntegrationNotifier {
         }
 
         const { decision, entry } = this.#decide(round, first, latest, first !== second)
+        // `hold`: only a repeat of held alerts is due. `end`: nothing is due, or it is left to the next flush.
         if (decision.kind === 'hold' || decision.kind === 'end') {
           const outcome = this.#endWithoutSending(round, decision)
           if (outcome === 'settled') await this.#keepInLog(group, entry, round.snapshot.followed.length > 0)
@@ -162,12 +168,14 @@ export class IntegrationNotifier {
         const { reason } = decision
         // What the integration has stored with its last notification. A new incident starts without it.
         const data = reason === 'first notification' ? noData : (entry?.data ?? noData)
+        // All alerts are resolved, and the receiver wants no resolutions: only the log is updated
         if (decision.kind === 'record') {
           await this.#recordInLog(group, name, snapshot, data)
           this.#noteDecision(group, name, snapshot, 'deduplicated', `${reason}, and send_resolved is false`)
           return 'settled'
         }
 
+        // A refusal by the gate is a failure only now that a new decision has found the notification still due
         if (admission === 'refused') {
           if (round.problem === tooLate && gate.isLimited) round.problem = rateLimited
           this.#noteDecision(group, name, snapshot, 'failed', round.problem.message)
@@ -184,7 +192,7 @@ export class IntegrationNotifier {
         }
 
         const result = await this.#attempt(round, this.#notification(round, reason, data, entry))
-        admission = 'outside'
+        admission = 'outside' // `#attempt` has left the gate
         const outcome =
           result.kind === 'sent'
             ? await this.#afterSuccess(round, reason, result.data ?? data, result.fallback)
@@ -222,6 +230,7 @@ export class IntegrationNotifier {
       staysOpen: round.snapshot.acknowledged.length > 0,
       sendResolved: receiver.sendResolved,
       repeatIntervalMs: repeatMs(group.route, log.retentionMs),
+      // The earlier peers have the same alerts, so this peer has nothing to add if one of them has notified
       isBackup: hasWaitedForTurn && peer.sharesAlerts === true,
     })
     return { decision, entry }
@@ -237,9 +246,11 @@ export class IntegrationNotifier {
       return 'settled'
     }
 
+    // A followed alert that a failed attempt may have delivered still needs its resolution, so `#unsure` is then kept
     if (decision.outcome === 'settled' && snapshot.followed.length === 0) this.#unsure.delete(sendKey(group, name))
-    // An earlier peer is notifying this rate-limited receiver as fast as allowed. This peer pauses, because the
-    // receiver would sometimes get duplicates if both sent.
+
+    // Another peer has just notified (`byOther`) this rate-limited receiver, and is sending as fast as allowed. This
+    // peer pauses for a turn, because the receiver would sometimes get duplicates if both sent.
     if (decision.byOther && gate.isLimited && this.#deps.peer.position() > 0) gate.close(turnMs(this.#deps))
     if (snapshot.notifiable.length > 0) this.#noteDecision(group, name, snapshot, 'deduplicated', decision.why)
     return decision.outcome
@@ -262,8 +273,8 @@ export class IntegrationNotifier {
   }
 
   /**
-   * All waiting peers see a lease end at once, so they take short turns afterwards, in which the next one announces its
-   * request.
+   * Waits until no other peer is sending this notification, and extends the round's deadline by that time. All waiting
+   * peers see a lease end at once. So each adds a short turn, in which a peer before it can take the next lease.
    */
   async #waitForPeers(round: Round): Promise<void> {
     const { clock, peer } = this.#deps
@@ -284,7 +295,7 @@ export class IntegrationNotifier {
     const startedMs = clock.monotonicMs()
     round.startedMs ??= startedMs
     const request = this.#send(receiver, notification, endMs)
-    // After a whole turn of failed attempts, this peer stops announcing them, so that the next peer can try
+    // After a whole turn of failed attempts, this peer takes no more leases, so that the next peer can try
     const hasTurn = startedMs - round.startedMs < peerTimeoutMs
     const result = await (hasTurn && sends !== undefined ? sends.announce(sendKey(group, name), request) : request)
     round.attempts++
@@ -329,6 +340,7 @@ export class IntegrationNotifier {
     return 'failed'
   }
 
+  /** Adds the result of an attempt to the timelines of the alerts' incidents. */
   #recordIncidents(
     round: Pick<Round, 'group' | 'receiver' | 'name' | 'snapshot'>,
     outcome: 'sent' | 'failed',
@@ -352,6 +364,7 @@ export class IntegrationNotifier {
     incidents.notified(alerts, snapshot.atMs, result)
   }
 
+  /** Records why alerts were or were not sent, so that users can look it up. */
   #noteDecision(
     group: AlertGroup,
     name: NotifiedReceiver,
@@ -365,14 +378,15 @@ export class IntegrationNotifier {
   }
 
   /**
-   * Extends an entry of firing alerts that would expire before a repeat replaces it, because the alerts are held or the
-   * clock has stepped ahead. Without the entry, they would be notified as new, or their resolution would be lost.
-   * @param staysFiring no repeat would restore the entry of a followed alert, so it must also outlast a muted weekend
-   * or a downtime.
+   * Extends the life of a log entry that has firing alerts and would expire before the next flush. Usually a repeat
+   * renews the entry, but not if its alerts are held or the clock has stepped ahead. Without the entry, the alerts
+   * would be notified as new, or their resolution would be lost.
+   * @param hasFollowedAlerts these are never repeated, so their entry gets the log's retention as a margin, to outlast
+   * a muted weekend or a downtime.
    */
-  async #keepInLog({ route }: AlertGroup, entry: LoggedNotification | null, staysFiring: boolean): Promise<void> {
+  async #keepInLog({ route }: AlertGroup, entry: LoggedNotification | null, hasFollowedAlerts: boolean): Promise<void> {
     const { clock, log } = this.#deps
-    const marginMs = staysFiring ? log.retentionMs : 0
+    const marginMs = hasFollowedAlerts ? log.retentionMs : 0
     if (
       entry === null ||
       entry.firing.length === 0 ||
@@ -390,20 +404,22 @@ export class IntegrationNotifier {
   ): Promise<void> {
     const { log, mutedInLog = false } = this.#deps
     const { firing, resolved } = hashesOf(snapshot)
-    // Silenced alerts that are not acknowledged are logged as both firing and resolved. So their resolution is sent,
-    // but they also page again when the silence ends (`openHashes` in reason.ts).
-    const leftOut = new Set(snapshot.followed).difference(new Set(snapshot.acknowledged))
+
+    // Followed alerts stay in `firing`, so that their resolution is sent. Those that are silenced but not acknowledged
+    // are also put in `resolved`: an alert in both lists pages again when its silence ends (`openHashes` in reason.ts).
+    const onlySilenced = new Set(snapshot.followed).difference(new Set(snapshot.acknowledged))
     const entry = {
       groupKey: key,
       receiver,
       firing: BigUint64Array.from([...firing, ...snapshot.followed.map(({ identity }) => identity.hash)]),
-      resolved: BigUint64Array.from([...resolved, ...Array.from(leftOut, ({ identity }) => identity.hash)]),
+      resolved: BigUint64Array.from([...resolved, ...Array.from(onlySilenced, ({ identity }) => identity.hash)]),
       data,
       ...(mutedInLog && { muted: mutedHashes(snapshot) }),
     }
     return log.record(entry, logKeepMs(route, log.retentionMs))
   }
 
+  /** @param fallback why the receiver got plain text instead of the configured message, if it did. */
   async #afterSuccess(
     { group, receiver, name, snapshot, attempts }: Round,
     reason: NotificationReason,
@@ -504,8 +520,8 @@ export class IntegrationNotifier {
 }
 
 /**
- * A notification with only resolved alerts closes the receiver's incident, so it also gets the acknowledged alerts that
- * still fire.
+ * The notifiable alerts. If all of them are resolved, the acknowledged alerts that still fire are added, because the
+ * receiver would otherwise close its incident.
  */
 function alertsToSend({ notifiable, acknowledged, atMs }: GroupSnapshot): readonly Alert[] {
   if (acknowledged.length === 0 || notifiable.some((alert) => !isResolved(alert, atMs))) return notifiable

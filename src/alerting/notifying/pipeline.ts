@@ -9,6 +9,10 @@
 // The second snapshot prevents notifications of an alert that was resolved while this peer waited. Alerts that arrived
 // meanwhile wait for the next flush, at which the first peer notifies first again. So a receiver is notified only if
 // both snapshots have changes for it.
+//
+// `log` is the notification log, which later flushes read. `decisions`, `incidents` and `events` record for users what
+// has happened. `peer` is this Alertmanager in its cluster: `settled` resolves when it knows the other peers, and
+// `position` is the number of peers before it.
 import { messageOf } from '../../base/errors.ts'
 import type { Alert, AlertIdentity } from '../alerts/alert.ts'
 import { alertResolved, inhibitionMutedAlert, silenceMutedAlert } from '../events/event-data.ts'
@@ -29,6 +33,7 @@ export type PipelineOptions = Muting &
     routeLabels: RouteLabels
   }>
 
+/** How often a waiting flush checks `#awaitsRules`. */
 const confirmationPollMs = 1_000
 
 /** `followed` alerts count too: they are acknowledged or silenced, but their resolution is sent. */
@@ -40,6 +45,7 @@ export class Pipeline {
   /** Interrupts waits when the pipeline stops; `isLeaving` is true from then on. */
   readonly #ending: Ending
   readonly #notifier: IntegrationNotifier
+  /** Finds when time intervals stop muting a route. */
   readonly #muteEnds: MuteEnds
 
   /** @param previous the pipeline that this one replaces in a reload */
@@ -156,15 +162,17 @@ export class Pipeline {
     if (second.notifiable.length === 0 && this.#deps.mutedInLog === true)
       await this.#noteMuted(group, mutedHashes(second))
 
-    // Clean up by the snapshot that all receivers have handled. The outcome `earlier` means only the first one.
-    const { resolved: settled, endedAcknowledgements } =
+    // Only what all receivers have handled may be cleaned up. That is the first snapshot if notifying was skipped, or
+    // if a receiver has left the later changes to the next flush (the outcome `earlier`).
+    const { resolved: handledResolved, endedAcknowledgements } =
       hasNothingToSend || outcomes.includes('earlier') ? first : second
     if (endedAcknowledgements.length > 0)
       await Promise.all(endedAcknowledgements.map((id) => this.#options.silences.expire(id)))
+    // After a failure, resolved alerts stay in the group, so that the next flush sends them
     if (outcomes.includes('failed')) return
 
-    // alerts that have changed since, because they fire again, stay in the group
-    const gone = settled.filter((alert) => group.has(alert))
+    // `has` is false for an alert that was updated since the snapshot. It may fire again, so it stays in the group.
+    const gone = handledResolved.filter((alert) => group.has(alert))
     if (gone.length > 0) await this.#removeFromLog(group, gone)
     group.forget(gone)
     if (group.size === 0) for (const receiver of this.#receiversOf(group)) this.#notifier.forget(group, receiver)
@@ -178,6 +186,7 @@ export class Pipeline {
   #awaitsRules(group: AlertGroup): boolean {
     const { clock, decisions, log, peer } = this.#deps
     const { resumedMs } = peer
+    // `resumedMs` is the end of the downtime, and is set only while rules may still confirm alerts
     if (resumedMs === undefined) return false
 
     const entries = this.#receiversOf(group).map((receiver) => log.lookUp(group.key, nameOf(group, receiver)))
@@ -226,7 +235,8 @@ export class Pipeline {
   }
 
   /**
-   * Notes in the notification log that the whole group is muted. Receivers still know what they were notified before.
+   * With the option `mutedInLog`, log entries also list muted alerts. This updates that list for a group that sends
+   * nothing. The firing and resolved alerts of an entry are kept, because they are what the receiver knows.
    */
   async #noteMuted(group: AlertGroup, muted: BigUint64Array): Promise<void> {
     const { log } = this.#deps
@@ -280,12 +290,14 @@ export class Pipeline {
       ...snapshot.silenced.map(({ alert }) => alert),
       ...snapshot.muted,
     ]
-    // The group remembers what is muted
     group.processed(new Set(quiet), snapshot.mutedBy)
     return snapshot
   }
 
-  /** Called once per flush, however many snapshots it takes. */
+  /**
+   * Records events and metrics for the suppressed alerts. It is no part of `#snapshot`, so that a flush counts them
+   * only once.
+   */
   #reportSuppressed(snapshot: GroupSnapshot): void {
     const { events, metrics } = this.#deps
     if (events !== null) {

@@ -20,13 +20,19 @@ import { addParagraph, cutToFit, moreAlerts, mostThatFit, type SizeLimit } from 
 export type TextsOptions = Readonly<{
   templates: Templates
   logger: Logger
-  /** How labels and annotations are escaped for the service. */
+  /**
+   * The escapes for the service. `label` only disables mentions and hidden links, while `escape` disables formatting
+   * too.
+   */
   markup: Markup
-  /** False for webhooks, whose text for a failed template has no link. */
+  /** Whether the plain text that replaces a failed template includes a link to the alerts. False for webhooks. */
   hasPlainForm: boolean
 }>
 
-/** What has gone wrong in one attempt. */
+/**
+ * What has gone wrong in one attempt. All `Texts` of the attempt share it, so that only the first template error (a
+ * "mistake") is logged.
+ */
 type Problems = { isMistakeLogged: boolean; fallback: Fallback | null }
 
 export type FittedText = Readonly<{
@@ -53,7 +59,7 @@ export class Texts {
     return this.#problems.fallback
   }
 
-  /** Records and logs that plain text was sent instead of the whole message. */
+  /** Records and logs that the caller has replaced the whole message by plain text, and not just one field. */
   fallBack(fallback: Fallback): void {
     this.#problems.fallback = fallback
     this.#options.logger.error(
@@ -62,9 +68,7 @@ export class Texts {
     )
   }
 
-  /**
-   * The data of templates (their dot). Created for the first template, because most texts of a configuration are plain.
-   */
+  /** The value of `.` in templates. Created on first use, because most configured texts contain no `{{`. */
   get data(): ReturnType<typeof templateData> {
     return (this.#data ??= templateData(this.#notification))
   }
@@ -129,9 +133,10 @@ export class Texts {
     const whole = expand(this)
     if (whole.kind === 'ok' && fits(whole.text)) return { text: whole.text, shortened: 'no' }
 
+    // A template that has failed only by the size of its output may succeed with fewer alerts
     if (whole.kind === 'failed' && whole.isTooLong !== true) return this.#fitPlainText(whole, limit, format)
 
-    // The text is too long: list as many alerts as fit
+    // The text is too long: search for the most alerts that fit. The last candidate that fits is the longest.
     const withNote = (text: string, listed: number): string =>
       (limit.addNote ?? addParagraph)(text, moreAlerts(total - listed))
     let text = ''
@@ -176,6 +181,7 @@ export class Texts {
     return texts
   }
 
+  /** The plain text that replaces a failed template, with as many alerts as fit. */
   #fitPlainText(failed: Expansion, limit: SizeLimit, format: 'text' | 'html'): FittedText {
     // Records the failure, and returns its message
     const mistake = this.#textOrFallback(failed, (message) => message)
@@ -200,13 +206,17 @@ export class Texts {
     return [...alertLines(this.#notification, count, markup.escape), ...link, '', why].join('\n')
   }
 
+  /** @param escapes what the built-in templates apply to labels and annotations. */
   #expand(template: string, escapes?: DefaultEscapes): Expansion {
     return template.includes('{{')
       ? this.#options.templates.text(template, this.data, escapes)
       : { kind: 'ok', text: template }
   }
 
-  /** Executes the template of a field in which the service reads markup. */
+  /**
+   * Executes the template of a field in which the service reads markup. Annotations keep their formatting, unless the
+   * service's `escapesDefaults` is set.
+   */
   #expandWithMarkup(template: string): Expansion {
     const { label, escape, escapesDefaults } = this.#options.markup
     return this.#expand(

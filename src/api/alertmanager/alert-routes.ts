@@ -1,4 +1,5 @@
-// /api/v2/alerts and /api/v2/alerts/groups. Source: alertmanager api/v2/api.go, openapi.yaml.
+// Receives and lists alerts: /api/v2/alerts and /api/v2/alerts/groups. Lists can be long, so `inSlices` and `jsonList`
+// let other work run in between. Source: alertmanager api/v2/api.go, openapi.yaml.
 import type { Alert, AlertIdentity } from '../../alerting/alerts/alert.ts'
 import { compareAlerts } from '../../alerting/alerts/alert.ts'
 import type { PostedAlert } from '../../alerting/alerts/posted-alert.ts'
@@ -16,6 +17,9 @@ import { matchersOf, receiverFilter } from './filters.ts'
 import { JsonObject, readJson } from './json-body.ts'
 import { inSlices } from './time-slice.ts'
 
+/**
+ * The silences and alerts that suppress an alert: `silencedBy` and `inhibitedBy`. Both are empty for an active alert.
+ */
 type Suppression = ReturnType<AlertmanagerBackend['suppressionOf']>
 
 export function alertRoutes(backend: AlertmanagerBackend, clock: EdgeClock): Route[] {
@@ -142,6 +146,7 @@ async function listGroups(backend: AlertmanagerBackend, form: Form, clock: EdgeC
     }
   })
 
+  // Muted groups are dropped only now, so their receivers still appear with the alerts of other groups
   const listed = shown.filter(({ mutedBy }) => showsMuted || mutedBy.length === 0)
   return jsonList(listed, clock, ({ group, mutedBy, kept }) => {
     const alerts = kept.map(({ alert, suppression }) =>

@@ -1,5 +1,5 @@
-// The HTTP interface of an Alertmanager: API v2 and other endpoints, with the messages of go-swagger; limits and
-// metrics of requests.
+// Assembles the HTTP interface of an Alertmanager: API v2, pages and remote procedures, with the limits and metrics of
+// requests. Errors have the texts of go-swagger, from which the API of Prometheus' Alertmanager is generated.
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricFamily, MetricsRegistry } from '../../base/metrics.ts'
@@ -88,6 +88,7 @@ export function alertmanagerSurface(
   }
 
   const routes: Route[] = [
+    // These routes are also built for each tenant, with a backend that shows only its alerts and silences
     ...withScopes(backend, (scopedBackend) => [
       ...alertRoutes(scopedBackend, tools.clock),
       ...silenceRoutes(scopedBackend),
@@ -108,6 +109,7 @@ export function alertmanagerSurface(
     },
   ]
 
+  // The same procedures twice: `web` below the route prefix, and `grpc` for clients of gRPC
   const procedures = rpcRoutes(backend, options.versionInfo, options.rpc, tools, closing)
   const preflightPaths = options.corsOrigin === '' ? [] : [`${apiPrefix}*`, ...procedures.web.map(({ path }) => path)]
   return {

@@ -1,6 +1,7 @@
 // Handles the requests that Node's parser rejects. Go's server accepts some of them, which come from scripts and old
-// clients. Only these have a cost: the parser returns the rejected bytes, their head is rewritten (request-head.ts),
-// and a second server gets the connection.
+// clients. To accept them too, their request line and headers (the "head") are rewritten into valid HTTP
+// (request-head.ts). A parser cannot continue after an error, so a second server gets the connection, beginning with
+// the rewritten bytes. Valid requests never reach this code.
 import type { RequestListener, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
 import { allowHalfClose } from './half-close.ts'
@@ -53,7 +54,10 @@ export function handleRejectedRequests(server: Server, options: RejectedRequestO
   secondServer.on('clientError', ({ code = '' }: ParserError, stream) => refuse(stream, code, lastResponse(stream)))
   allowHalfClose(secondServer, clock, lastResponse)
 
-  /** Sockets that another server serves. The first one still has a timer for the rejected request. */
+  /**
+   * Sockets that were passed to `secondServer` or to HTTP/2. `server` may still report a timeout of the rejected
+   * request, which must be ignored.
+   */
   const handedOver = new WeakSet<Socket>()
   server.on('clientError', ({ bytesParsed = 0, code = '', rawPacket }: ParserError, socket: Socket) => {
     if (handedOver.has(socket)) return
@@ -81,11 +85,11 @@ function isRewritable({ code, rawPacket, bytesParsed }: Required<Rejection>, pre
   const text = rawPacket.toString('latin1')
   const line = requestLine.exec(text)?.[0]
 
-  // A long URL may continue in the next packet
+  // On a new connection, the beginning of a request line is enough, because a long URL may continue in the next packet
   if (previous === null) return line !== undefined || /^[A-Z]+ \/[!-~\x80-\xff]*$/.test(text)
 
-  // On a used connection, a packet may begin with an earlier request or its body, unless the rejected URL is in its
-  // first line
+  // On a used connection, the packet may begin with an earlier request or its body, which must not be replayed. Only an
+  // invalid URL in the packet's first line proves that it does not.
   return previous.writableFinished && code === 'HPE_INVALID_URL' && line !== undefined && bytesParsed < line.length
 }
 
@@ -124,8 +128,8 @@ function readHead(
 }
 
 function refuse(socket: InstanceType<typeof Duplex>, code: string, response: ServerResponse | null): void {
-  // Bytes after the last request of a connection do not make that request invalid, and its response closes the
-  // connection
+  // The client has sent more bytes after a request with `Connection: close`. That request is still valid, and its
+  // response will close the connection.
   if (code === 'HPE_CLOSED_CONNECTION') return
 
   // Like Node's default handler: a response in progress must not be mixed with another one

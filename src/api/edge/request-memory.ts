@@ -5,7 +5,7 @@
 // 2. The memory for parsing is reserved before the body is parsed. If there is no room, the request waits.
 //
 // Requests wait because Grafana, pushing jobs and senders of alerts do not retry. The memory that waiting requests
-// already hold counts against a separate limit, so that they cannot block each other.
+// already hold counts against a separate limit. Otherwise their bodies could fill the pool, and none could continue.
 //
 // The shares below are factors of the pool's limit.
 import type { Cancellation } from '../../base/cancel.ts'
@@ -57,7 +57,10 @@ export class RequestPool {
   /** Memory that was discarded since the last forced garbage collection. */
   #garbageBytes = 0
 
-  /** @param collect runs a full garbage collection. @param clock without it, no request waits. */
+  /**
+   * @param collect runs a full garbage collection.
+   * @param clock without it, requests are refused instead of waiting.
+   */
   constructor(bytesMax = Infinity, collect?: () => void, clock?: Timers) {
     this.#clock = clock
     this.bytesMax = bytesMax
@@ -88,7 +91,8 @@ export class RequestPool {
       if (!this.#waiting.delete(retry)) return
       timer.cancel()
       this.#waitingBytes -= heldBytes
-      // After a success, `retry` has already moved the held bytes back
+      // The held bytes count as reserved again, until the request releases them. After a success, `take` has added
+      // them.
       if (!isTaken) this.reservedBytes += heldBytes
       onEnd(isTaken)
     }
@@ -135,7 +139,10 @@ export class RequestMemory {
   #bodyBytes = 0
   readonly #cancellation: Cancellation | undefined
   #endWait: (() => void) | undefined
-  /** Counts a chunk of the body that is no longer needed. The rest of a refused body arrives after the release. */
+  /**
+   * Counts a chunk of the body as garbage. It is bound to the shared pool, because the rest of a refused body arrives
+   * after `release` has replaced `#pool`.
+   */
   readonly discard: (bytes: number) => void
 
   /** @param cancellation ends a wait. */
@@ -193,7 +200,10 @@ export class RequestMemory {
     pool.bodyBytes += bytes
   }
 
-  /** To be called before a text is parsed. Rejects with MemoryRefusal. */
+  /**
+   * Acquires the memory for parsing a text, which `cost` estimates. Without a limit, the estimate is skipped. Rejects
+   * with MemoryRefusal.
+   */
   acquireParsed(text: Uint8Array, cost: TextCost): Promise<void> {
     return this.acquire(this.#pool.bytesMax < Infinity ? Math.ceil(cost(text)) : 0)
   }

@@ -2,6 +2,8 @@
 //
 // The `Surface` describes the program's routes (routes.ts). With an access file, each request has a caller, who needs
 // the route's right. A request's scope is the series and alerts to which it is restricted, such as those of a tenant.
+//
+//   metrics, tracing ─▶ origin check ─▶ identify the caller ─▶ ready? ─▶ read the form ─▶ right, scope ─▶ handler
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Readable } from 'node:stream'
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify'
@@ -60,7 +62,9 @@ export type RouteDependencies = Readonly<{
   clock: EdgeClock
   logger: Logger
   tracer?: Tracer
+  /** Limits the memory of responses that clients have yet to read. */
   memory: ResponseMemory
+  /** Limits the memory for reading and parsing requests. */
   requestPool?: RequestPool
   /** Null without an access file. */
   access: AccessGuard | null
@@ -86,7 +90,8 @@ export async function routesPlugin(app: FastifyInstance, { surface, dependencies
   })
 
   const authorize = authorizer(new RequestScopes(surface, dependencies.logger), access)
-  // A flag may give a route the path of another one. Fastify rejects duplicates, so only the last one is registered.
+  // A flag such as --web.telemetry-path may give a route the path of another one. Fastify rejects duplicates, so only
+  // the last one is registered.
   const unique = new Map<string, RouteOptions>()
   const add = (route: Route, url: string, constraints = {}): void => {
     assert(
@@ -256,15 +261,16 @@ async function serve(route: Route, context: ServeContext, request: FastifyReques
     return
   }
 
-  // A body of bytes counts against the memory limit of responses until the client has read it. `hold` is a reservation
-  // that the handler has already made for it.
+  // A body of bytes may have two resources, which must be freed even if the client has left: `hold`, the query memory
+  // that the handler has reserved for it, and pages of a storage worker's shared memory.
   const { body, hold } = response
-  // The bytes may be in a storage worker's shared memory, which `releasePages` gives back
   if (isClosed) hold?.release()
   if (typeof body === 'string') send(reply, response)
   else if (isClosed) return releasePages(body)
   else {
     reply.raw.once('close', () => releasePages(body))
+    // Without a `hold`, the body and its streamed rest count against the limit for responses; null means no room.
+    // `send` reports to `progress`, so that slow readers can be disconnected when memory is short.
     const progress =
       hold === undefined
         ? memory.hold(reply.raw, byteLength(body) + (response.restBytes ?? 0))

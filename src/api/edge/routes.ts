@@ -1,4 +1,5 @@
-// The types of routes, of their requests, and of the common behaviour of a program's routes.
+// The types with which a program (Prometheus, Alertmanager or Pushgateway) describes its routes to the edge, which is
+// the HTTP server that all of them use. The access file (--web.access.file) gives callers their rights and tenants.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Right } from '../../../protocols/http/caller.ts'
 import type { Cancellation } from '../../base/cancel.ts'
@@ -50,7 +51,7 @@ export type Surface = Readonly<{
   notFound: (path: string, method: string, allowed: readonly string[]) => ApiResponse
   /** Parses the selector in `extra_filters[]`, or throws. Without this function, the parameter is refused. */
   parseSelector?: (text: string) => readonly Matcher[]
-  /** Called once for each route and method. */
+  /** Creates the function that records the metrics of requests. Called once for each route and method. */
   observer: (label: string, method: string) => Observer
 }>
 
@@ -96,7 +97,7 @@ export type ApiRequest = Readonly<{
   audited: Record<string, string>
   /** Is cancelled when the client disconnects. */
   cancellation: Cancellation
-  /** Like `cancellation`, as an AbortSignal, which is created on first use. */
+  /** Like `cancellation`, as an AbortSignal. Each read of this property creates one. */
   signal: AbortSignal
   /** The span of this request; null if it is not traced. */
   span: Span | null
@@ -137,11 +138,11 @@ export type Route = Readonly<{
   api?: boolean
   /** Whether responses are compressed if the client accepts this. Default: the value of `api`. */
   compress?: boolean
-  /** The route is also served without the route prefix, if there is one. A text is its path there. */
+  /** The route is also served without the route prefix, if there is one. A string gives it another path there. */
   alsoAtRoot?: boolean | string
   /**
-   * The handler reads the body itself, and reserves memory for it. test/e2e/request-memory.resources.test.ts needs to
-   * know its format.
+   * The body is not parsed as a form: the handler reads it, and reserves memory for it. Add the format of such a body
+   * to test/e2e/request-memory.resources.test.ts.
    */
   ownBody?: boolean
   /** After the handler has succeeded, the access file is read again. The request fails if that file is invalid. */

@@ -55,7 +55,9 @@ export type EdgeTools = Readonly<{
   clock: EdgeClock
   logger: Logger
   tracer?: Tracer
+  /** The metrics of connections. */
   connections?: ListenerCounts
+  /** In a hive: serves the requests of other nodes. */
   peers?: PeerEndpoint
   /** --web.access.file. Without it, every caller that the web configuration admits may do everything. */
   access?: AccessSource | null
@@ -70,8 +72,8 @@ export interface Api {
   close(graceMs?: number): Promise<void>
 }
 
-// These modules are not imported, because an import of node:http loads all of fetch and WebSocket for its exports,
-// and the others are needed only for TLS.
+// An `import` of node:http would load all of fetch and WebSocket for its exports. `makeServer` loads node:https and
+// node:http2 in the same way, and only for TLS.
 const { createServer: createHttp } = process.getBuiltinModule('node:http')
 
 type Server = HttpServer | HttpsServer | Http2SecureServer
@@ -94,6 +96,7 @@ export async function startEdge(
   const file = options.webConfig === null ? null : new WebConfigFile(options.webConfig.path, options.webConfig.files)
   const closing = new AbortController()
   const source = tools.access ?? null
+  // With an access file, `AccessGuard` decides who must log in, so `WebGuard` leaves all paths open
   const guard = new WebGuard(file, clock, logger, source === null ? new Set(options.openPaths) : 'all')
   const memory = new ResponseMemory(options.responseBytesMax, clock, logger)
 
@@ -132,7 +135,9 @@ export async function startEdge(
       const server = makeServer(options, file, onRequest, logger, sessions)
       connections.watch(server)
       const isSecure = 'setSecureContext' in server
+      // The HTTP/1 parser rejects the preface of HTTP/2 without TLS, so `takeHttp2` gets its connections from here
       handleRejectedRequests(server, { ...rejectedOptions, takeOther: isSecure ? undefined : takeHttp2 })
+      // A client may close its sending side, and still wait for the response
       if (!isSecure) allowHalfClose(server, clock, lastResponse)
       servers.push(server)
       addresses[index] = await listen(server, address, addresses)
@@ -221,6 +226,7 @@ function makeServer(
     }
   })
 
+  // Checks what Node's handshake cannot, such as the allowed names in a client's certificate
   server.prependListener('secureConnection', (socket: TLSSocket) => {
     let problem: string | null
     try {
@@ -269,7 +275,7 @@ async function closeAll(
     (server) => new Promise<void>((resolve) => (server.listening ? server.close(() => resolve()) : resolve())),
   )
 
-  // A connection whose request is still being served becomes idle later, and its client would keep it open
+  // Idle connections are closed repeatedly, because a busy one becomes idle later, and its client would keep it open
   const closeIdle = (): void => {
     for (const server of servers) if ('closeIdleConnections' in server) server.closeIdleConnections()
     idleTimer = clock.after(idleCheckMs, closeIdle)

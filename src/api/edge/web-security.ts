@@ -13,7 +13,10 @@ import { plainError, type ApiResponse } from './envelope.ts'
 import type { EdgeClock } from './routes.ts'
 import type { WebFiles, WebOptions, WebTlsOptions, WebTlsVersion } from './web-options.ts'
 
-/** The current options of the file, which is parsed again when its version changes. */
+/**
+ * The current options of --web.config.file. A file's version is a text that changes with the file, which is then parsed
+ * again.
+ */
 export class WebConfigFile {
   readonly path: string
   readonly #files: WebFiles
@@ -47,7 +50,8 @@ export class WebConfigFile {
   }
 
   /**
-   * SHA-256 of the certificate for new connections. While its files are being replaced, the hash of the previous one.
+   * SHA-256 of the certificate for new connections, by which other nodes of a hive recognize this one. While its files
+   * are unreadable, as during their replacement, the hash of the previous certificate.
    */
   fingerprint(): string {
     try {
@@ -71,7 +75,7 @@ const curves: Readonly<Record<string, string>> = {
   CurveP521: 'P-521',
   X25519: 'X25519',
 }
-/** OpenSSL's names for Go's cipher suites. OpenSSL does not allow selecting the suites of TLS 1.3 here. */
+/** OpenSSL's names for Go's cipher suites. Only those of TLS 1.3 begin with `TLS_` in OpenSSL. */
 const ciphers: Readonly<Record<string, string>> = {
   TLS_RSA_WITH_AES_128_CBC_SHA: 'AES128-SHA',
   TLS_RSA_WITH_AES_256_CBC_SHA: 'AES256-SHA',
@@ -237,8 +241,8 @@ export class WebGuard {
   }
 
   /**
-   * Whether the file has the login of an Authorization header that another port has received. Throws if the file is
-   * invalid.
+   * Whether an Authorization header has the name and password of a user in this file. For requests that have arrived at
+   * another port, and so have not passed `check`. Throws if the file is invalid.
    */
   async acceptsLogin(authorization: string): Promise<boolean> {
     this.#users = this.#file?.current().users ?? {}
@@ -266,6 +270,7 @@ export class WebGuard {
     this.#waiting++
     return this.#comparisons
       .run(async () => {
+        // A request ahead in the queue may have had the same credentials
         const before = this.#cachedVerdict(user, cacheKey)
         if (before !== undefined) return before
         const isCorrect = (await comparePassword(password, hash)) && known
@@ -317,6 +322,7 @@ async function comparePassword(password: string, hash: string): Promise<boolean>
   return compare(password, hash)
 }
 
+/** @param isAuthenticated null if too many checks were waiting. */
 function rejectionOf(isAuthenticated: boolean | null): ApiResponse | null {
   if (isAuthenticated === null) return plainError(503, 'Service Unavailable')
   return isAuthenticated ? null : plainError(401, 'Unauthorized', { 'WWW-Authenticate': 'Basic' })

@@ -40,6 +40,7 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
       forTenants: true,
       api: true,
       handler: async ({ cancellation }) => {
+        // An agent has neither queries nor rules. If the probes cannot be read, the other counts are still returned.
         const sites = options.agent ? 0 : sitesDown(backend, clock.nowMs(), cancellation).catch(() => null)
         const warnings = new Set<string>()
         const targetCounts = await targets.counts({}, warnings)
@@ -160,6 +161,7 @@ async function dashboardsWithData(
     (name) => !commonMetrics.test(name),
   )
   if (metrics.length === 0) return []
+  // The generated dashboard of a job has the uid `job:‹name›`. `list([])` returns all dashboards.
   const jobs = new Set((await series.labelValues('job', recent, signal)).values.map((job) => `job:${job}`))
   const ofJobs = (await dashboards.list([])).dashboards.filter(({ uid }) => jobs.has(uid))
   return [...(await dashboards.list(metrics)).dashboards, ...ofJobs]

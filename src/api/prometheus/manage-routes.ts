@@ -1,4 +1,4 @@
-// All routes outside /api/v1: health, shutdown and reload, own metrics, version, redirects, pages, files.
+// Prometheus' routes besides its API: health, shutdown and reload, own metrics, version, redirects, pages, files.
 import { FamilyWriter, writtenContentTypes, writtenFormat } from '../../../protocols/exposition/write.ts'
 import { isForAgents, pagesOfPrometheus } from '../../../protocols/http/pages.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -125,6 +125,7 @@ function processRoutes(edge: Edge): Route[] {
       handler: () => plain(200, `${options.appName} is Healthy.\n`),
     },
     { methods: ['HEAD'], path: '/-/healthy', right: 'none', needsReady: false, handler: () => plain(200, '') },
+    // These lack `needsReady: false`, so they respond with 503 until the server is ready
     { methods: get, path: '/-/ready', right: 'none', handler: () => plain(200, `${options.appName} is Ready.\n`) },
     { methods: ['HEAD'], path: '/-/ready', right: 'none', handler: () => plain(200, '') },
     {
@@ -252,6 +253,10 @@ function escapeQuery(query: string): string {
     .replaceAll('"', '%22')
 }
 
+/**
+ * The HTML of the web application, which is the same for all pages; a simple landing page if the application is not
+ * built.
+ */
 async function page({ backend, options }: Edge, { caller }: ApiRequest, externalPath: string): Promise<ApiResponse> {
   const title = options.pageTitle === defaultApiOptions.pageTitle ? '' : options.pageTitle
   return (

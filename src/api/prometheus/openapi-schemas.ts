@@ -36,13 +36,14 @@ export function record(fields: Readonly<Record<string, Schema>>, open = false): 
   }
 }
 
-/** Fields with the same schema, by their names. */
+/** Fields with the same schema. Their names are separated by spaces. */
 const fields = (schema: Schema, names: string): Readonly<Record<string, Schema>> =>
   Object.fromEntries(names.split(' ').map((name) => [name, schema]))
 
 const number: Schema = { type: 'number' }
 const floatPoint = described(pair(number, text), 'A time in seconds and a value as text.')
 const histogramPoint = described(pair(number, ref('HistogramValue')), 'A time in seconds and a native histogram.')
+/** The time of a query's step, and its number of samples. */
 const step = pair(number)
 const stats: Schema = ref('QueryStats')
 const cost: Schema = ref('QueryCostComparison')

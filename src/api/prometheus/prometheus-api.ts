@@ -1,4 +1,5 @@
-// Prometheus' HTTP interface: its routes, readiness, request metrics and errors.
+// Starts Prometheus' HTTP interface. Its routes, readiness, request metrics and errors form a `Surface`, which
+// `startEdge` serves. Routes are built from an `Edge`: the options, the tools, and the backend that does their work.
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import { refusedRetryMs } from '../../model/appender.ts'
 import { WriteReceiver } from '../../write-receiver/remote-write.ts'
@@ -44,8 +45,10 @@ import { savedDocumentRoutes } from './rules/saved-document-routes.ts'
 export type ApiTools = EdgeTools & Readonly<{ metrics: MetricsRegistry; notifications: Notifications }>
 
 /**
- * The running API, with two functions of its remote-write receiver. `releaseIdle` releases the series that were not
- * sent for `idleMs`. `resumePairs` passes the receiver its log for HA pairs of senders.
+ * The running API, with two functions of its remote-write receiver:
+ * - `releaseIdle` forgets the series that were not sent for `idleMs`. The server calls it after a deletion, so that
+ *   deleted series stop counting against the limits.
+ * - `resumePairs` passes the receiver its journal for HA pairs of senders, once the storage is open.
  */
 export type PrometheusApi = Api & Readonly<{ releaseIdle(idleMs: number): void; resumePairs: WriteReceiver['resume'] }>
 
@@ -88,7 +91,8 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
       tools,
     )
 
-    // The remote-write receiver caches the series of its senders, and needs a periodic sweep to release old ones
+    // The remote-write receiver caches the series of its senders, and needs a periodic sweep to release old ones. The
+    // sweep also lets refused series be tried again, which determines its interval.
     let sweepTimer: ReturnType<typeof clock.after> | null = null
     const sweep = (): void => {
       receiver!.sweep()
@@ -159,6 +163,7 @@ function prometheusSurface(edge: Edge): Surface {
         return plain(503, 'Service Unavailable', { 'X-Prometheus-Stopping': String(state === 'stopping') })
       }
 
+      // A node of a hive may be unable to serve although it has started
       const why = route.needsReady === false ? null : backend.cluster?.whyNotReady()
       if (why) return route.api === true ? failure(503, 'unavailable', why) : plainError(503, why)
 
@@ -210,6 +215,7 @@ export function prometheusRoutes(edge: Edge): ApiRoute[] {
     scopedRoutes((scope) =>
       [build(scope === null ? edge : { ...edge, backend: scopedBackend(edge.backend, scope) })].flat(),
     )
+  // Created outside of `scoped`, so that all scopes share the concurrency limit of remote read and these counters
   const gate = readGate(edge)
   const counters = federationCounters(edge)
   return [

@@ -72,7 +72,7 @@ export type QueryOptions = Readonly<{
   /** Null for the server's default. */
   lookbackMs: number | null
   stats: 'none' | 'basic' | 'all'
-  /** Null for the server's setting. */
+  /** Whether functions such as `rate` use the start timestamps of samples. Null for the server's setting. */
   useStartTimestamps: boolean | null
   /**
    * Limits in addition to those of the server, 0 for none, and whether the response contains the query's cost.
@@ -88,6 +88,7 @@ export type QueryOptions = Readonly<{
   isStreamed?: boolean
   /** Parameters for reading samples from object storage. */
   bucket?: BucketParameters
+  /** Who has sent the query, for the query log. */
   origin: RequestOrigin
 }>
 
@@ -97,9 +98,9 @@ export type InstantQuery = QueryOptions & Readonly<{ timeMs: number }>
 export type RangeQuery = QueryOptions & Readonly<{ startMs: number; endMs: number; stepMs: number; asColumns: boolean }>
 
 /**
- * The response as the storage worker wrote it: `data` contains the JSON text of the field `data` as bytes, in parts,
- * which are sent one after the other without changes. The parts may be in pages that the worker needs back: after
- * sending them, or if they are not needed, `releasePages` of src/base must be called.
+ * The result as the storage worker wrote it. `data` is the JSON of the response's field `data`, in parts that are sent
+ * unchanged. The parts may be in the worker's shared memory, so `releasePages` must be called when they have been sent
+ * or are not needed. ../edge/routes-plugin.ts does this for responses.
  */
 export type QueryResponse = Readonly<{
   data: readonly Uint8Array[]
@@ -155,8 +156,8 @@ export type SeriesExemplars = Readonly<{
 }>
 
 /**
- * `limit` is 0 for all. A backend may return more values than `limit`; the edge omits them and adds a warning.
- * So it should return at least limit + 1, if there are as many.
+ * The result of a lookup, such as of series, labels or exemplars. If the request has a `limit`, the backend should
+ * return at least one value more where there is one: the route then drops the excess, and warns of the truncation.
  */
 export type Found<T> = Readonly<{ values: readonly T[]; warnings: readonly string[] }>
 

@@ -1,8 +1,10 @@
 // POST /api/v1/read: remote read, which responds with samples or chunks, depending on the client's first choice.
 //
-// The server's external labels are not stored, so they are taken out of the matchers and added to the results. A
-// response is built in reserved query memory: `handOver` releases what the storage has reserved for a read, and this
-// file then reserves what the result and its encoding need.
+// The server's external labels are not stored, so they are taken out of the matchers and added to the results.
+//
+// Two limits of memory apply. The request's body and its decoding count against `memory`, like all HTTP requests. The
+// response counts as query memory, in a `Reservation`. Its `handOver` runs a read and then releases what the storage
+// has reserved for it, so that the result does not count twice when this file reserves it for the encoding.
 import { chunkedContentType, encodeFrames } from '../../../protocols/remote/read-chunks.ts'
 import {
   decodeReadRequest,
@@ -113,6 +115,7 @@ async function respond(edge: Edge, { raw, memory }: BodySource, signal: AbortSig
   }
 
   const external = backend.status.externalLabels()
+  // The text is the advice in the error if the response does not fit into memory
   return reservedResponse(backend.series, signal, 'select fewer series, shorten the range', async (reservation) =>
     type === chunksType
       ? {
@@ -128,6 +131,7 @@ async function respond(edge: Edge, { raw, memory }: BodySource, signal: AbortSig
 function errorResponse({ options }: Edge, thrown: unknown): ApiResponse {
   if (!(thrown instanceof PromhiveError)) throw thrown
   if (thrown instanceof MemoryRefusal) return thrown.response()
+  // Chunks are limited by `bytesMax`. Samples are limited by their number, for which Prometheus has this message.
   if (thrown.code === 'TOO_LARGE') {
     return plainError(
       400,

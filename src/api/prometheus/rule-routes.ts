@@ -26,7 +26,7 @@ import { type TargetsBackend, urlForm } from './target-routes.ts'
 import { timeText } from './time-text.ts'
 
 export interface RulesBackend {
-  /** Sorted by file and group. Adds to `warnings` if some are missing. */
+  /** Sorted by file and group. Adds to `warnings` if some groups are missing. */
   groups(warnings?: Set<string>): Promise<readonly RuleGroupStatus[]>
   /** Evaluates groups now, on the nodes that are responsible for them, and returns the results. */
   evaluateNow(address: RuleGroupAddress): Promise<readonly RuleGroupStatus[]>
@@ -72,6 +72,7 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
       },
       serverOnly: true,
       handler: async ({ form, query }) => {
+        // Throws if a parameter is malformed
         form.demand()
         const names = new Set(form.all('rule_name[]'))
         const groupNames = new Set(form.all('rule_group[]'))

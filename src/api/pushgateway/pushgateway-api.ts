@@ -25,6 +25,7 @@ export type PushgatewayOptions = Readonly<{
   externalUrl: string
   /** `/` or `/push`, without a trailing slash. */
   routePrefix: string
+  /** The path that Prometheus scrapes. */
   telemetryPath: string
   /**
    * Origins whose pages may read, push and delete: RE2, matched against the whole Origin header. '': all may read the
@@ -43,8 +44,9 @@ export type PushgatewayOptions = Readonly<{
  */
 export interface PushgatewayBackend {
   /**
-   * Rejects with BAD_REQUEST if the path or the metrics are invalid, and TOO_LARGE if they do not fit. Null: there is
-   * no such path.
+   * Rejects with BAD_REQUEST if the path or the metrics are invalid, and TOO_LARGE if they do not fit. Null, also from
+   * `delete`, means that the path does not have the form of a group's, and gives status 404.
+   * @param isReplacing replaces the whole group (PUT), instead of only the families with the same names (POST).
    */
   push(
     path: readonly string[],
@@ -54,6 +56,7 @@ export interface PushgatewayBackend {
   ): Promise<'pushed' | null>
   delete(path: readonly string[], scope: Scope | null): Promise<'deleted' | null>
   wipe(): Promise<void>
+  /** The pushed metrics of all groups in the scope. */
   gather(scope: Scope | null): readonly PushedFamily[]
   groups(): readonly GroupView[]
   status(): Readonly<{
@@ -70,6 +73,7 @@ export type PushgatewayTools = Readonly<{
   logger: Logger
   metrics: MetricsRegistry
   monotonicMs: () => number
+  /** The Pushgateway's own metrics, which tenants do not get. */
   gather: () => Promise<readonly MetricFamily[]>
 }>
 
@@ -163,10 +167,10 @@ export function pushgatewaySurface(
     return plain(200, 'Requesting termination... Goodbye!')
   }
 
-  // The routes of pushes match /metrics/ too, so it would not be redirected
+  // /metrics/ needs a route of its own. Otherwise it would match /metrics/*, and a scrape would get status 405.
   const scrapePaths = options.telemetryPath === '/metrics' ? ['/metrics', '/metrics/'] : [options.telemetryPath]
   const corsWrites = options.corsOrigin !== ''
-  // Only routes with `api` get CORS headers
+  // The options of routes that write. `api` gives them CORS headers, and would also turn on compression by default.
   const cors = { api: corsWrites, compress: false }
   const preflights = corsWrites ? ['/metrics/*', '/api/v1/*'] : []
   return {
@@ -177,6 +181,7 @@ export function pushgatewaySurface(
     apiPrefix: '/api/v1/',
     errorResponse(thrown) {
       if (thrown instanceof PromhiveError)
+        // SCRAPE is the parsers' code for an invalid body
         return plainError(thrown.code === 'SCRAPE' ? 400 : statusOf(thrown), thrown.message)
       logger.error({ err: messageOf(thrown) }, 'Error while serving a request')
       return plainError(500, messageOf(thrown))
@@ -251,7 +256,7 @@ function statusOf({ code }: PromhiveError): number {
 
 /**
  * Splits the path into segments. A value can't contain a slash, because even an escaped one separates segments.
- * A slash after only a job is ignored.
+ * The trailing slash of `job/‹name›/` is ignored.
  */
 function partsOf({ parameters }: ApiRequest): string[] {
   const parts = (parameters['*'] ?? '').split('/')

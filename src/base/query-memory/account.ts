@@ -3,6 +3,9 @@
 //
 // Memory that a query has dropped stays resident until V8 collects it, which V8 may put off for hundreds of megabytes.
 // So `ThreadMemory` counts this garbage, and forces a collection when there is too much.
+//
+// A query never waits for memory while it holds some. It fails, and the queue (src/storage/main/memory-queue.ts) runs
+// it again when enough is free. Queries of rules have priority over those of clients, which come from the HTTP API.
 import { PromhiveError } from '../errors.ts'
 import { threadCaches } from '../memory/thread-caches.ts'
 import { QueryBursts } from './bursts.ts'
@@ -10,10 +13,9 @@ import { priorities, type MemoryPool } from './pool.ts'
 
 /** The pool is charged in multiples of this size, so that most reservations touch no shared memory. */
 const chargeBytes = 64 << 10
-/**
- * The share of the pool that the garbage of all threads may have. Less than the minimum is never worth a collection.
- */
+/** The share of the pool that the garbage of all threads may have. */
 const garbageShare = 1 / 4
+/** Less garbage in a thread is never worth a collection. */
 const garbageBytesMin = 8 << 20
 /**
  * The garbage of smaller queries is left to V8, which frees most of it with the young objects. A forced collection also
@@ -28,6 +30,7 @@ export type CollectGarbage = (mode?: 'shrink') => void
 
 export class ThreadMemory {
   readonly pool: MemoryPool
+  /** Detects the end of a burst of clients' queries, such as a visit to a dashboard. */
   readonly bursts = new QueryBursts()
   readonly #collect: CollectGarbage | undefined
   readonly #bufferBytes: () => number
@@ -35,7 +38,7 @@ export class ThreadMemory {
   /** The lowest result of `#bufferBytes` since the last collection. */
   #leastBufferBytes = Infinity
 
-  /** @param bufferBytes measures this thread's buffers, also the dead ones. */
+  /** @param bufferBytes measures this thread's array buffers, including those that await garbage collection. */
   constructor(pool: MemoryPool, collect?: CollectGarbage, bufferBytes = (): number => 0) {
     this.#bufferBytes = bufferBytes
     this.pool = pool
@@ -51,15 +54,19 @@ export class ThreadMemory {
     this.#garbageBytes += bytes
   }
 
-  /** Collects the garbage if it exceeds this thread's share. To be called where nothing refers to it any more. */
+  /**
+   * Collects the garbage if it exceeds this thread's share. The caller must have dropped its references to the counted
+   * memory, or the collection cannot free it.
+   */
   limitGarbage(): void {
     if (this.#exceedsShare(this.#garbageBytes)) this.#collectNow()
     else this.limitBuffers()
   }
 
   /**
-   * Reads also leave buffers that no query accounts for, such as the pages that a large selection pushes out of the
-   * cache. V8 lets them reach tens of megabytes, so their growth is measured while memory is short.
+   * While the process is short of memory, collects the garbage if buffers have grown by more than this thread's share.
+   * Reads leave buffers that no query accounts for, such as pages evicted from the cache, and V8 lets them reach tens
+   * of megabytes.
    */
   limitBuffers(): void {
     if (!this.pool.isShort) return
@@ -107,9 +114,9 @@ export class MemoryAccount {
   readonly #thread: ThreadMemory
   readonly #slot: number
   /** The bytes that the query has reserved. */
-  #used = 0
+  #reservedBytes = 0
   /** The bytes taken from the pool. Reservations up to this size need no further charge. */
-  #charged = 0
+  #chargedBytes = 0
   #garbageBytes = 0
 
   constructor(thread: ThreadMemory, slot: number) {
@@ -118,7 +125,7 @@ export class MemoryAccount {
   }
 
   get usedBytes(): number {
-    return this.#used
+    return this.#reservedBytes
   }
 
   /** The most that this query can get, after waiting for others. */
@@ -137,21 +144,23 @@ export class MemoryAccount {
 
   tryReserve(bytes: number): boolean {
     if (!this.#ensureCharged(bytes)) return false
-    this.#used += bytes
+    this.#reservedBytes += bytes
     return true
   }
 
-  /** Makes sure that reservations of this size in all will succeed. Throws like `reserve`. */
+  /**
+   * Charges the pool in advance, so that further reservations of up to `bytes` in total succeed. Throws like `reserve`.
+   */
   expect(bytes: number): void {
     if (!this.#ensureCharged(bytes)) throw memoryShortage()
   }
 
   #ensureCharged(bytes: number): boolean {
-    const missing = this.#used + bytes - this.#charged
+    const missing = this.#reservedBytes + bytes - this.#chargedBytes
     if (missing <= 0 || this.#slot === 0) return true
     const more = Math.ceil(missing / chargeBytes) * chargeBytes
     if (!this.#thread.pool.charge(this.#slot, more)) return false
-    this.#charged += more
+    this.#chargedBytes += more
     this.#thread.limitBuffers()
     return true
   }
@@ -164,34 +173,37 @@ export class MemoryAccount {
     this.#thread.addGarbage(counted() - before)
   }
 
-  /** Counts memory as garbage. The query may reserve its room again. */
+  /** Counts reserved bytes as garbage. They stay charged to the pool, so the query can reserve them again. */
   release(bytes: number): void {
-    this.#used -= bytes
+    this.#reservedBytes -= bytes
     this.addGarbage(bytes)
     this.#thread.limitGarbage()
   }
 
-  /** Corrects the account to what the query still refers to. The rest is garbage. */
+  /**
+   * Sets the reservation to the bytes that the query still refers to. Unlike `release`, it returns the spare charge to
+   * the pool. Throws like `reserve` if the reservation cannot grow.
+   */
   settle(liveBytes: number): void {
-    if (liveBytes >= this.#used) return this.reserve(liveBytes - this.#used)
-    this.release(this.#used - liveBytes)
-    const spare = Math.floor((this.#charged - liveBytes) / chargeBytes) * chargeBytes
+    if (liveBytes >= this.#reservedBytes) return this.reserve(liveBytes - this.#reservedBytes)
+    this.release(this.#reservedBytes - liveBytes)
+    const spare = Math.floor((this.#chargedBytes - liveBytes) / chargeBytes) * chargeBytes
     if (spare > 0) {
       this.#thread.pool.discharge(this.#slot, spare)
-      this.#charged -= spare
+      this.#chargedBytes -= spare
     }
   }
 
   /**
-   * Counts all memory as garbage of this thread. The slot stays charged, because results may be on their way to another
-   * thread.
+   * Counts all memory as garbage of this thread. The slot stays charged until the queue frees it, because results may
+   * be on their way to another thread.
    */
   close(): void {
-    this.addGarbage(this.#used)
+    this.addGarbage(this.#reservedBytes)
     // Only clients' queries count towards a burst: rules would soon need the same memory again
     if (this.#slot !== 0 && !this.#thread.pool.isOfRule(this.#slot))
       this.#thread.bursts.add(requestBytes + this.#garbageBytes)
-    this.#used = this.#charged = 0
+    this.#reservedBytes = this.#chargedBytes = 0
   }
 }
 

@@ -1,8 +1,10 @@
 // Jira: one issue per group, identified by a label. The issue is created, updated, closed and reopened. Source:
 // alertmanager notify/jira.
 //
-// `Attempt.plain` is null at first. If the content is refused, the notification is sent again with it: this "plain
-// form" has a title and a text that use no templates (../plain-form.ts).
+// If Jira refuses an issue's content, the notification is sent again in its "plain form", whose title and text use no
+// templates (../plain-form.ts). `Attempt.plain` is that form, and null in the first attempt.
+//
+// `texts` expands templates. If one fails, `fill` throws, `extra` gives '', and `say` and `title` give plain text.
 import {
   anything,
   bool,
@@ -49,6 +51,7 @@ function jiraField(template: string): { schema: Schema<JiraField>; initial: () =
   }
 }
 
+/** An entry of `jira_configs`. `jira.plain` is Go's name of its type, and unrelated to the plain form. */
 const section = struct(
   'jira.plain',
   {
@@ -92,7 +95,7 @@ type Issue = Readonly<{
   fields?: Readonly<{ status?: Readonly<{ statusCategory?: Readonly<{ key?: string }> }> }>
 }>
 
-/** Finds the issues of a group: open ones and, while the group fires, recently closed ones. */
+/** The JQL query for the issues of a group: open ones and, if they may be reopened, recently closed ones. */
 function query(options: JiraOptions, project: string, label: string, firing: boolean): string {
   const wontFix = options.wont_fix_resolution
   const reopenMinutes = Math.trunc(options.reopen_duration / 60_000)
@@ -152,7 +155,7 @@ function issueFields(
   const text = isV3 ? descriptionText.trim() : descriptionText
 
   const priority = texts.extra(options.priority)
-  // Jira refuses a label with a space
+  // Jira refuses labels with spaces or over 255 characters. The plain form replaces the spaces, and drops long labels.
   const plainLabel = (template: string): string[] =>
     /^\S{1,255}$/.exec(texts.extra(template).replace(/\s+/g, '_')) ?? []
   const labels = plain === null ? options.labels.map((one) => texts.fill(one)) : options.labels.flatMap(plainLabel)
@@ -161,8 +164,8 @@ function issueFields(
     ...(priority !== '' && { priority: { name: priority } }),
     ...(fillStructure(options.fields, texts) as object),
   }
-  // A project may require any of these fields, so the plain form omits only those that Jira has named.
-  // Without its security level, an issue would be visible to more people
+  // A project may require any of these fields, so the plain form omits only those that Jira has refused.
+  // `security` is always kept, because the issue would otherwise be visible to more people.
   const keptFields = Object.entries(configuredFields).filter(
     ([name]) => plain === null || name === 'security' || !plain.cause.fields.includes(name),
   )
@@ -181,7 +184,10 @@ function issueFields(
   return Object.fromEntries(Object.entries(fields).sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0)))
 }
 
-/** No status of a search or transition means refused content: the plain form would not change these requests. */
+/**
+ * `content` lists the HTTP statuses after which the plain form is tried. Searches and transitions have none, because
+ * the plain form would not change them.
+ */
 const lookupRules: StatusRules = { content: [] }
 /** Jira names the refused fields as the keys of `errors`. */
 const issueRules: StatusRules = { fields: (body) => Object.keys(jsonObject(body)['errors'] ?? {}) }

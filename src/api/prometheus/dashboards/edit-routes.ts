@@ -29,13 +29,18 @@ import { equals } from '../../../model/matcher.ts'
 type Address = Readonly<{ uid: string; tenant: string }>
 
 export interface DashboardEditing {
+  /** Applies edits to a dashboard's text for a preview, and saves nothing. */
   draft(request: DraftRequest): DraftData
-  /** Returns the new version. Throws CONFLICT if the dashboard is not as expected. */
+  /**
+   * Saves a dashboard, or deletes it if `text` is null. Returns the new version. Throws CONFLICT if the current version
+   * is not the `expected` one.
+   */
   change(change: DashboardChange, tenant: string): Promise<string>
   versions(address: Address): readonly VersionData[]
   text(address: Address, version: string): string
 }
 
+/** `editing` is null without --web.enable-dashboard-editing. */
 type Edge = EdgeOf<Readonly<{ dashboards: Readonly<{ editing: (() => Promise<DashboardEditing>) | null }> }>>
 
 /** Leaves room for a dashboard's text, escaped as a JSON string, and for an edit of the same size. */
@@ -81,9 +86,12 @@ export function dashboardEditRoutes({ backend }: Edge): Route[] {
   ]
 }
 
-/** The tenant is the one in the parameter `uid`, or else that of the request. */
+/**
+ * The dashboard that the parameter `uid` names. Its tenant is the one in `‹uid›@‹tenant›`, or else that of the request.
+ */
 function addressOf(request: ApiRequest): Address {
   const { form, scope, caller } = request
+  // The label whose values are the tenants; '' if the server has no tenants
   const label = caller?.scopeLabel ?? ''
   const { uid, tenant } = splitTenantUid(form.first('uid'))
   if (tenant === '' || label === '') return { uid: form.first('uid'), tenant: ownerOf(request) }
@@ -109,6 +117,7 @@ async function change(editing: DashboardEditing, request: ApiRequest): Promise<A
       : await documentText(request, limits.dashboardBytesMax, 'dashboard', parsingCosts.dashboard)
   if (expected !== null) audited['replaces'] = expected
   const { uid, tenant } = addressOf(request)
+  // `resolve=1` ends a conflict between versions that two nodes of a hive have saved independently
   const version = await editing.change(
     { uid, text, expected, resolves: form.first('resolve') === '1', author: caller?.name ?? '' },
     tenant,

@@ -1,4 +1,7 @@
 // Describes the paths for incidents, and those that Promhive adds to the Alertmanager.
+//
+// The OpenAPI document and docs/reference/api.md are generated from these topics. `needs` is a flag that a path
+// requires, `data` is JSON in the envelope of /api/v1, and `typeNamed` refers to a type in protocols/http/.
 import { described, flag, integer, listOf, mapOf, record, text } from '../openapi-schemas.ts'
 import {
   adminApi,

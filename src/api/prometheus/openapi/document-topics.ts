@@ -1,4 +1,7 @@
 // Describes the paths for what users save: rule groups and dashboards.
+//
+// The OpenAPI document and docs/reference/api.md are generated from these topics. `needs` is a flag that a path
+// requires, `data` is JSON in the envelope of /api/v1, and `typeNamed` refers to a type in protocols/http/.
 import { described, envelope, integer, listOf, oneOfTexts, record, text } from '../openapi-schemas.ts'
 import {
   anyOf,
@@ -83,6 +86,7 @@ export const savedRules: ApiTopic = {
 
 const editingFlag = '--web.enable-dashboard-editing'
 const uid = required('uid', 'The `uid` of the dashboard.')
+// `not` excludes the envelope, which some of the same paths return too
 const grafanaFile = described(
   { type: 'object', not: { required: ['status', 'data'] } },
   'A dashboard in the format of Grafana, without an envelope.',

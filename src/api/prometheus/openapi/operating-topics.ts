@@ -1,4 +1,7 @@
 // Describes the paths that show and change the state of a server or hive.
+//
+// The OpenAPI document and docs/reference/api.md are generated from these topics. `needs` is a flag that a path
+// requires, `data` is JSON in the envelope of /api/v1, and `typeNamed` refers to a type in protocols/http/.
 import { flag, integer, listOf, mapOf, record, text } from '../openapi-schemas.ts'
 import { adminApi, anyOf, data, nothing, optional, required, typeNamed, type ApiTopic } from './own-operation.ts'
 

@@ -52,6 +52,7 @@ const memoryPerByte = 5
 
 export function writeRoutes(edge: Edge): ApiRoute[] {
   const receiving = receivingRoutes(edge)
+  // The aliases are left out of the OpenAPI document
   const others = receiving.flatMap(({ openapi: _, ...route }) =>
     pathAliases[route.path]!.map((path) => ({ ...route, path })),
   )
@@ -95,7 +96,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         await memory.acquire(length * memoryPerByte)
 
         const outcome = receiver.receive(message, body.bytes, scope)
-        body.release() // all data has been copied into columns
+        body.release() // `receive` has copied what it needs before it returns its promise
         // A short message is decoded by now, and its samples wait for the log under a separate limit. A longer one
         // may stay in memory until its samples are stored.
         if (length <= wholeBytesMax) memory.release()
@@ -203,6 +204,6 @@ async function receiveOtlp(
     if (thrown.code === 'UNAVAILABLE') return { ...refused(503, thrown.message), retryAfterSeconds: 1 }
     return refused(thrown.code === 'TOO_LARGE' ? 413 : 400, thrown.message)
   }
-  // the body is not released, because the decoder may still read it while waiting
+  // Unlike in remote write, the body's buffer is not released for reuse: `receive` may read it until it resolves
   return backend.otlp.receive(contentType, bytes, scope)
 }
