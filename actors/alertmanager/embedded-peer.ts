@@ -43,12 +43,12 @@ const pollEveryMs = 1_000
 /** If no poll ran for this long, the process was suspended or its clock was set. */
 const stallMs = 3_000
 /**
- * After a stall of this length, rules must confirm the stored alerts, as after a start
- * (src/alerting/notifying/unconfirmed.ts). After a shorter one, rules do not send their alerts again, so waiting for a
- * confirmation would only delay pages.
+ * A stall of this length is a freeze. Rules must then confirm the stored alerts, as after a start
+ * (src/alerting/notifying/unconfirmed.ts). After a shorter stall, rules do not send their alerts again, so waiting for
+ * a confirmation would only delay pages.
  */
 const freezeMs = 60_000
-/** Exchanging all states can itself stall an overloaded node, so it follows only one stall in this time. */
+/** Stalls restart settling at most this often, because exchanging all states can itself stall an overloaded node. */
 const reconnectEveryMs = 60_000
 /** How long notifications wait for nodes that do not respond. */
 const settleMsMax = 15_000
@@ -64,6 +64,10 @@ export class EmbeddedPeer implements Peer {
   readonly name: string
   readonly #deps: EmbeddedPeerDependencies
   #alerts: DurableAlerts | null = null
+  /**
+   * Exchanges states with the other nodes; null outside of a hive. It lists a node as `down` until the two have
+   * exchanged their states, and as `absent` if the node has no Alertmanager.
+   */
   #hive: HivePeer | null = null
   /** Null before `start` and after `close`. */
   #timer: Timer | null = null
@@ -76,6 +80,7 @@ export class EmbeddedPeer implements Peer {
   #notBeforeMs: number
   /** Notifications wait for this promise. Null once the peer has settled. */
   #settling: PromiseWithResolvers<void> | null = Promise.withResolvers()
+  /** The wall time at which settling last restarted. */
   #reconnectedMs = -Infinity
   /**
    * The addresses of nodes that were already unreachable before a short stall. Settling does not wait for them, or a
@@ -122,6 +127,7 @@ export class EmbeddedPeer implements Peer {
   rulesStarted(evaluationIntervalMs: number): void {
     this.#areRulesRunning = true
     this.#confirmingUntilMs = this.#deps.clock.monotonicMs() + confirmationMsMax
+    // Leave the rules time for one evaluation, which finds the missing alerts
     if (this.#deps.lacksAlerts) this.#notBeforeMs = this.#deps.clock.monotonicMs() + settleMsMax + evaluationIntervalMs
     this.#alerts?.renew()
     this.#poll()
@@ -162,6 +168,7 @@ export class EmbeddedPeer implements Peer {
     this.#timer.cancel()
     this.#timer = clock.after(untilSecond(clock, pollEveryMs), () => this.#poll())
 
+    // Ended alerts cannot be renewed. So none end just after a stall, during which their senders could not repeat them.
     if (!hasStalled) alerts.endExpired()
     if (hasStalled || !this.#areRulesRunning || hive?.mayMissAlerts === true) alerts.renew()
 

@@ -102,8 +102,10 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
     return { number: identity.number, localTable, wasDrained }
   }
 
-  // NATS may hold the table of another hive of the same name. The two merge by themselves, unless this node has lost
-  // its saved table (and so has adopted the other one), or both hives use the same streams (have the same scope).
+  // NATS may hold the table of another hive of the same name. Normally the younger hive then joins the older one. That
+  // is impossible in two cases:
+  // - `own === other`: this node has lost its saved table, so `refresh` has adopted the other hive's.
+  // - The hives have the same scope, which means that they use the same streams.
   const other = localTable.foreign ?? tableInNats
   const own = localTable.table
   const isOtherHive = identity !== null && other !== null && other.hive !== identity.hive
@@ -119,7 +121,7 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
   if (tableInNats === null && identity !== null && localTable.table !== null)
     return { number: identity.number, localTable, wasDrained }
 
-  // Without a table, this node founds a hive, unless the hive is known to exist
+  // A missing table must not lead to a second hive, if one is known to exist or a member responds
   if (tableInNats === null && (options.mayFound === false || (await isAnybodyHere(deps)))) {
     deps.logger.warn({}, 'NATS has lost the table of the hive: this node waits until a member gives it back')
     tableInNats = await untilAvailable(
@@ -129,6 +131,7 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
     )
   }
   if (tableInNats === null) {
+    // Found the hive. If another node is faster, the refresh fetches that node's table.
     const first = firstTable(options, deps)
     await untilAvailable(deps, () => localTable.found(first), joinDeadlineMs)
     await untilAvailable(deps, () => localTable.refresh(), joinDeadlineMs)
@@ -142,6 +145,7 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
     number = (await writeOwnEntry(localTable, { ...options, setDataAside: null }, identity))!
   }
 
+  // The node is a member now, so it saves the table and its identity for the next start
   localTable.keep()
   writeIdentity(deps.disk, directory, { hive: localTable.table!.hive, called: options.hive, number })
   const name = nodeOf(localTable.table!, number)?.name ?? options.name
@@ -150,6 +154,7 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
   return { number, localTable, wasDrained: wasDrained || showsDrain(tableInNats) }
 }
 
+/** A table without nodes, whose shards and work are unassigned until `writeOwnEntry` adds the founder. */
 function firstTable(
   { shards, copies, workSlots = slotsDefault }: MembershipOptions,
   { random, clock }: MembershipDependencies,

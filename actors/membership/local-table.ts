@@ -5,6 +5,9 @@
 //   ‹data›/promhive/table.json   {check, table}
 //
 // If NATS loses the table, a member restores it from its own copy, possibly on other NATS servers (lost-table.ts).
+//
+// A table has two counters. Its revision is part of the table, and decides which of two tables is newer. Its version is
+// assigned by NATS, and serves only for compare-and-set.
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { isShortage } from '../../src/base/file-errors.ts'
@@ -92,18 +95,18 @@ export class LocalTable {
    */
   get isMissing(): boolean {
     const own = this.#table
-    const served = this.#tableInNats
-    if (own === null || served === undefined) return false
-    if (served === null || served.hive !== own.hive) return true
+    const inNats = this.#tableInNats
+    if (own === null || inNats === undefined) return false
+    if (inNats === null || inNats.hive !== own.hive) return true
 
     // Only a restore makes so large a gap. Half the jump is enough, because the old table may have changed since.
-    return own.revision - served.revision > revisionsAhead / 2
+    return own.revision - inNats.revision > revisionsAhead / 2
   }
 
   /** The table of another hive of the same name, if NATS has such a table in place of this hive's. */
   get foreign(): ClusterTable | null {
-    const served = this.#tableInNats ?? null
-    return served !== null && served.hive !== this.#table?.hive ? served : null
+    const inNats = this.#tableInNats ?? null
+    return inNats !== null && inNats.hive !== this.#table?.hive ? inNats : null
   }
 
   /** For how long NATS has been responding since its last outage; 0 during an outage. */
@@ -118,7 +121,7 @@ export class LocalTable {
   }
 
   watch(): void {
-    this.#unwatch ??= this.#deps.table.watch((value) => this.#hear(value))
+    this.#unwatch ??= this.#deps.table.watch((value) => this.#onWatchedValue(value))
   }
 
   close(): void {
@@ -151,6 +154,7 @@ export class LocalTable {
   async found(table: ClusterTable): Promise<boolean> {
     assertTable(table)
     this.#checkFence()
+    // A restore overwrites the foreign or outdated table that NATS may have. A founder expects no value (version 0).
     const version = await this.#deps.table.write(encodeTable(table), this.isMissing ? this.#version : 0)
     if (version === null) return false
     this.#version = version
@@ -211,7 +215,7 @@ export class LocalTable {
     if (why !== null) throw new PromhiveError('UNAVAILABLE', `cannot change the table of the hive: ${why}`)
   }
 
-  #hear({ version, value }: TableValue): void {
+  #onWatchedValue({ version, value }: TableValue): void {
     this.#version = version
     this.#tableInNats = undefined
     try {
@@ -245,7 +249,8 @@ export class LocalTable {
     assertTable(table)
 
     // Saving blocks the main thread, so on a slow disk this node would look dead just while it hands over its
-    // leadership. A restart can do without such a change, like a node that was down during it.
+    // leadership. Changes of leaders and work need not be saved: after a restart, the node learns of them as if it had
+    // been down when they happened.
     const maySkip = this.#table !== null && this.isDiskSlow() && withoutRoles(table) === withoutRoles(this.#table)
     this.#table = table
     if (this.#savesToDisk && !maySkip) this.#save()

@@ -1,5 +1,8 @@
 // The interface through which the rest of a node sees the hive: the table, which nodes are alive, who leads each shard,
 // and which work is this node's. node-membership.ts implements it.
+//
+// The table lists the members, each shard's replicas (`ready` are the in-sync ones), and who does which work. An item
+// of work is a target or a rule group. The methods named `…By` register callbacks of other parts of the node.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { DiskReport, ScrapeTrouble, SlowPart, WorkCosts } from '../../protocols/bus/heartbeat.ts'
 import { DiskSpace } from '../../cluster/placement/disk-space.ts'
@@ -43,6 +46,7 @@ export type KnownWork = Readonly<{
   costs?(): WorkCosts
   /** Scrape jobs for which service discovery is failing, or whose targets only other nodes reach. */
   failingJobs(): readonly string[]
+  /** Whether this node fails to reach targets that others reach (actors/scrape-pool/reach-check.ts). */
   scrapeTrouble?(): ScrapeTrouble | undefined
 }>
 
@@ -78,7 +82,7 @@ export function isFitForWork(membership: Pick<Membership, 'isAlive' | 'slowPartO
   return membership.isAlive(node) && membership.slowPartOf(node) === undefined
 }
 
-/** The next step of `planShards`, by what this node knows about the others. */
+/** The table's rows after the next step of replica planning, by what this node knows about the others. */
 export function plannedRows(membership: Membership, table = membership.table): readonly TableRow[] {
   const isThere = (node: NodeId): boolean => membership.sinceHeartbeatMs(node) <= lostMs
   return planShards(table, isThere, diskSpaceOf(membership, table), (node) => membership.slowPartOf(node) !== undefined)
@@ -98,8 +102,11 @@ export interface Membership {
   readonly wasDrained: boolean
   readonly table: ClusterTable
   readonly work: WorkShare
+  /** Tells whether this node's wall clock disagrees with those of the other nodes. */
   readonly clocks: Pick<ClockCheck, 'problem' | 'isWrong' | 'isDoubted' | 'whenCompared'>
+  /** The nodes that have no disk space for samples, and leave their work to others. */
   readonly fullNodes: Pick<FullNodes, 'has' | 'hear' | 'isNatsRefusing'>
+  /** The nodes whose new samples wait behind their spool, and that leave their work to others. */
   readonly backloggedNodes: Pick<BackloggedNodes, 'has' | 'confirmOwn'>
   /**
    * Whether this node is disconnected from the hive: not even its own heartbeats arrive, or its NATS servers lack the
@@ -107,7 +114,8 @@ export interface Membership {
    */
   readonly isPartitioned: boolean
   /**
-   * Whether this node is partitioned and may take over no work (unreached-nodes.ts), so that some may be left undone.
+   * Whether this node is partitioned, and may not take over the work of the nodes that it cannot reach
+   * (unreached-nodes.ts). Some targets and rule groups may then run nowhere.
    */
   readonly isIsolated: boolean
   /**
@@ -115,9 +123,7 @@ export interface Membership {
    * NATS.
    */
   isTakenOver(node: NodeId): boolean
-  /**
-   * Whether an established member knows that this node has joined, so that it may accept writes (member-machine.ts).
-   */
+  /** Whether this node may accept writes, because a member with replicas or work knows of it (member-machine.ts). */
   readonly isAdmitted: boolean
   /** Set once this process must stop acting as a member, with the reason in words. `onChange` reports it. */
   readonly fence: Readonly<{ kind: Fence; why: string }> | null
@@ -157,7 +163,7 @@ export interface Membership {
   isAlive(node: NodeId): boolean
   /** What is slow about a live node that gives its work and its leadership to others; undefined for all other nodes. */
   slowPartOf(node: NodeId): SlowPart | undefined
-  /** Sets the source of the duration of this node's recent syncs. */
+  /** Sets the function that returns how long this node's recent disk syncs took, which reveals a slow disk. */
   reportSyncsBy(syncMs: () => number): void
   /** The time since a node's last heartbeat; 0 for this node. */
   sinceHeartbeatMs(node: NodeId): number

@@ -66,7 +66,10 @@ export class NodeMembership implements Membership {
   readonly #liveness: Liveness
   readonly #directory: string
   readonly #lifeCycle = new LifeCycle(memberMachine)
-  /** Revision of the first table that this node saw after it started, or after it was taken back into the hive. */
+  /**
+   * Revision of the first table that this node saw after it started, or after it was taken back into the hive. A member
+   * whose heartbeat reports this revision knows of this node, and can admit it.
+   */
   #joinedRevision: number
   /** Null until the storage is open. A process that fails to start must not fence one that is running. */
   #incarnation: Incarnation | null = null
@@ -87,12 +90,17 @@ export class NodeMembership implements Membership {
   /** The shards of which this node is the leader. */
   #ledShards: readonly number[] = []
   /** When this node ended its work, by the monotonic clock; null while it works. */
-  #endedMs: number | null = null
+  #workEndedMs: number | null = null
   #timer: Timer | null = null
+  /** Keeps this node's entry in the table up to date. */
   readonly #entry: OwnEntry
+  /** Reassigns shards and work, while this node is the live member with the lowest number. */
   readonly #planner: Planner
+  /** Restores the table if NATS has lost it. */
   readonly #lostTable: LostTable
+  /** Detects dead nodes by HTTP during a NATS outage, when there are no heartbeats. */
   readonly #unreached: UnreachedNodes
+  /** Detects nodes that are alive, but much slower than the rest. */
   readonly #slow: SlowNodes
   #isFetchingTable = false
   #stopped = false
@@ -143,6 +151,7 @@ export class NodeMembership implements Membership {
 
     this.#cleanups = [
       subscribe(this.bus, subjects.heartbeat, (sent) => this.#onHeartbeat(currentHeartbeat(sent))),
+      // Shows a starting node that a hive exists. That node has no table yet, so the bus must be the unscoped one.
       serve(deps.bus, subjects.anyMember, () => null),
       localTable.onChange(() => this.#applyChanges()),
       () => this.#assigner.stop(),
@@ -197,8 +206,8 @@ export class NodeMembership implements Membership {
     const { disk, clock, random } = this.#deps
     const inTable = nodeOf(this.table, this.number)?.incarnation?.epoch ?? 0
     const stored = readEpoch(disk, this.#directory)
-    // An earlier process may still run if the table has a newer epoch than the disk, or after an apparent crash: the
-    // copy of a running node's disk looks like one, and the original may only be suspended or partitioned.
+    // An earlier process may still run in two cases. The table has a newer epoch than the disk, so that process used
+    // another disk. Or the disk shows no clean end, so it may be a copy of the disk of a node that is still running.
     if (inTable > stored || (stored > 0 && !hasEnded)) this.#predecessorUntilMs = this.#liveness.startMs + partitionedMs
 
     const epoch = Math.max(stored, inTable, newest, Math.floor(clock.nowMs() / 1000)) + 1
@@ -213,6 +222,7 @@ export class NodeMembership implements Membership {
   }
 
   noteEpoch(epoch: number): void {
+    // Before `incarnate`, this process has no epoch, and cannot be superseded
     if (epoch > (this.#incarnation?.epoch ?? Infinity)) this.#supersede(epoch)
   }
 
@@ -341,7 +351,7 @@ export class NodeMembership implements Membership {
   }
 
   endWork(): void {
-    this.#endedMs ??= this.#deps.clock.monotonicMs()
+    this.#workEndedMs ??= this.#deps.clock.monotonicMs()
   }
 
   /** The checksum of a node's configuration; '' if it takes no work, undefined before its first heartbeat. */
@@ -495,7 +505,7 @@ export class NodeMembership implements Membership {
     const heartbeat: Heartbeat & SentHeartbeat = {
       ...this.clocks.read(),
       ...this.#assigner.report(),
-      ...(this.#endedMs !== null && { idleMs: this.#deps.clock.monotonicMs() - this.#endedMs }),
+      ...(this.#workEndedMs !== null && { idleMs: this.#deps.clock.monotonicMs() - this.#workEndedMs }),
       ...(this.#incarnation !== null && { epoch: this.#incarnation.epoch }),
       ...(disk !== undefined && { disk }),
       ...(scrapes !== undefined && { scrapes }),
@@ -538,7 +548,7 @@ export class NodeMembership implements Membership {
     if (this.#describeLiveNodes() !== this.#liveNodes) this.#applyChanges()
   }
 
-  /** Describes the live nodes as a string that is easy to compare. */
+  /** Lists the live nodes, and whether each still does its work, as a string that is easy to compare. */
   #describeLiveNodes(): string {
     return this.table.nodes
       .filter(({ number }) => this.isAlive(number))
@@ -546,6 +556,7 @@ export class NodeMembership implements Membership {
       .join()
   }
 
+  /** Brings the life cycle, the led shards and the work in line with the table and the live nodes. */
   #applyChanges(): void {
     this.#liveNodes = this.#describeLiveNodes()
     this.#followTable()
@@ -555,8 +566,8 @@ export class NodeMembership implements Membership {
   }
 
   /**
-   * Sends a heartbeat at once when this node loses leadership of a shard, because the new leader acknowledges nothing
-   * until then.
+   * Updates `#ledShards`. Sends a heartbeat at once if this node has lost a shard, because the new leader sends no acks
+   * while this node's heartbeats claim that shard.
    */
   #announceLeadership(): void {
     const before = this.#ledShards

@@ -30,6 +30,7 @@ type WorkAssignerDependencies = Readonly<{
   bus: Bus
   clock: Clock
   liveness: Liveness
+  /** The nodes that were found dead by HTTP during a NATS outage. */
   unreached: Pick<UnreachedNodes, 'has' | 'idleMs'>
   full: Pick<FullNodes, 'has'>
   backlogged: Pick<BackloggedNodes, 'has' | 'hear' | 'poll'>
@@ -65,6 +66,7 @@ export class WorkAssigner {
     this.#inventories.stop()
   }
 
+  /** Sets the checksum of the configuration that this node has applied, and announces it. */
   configure(checksum: string): void {
     if (checksum === this.#appliedChecksum) return
     this.#appliedChecksum = checksum
@@ -88,10 +90,12 @@ export class WorkAssigner {
     // A starting process has no checksum yet. Its work moves at once, so that the scrapes missed during the restart are
     // made up for.
     const hasRestarted = previousChecksum !== '' && this.configurationOf(number) === ''
+    // Gaps are only made up for if they began less than `lostMs` ago
     if (hasRestarted && this.#deps.clock.nowMs() - lastSignMs < lostMs)
       this.assign({ node: number, stoppedMs: lastSignMs - unwrittenMs })
 
-    // After a reload, a node of release 0.1 does all work until the others send its new checksum
+    // After a reload, a node of release 0.1 does all work until the others send its new checksum. `yieldsToOlder`
+    // records that in `work`. This node then sends the checksum, and takes its share back with the usual handover.
     if (!yieldsToOlder(heartbeat, previousChecksum, this.work, this.#node.table.work)) return
     this.#deps.sendHeartbeat()
     this.assign()
@@ -117,8 +121,7 @@ export class WorkAssigner {
 
   /**
    * The nodes that take work. A node without a heartbeat so far is assumed to take work, unless this node receives no
-   * heartbeats at all. Nodes that can store nothing take it only if all are like that, so that alerting rules are still
-   * evaluated.
+   * heartbeats at all. Full nodes count only if there are no others, so that alerting rules are still evaluated.
    */
   get #candidates(): NodeId[] {
     const takesWork = (node: NodeId): boolean => {
@@ -166,6 +169,7 @@ export class WorkAssigner {
 
     return {
       checksum,
+      // Tells the others that this node does not need full keys
       placesByLabels: true,
       ...checksumForOlder(checksum, this.#candidates, this.#liveness),
       ...(offeredJobs.length > 0 && { unseen: offeredJobs }),
@@ -205,21 +209,21 @@ export class WorkAssigner {
     const candidates = this.#candidates.map((number) => ({
       number,
       inventory: this.#inventories.of(number),
-      failingJobs: this.#failingJobsOf(number),
+      failingJobs: this.#offeredJobsOf(number),
     }))
 
     const { work: slots, nodes, nats } = this.#node.table
-    // With `machines`, loopback targets stay on their own machine. That is pointless if all nodes share one machine.
-    // And a hive with external NATS servers may have nodes of releases that would not follow this rule.
+    // Passing `machines` keeps loopback targets on their own machine. It is left out if all nodes share one machine, or
+    // if NATS is external (`nats` is undefined): such a hive may have older nodes that do not follow this rule.
     const machines = nats === undefined || nodes.every(({ address }) => isLoopbackUrl(address)) ? undefined : nodes
     const assignment = { slots, candidates, usesFullKeys: this.#usesFullKeys, machines }
     this.work.update(assignment, (node) => this.#stoppedMs(node), restart)
   }
 
   /**
-   * The jobs that this node leaves to others. A backlogged node adds all that a node without a backlog can do; rule
-   * groups have the job ''. It stays a candidate, and so keeps the items that no other node has. Older releases follow
-   * this list too.
+   * The jobs that this node leaves to others: those whose targets it fails to discover or reach. A backlogged node adds
+   * every job that some node without a backlog can do, including '', the job of rule groups. By offering jobs, it stays
+   * a candidate, and so keeps the items that no other node has. Older releases follow this list too.
    */
   get #offeredJobs(): readonly string[] {
     const { backlogged } = this.#deps
@@ -228,16 +232,16 @@ export class WorkAssigner {
 
     const others = this.#candidates.filter((node) => !backlogged.has(node))
     const jobs = new Set([...this.known.targets(), ...this.known.groups()].map(({ job }) => job))
-    const offered = [...jobs].filter((job) => others.some((node) => !this.#failingJobsOf(node).includes(job)))
+    const offered = [...jobs].filter((job) => others.some((node) => !this.#offeredJobsOf(node).includes(job)))
     return [...new Set([...failing, ...offered])]
   }
 
   /** The jobs that a node leaves to others. Heartbeats carry them in the field `unseen`. */
-  #failingJobsOf(node: NodeId): readonly string[] {
+  #offeredJobsOf(node: NodeId): readonly string[] {
     const reported = this.#liveness.latestOf(node)?.unseen ?? []
     if (node !== this.#node.number) return reported
 
-    // Without heartbeats, no other node would learn that it has to take a job
+    // A partitioned node cannot announce further jobs, so it gives up only those that its last heartbeat listed
     const failing = this.#offeredJobs
     return this.#node.isPartitioned ? failing.filter((job) => reported.includes(job)) : failing
   }

@@ -27,7 +27,10 @@ import { heartbeatEveryMs } from './timers.ts'
 const handoverMs = heartbeatEveryMs + 2_000
 /** For this long after a move, the previous owner's samples may still arrive, or missed evaluations may be repeated. */
 const movingMs = 10_000
-/** Missed work is made up for if it begins this soon after a move. Targets may take a while to be discovered. */
+/**
+ * How long past assignments are kept. An item that starts here within this time after its move makes up for missed
+ * scrapes or evaluations. It is long because discovery may take a while to find a target.
+ */
 const historyMs = 60_000
 
 /**
@@ -85,6 +88,7 @@ export class OwnWork implements WorkShare {
     const last = this.#lastElsewhere(item, historyMs)
     if (last === undefined) return Infinity
     const owner = ownerOf(last.assignment, item)
+    // The gap begins at the move, or earlier if the previous owner had stopped or restarted before it
     return Math.min(
       last.endWallMs,
       last.stoppedMs.get(owner) ?? Infinity,
@@ -92,6 +96,7 @@ export class OwnWork implements WorkShare {
     )
   }
 
+  /** For an item that this node runs: whether it is being handed over to another node, or has just come from one. */
   isMoving(item: WorkItem): boolean {
     return ownerOf(this.#current, item) !== this.#node || this.#lastElsewhere(item, movingMs) !== undefined
   }
@@ -101,7 +106,7 @@ export class OwnWork implements WorkShare {
     return hasDifferentKeys(this.#current, item)
   }
 
-  /** The slots that the table has recently given to another node. */
+  /** The slots whose node in the table has changed within `movingMs`. */
   get movedSlots(): ReadonlySet<number> {
     const sinceMs = this.#clock.monotonicMs() - movingMs
     const recent = this.#past.filter(({ endMs }) => endMs > sinceMs)

@@ -53,11 +53,15 @@ type Entry<R> = {
   /** The options without the key. If they are the same after a reload, the entry keeps its Alertmanagers and queues. */
   readonly definition: string
   readonly client: HttpClient
+  /** `relabel_configs`, for the discovered Alertmanagers. */
   readonly relabel: Relabel
+  /** The entry's `alert_relabel_configs`, for the alerts; null if there are none. */
   readonly relabelAlerts: Relabel | null
+  /** By URL. */
   readonly alertmanagers: Map<string, SendQueue>
   /** The URLs that lead to the Alertmanager in this process. They have no queue, or it would get each alert twice. */
   ownUrls: readonly string[]
+  /** The URLs that `relabel` has dropped. */
   dropped: readonly string[]
 }
 
@@ -69,8 +73,10 @@ type Entry<R> = {
 export class Notifier<R> {
   readonly #deps: NotifierDependencies<R>
   readonly #metrics: NotifierMetrics
+  /** By `options.key`, under which discovery reports an entry's targets. */
   #entries = new Map<string, Entry<R>>()
   #externalLabels: Labels = emptyLabels
+  /** The global `alert_relabel_configs`. */
   #relabel: Relabel = (labels) => labels
   #stopped = false
   /** Alertmanagers and clients that are finishing their work. `stop` waits for them. */
@@ -93,6 +99,7 @@ export class Notifier<R> {
     const next = new Map<string, Entry<R>>()
     const kept = new Set<Entry<R>>()
     for (const entry of options.alertmanagers) {
+      // Secrets are masked in JSON, so the AWS key is revealed to detect a change of it
       const definition = JSON.stringify({ ...entry, key: '', secretKey: entry.sigv4?.secretKey.reveal() })
       const same = before.find((old) => old.definition === definition && !kept.has(old))
       if (same !== undefined) {
@@ -139,7 +146,8 @@ export class Notifier<R> {
     if (relabelled.length === 0) return
     this.#sendToOwn(relabelled)
 
-    // Expired alerts go only to the embedded Alertmanager, which uses them to extend alerts that are already firing
+    // Separate Alertmanagers have resolved an expired alert by timeout, and would fire it anew. So only the embedded
+    // one gets it, which merely extends the alert if it is still firing there.
     const valid = relabelled.filter(({ hasExpired }) => hasExpired !== true)
     for (const entry of this.#entries.values()) {
       const own = entry.relabelAlerts === null ? valid : relabelAlerts(valid, emptyLabels, entry.relabelAlerts)

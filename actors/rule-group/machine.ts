@@ -8,8 +8,8 @@ import { slotBefore } from '../../src/rules/slots.ts'
  */
 export interface GroupWork {
   /**
-   * Whether an evaluation since the last `lastSlot` call was quick or could not read samples. If so, a late group is
-   * not simply too slow, and may catch up.
+   * Whether an evaluation since the last `lastSlot` call was quick or could not read samples. If so, the group is not
+   * late because of its own cost, and evaluating the missed slots can bring it back on schedule.
    */
   readonly canCatchUp: boolean
   evaluate(slotMs: number): Promise<void>
@@ -52,12 +52,13 @@ export type RuleGroupProgress = {
 
 type Context = RuleGroupInput &
   RuleGroupProgress & {
-    /** The last slot to catch up with. */
+    /** Slots up to this one are evaluated one by one, however late. Of later overdue slots, only the latest is. */
     catchUpUntilMs: number
     /** The number of failed attempts to look up the previous owner's last evaluation. */
     lookups: number
     /** Whether the group has fallen behind its schedule, and has not been on time since. */
     isBehind: boolean
+    /** Whether `stop` has arrived during an evaluation, so that the machine ends after it. */
     stopping: boolean
     /** Called at the end of the running evaluation, if that was requested by a user. */
     onEvaluated: (() => void) | null
@@ -132,6 +133,7 @@ export const ruleGroup = setup({
     }),
   },
   guards: {
+    // A machine that continues the progress of another (`before`) knows its last slot, and needs no lookup
     isTakenOver: ({ context }) => context.takenOverMs !== null && context.before === null,
     mayRetryLookup: ({ context }) => context.takenOverMs !== null && context.lookups < lookupsMax,
     // If the clock was only corrected a little, no slot is evaluated twice
@@ -187,6 +189,7 @@ export const ruleGroup = setup({
         untilSlot: [
           { guard: 'slotsHavePassed', target: 'lookingBack', actions: 'startCatchingUp' },
           { guard: 'slotIsNew', target: 'evaluating', actions: 'takeSlot' },
+          // By the wall clock, the next slot has not come yet
           { target: 'waiting', reenter: true },
         ],
       },

@@ -42,10 +42,11 @@ import { onIncomplete, onUnavailable, withRetries } from '../../src/rules/retrie
 export type RuleManagerDependencies = Readonly<{
   runtime: ActorRuntime
   query: QueryFunction
-  /** Default: each query runs alone. */
+  /** Runs the queries of several rules as one, up to a total cost. Default: each query runs alone. */
   batches?: Readonly<{ query: BatchFunction; costMax: number }>
+  /** Reads the newest sample of each matching series, to restore state from stored samples. */
   selectLast: SelectLastFunction
-  /** Default: selectors are not checked. */
+  /** For finding selectors that match no series, which the rules' status then shows. Default: no such checks. */
   selectors?: SelectorSource
   appender: Appender
   /** The memory for all alerts; default: no limit. */
@@ -62,9 +63,11 @@ export type RuleManagerDependencies = Readonly<{
   features: PromqlFeatures
   /** Which groups belong to this node; default: all. */
   share?: WorkShare
+  /** The saved alerts and series of rules (their records), which outlive a group and its process. */
   store: RuleStore
-  /** Both as in RuleEnvironment. */
+  /** Returns the warm-up at a time, if any: the period after a downtime in which queries lack recent samples. */
   warmUpAt?: RuleEnvironment['warmUpAt']
+  /** The lookback of queries. */
   lookbackMs?: number
   /** Given if the process has an Alertmanager. */
   ownAlertmanager?: StoredAlerts
@@ -79,8 +82,8 @@ const movedWaitMs = 2_000
 const pollEveryMs = 5_000
 
 /**
- * `actor` is null until the manager starts, because the schedule begins then. `state` is replaced after the machine has
- * failed.
+ * A group of this node. `actor` decides when to evaluate, and is null until the manager starts. `state` holds and
+ * evaluates the rules, and is replaced after the actor has failed.
  */
 type Running = {
   state: GroupState
@@ -95,7 +98,10 @@ type Running = {
 
 /** A group that this node should run under new options. `state` is null if the running group is unchanged. */
 type Wanted = Readonly<{ definition: string; isTakenOver: boolean; state: GroupState | null }>
-/** How many groups, including those of other nodes, have each name and ending of a path. By groupKey. */
+/**
+ * For each pair of a group name and a path ending (as a `groupKey`), the number of configured groups that match it. A
+ * count of 1 means that the ending identifies the group.
+ */
 type Namesakes = ReadonlyMap<string, number>
 
 /**
@@ -173,7 +179,8 @@ export class RuleManager {
       deps.selectors && new SelectorChecks({ ...deps.selectors, clock, logger, features, metrics: deps.metrics })
     this.#unsubscribeFromShare = deps.share?.onChange(() => {
       this.#release((group) => !deps.share!.isOwn(groupItem(group)))
-      // The expressions have been parsed before, so this cannot fail
+      // Applying the same options again starts the groups that this node has gained. Their expressions have been parsed
+      // before, so this cannot fail.
       void this.#changes.run(async () => (this.#options === null ? undefined : this.#apply(this.#options)))
     })
   }
@@ -190,7 +197,7 @@ export class RuleManager {
   /** Starts the evaluation. To be called when the storage can be read. */
   start(): void {
     this.#isStarted = true
-    for (const group of this.#groups.values()) this.#run(group)
+    for (const group of this.#groups.values()) this.#startActor(group)
     if (this.#poll === null) this.#pollLater()
     this.#selectors?.start()
   }
@@ -230,7 +237,7 @@ export class RuleManager {
     this.#stalenessTimers.clear()
     for (const { state } of this.#groups.values()) state.cancel()
     return this.#changes.run(async () => {
-      await Promise.all([...Array.from(this.#groups.values(), (group) => this.#end(group)), ...this.#released])
+      await Promise.all([...Array.from(this.#groups.values(), (group) => this.#stopGroup(group)), ...this.#released])
     })
   }
 
@@ -249,6 +256,7 @@ export class RuleManager {
     return this.#options?.groups.map(groupItem) ?? []
   }
 
+  /** The cost of each running group, by which the planner of a hive balances the nodes. */
   costs(): ItemCost[] {
     return Array.from(this.#groups.values(), ({ state }) => [groupItem(state.options).keyHash, state.cost])
   }
@@ -278,7 +286,7 @@ export class RuleManager {
     return this.#named(order.of, order.one).map(({ state }) => this.#statusOf(state))
   }
 
-  /** @param file '' for any. */
+  /** The running groups with this name and file. @param file '' for all files. */
   #named(name: string, file: string): Running[] {
     const ending = this.#endingOf(name, file)
     return [...this.#groups.values()].filter(
@@ -314,6 +322,7 @@ export class RuleManager {
 
     const { wanted, namesakes, addresses } = prepared.value
     this.#namesakes = namesakes
+    // The options are the same object if only the ownership has changed
     if (options !== this.#options) this.#deps.store.records.configure(addresses)
     this.#options = options
     Object.assign(this.#environment.settings, ruleSettings(options.externalLabels, options.queryOffsetMs))
@@ -327,7 +336,7 @@ export class RuleManager {
     for (const [key, group] of leaving) {
       await yieldIfDue()
       if (share !== undefined) lastSlotsMs.set(key, group.actor?.snapshot()?.context.slotMs)
-      endings.push(this.#end(group))
+      endings.push(this.#stopGroup(group))
     }
     await Promise.all(endings)
 
@@ -345,10 +354,11 @@ export class RuleManager {
     for (const [key, { state, ...group }] of wanted) {
       if (state === null) continue
       await yieldIfDue()
+      // Restores the alerts from the rules' records
       state.load()
       const running: Running = { ...group, state, replacedSlotMs: lastSlotsMs.get(key), actor: null }
       this.#groups.set(key, running)
-      if (this.#isStarted) this.#run(running)
+      if (this.#isStarted) this.#startActor(running)
     }
 
     const own = Array.from(this.#groups.values(), ({ state }) => state.options)
@@ -376,9 +386,11 @@ export class RuleManager {
 
       const intervalMs = group.intervalMs ?? options.intervalMs
       const isFirstConfiguration = this.#options === null
+      // The group does not run here, and no reload has just added it, so another process may have evaluated it
       const isTakenOver =
         share !== undefined && (isFirstConfiguration || previousKeys.has(key)) && !this.#groups.has(key)
       const running = this.#groups.get(key)
+      // Whether the group searches for alerts of earlier evaluations (src/rules/older-alert-search.ts)
       const mayHaveRun = isFirstConfiguration || flags.restoreNewRuleGroups || isTakenOver
 
       // The groups of an unchanged file are the same objects, so their definition need not be computed again
@@ -396,22 +408,24 @@ export class RuleManager {
     return { wanted, namesakes, addresses }
   }
 
+  /** The offset of a group's slots within its interval. In a hive, it must be the same on all nodes. */
   #phaseMs({ file, name }: RuleGroup, intervalMs: number): number {
     return groupPhaseMs(this.#deps.share === undefined ? file : sharedFile(file), name, intervalMs)
   }
 
   /**
-   * Stops the groups that have moved to another node. Their new owner waits only for a few seconds, so this must not
-   * queue behind other changes, nor wait for an evaluation: a slow one is cancelled, and the new owner repeats it.
+   * Stops the groups that have moved to another node. Their new owner waits only for a few seconds, so this bypasses
+   * `#changes`. An evaluation that outlasts `movedWaitMs` is cancelled, and the new owner repeats it.
    */
   #release(hasMoved: (group: RuleGroup) => boolean): void {
     for (const [key, group] of this.#groups) {
       if (!hasMoved(group.state.options)) continue
       this.#groups.delete(key)
       const timer = this.#deps.clock.after(movedWaitMs, () => group.state.cancel())
-      const ending = this.#end(group).then(() => {
+      const ending = this.#stopGroup(group).then(() => {
         timer.cancel()
         this.#released.delete(ending)
+        // The group has moved back meanwhile, and uses its records and metrics again
         if (this.#groups.has(key)) return
         group.state.release()
         this.#environment.metrics.removeGroup(key)
@@ -420,13 +434,14 @@ export class RuleManager {
     }
   }
 
-  #run(group: Running): void {
+  #startActor(group: Running): void {
     if (group.actor !== null) return
     const { clock, runtime, share } = this.#deps
     const { intervalMs, options, key } = group.state
     const phaseMs = this.#phaseMs(options, intervalMs)
     const missedFromMs = share?.missedFromMs?.(groupItem(options)) ?? Infinity
     const isShared = share !== undefined
+    // An estimate of when the previous owner stopped. The actor looks up the exact slot, and catches up from there.
     const takenOverMs = group.isTakenOver ? Math.min(clock.nowMs() - takeoverMs, missedFromMs) : null
 
     group.actor = runtime.start({
@@ -458,7 +473,7 @@ export class RuleManager {
     })
   }
 
-  async #end(group: Running): Promise<void> {
+  async #stopGroup(group: Running): Promise<void> {
     await group.actor?.stop(Infinity)
     group.state.close()
   }

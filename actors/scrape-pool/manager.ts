@@ -64,11 +64,13 @@ export type ScrapeManagerSetup = Readonly<{
   pauses?: Pauses
 }>
 
+/** `pool` holds the targets, and is read directly. Changes go through `actor`, which decides when to apply them. */
 type Job = { options: ScrapeOptions; pool: ScrapePool; actor: ActorHandle<typeof scrapePool>; client: HttpClient }
 
 export class ScrapeManager {
   readonly #setup: ScrapeManagerSetup
   readonly #deps: ScrapeDependencies
+  /** What all pools share to decide which targets this node scrapes, and when. */
   readonly #slotting: SlotDependencies
   readonly #jobs = new Map<string, Job>()
   /** Jobs that were removed from the configuration, and whose series have yet to be marked stale. */
@@ -80,7 +82,7 @@ export class ScrapeManager {
   readonly #awaitingReloadInterval = new Set<string>()
   readonly #unsubscribeFromShare: (() => void) | null
   #reloadTimer: Timer | null = null
-  /** Jobs whose targets are applied in the next slices. */
+  /** Jobs that are due for a sync, and only wait for a time slice. */
   readonly #unsynced = new Set<string>()
   /** When the current time slice ends; null if no job was synced in this turn of the event loop. */
   #sliceEndMs: number | null = null
@@ -357,12 +359,17 @@ export class ScrapeManager {
     return [...this.#jobs.values()].flatMap(({ pool }) => pool.items)
   }
 
+  /** The latest outcome for each target, from which reach-check.ts judges this node's network. */
   *lastScrapes(): Iterable<LastScrape> {
     for (const [job, { pool }] of this.#jobs)
       for (const { target, health, lastScrapeMs } of pool.scrapes()) yield { job, target, health, lastScrapeMs }
   }
 
-  /** In a hive: whether a target of any node responds to this one. False if it is unknown here, or paused. */
+  /**
+   * In a hive: requests a target, whichever node owns it, and returns whether it responds. False if it is unknown here,
+   * or paused.
+   * @param keyHash identifies the target on all nodes.
+   */
   async probe(keyHash: number, signal: Cancellation): Promise<boolean> {
     for (const [name, { pool }] of this.#jobs) {
       const target = pool.find(keyHash)
@@ -372,10 +379,12 @@ export class ScrapeManager {
     return false
   }
 
+  /** The cost of each target of this node, by which the planner of a hive balances the nodes. */
   costs(): ItemCost[] {
     return [...this.#jobs.values()].flatMap(({ pool }) => pool.costs)
   }
 
+  /** The targets at addresses such as localhost, which lead to a different program on each machine of a hive. */
   loopbackTargets(): Readonly<{ job: string; url: string }>[] {
     return [...this.#jobs].flatMap(([job, { pool }]) => pool.loopbackUrls.map((url) => ({ job, url })))
   }
@@ -456,7 +465,7 @@ export class ScrapeManager {
   }
 }
 
-/** A relabelling rule with the keys of the configuration. Like Prometheus, omits default values. */
+/** A relabelling rule with the keys of the configuration. */
 function ruleJson(rule: RelabelRule): Record<string, unknown> {
   return {
     source_labels: rule.sourceLabels,

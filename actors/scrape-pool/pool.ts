@@ -9,6 +9,9 @@
 //
 //   unstarted ──▶ active ──no longer discovered──▶ leaving: until its series are marked stale, or it is found again
 //                   └──owned by another node──▶ handedOver: until one last scrape has ended its vanished series
+//
+// A target's `key` consists of its URL, labels and scrape options. In a hive, it also has a work item, whose `keyHash`
+// covers only URL and labels, and decides the owner.
 import { assert } from '../../src/base/assert.ts'
 import { Cancel } from '../../src/base/cancel.ts'
 import { messageOf } from '../../src/base/errors.ts'
@@ -33,7 +36,7 @@ type RunningTarget = {
   actor: ActorHandle<typeof targetMachine>
   /** Cancels the scrape in progress. */
   ended: Cancel
-  /** Whether the last sync had this target. */
+  /** A sync clears this flag, sets it for each target that it finds again, and retires the other targets. */
   present: boolean
   /** Identifies the target in a hive; computed on demand. */
   item: WorkItem | null
@@ -57,8 +60,9 @@ export type SlotDependencies = Readonly<{
 /** Limit of simultaneous scrapes that users have requested. */
 const requestedScrapesMax = 32
 /**
- * How much later another node may start a target that continues the series of a removed one, for example with another
- * path. The staleness markers wait for its first samples, so that the storage refuses them as out of order.
+ * In a hive, how much longer the staleness markers of a removed target wait. Another node may start a target that
+ * continues the same series, for example with another path. If that target's samples arrive first, the storage refuses
+ * the markers as out of order, and the series are not interrupted.
  */
 const successorDelayMs = 5_000
 /** The number of targets that one step relabels, and that it starts. A group is always relabelled as a whole. */
@@ -77,6 +81,7 @@ export class ScrapePool {
   readonly #handedOver = new Set<RunningTarget>()
   /** New targets that a later step starts. */
   readonly #unstarted = new Map<string, Target>()
+  /** The newest groups from discovery, before relabelling. */
   #groups: readonly TargetGroup[] = []
   /**
    * A sync that has relabelled only the first groups so far. The targets of the previous sync are scraped meanwhile.
@@ -89,7 +94,7 @@ export class ScrapePool {
   #relabelCache = new WeakMap<TargetGroup, RelabelledGroup>()
   /** The groups of the last sync that has finished relabelling. */
   #relabelled: readonly RelabelledGroup[] = []
-  /** If not '', every scrape fails with this text. */
+  /** While the job exceeds `target_limit`, the error with which every scrape fails; otherwise ''. */
   #limitError = ''
   /** Whether the job was removed from the configuration. */
   #dissolved = false
@@ -123,7 +128,7 @@ export class ScrapePool {
     this.resume()
   }
 
-  /** False while `resume` has to be called. */
+  /** Whether the last sync is complete. Until then, the pool's machine keeps calling `resume`. */
   get isFinished(): boolean {
     return this.#syncing === null && this.#unstarted.size === 0
   }
@@ -159,8 +164,8 @@ export class ScrapePool {
         targets += group.targets.length
         found = this.#relabel(group)
       }
-      // The targets of other nodes are dropped right after relabelling, because short-lived objects are cheap to
-      // garbage-collect.
+      // Keeps this node's targets in `found.own`, and hands over those that it has lost. Doing so right after
+      // relabelling makes the other nodes' targets short-lived, and so cheap to garbage-collect.
       if (share !== null) found.divide(shareChanges(), isOwn, handOver)
       relabelled.push(found)
     }
@@ -176,13 +181,14 @@ export class ScrapePool {
     for (const running of this.#active.values()) running.present = false
 
     const targets = this.#relabelled.reduce((sum, { targetCount }) => sum + targetCount, 0)
-    // In a hive, a target must have the same slot on all nodes, so the slot must not depend on what this node scrapes
+    // Reports this pool's scrape rate, which affects the spacing of slots. A hive does not, because a target must have
+    // the same slots on all nodes.
     if (share === null) steps.set(this, targets / options.intervalMs)
 
     let problems = 0
     for (const group of this.#relabelled) {
       problems += group.problems.length
-      for (const target of group.own) this.#keep(target)
+      for (const target of group.own) this.#keepOrQueue(target)
     }
     if (relabelled.length > 0) metrics.syncFailed.labels(options.jobName).inc(problems)
     this.#keepRescheduled()
@@ -286,8 +292,8 @@ export class ScrapePool {
   }
 
   /**
-   * The samples per second of each target that this node has scraped. The request itself takes as long as about 2,000
-   * samples.
+   * The cost of each target in samples per second, by which a hive balances its nodes; 0 before the first scrape. The
+   * request itself costs as much as about 2,000 samples.
    */
   get costs(): ItemCost[] {
     return Array.from(this.#active.values(), ({ scrape: { target, health, lastSamples } }) => [
@@ -353,19 +359,19 @@ export class ScrapePool {
   }
 
   /**
-   * Gives up a target that another node has taken over. That node does not know the series of the previous scrape, so
-   * this one scrapes once more, to end those that have vanished. They would otherwise stay in queries for the whole
+   * Gives up a target that another node has taken over. The new owner does not know the series of the previous scrape,
+   * so this node scrapes once more, to mark the vanished ones stale. They would otherwise stay in queries for the whole
    * lookback.
-   *
-   * If that node may give the target other labels, all series may vanish, so the target is retired like one that
-   * discovery has removed.
    */
   #handOver(target: Target): void {
     for (const collection of [this.#active, this.#leaving]) {
       const running = collection.get(target.key)
+      // If the new owner may give the target other labels, all series may vanish. The target is then left for `#apply`,
+      // which retires it like one that discovery has removed.
       if (running === undefined || this.#slotting.share?.hasDifferentKeys?.(this.#itemOf(running)) === true) continue
       collection.delete(target.key)
       running.scrape.isHandedOver = true
+      // A target that was leaving, or was never scraped, needs no last scrape
       if (collection === this.#active && running.scrape.health !== 'unknown') this.#handedOver.add(running)
       else this.#release(running)
     }
@@ -386,7 +392,7 @@ export class ScrapePool {
   }
 
   /** Continues a discovered target if it is active or can return from leaving, and otherwise queues its start. */
-  #keep(target: Target): void {
+  #keepOrQueue(target: Target): void {
     const known = this.#active.get(target.key)
     if (known !== undefined) {
       if (known.present) return // discovery has the target twice: the first one counts
@@ -456,6 +462,7 @@ export class ScrapePool {
   #start(target: Target): RunningTarget {
     const scrape = new TargetScrape(this.#deps, this.#job, target)
     scrape.forceError(this.#limitError)
+    // `actor` is added at the end, because the actor's callbacks need this object
     const running: Omit<RunningTarget, 'actor'> & Partial<RunningTarget> = {
       scrape,
       ended: new Cancel(),
@@ -477,6 +484,7 @@ export class ScrapePool {
         ...this.#slots(running.scrape.target),
         work,
         timers,
+        // The actor makes up for the slots missed since this time; Infinity for none
         missedFromMs: this.#added.has(target) ? Infinity : (share?.missedFromMs?.(this.#itemOf(running)) ?? Infinity),
         graceMs: share === null ? 0 : successorDelayMs,
       }),
@@ -500,7 +508,7 @@ export class ScrapePool {
     const done = isPaused ? scrape.pause(slotMs) : scrape.scrape(slotMs, running.ended)
     if (!scrape.isHandedOver) return done
     return done.finally(() => {
-      // The target may have been retired meanwhile
+      // This was the last scrape, unless `#retireHandedOver` has cleared the flag so that the actor ends the series
       if (running.scrape.isHandedOver) this.#release(running)
     })
   }
@@ -543,8 +551,8 @@ export class ScrapePool {
   }
 
   /**
-   * The number of targets of all nodes. Finding those that discovery reports twice takes time, so it is only done above
-   * the limit.
+   * The number of targets of all nodes, for `target_limit`. Removing duplicates takes time, so it is only done if
+   * `reported`, which includes them, exceeds the limit.
    */
   #countOfHive(reported: number): number {
     const { targetLimit } = this.#job.options

@@ -4,6 +4,9 @@
 //
 // The node gives up its failing jobs in the same way as jobs that it cannot discover (cluster/placement/work-owner.ts).
 // That needs no majority, and the node keeps them if no other one can take them.
+//
+// Such an extra request is a probe, and nodes name its target by a key hash. A failed scrape is suspicious if this
+// node's own network may be the cause (failed-scrapes.ts).
 import { sendRequest, serve } from '../../cluster/messaging.ts'
 import { targetItem } from '../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../cluster/ports.ts'
@@ -43,6 +46,7 @@ const checkEveryMs = 5_000
 const probeEveryMs = 15_000
 /** The most targets that one round requests. */
 const probesMax = 3
+/** The node takes its jobs back after this many successful rounds of probes in a row. */
 const successesToReturn = 3
 /** If no node reaches the probed targets for this long, they may be gone, and the node tries its jobs again. */
 const unconfirmedMs = 300_000
@@ -76,6 +80,7 @@ export class ReachCheck {
     return this.#handOver?.jobs ?? []
   }
 
+  /** The state that this node reports in its heartbeats; undefined if all is well. */
   get trouble(): ScrapeTrouble | undefined {
     if (this.#handOver !== null) return 'handed-over'
     return this.#isFailing ? 'failing' : undefined
@@ -89,6 +94,7 @@ export class ReachCheck {
   async #check(): Promise<void> {
     const summary = this.#summary()
     this.#isFailing &&= summary.outcome === 'all-fail'
+    // During a handover, further failing jobs join it without a probe
     for (const { job } of summary.suspicious) this.#handOver?.jobs.add(job)
 
     const nowMs = this.#deps.clock.monotonicMs()
@@ -104,7 +110,8 @@ export class ReachCheck {
 
   /** Hands jobs over if a peer reaches some failing targets, this node then does not, and the peer does again. */
   async #considerHandOver({ suspicious, outcome }: ScrapeSummary): Promise<void> {
-    // Each peer gets each part of the targets in turn
+    // Divide the targets into parts of at most `probesMax`. The peer changes with each round, and the part once all
+    // peers have probed it.
     const parts = Math.ceil(suspicious.length / probesMax)
     const part = Math.floor(this.#rounds / Math.max(1, this.#peers.length)) % parts
     const sample = suspicious.filter((_, i) => i % parts === part)
@@ -114,7 +121,8 @@ export class ReachCheck {
     this.#isFailing = outcome === 'all-fail' && isScraping
     if (reached.length === 0) return
 
-    // A target may have recovered since its scrape, or have failed since the peer's request
+    // The local probe rules out that a target has recovered since its scrape. The peer's second probe rules out that
+    // the target has failed again just before the local one.
     if ((await this.#probeLocally(reached)).length > 0) return
     const { reached: targets } = await this.#askPeer(reached)
     if (targets.length === 0) return
@@ -127,6 +135,7 @@ export class ReachCheck {
     )
   }
 
+  /** Ends the handover once this node reaches the targets reliably, or no peer has reached them for a long time. */
   async #considerTakingBack(handOver: HandOver): Promise<void> {
     const { clock, logger } = this.#deps
     const isReached = (await this.#probeLocally(handOver.targets)).length > 0

@@ -1,6 +1,9 @@
 // Dispatches a storage worker's requests to their handlers, and sends the responses. Requests that arrive while another
 // one runs are queued, and one starts per turn of the event loop. A long request pauses for them and for records
 // (tasks.ts).
+//
+// A request's `reservation` identifies its query in the pool of query memory, which also knows whether a rule runs that
+// query. Requests of rules have priority.
 import { PromhiveError, queryFailureDetail } from '../../src/base/errors.ts'
 import { hiveShardsMax } from '../../protocols/bus/shard-numbers.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -22,7 +25,9 @@ export type RequestDispatcherDependencies = Readonly<{
   ports: WorkerPorts
   log: Logger
   send: (message: FromWorker, transfer?: readonly ArrayBuffer[]) => void
+  /** Records the damaged blocks that failed reads reveal. `found` counts the damages so far. */
   damage: BlockDamage
+  /** Discards a shard's hinted records if a failed read reveals damage in their files. */
   hinted: Pick<HintedRecords, 'noteDamage'>
   memory: ThreadMemory
   /** Handles the messages that have arrived during a request. Records are applied at once, and requests are queued. */
@@ -35,6 +40,7 @@ export class RequestDispatcher {
   readonly #deps: RequestDispatcherDependencies
   readonly #nextTurn: (task: () => void) => void
   readonly #waiting: WorkerRequest[] = []
+  /** Runs long requests in time slices. */
   readonly tasks: WorkerTasks
   /** Shared with the main thread, which cancels a request by setting the element at the request's `slot`. */
   readonly #cancelFlags: Int32Array
@@ -55,7 +61,10 @@ export class RequestDispatcher {
     })
   }
 
-  /** @param isBusy whether another request runs, further up the call stack. */
+  /**
+   * Starts a request, or queues it behind others.
+   * @param isBusy whether another request runs, further up the call stack.
+   */
   take(request: WorkerRequest, isBusy: boolean): void {
     if (!isBusy && this.#waiting.length === 0) return this.#beginNow(request)
     this.#waiting.splice(this.#queuePositionOf(request), 0, request)
@@ -64,7 +73,7 @@ export class RequestDispatcher {
 
   /**
    * Starts a request without queueing it. If it took long, all messages that have arrived meanwhile are fetched at
-   * once, so that records and the requests of rules can overtake the rest. The port would deliver them in order.
+   * once. Records and the requests of rules can then overtake the rest, which they cannot in the thread's message port.
    */
   #beginNow(request: WorkerRequest): void {
     const { ports, setup, takeMessages } = this.#deps
@@ -109,8 +118,9 @@ export class RequestDispatcher {
     const failed = (thrown: unknown): void => {
       end()
       this.#deps.hinted.noteDamage(thrown)
-      // A read of samples that has found a new damage in a block starts over. The damage is now on record as a loss, so
-      // the second attempt skips it, and the caller learns of the loss.
+      // A request that reads samples (a query, or one with time spans) starts over if it has found new damage in a
+      // block. The damage is now on record as a loss, so the second attempt skips it, and the caller learns of the
+      // loss.
       const isNewDamage = damage.note(thrown) && damage.found > damageBefore
       if (isNewDamage && (request.op === operations.query.name || spansOf(request.op, request.body).length > 0))
         this.take(request, true)
@@ -141,7 +151,8 @@ export class RequestDispatcher {
       memory: memory.open(reservation),
       cancelled: () => Atomics.load(flags, slot) !== 0,
       monotonicMs: () => ports.clock.monotonicMs(),
-      // `freeze` lets the handler fix its view of the data before records are applied
+      // Long handlers call this regularly. Once the time slice is over, it serves records and other requests, and
+      // returns true. `freeze` first fixes the handler's view of the data, so that the records do not change it.
       pause(freeze) {
         if (!tasks.isSliceOver()) return false
         freeze()

@@ -4,6 +4,9 @@
 //
 // In a request's context, `shards` is a mask with a 1 for each shard to read; null means all. `hinted` holds records
 // that writers have sent directly while the log is unavailable, in temporary heads that reads must include.
+//
+// To cut is to write a time window of the head as a block. A loss is a time range in which a replica may lack samples,
+// and the shard's manifest lists it. `queried` remembers which metrics are read, for the cardinality page.
 import { TemporaryHead } from '../../src/storage/worker/hints/temporary-head.ts'
 import { ChunkStore } from '../../src/tsdb/head/chunk-store.ts'
 import { smallest } from '../../src/base/extremes.ts'
@@ -109,6 +112,7 @@ const labelValueBytes = 150
 const seriesOverheadBytes = 400
 const sampleBytes = 16
 
+/** The handlers that read labels and samples without PromQL. */
 function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
   const { head, blocks, hinted, pages, queried } = state
   const source = ({ shards }: RequestContext): SeriesSource => storedSeries(state, { shards })
@@ -154,6 +158,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
     // Any of the three lists above as finished JSON, for a worker that has all shards
     listed: (request, { memory }) => {
       const { kind, limit } = request
+      // Throws if a loss overlaps the time range, because the list might be incomplete
       refuseLosses(affecting(state.manifests.losses, [request]))
 
       const written = new WrittenResponse(pages, () => memory.reserve(sharedPageBytes))
@@ -200,8 +205,8 @@ function limited<T>(list: T[], limit: number): T[] {
 }
 
 /**
- * The time ranges for which a label response without selectors stays valid. It depends only on whether the range
- * overlaps the head, which grows only at its end, and on which blocks it overlaps.
+ * The time ranges for which the main thread may reuse a label response without selectors. The response is the same for
+ * all ranges that overlap the head and the same blocks. Null if the request's range does not overlap the head.
  */
 function holdsFor({ setup, head, blocks }: WorkerState, { startMs, endMs }: SelectRequest): Holds | null {
   if (head.minTime > endMs || head.maxTime < startMs || startMs > endMs) return null
@@ -265,6 +270,7 @@ function samples(
     out.push({
       labels,
       times: columns.times.slice(0, columns.length),
+      // Copied as bits, two words for each value, which preserves staleness markers
       values: new Float64Array(columns.bits.slice(0, columns.length * 2).buffer),
       histograms: columns.histograms,
       ...(columns.startTimes !== null && { startTimes: columns.startTimes.slice(0, columns.length) }),
@@ -291,6 +297,7 @@ type AdminOperation = Exclude<keyof Operations, SeriesOperation | QueryOperation
 
 const isSelected = (mask: Uint8Array | null, shard: number): boolean => mask === null || mask[shard] === 1
 
+/** The handlers for statistics, upkeep, backups and replication. */
 function adminRequests(state: WorkerState): Handlers<AdminOperation> {
   const { head, blocks, cuts, compaction, deletions, shards } = state
   const done = { body: null }
@@ -308,12 +315,14 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       const uncut = [...shards.values()].filter(isIdle).flatMap(uncutSamples)
       const ledger = request?.withLedger === true && { ledger: state.manifests.ledger(mask) }
 
+      // Without `since` in the request, -1 selects no shard
       const { shard: id = -1, offset = 0 } = request?.since ?? {}
       const shard = isSelected(mask, id) ? shards.get(id) : undefined
       const since = shard && { since: { oldestMs: shard.oldestSince(offset), ledger: shard.ledger() } }
       return { body: { ...status(state), ...(mask !== null && sizeOf(head, mask)), ...ledger, ...since, uncut } }
     },
     cardinality: count,
+    // A name of its own, so that older nodes fail the request instead of ignoring the tenant's scope
     scopedCardinality: count,
     queriedMetrics: (metrics) => ({ body: state.queried.lastReads(head, metrics) }),
     activeSeries: ({ shard }) => ({ body: shards.get(shard)?.limiter.usage.countOnce() ?? 0 }),
@@ -368,11 +377,15 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       if (isSaved) compaction.unsavedSplits.delete(shards.get(shard)!)
       return { body: isSaved }
     },
+    // For remote write: the series that each publisher's refs stand for
     announced: ({ shard }) => ({ body: announcedSeries(shards.get(shard)!) }),
+    // For remote write: which entries the shard has accepted from an offset on; null if it has not got that far
     decisions({ shard: id, from }) {
       const shard = shards.get(id)
       return { body: shard === undefined || from > shard.applied ? null : shard.decisions!.read(from, shard.applied) }
     },
+    // Periodic upkeep: frees spare memory, reloads blocks, retries deletions and starts compaction. The response has
+    // what retention and uploads need to know.
     maintain: () => {
       state.pages.trim()
       state.head.trim()
@@ -399,6 +412,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       return { body: response }
     },
     replicaSizes: () => ({ body: replicaSizes(state) }),
+    // Writes copies of the blocks, merged into one for each window, for tools that reject overlapping blocks
     writeWholeBlocks: ({ directory, plan }) => {
       compaction.startWholeBlocks(directory, plan)
       return done
@@ -445,12 +459,17 @@ function linkShard(
       ...files,
       { name: 'shard/manifest', bytes: writeManifest(ports.disk, `${directory}/shard`, manifests.of(shard)) },
     ]
-  // An older release takes no manifest, so it would not learn of losses, and would take the copy for complete.
+  // An older release takes no manifest, so it would not learn of losses, and would take the copy for complete. A
+  // covered loss does not count, because an intact foreign block has its samples.
   refuseLosses(manifests.losses.filter((loss) => loss.shard === shard && loss.isCovered !== true))
   return files
 }
 
-/** Narrows a shard to the series of a larger modulus. Returns whether the files of the child shard were created. */
+/**
+ * Splits a shard, which has the series whose hash modulo its modulus equals its number. With the doubled `modulus`, it
+ * keeps half of them, and the rest belong to the new shard `child`. Returns whether the child's files were created,
+ * which a null `child` skips.
+ */
 function split(state: WorkerState, { shard: id, modulus, child }: RequestOf<Operations['split']>): boolean {
   const { shards, blocks, hinted, ports, setup } = state
   assert(child === null || child === id + modulus / 2, `shard ${child} is not the child of ${id} at modulus ${modulus}`)
@@ -478,6 +497,7 @@ function split(state: WorkerState, { shard: id, modulus, child }: RequestOf<Oper
   return hasChild
 }
 
+/** Writes a snapshot, after finishing the cuts that would hold it up; false if this fails. */
 function saveNow({ cuts, save }: WorkerState, shard: Shard): boolean {
   cuts.finish(shard)
   return save(shard)

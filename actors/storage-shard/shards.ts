@@ -38,12 +38,18 @@ export type WorkerShardsDependencies = Readonly<{
   clock: Clock
   blocks: WorkerBlocks
   cuts: HeadCuts
+  /** Applies the deletions in the log to blocks, as tombstones. */
   deletions: BlockDeletions
+  /** Used here to apply other workers' deletions to foreign blocks, which have series of all shards. */
   damage: BlockDamage
+  /** Each shard's list of blocks, of losses (times that may lack samples), and of applied deletions (the ledger). */
   manifests: Manifests
   snapshots: WorkerSnapshots
+  /** Requests an early snapshot when replaying a shard's log would take too long. */
   schedule: SnapshotSchedule
+  /** Records that writers have sent directly while the log is unavailable. */
   hinted: HintedRecords
+  /** Remembers which record brought each recent sample, so that queries can leave out unfinished appends. */
   recent: RecentSamples
   /** How late samples are, in seconds. */
   late: HistogramMetric
@@ -56,12 +62,13 @@ type ShardMessage = Exclude<ToWorker, { kind: 'request' }>
 
 export class WorkerShards {
   readonly #deps: WorkerShardsDependencies
+  /** By shard: the state machine that decides when to write snapshots and cut blocks. */
   readonly #machines = new Map<number, ActorHandle<typeof storageShard>>()
   /** Shards that have replayed their log. */
   readonly #caughtUp = new Set<number>()
   /**
-   * What this worker has applied. A sum over the shards would jump when one is loaded, and fall when one moves to
-   * another node.
+   * What this worker has applied, for metrics; `totals` counts samples by outcome. A sum over the shards would jump
+   * when one is loaded, and fall when one moves to another node.
    */
   readonly counters = { totals: new Array<number>(countsLength).fill(0), histogramsAppended: 0, replicaDuplicates: 0 }
   readonly #startedMs: number
@@ -101,6 +108,7 @@ export class WorkerShards {
   /** Closes all shards synchronously, with a last snapshot of each unless they are saved. */
   close(areSaved: boolean): void {
     for (const machine of this.#machines.values()) {
+      // This event only ends the machine without a snapshot. Unlike `#abandon`, it deletes nothing.
       if (areSaved) machine.send({ type: 'abandon' })
       else void machine.stop(0)
     }
@@ -113,7 +121,7 @@ export class WorkerShards {
         return this.#apply(message.records)
       // The records up to `until` cannot be read, and the shard continues after them
       case 'skip':
-        this.#startBehindBlocks(this.#shard(message.shard))
+        this.#rejectTimesOfBlocks(this.#shard(message.shard))
         this.#recordSkipAsLoss(this.#shard(message.shard))
         this.#shard(message.shard).skip(message.until, message.cause)
         send({ kind: 'applied', offsets: Float64Array.of(message.shard, message.until, 0), refusals: null })
@@ -133,15 +141,17 @@ export class WorkerShards {
         this.#machines.get(message.shard)!.send({ type: 'snapshotEnded' })
         send({ kind: 'applied', offsets: Float64Array.of(message.shard, message.first - 1, 0), refusals: null })
         return
+      // The records before `first` are gone, so remote write no longer needs to know which of their samples were
+      // accepted
       case 'trimmed':
         return this.#shard(message.shard).decisions?.trim(message.first)
+      // The replay of the log is over
       case 'caughtUp':
-        this.#startBehindBlocks(this.#shard(message.shard))
+        this.#rejectTimesOfBlocks(this.#shard(message.shard))
         this.#caughtUp.add(message.shard)
         this.#shard(message.shard).recent = this.#deps.recent
         this.#machines.get(message.shard)!.send({ type: 'caughtUp' })
-        // a replay cuts windows only if the head grows too large, so that blocks rarely contain samples that later
-        // records delete
+        // Start the cut that the replay has put off, because later records might have deleted samples of its window
         if (cuts.canCut(this.#shard(message.shard))) this.#machines.get(message.shard)!.send({ type: 'windowPassed' })
         return
       case 'adopt':
@@ -165,14 +175,15 @@ export class WorkerShards {
    */
   #recordSkipAsLoss({ id, minValidMs, maxTime }: Shard): void {
     const { setup, clock, manifests } = this.#deps
+    // `forgetsChunks` is agent mode, which only forwards samples
     if (setup.hive !== undefined || setup.forgetsChunks === true) return
     const span = { startMs: minValidMs, endMs: Math.ceil(Math.max(maxTime, clock.nowMs())) }
     // One loss stands for all records that a replay skips.
     manifests.addLoss(id, { ...span, id: `log ${this.#startedMs}`, cause: 'records of the log are damaged or missing' })
   }
 
-  /** Makes a shard that has lost its state reject samples that its blocks already contain. */
-  #startBehindBlocks(shard: Shard): void {
+  /** Makes a shard without a snapshot or applied records reject samples for the times that its blocks cover. */
+  #rejectTimesOfBlocks(shard: Shard): void {
     if (shard.applied === 0) shard.cutUntil = Math.max(shard.cutUntil, this.#deps.blocks.cutUntil(shard.id))
   }
 
@@ -248,6 +259,7 @@ export class WorkerShards {
     let refusalsByAck: Map<number, Uint32Array> | null = null
     const counts = new Float64Array(countsLength)
     const refusals: number[] = []
+    // For each record, whether all its entries were stored in order
     const areStored: boolean[] = []
 
     records.forEach((record, i) => {
@@ -290,9 +302,11 @@ export class WorkerShards {
     const { cuts } = this.#deps
     if (cuts.canCut(shard)) {
       this.#machines.get(shard.id)!.send({ type: 'windowPassed' })
+      // Finishes the cut synchronously if it has fallen far behind the incoming samples
       cuts.catchUp(shard)
     }
     cuts.limitLateSamples(shard)
+    // Not while a replay has yet to reach deletions that the blocks already have
     if (shard.limiter.hasManyUnused && !this.#deps.deletions.areAhead(shard.id, shard.applied))
       cuts.removeUnused(shard, !this.#caughtUp.has(shard.id), [...this.#deps.shards.values()])
   }

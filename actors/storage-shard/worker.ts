@@ -3,6 +3,8 @@
 // disk, clock and port are injected.
 //
 //   load each shard's newest valid snapshot ─▶ send `opened` ─▶ replay records ─▶ receive `caughtUp` ─▶ ready
+//
+// The parts refer to each other, so some callbacks name a part that is created further down.
 import type { Logger } from '../../src/base/logger.ts'
 import { MetricsRegistry, type HistogramMetric } from '../../src/base/metrics.ts'
 import { SharedPages } from '../../src/base/memory/shared-pages.ts'
@@ -58,6 +60,8 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     send({ kind: 'losses', losses })
   }
 
+  // The head, which all shards of this worker share. A shard's manifest lists its blocks and its losses: the time
+  // ranges in which it may lack samples.
   const manifests = new Manifests({ disk, setup, log, onLosses })
   const head = openHead(setup, ports, log, manifests)
   const { chunks } = head
@@ -70,6 +74,8 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   loader.loadFirst()
 
   head.onLabels = onChange
+  // The blocks. `scrub` verifies their checksums, and `damage` records bad ones as losses. `hinted` holds the records
+  // that writers send directly while the log is unavailable.
   const jobs = new WorkerJobs(clock, setup.sliceMs)
   const commonDeps = { disk, clock, jobs, setup, log, metrics: new BlockMetrics() }
   const hinted: HintedRecords = new HintedRecords({
@@ -83,7 +89,9 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const scrub = new Scrub({ ...commonDeps, shards, blocks, damage, manifests })
   blocks.reload()
 
+  // The jobs that write files: tombstones, compactions, cuts (from the head to a block) and snapshots
   const hasCutsAhead = (id: number, closedMs: number): boolean => awaitsCut(shards.get(id)!, closedMs)
+  // Only one worker writes tombstones to foreign blocks, which have series of all shards
   const passOn: BlockDeletionsDependencies['passOn'] = (given) => send({ kind: 'foreignDeletions', deletions: given })
   const isInHive = setup.hive !== undefined
   const deletions = new BlockDeletions({ ...commonDeps, isInHive, blocks, manifests, damage, passOn, hasCutsAhead })
@@ -105,6 +113,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     send,
   })
 
+  // `openShards` applies records to the entries of `shards`, and decides when each is cut and saved
   const metrics = new MetricsRegistry()
   const recent = new RecentSamples(head, clock, setup.hive !== undefined)
   const openShards = new WorkerShards({
@@ -126,6 +135,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     send,
   })
 
+  // What the request handlers work with
   const queryPool = new MemoryPool(setup.queryPool ?? newPoolSetup(memoryBudget(Infinity), setup.worker + 1))
   const state: WorkerState = {
     setup,
@@ -181,7 +191,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
 
   /**
    * Ends the worker after a message was only partly handled, which may leave a shard without its blocks or without part
-   * of a record. The exception alone would not end it, because the paused request further up the call stack catches it.
+   * of a record. The paused request further up the call stack catches the exception, so a timer throws it again.
    */
   const fail = (thrown: unknown): never => {
     hasFailed = true
@@ -195,6 +205,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   /** @param isBusy whether a request runs further up the call stack. */
   const hear = (message: ToWorker, isBusy: boolean): void => {
     if (hasFailed) return
+    // Queries that fix their view of the head from now on must see these records
     if (message.kind === 'records') head.views.advance()
     queryPool.setHeadBytes(setup.worker, headBytes(head))
     if (message.kind === 'request') dispatcher.take(message, isBusy)
@@ -216,6 +227,7 @@ function openHead(setup: WorkerSetup, { disk }: WorkerPorts, log: Logger, manife
     disk,
     (shard) => `${shardDirectory(setup.dataDirectory, shard)}/chunks`,
     setup.residentBytesMax,
+    // Reports a failed write, or a damaged file, for which `lost` is the affected time range
     ({ lost, ...problem }) => {
       const { shard, path, why } = problem
       if (lost === undefined) return log.error(problem, 'cannot write full head chunks: they stay in memory')

@@ -34,12 +34,14 @@ export type PeerDependencies = Readonly<{
 
 /** As in Alertmanager, changes up to this size, including their key, are gossiped in packets. */
 const smallBytes = 700
+/** Every `pruneMs`, the queue of outgoing gossip is cut down to this many messages. */
 const queuedMax = 4096
 const pruneMs = 15 * 60_000
 /** If the number of members is the same this many times in succession, the cluster is considered complete. */
 const equalCounts = 3
 
 export class GossipPeer {
+  /** Resolves when the number of members is stable, or the settle timeout has passed. Notifications wait for it. */
   readonly settled: Promise<void>
   readonly #gossip: Gossip
   readonly #reconnector: Reconnector
@@ -81,6 +83,7 @@ export class GossipPeer {
   members(): { name: string; address: string }[] {
     return this.#gossip.members.live().map(({ name, address }) => ({ name, address: printAddress(address) }))
   }
+  /** The addresses of configured peers and former members that are not in the cluster now. */
   missing(): string[] {
     return this.#reconnector.missing()
   }
@@ -165,6 +168,7 @@ export async function openPeer(options: GossipOptions, deps: PeerDependencies): 
       clock,
       rng: random.fork(),
       logger,
+      // `encode` and `merge` serve the exchange of all states, and `message` receives a single change
       payload: {
         encode() {
           const all = fittingState(
@@ -216,6 +220,7 @@ export async function openPeer(options: GossipOptions, deps: PeerDependencies): 
         answered: (peer, seconds) => metrics.pings.labels(peer).observe(seconds),
       },
     },
+    // Opens the listener, and determines the address that other peers are to use
     async (events) => {
       const { tls, tcpTimeoutMs } = options
       const wire = await (tls === null

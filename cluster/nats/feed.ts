@@ -25,6 +25,7 @@ export type FeedOptions = Readonly<{
   link: NatsLink
   stream: string
   from: number
+  /** The prefix of the subjects on which this node receives responses. */
   inbox: string
   /**
    * Returns the stream's current first and last offset; `end` is -1 if the stream is lost. Throws if NATS does not
@@ -41,6 +42,7 @@ export type FeedOptions = Readonly<{
 
 const nsPerMs = 1e6
 const heartbeatMs = 2000
+/** A consumer that sends neither records nor heartbeats for this long is replaced. */
 const unresponsiveMsMax = 5000
 /** A log without a record for this long is idle. */
 export const idleMs = 20_000
@@ -53,6 +55,7 @@ const missingMsMax = 20_000
 const pollEveryMs = 1000
 /** A pull request expires after this time, and a new one is sent. */
 const portionMs = 30_000
+/** Replaces `unresponsiveMsMax` for an idle request, whose only sign of life is the message that it has expired. */
 export const idleUnresponsiveMsMax = portionMs + unresponsiveMsMax
 const portionRecords = 256
 /** A batch's byte limit is the size of the largest message plus this margin. */
@@ -73,9 +76,9 @@ type Consumer = {
   activeMs: number
   /** Whether the open pull request gets no heartbeats. */
   isIdle: boolean
-  /** The highest offset that a writer has announced. */
+  /** The highest offset that a writer has reported through `noteAppend`. */
   announced: number
-  /** How long a stored record has been missing. */
+  /** For how long the next record has been known to be stored, without being delivered. */
   missingMs: number
   /** Releases this feed's permit in `link.catchingUp`, if it holds one. */
   release: () => void
@@ -92,6 +95,7 @@ export class Feed {
   /** Grows with every stop or restart, so that asynchronous steps from before it notice that they are outdated. */
   #generation = 0
   #ended = false
+  /** The `missingMs` at which the consumer is replaced: from `missingMsMin` up to `missingMsMax`. */
   #missingMsAllowed = missingMsMin
   readonly #unsubscribe: () => void
 
@@ -110,7 +114,7 @@ export class Feed {
     this.#unsubscribe()
   }
 
-  /** Notes that a writer has appended a record to a stream, which may be another one. */
+  /** Notes that a writer has appended a record after a pause. Ignores the streams of other feeds. */
   noteAppend(stream: string, offset: number): void {
     if (this.#consumer !== null && stream === this.#options.stream)
       this.#consumer.announced = Math.max(this.#consumer.announced, offset)
@@ -168,8 +172,8 @@ export class Feed {
   }
 
   /**
-   * Logs why a stream cannot be read. A timeout is only logged at debug level, because it is normal during a leader
-   * election.
+   * Logs why a stream cannot be read. A refusal is kept in `link.unread`, and logged as an error once for all streams.
+   * A timeout is only logged at debug level, because it is normal during a leader election.
    */
   #logFailure(thrown: unknown): void {
     const { link, stream } = this.#options
@@ -309,6 +313,7 @@ export class Feed {
 
     const before = this.#lastDelivered
     if (before !== null && offset === before.offset) {
+      // A new consumer has repeated the last delivered record, which is only compared
       if (storedAt !== before.storedAt) return this.#fail({ kind: 'regressed', last: offset - 1 })
     } else if (offset !== this.#next)
       // A record was skipped. Starting over finds out whether the stream still has it.

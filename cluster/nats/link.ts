@@ -39,10 +39,12 @@ const requestMs = 700
 const requestRetryMsMax = 4000
 /** Replaces `requestMs` if the round trip to the server alone takes over half of that. */
 const distantRequestMs = 3000
+/** The timeout of one attempt to connect, and the pause between attempts until the first one succeeds. */
 const firstTryMs = 5000
 const retryMs = 1000
 /** The most reasons for failed reconnections that are logged during one outage. */
 const reconnectFailuresMax = 20
+/** The wait before a subscription that NATS has refused is tried again. */
 const resubscribeMs = 3000
 /** How long a repeated refusal is left out of the log. */
 const refusalQuietMs = 60_000
@@ -57,6 +59,7 @@ export class NatsLink {
   #manager: JetStreamManager | null = null
   /** Like `#manager`, with the timeout `distantRequestMs`. It is used while `#isDistant`. */
   #distantManager: JetStreamManager | null = null
+  /** Whether the round trip is too long for `requestMs`. It is measured whenever a request is retried. */
   #isDistant = false
   connected = false
   #closed = false
@@ -71,9 +74,11 @@ export class NatsLink {
   portionRecordsMax = Infinity
   /** The streams that NATS refuses to let this node read, with the reasons. */
   readonly unread = new Map<string, string>()
+  /** Tracks whether JetStream is out of storage, and shares that with the other nodes. */
   readonly fullStorage: FullStorage
   /** The reasons that were logged since the connection was lost. */
   readonly #reconnectFailures = new Set<string>()
+  /** Publishes the messages of `store`, and matches JetStream's acks to them. */
   #responses: StoreResponses | null = null
   readonly #connectionListeners = new Set<(connected: boolean) => void>()
   readonly #subscriptions = new Set<Readonly<{ subject: string; renew: () => void }>>()
@@ -85,8 +90,9 @@ export class NatsLink {
   }
 
   /**
-   * @throws PromhiveError UNAVAILABLE (unless `options.patient` is set) or CONFIG_INVALID, with instructions in the
-   * message.
+   * Connects to NATS. If it is unreachable and `options.patient` is set, returns a link that keeps trying in the
+   * background.
+   * @throws PromhiveError UNAVAILABLE or CONFIG_INVALID, with instructions in the message.
    */
   static async open(options: NatsOptions): Promise<NatsLink> {
     const link = new NatsLink(options)
@@ -315,8 +321,8 @@ export class NatsLink {
   }
 
   /**
-   * Logs errors that the server reports. Without this, a user who lacks permission to receive responses would only see
-   * timeouts.
+   * Logs errors that the server reports, and retries refused subscriptions. Without the log, a user who lacks
+   * permission to receive responses would only see timeouts.
    */
   async #watchRefusals(connection: NatsConnection): Promise<void> {
     const { clock, logger } = this.options
@@ -353,6 +359,7 @@ export class NatsLink {
   }
 }
 
+/** The options for managed servers: always TLS, and only the generation's addresses, in their order of preference. */
 function managedConnection(managed: ManagedServers) {
   const tlsSettings = () => new TlsSource(managed.current().tls, new CredentialFiles()).current().options
   return { tls: {}, tlsSettings, isTlsFirst: true, noRandomize: true, ignoreClusterUpdates: true }

@@ -1,6 +1,9 @@
 // Implements the log of a hive (SharedLog) as one JetStream stream per shard. Any node may append to a stream or follow
 // it (feed.ts), and a record's offset is its sequence number there. A record is durable once a majority of the stream's
 // replicas have it.
+//
+// cluster/ports.ts documents the methods. NATS can lose a whole stream, or only its newest records, and `restart`
+// recovers from both. An append is `unavailable` if it was not stored, and `ambiguous` if it may have been.
 import { assert } from '../../src/base/assert.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { AppendOutcome, LogReadFailure, LogRecord, SharedLog } from '../ports.ts'
@@ -41,6 +44,7 @@ class NatsLog implements SharedLog {
   readonly #expected = new Set<number>()
   readonly #appendsInFlight = new Set<Promise<unknown>>()
   readonly #feeds = new Set<Feed>()
+  /** Announces the first append after a pause to all nodes, because idle feeds get no heartbeats from NATS. */
   readonly #resumed: ResumedLogs
   #closed = false
 
@@ -98,7 +102,8 @@ class NatsLog implements SharedLog {
       return { kind: 'unavailable', why: messageOf(thrown) }
     }
     if (this.#ends.isLost(shard)) {
-      // A log that has lost its newest records takes no appends, until it has passed its previous end again.
+      // A log that has lost its newest records would reuse offsets that readers have passed. So it takes no appends
+      // until some node's `restart` has moved it beyond its previous end.
       await this.refresh(shard).catch(() => {})
       if (this.#ends.isLost(shard)) return { kind: 'ambiguous', why: 'the log has lost its end' }
     }
@@ -167,6 +172,7 @@ class NatsLog implements SharedLog {
   async restart(shard: ShardId, first: Offset): Promise<void> {
     await this.#ensure(shard, true)
     const { end } = await this.refresh(shard)
+    // A purge beyond the end empties the stream, and makes `first` its next offset
     if (end + 1 < first) {
       await this.#purge(shard, first)
       await this.refresh(shard)
@@ -184,6 +190,7 @@ class NatsLog implements SharedLog {
     }
   }
 
+  /** Drops the records below the offset `seq`. */
   async #purge(shard: ShardId, seq: number): Promise<void> {
     const name = this.#names.logStream(shard)
     try {
@@ -200,6 +207,7 @@ class NatsLog implements SharedLog {
     failed: (why: LogReadFailure) => void,
     room?: () => Promise<void>,
   ): () => void {
+    // The reader already has the records before `from`, so an append that gets one of their offsets reveals a loss
     this.#ends.expected(shard, from - 1)
     const feed = new Feed({
       link: this.#link,
@@ -240,6 +248,7 @@ class NatsLog implements SharedLog {
 
   /** Turns the callbacks of `follow` into an iterator that ends at offset `end`, through a bounded queue. */
   async *#read(shard: ShardId, from: Offset, end: Offset): AsyncGenerator<LogRecord, void, undefined> {
+    // The known offsets may be outdated, so ask NATS before failing
     if (from > end || from < this.first(shard)) {
       const { first, end: last } = await this.refresh(shard)
       if (from > last + 1) throw readFailed(shard, from, { kind: 'regressed', last })
@@ -250,6 +259,7 @@ class NatsLog implements SharedLog {
     const { clock } = this.#link.options
     const records: LogRecord[] = []
     let failure: LogReadFailure | null = null
+    // `wake` resumes the loop below when it waits for a record, and `makeRoom` the feed when the queue was full
     let wake = (): void => {}
     let makeRoom = (): void => {}
     const cancel = this.follow(

@@ -23,6 +23,7 @@ const noPeers = new Set([10005, 10074])
 /** Error code of an account that demands a size limit for each stream. */
 const bytesRequired = 10113
 
+/** How long `ensure` waits for a stream to exist and have a leader. */
 const makeMsMax = 5000
 /** A server with a slow disk responds only between two syncs. */
 const slowServerMs = 10_000
@@ -53,6 +54,7 @@ export class Streams {
   async state(name: string): Promise<StreamState | null> {
     try {
       const { state } = await this.#link.request(({ streams }) => streams.info(name))
+      // The stream exists, so `ensure` has nothing to do, unless it has yet to apply this node's settings
       if (this.#compared.has(name)) this.#ensured.set(name, Promise.resolve())
       return state
     } catch (thrown) {
@@ -78,14 +80,21 @@ export class Streams {
     return response
   }
 
-  /** Null if the leader does not respond, or is the stream's only server. */
+  /**
+   * The name of the server that leads a stream. Null if it does not respond, or is the stream's only server.
+   * @param waitsForSync waits long enough for a server with a slow disk.
+   */
   async leaderOf(name: string, waitsForSync: boolean): Promise<string | null> {
     if (!this.#link.connected || !this.#link.clustered) return null
     const info = await (waitsForSync ? this.info(name) : this.#link.manager.streams.info(name).catch(() => null))
     return info === null || info.config.num_replicas === 1 ? null : info.cluster?.leader || null
   }
 
-  /** Does not retry, because a second request could reach the new leader. @throws PromhiveError UNAVAILABLE */
+  /**
+   * Makes the stream's leader hand over to another server. Does not retry, because a second request could reach the new
+   * leader.
+   * @throws PromhiveError UNAVAILABLE
+   */
   async stepDown(name: string): Promise<void> {
     try {
       await this.#requestOnce(`STREAM.LEADER.STEPDOWN.${name}`)
@@ -211,7 +220,8 @@ export class Streams {
     if (bytesMax === undefined || bytesMax === config.max_bytes) return
     const { logger } = this.#link.options
     const fields = { stream: config.name, bytesMax, before: config.max_bytes }
-    // NATS deletes the oldest records beyond a new limit. The margin is for records that other nodes append meanwhile.
+    // NATS deletes the oldest records beyond a new limit. So a lower limit (up to 0 means none) is only set while the
+    // stream uses at most half of it, which leaves room for records that other nodes append meanwhile.
     const isLower = config.max_bytes <= 0 || bytesMax < config.max_bytes
     if (isLower && state.bytes > bytesMax / 2)
       return logger.warn(fields, 'A stream is too full for its new size limit: the next start tries again')

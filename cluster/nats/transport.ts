@@ -1,9 +1,12 @@
-// Connects with NATS' client, but resolves, dials and verifies like all other protocols, and corrects two faults of the
-// client:
+// Connects with NATS' client, but with Promhive's own DNS lookup, sockets and TLS checks. It also corrects two faults
+// of the client:
 //   - Its first connection never fails if a cluster rejects the client: each server announces the others, which puts
 //     failed servers back into the pool.
 //   - It ignores a TLS alert after the handshake, which is how TLS 1.3 rejects a client certificate, and reports a
 //     timeout later.
+//
+// A NATS server normally sends a greeting in plain text, after which the client starts TLS. A server with
+// `handshake_first` ("TLS first") sends nothing before the handshake.
 import { isIP, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { TLSSocket } from 'node:tls'
@@ -33,6 +36,7 @@ type Options = ConnectionOptions &
   Readonly<{ servers: string[]; timeout: number; tlsSettings: () => TlsConnect; isTlsFirst?: boolean }>
 /** The client passes its options to every transport, also those that it does not know. */
 type TransportOptions = Options & Readonly<{ onAttemptFailed: (error: Error) => void }>
+/** `gossiped`: the address was announced by another server, and not configured. */
 type Server = Readonly<{ hostname: string; port: number; tlsName: string; gossiped?: boolean }>
 
 /**
@@ -48,6 +52,8 @@ export async function connectToNats(
   const failures: Error[] = []
   let isEstablished = false
   let isExhausted = false
+  // The client calls this to choose the server for each attempt. Null leaves the choice to the client, and an exception
+  // ends the attempts.
   const reconnectToServer: ReconnectToServerHandler = (pool) => {
     if (isEstablished) return null
     const next = pool.find(({ listen }) => !tried.has(listen))
@@ -62,7 +68,7 @@ export async function connectToNats(
     onAttemptFailed: (error) => (isEstablished ? onReconnectFailed(error) : void failures.push(error)),
   }
 
-  // The client cannot parse addresses with a zone
+  // The client cannot parse IPv6 addresses with a zone, such as fe80::1%eth0
   const dnsResolveFn = async (host: string): Promise<string[]> =>
     (await addressesOf(host)).filter((address) => !address.includes('%'))
   setTransportFactory({ factory: () => new Transport(), dnsResolveFn })
@@ -99,8 +105,8 @@ class Transport extends NodeTransport {
   }
 
   /**
-   * A server with `handshake_first` sends no greeting before TLS. A second socket tries this, because the server may
-   * only be slow.
+   * Opens the socket. If no greeting arrives, the server either expects TLS first or is only slow. So a second socket
+   * tries TLS, while the first keeps waiting.
    */
   override async dial({ hostname, port }: Server): Promise<Socket> {
     const open = (): Promise<Socket> =>
@@ -139,7 +145,8 @@ class Transport extends NodeTransport {
     this.socket.on('error', (error: NodeJS.ErrnoException) => {
       this.#certificateError ??= certificateErrorOf(error)
       if (this.#certificateError === null) return
-      // This protocol message is the only way to make the client give up an attempt before its timeout.
+      // Put a made-up error of the server into the client's input, and wake its reader. That is the only way to make
+      // the client give up an attempt before its timeout.
       this.yields.push(Buffer.from("-ERR 'Authorization Violation'\r\n"))
       this.signal.resolve()
     })

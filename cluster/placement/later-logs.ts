@@ -7,6 +7,9 @@
 //   owed    nodes that may have further samples, and have yet to write them to the new log
 //   stray   diverged replicas: the log first continued from them, but while they were down it was rebased on a replica
 //           with fewer records
+//
+// For example, the original log is lost after offset 100, and the best available replica has applied 90. The new entry
+// has `base` 90, 10 `gone` records, and a `first` far above 100. Replicas apply record `first` right after record 90.
 import { hasLeft } from '../../protocols/http/node-states.ts'
 import {
   logOf,
@@ -19,8 +22,9 @@ import { largest, smallest } from '../../src/base/extremes.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
 /**
- * Adds a log that continues the replica on `node`, which becomes the only in-sync one. Null if `lost` was already
+ * Adds a log that continues the replica on `node`, which becomes the only in-sync one. Null if the lost log was already
  * replaced.
+ * @param lost the first offset of the lost log.
  */
 export function withNewLog(row: TableRow, node: NodeId, lost: number, next: LaterLog): TableRow | null {
   if (logOf(row) !== lost) return null
@@ -41,6 +45,7 @@ export function withBase(row: TableRow, node: NodeId, rebased: LaterLog): TableR
   const gone = before.gone && rebased.gone ? sumOf([before.gone, rebased.gone]) : (rebased.gone ?? before.gone)
   const owed = rebased.owed ? { ...rebased.owed, nodes: unionOf(before.owed?.nodes, rebased.owed.nodes) } : before.owed
 
+  // The replicas that were in-sync have the previous log up to the old base, which is beyond the new one
   const divergedNodes = unionOf(before.stray?.nodes, row.ready).filter((other) => other !== node)
   const divergedBase = Math.max(before.base, before.stray?.base ?? 0)
   const stray = divergedNodes.length === 0 ? undefined : { nodes: divergedNodes, base: divergedBase }
@@ -81,6 +86,7 @@ function recordsUntil(row: TableRow, offset: Offset): number {
   return records
 }
 
+/** Describes the replica from which a new log continues. */
 export type NewLogBehind = Readonly<{
   /** Offset of the last record in the replica that the new log continues. */
   offset: Offset
@@ -99,6 +105,7 @@ export function goneBehind(
   { offset, newestMs, applied, isTorn, nowMs }: NewLogBehind,
 ): GoneRecords | undefined {
   const records = Math.max(0, recordsUntil(row, Math.max(offset, largest(applied))) - recordsUntil(row, offset))
+  // A torn replica lacks an unknown number of records, so even a count of 0 is recorded as a loss
   if (records === 0 && !isTorn) return undefined
   const toMs = Math.round(nowMs)
   return { records, fromMs: Math.max(0, Math.min(Math.floor(newestMs), toMs)), toMs }
@@ -142,6 +149,7 @@ export function withBrought(row: TableRow, node: NodeId): TableRow | null {
   return { ...row, logs }
 }
 
+/** Whether a node, diverged or not, has yet to write samples of a lost log to the current one. */
 export function owes({ logs = [] }: TableRow, node: NodeId): boolean {
   return logs.some(
     ({ owed, stray: diverged }) => owed?.nodes.includes(node) === true || diverged?.nodes.includes(node) === true,

@@ -24,6 +24,7 @@ export function planShards(
   space = new DiskSpace(table),
   isSlow: (node: NodeId) => boolean = () => false,
 ): readonly TableRow[] {
+  // Tracks each host's load during this step: `placeFor` chooses a host, and `learn` adds it to a row as a learner
   const hosts = new Hosts(table, isThere, space)
   if (hosts.all.length === 0) return table.rows
 
@@ -36,6 +37,7 @@ export function planShards(
   let settled = true
   const rows = table.rows.map((before, shard) => {
     let row = before
+    // The surplus replicas, which are to be removed
     let spare: readonly NodeId[] = []
     if (!row.learning.every(isHost)) row = { ...row, learning: row.learning.filter(isHost) }
 
@@ -95,6 +97,7 @@ function withoutSpare(table: ClusterTable, row: TableRow, spare: readonly NodeId
   const { verified, ...plain } = row
   if (spare.length === 0) return verified === undefined ? row : plain
   const ready = row.ready.filter((node) => !spare.includes(node))
+  // `repairingNodes` leaves out older releases, which cannot do the check
   if (repairingNodes(table, ready).every((node) => verified?.includes(node) === true)) return { ...plain, ready }
   return verified === undefined ? { ...row, verified: [] } : row
 }
@@ -121,6 +124,7 @@ function spreadOverZones(rows: readonly TableRow[], hosts: Hosts): readonly Tabl
 function relieve(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[] {
   for (const [shard, row] of rows.entries())
     for (const from of row.ready.filter(hosts.isNearLimit)) {
+      // A move only adds a learner, and a later step removes the most dispensable replica. That must be `from`'s.
       const targets = hosts.all.filter(
         (to) => hosts.hasAmpleRoom(shard, to) && hosts.mostDispensable([...row.ready, to]) === from,
       )
@@ -173,8 +177,8 @@ function balanceReplicas(rows: readonly TableRow[], hosts: Hosts): readonly Tabl
   const leaving = new Map<number, number>()
   const load = (node: NodeId): number => hosts.replicasOf(node) - (leaving.get(node) ?? 0)
 
-  // Without ample room, the receiver's disk must stay less full than the giver's, and only the giver's first move is
-  // allowed
+  // A move needs a receiver that stays well below its retention limit. Failing that, the receiver must stay less full
+  // than the giver. That test is valid only for the giver's first move, because `fillOf` ignores planned removals.
   const hasRoomForMove = (shard: ShardId, from: NodeId, to: NodeId): boolean =>
     hosts.hasAmpleRoom(shard, to) || (!leaving.has(from) && hosts.fillOf(to, shard) < hosts.fillOf(from))
 

@@ -17,7 +17,7 @@ export type WorkItem = Readonly<{
    * to them does not move the target away from the node that knows its series.
    */
   keyHash: number
-  /** Of a target: the hash of its key and its options. */
+  /** Of a target: the hash of its full key, which adds the options. Releases up to 0.3 select the slot by it. */
   fullKeyHash?: number
   /** Identifies the item across configurations; null if every node can do it, whatever its configuration. */
   nameHash: number | null
@@ -37,6 +37,7 @@ export function targetItem(
   // FNV-1a
   const keyHash = mixed(hashOf([url, ...labels].join('\xff')))
   const item = { keyHash, fullKeyHash: hashOf(key), nameHash: hashOf(`${job}\xff${url}`), job, isExclusive: false }
+  // A probe, such as one by a local blackbox exporter, reports on another host, so it is not tied to a machine
   return isLoopbackUrl(url) && !isProbeUrl(url)
     ? { ...item, machine: labelValue(labels, 'instance').replace(/:\d+$/, '') }
     : item
@@ -63,8 +64,8 @@ export function taskItem(name: string): WorkItem {
 /** The items of one node. */
 export type Inventory = Readonly<{
   /**
-   * The key hashes of each name hash; none if the node does not report keys. Targets of a job that share a URL have one
-   * name.
+   * The key hashes for each name hash. There are several if targets of a job share a URL, and none if the node does not
+   * report keys.
    */
   names: ReadonlyMap<number, readonly number[]>
   /** All key hashes. */
@@ -105,6 +106,7 @@ export function ownerOf({ slots, candidates, usesFullKeys, machines }: Assignmen
     if (candidates.some(({ number }) => number === assigned)) return assigned
   }
 
+  // Narrow the candidates down: to those with the item's name, then with a version of it, then with a working job
   const named = candidates.filter(
     ({ inventory }) => nameHash === null || inventory === null || inventory.names.has(nameHash),
   )
@@ -142,9 +144,11 @@ function localOwner(
 }
 
 /**
- * Chooses the key that selects an item's slot, and returns it with the candidates that have a version of the item. A
- * key that no candidate lacks belongs to an unchanged target. The other keys of the name are taken for versions of one
- * target, and the version of the first candidate wins.
+ * Chooses the key that selects an item's slot, and returns it with the candidates that have a version of the item (the
+ * holders). A key that no candidate lacks belongs to an unchanged target. The other keys of the name are taken for
+ * versions of one target, and the version of the first candidate wins.
+ * For example, node 1 has the keys A and B for a name, and node 2 has A and C. A is placed by itself, and both B and C
+ * are placed by B.
  * @param named the candidates that have the item's name.
  */
 function placementOf(

@@ -7,6 +7,10 @@
 //
 // State is accepted only from members. The others do not remember deletions for a node that has left, so its state
 // would bring deleted entries back.
+//
+// A peer has a link (hive-link.ts) to each other node. The link is `up` once the two have exchanged their states,
+// `down` before that and after a failure, and `absent` if the node does not keep these states. Flushing a link sends
+// its queued changes, or an empty request as a probe.
 import { hasLeft, otherNodes } from '../../protocols/http/node-states.ts'
 import type { StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { nodeOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
@@ -20,6 +24,7 @@ import type { SharedState } from './state.ts'
 
 /** What a peer needs from its node. */
 export type GossipHive = Readonly<{
+  /** actors/membership/membership.ts documents these fields. */
   membership: Readonly<{
     number: NodeId
     table: ClusterTable
@@ -37,11 +42,12 @@ export type GossipHive = Readonly<{
 const requestTimeoutMs = 10_000
 /** Short, because an Alertmanager waits for the turn of each earlier peer that it believes to be up. */
 const probeEveryMs = 5_000
+/** A node without a heartbeat for this long is probed at every poll. */
 const lateHeartbeatMs = 2_000
 const pushPullEveryMs = 60_000
 /** A periodic exchange (push-pull) covers the entries that have changed within this time. */
 const recentMs = 3 * pushPullEveryMs
-/** By then, other nodes evaluate the rules of a dead one. */
+/** This long after a link has gone down, other nodes are assumed to evaluate the rules of the dead node. */
 const takeoverMs = 30_000
 const closeMsMax = 2_000
 
@@ -54,11 +60,11 @@ export class HivePeer {
   /** Selects the partner of the next periodic exchange. It starts at the node's number, to spread the choices. */
   #pushPulls: number
   #pushPulledMs: number
-  /** The value of `#hasLeft` that the states reflect. When the two differ, the states must be discarded. */
-  #hadLeft: boolean
+  /** The value of `#hasLeft` that `#followMembership` last acted on. If they differ, the states must be discarded. */
+  #hadLeftAtLastCheck: boolean
   /**
-   * The newest revision of another node's table that lists this one as left. Without NATS, its own table may be much
-   * older.
+   * The newest revision of another node's table that lists this node as left. It counts until this node's own table,
+   * which may be much older without NATS, has reached that revision.
    */
   #leftInRevision = -Infinity
   #isClosed = false
@@ -68,11 +74,12 @@ export class HivePeer {
     this.#hive = hive
     this.#states = states
     this.#clock = clock
-    this.#hadLeft = hive.membership.wasDrained
+    this.#hadLeftAtLastCheck = hive.membership.wasDrained
     this.#pushPulls = hive.membership.number
     this.#pushPulledMs = clock.monotonicMs()
 
     for (const state of states) {
+      // A state may already broadcast to a gossip cluster, and keeps doing so
       const { key, broadcast: toOtherPeers } = state
       state.broadcast = (data) => {
         toOtherPeers(data)
@@ -87,7 +94,7 @@ export class HivePeer {
    * False once the node has been drained or superseded. The others then ignore it, so it must not act on its states.
    */
   get isMember(): boolean {
-    return this.#hive.membership.fence === null && !this.#hasLeft && !this.#hadLeft
+    return this.#hive.membership.fence === null && !this.#hasLeft && !this.#hadLeftAtLastCheck
   }
 
   get #hasLeft(): boolean {
@@ -97,14 +104,17 @@ export class HivePeer {
 
   /** Discards the states when this node leaves the hive, and again when it returns. */
   #followMembership(): void {
-    if (this.#hasLeft === this.#hadLeft) return
-    this.#hadLeft = this.#hasLeft
+    if (this.#hasLeft === this.#hadLeftAtLastCheck) return
+    this.#hadLeftAtLastCheck = this.#hasLeft
     for (const state of this.#states) state.discard?.()
     // New links fetch the whole states
     this.#links.clear()
   }
 
-  /** Whether a node that cannot be reached may be evaluating rules, or its rules have yet to be taken over. */
+  /**
+   * Whether a node that cannot be reached may be evaluating rules, or its rules have yet to be taken over. The embedded
+   * Alertmanager then keeps its alerts from expiring.
+   */
   get mayMissAlerts(): boolean {
     const { membership } = this.#hive
     const nowMs = this.#clock.monotonicMs()
@@ -164,6 +174,7 @@ export class HivePeer {
     this.poll()
   }
 
+  /** Keeps one link for each other member in the table. */
   #followTable(): void {
     this.#followMembership()
     const { membership } = this.#hive
@@ -185,17 +196,17 @@ export class HivePeer {
   async #request(node: NodeId, request: GossipRequest): Promise<GossipResponse> {
     const response = await this.#hive.request(node, request, requestTimeoutMs)
     this.#leftInRevision = Math.max(this.#leftInRevision, response.leftInRevision ?? -Infinity)
-    if (!this.#isClosed && this.#hasLeft !== this.#hadLeft) this.#followTable()
+    if (!this.#isClosed && this.#hasLeft !== this.#hadLeftAtLastCheck) this.#followTable()
     return response
   }
 
   #respond({ from, name, parts, pull }: GossipRequest): GossipResponse {
     if (this.#isClosed) throw new PromhiveError('UNAVAILABLE', 'this node has stopped sharing its state')
-    if (!this.#links.has(from) || this.#hasLeft !== this.#hadLeft) this.#followTable()
+    if (!this.#links.has(from) || this.#hasLeft !== this.#hadLeftAtLastCheck) this.#followTable()
     this.#merge(from, parts)
 
     const link = this.#links.get(from)
-    // The sender is new or back, and needs the changes of this node from now on
+    // If the link is not up, the sender is new or back. A flush brings it up, so that the sender gets later changes.
     if (link?.state === 'up') link.name = name
     else void link?.flush()
 

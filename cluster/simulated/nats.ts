@@ -65,8 +65,8 @@ export interface SimulatedConnection {
   /** The stored progress of remote write in a shard. */
   sent(shard: number): VersionedValue
   /**
-   * The streams of the hive with this scope (its id). The first scope that is requested gets the same streams as `log`
-   * and `sent` above. Faults of single streams affect only that first hive.
+   * The streams of one hive, for tests with several hives of the same name; `scope` is the hive's id. The first scope
+   * that is requested gets the same streams as `log` and `sent` above. Faults of single streams affect only that hive.
    */
   streamsOf(scope: string): Pick<SimulatedConnection, 'log' | 'sent'>
   /** Ends the connection like a crash: messages in transit are lost. */
@@ -75,8 +75,10 @@ export interface SimulatedConnection {
 
 /** The streams of one NATS cluster. */
 class Store {
+  /** By shard: the log. */
   readonly streams = new Map<number, Stream>()
   readonly table = tableStream()
+  /** By shard: the progress of remote write. */
   readonly sent = new Map<number, Stream>()
   /** The streams of further hives of the same name. */
   readonly others = new Map<string, Store>()
@@ -133,6 +135,7 @@ function wire(clock: Clock, rng: Rng, faults: NatsFaults, { open, hasServer, isC
         if (rng.chance(0.2)) serve()
         return noResponse()
       }
+      // The server's disk is so slow that the request takes effect only after the client has given up
       if (syncMs >= responseWaitMs) {
         clock.after(syncMs, serve)
         return noResponse()
@@ -159,6 +162,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   const nodesWithCutServer = new Set<string>()
   const hasServer = (node: string): boolean => !allDown && !disconnectedNodes.has(node)
   const connected = (node: string): boolean => hasServer(node) && !nodesWithCutServer.has(node)
+  /** Makes the readers of all streams check for records that they can now receive. */
   const wake = (): void => {
     for (const { all } of stores) for (const target of all) target.changed()
   }
@@ -174,6 +178,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
     })
     const store = stores[moved.has(node) ? 1 : 0]
     const streamsIn = ({ stream, streams, sentOf }: Store): Pick<SimulatedConnection, 'log' | 'sent'> => ({
+      // Only a connected node learns the offsets of the existing streams at its start
       log: simulatedSharedLog(route, stream, connected(node) ? streams : new Map(), servers),
       sent: (shard) => simulatedTable(route, sentOf(shard)),
     })

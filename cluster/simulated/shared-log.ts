@@ -1,5 +1,8 @@
 // One node's SharedLog in the simulation, the counterpart of cluster/nats/log.ts. The streams are in memory and shared
 // by all nodes; every access goes through the node's Wire, which adds delays and losses.
+//
+// cluster/ports.ts documents the methods. The callback of `wire.request` is the server's part of a request. A result of
+// null means that no response arrived, although the callback may have run.
 import type { Wire } from './wire.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { AppendOutcome, LogRecord, SharedLog } from '../ports.ts'
@@ -25,6 +28,7 @@ export function simulatedSharedLog(
   known: ReadonlyMap<number, Stream>,
   servers: SimulatedServers,
 ): SharedLog {
+  /** The first and last offset of each log as far as this node knows, and whether the log has lost records. */
   const ends = new SharedEnds()
   for (const [shard, { first, last }] of known) ends.refreshed(shard, { first, end: last })
   /**
@@ -45,7 +49,8 @@ export function simulatedSharedLog(
     sequence: number,
   ): Promise<AppendOutcome> => {
     if (ends.isLost(shard)) {
-      // A log that has lost its newest records takes no appends, until it has passed its previous end again.
+      // A log that has lost its newest records would reuse offsets that readers have passed. So it takes no appends
+      // until some node's `restart` has moved it beyond its previous end.
       const isStillLost = await refresh(shard).then(
         () => ends.isLost(shard),
         () => true,
@@ -53,6 +58,7 @@ export function simulatedSharedLog(
       if (isStillLost) return { kind: 'ambiguous', why: 'the log has lost its end' }
     }
 
+    // If the record gets no higher offset than this, NATS has lost records and reuses their offsets
     const highestKnown = ends.heard(shard)
     const outcome = await wire.request(
       stream(shard),
@@ -115,6 +121,7 @@ export function simulatedSharedLog(
     isThere: (shard) => request(shard, 'ask for the log', ({ isMissing }) => !isMissing),
     async leaderOf(shard, waitsForSync = false) {
       const syncMs = servers.syncMs[serverOf(shard)]!
+      // Waiting outside of the request keeps a slow disk from causing a timeout
       if (waitsForSync) await wire.clock.sleep(syncMs)
       return wire.request(stream(shard), () => `s${serverOf(shard)}`, waitsForSync ? 0 : syncMs)
     },
@@ -160,6 +167,7 @@ type FollowerDependencies = Readonly<{
   cancels: Set<() => void>
 }>
 
+/** Implements `follow`: each change of the stream schedules a delivery of all new records, after a network delay. */
 function follower({ wire, stream, ends, isStreamMissing, cancels }: FollowerDependencies): SharedLog['follow'] {
   return (shard, from, handler, failed, room) => {
     const shardStream = stream(shard)
@@ -207,6 +215,7 @@ function follower({ wire, stream, ends, isStreamMissing, cancels }: FollowerDepe
       }
     }
 
+    // The reader already has the records before `from`, so an append that gets one of their offsets reveals a loss
     ends.expected(shard, from - 1)
     shardStream.watchers.add(wake)
     cancels.add(cancel)

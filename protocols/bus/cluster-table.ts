@@ -15,7 +15,7 @@ import { modulusOf } from './shard-numbers.ts'
 
 /** The format of a hive in which a shard's log has been replaced. A hive of release 0.1 has format 1 until then. */
 const formatOfLaterLogs = 2
-/** The format of a hive that has `foundedMs`, and with it streams and subjects of its own, or that has `split`. */
+/** The newest format. A table needs it if it has `foundedMs` or `split`. */
 export const tableFormat = 3
 /** The first release that reads `tableFormat`. It is written to the table, so that older releases can name it. */
 const needs = '0.2.0'
@@ -218,8 +218,8 @@ function refuseNewer(json: unknown): void {
 
 /**
  * Offsets are divided into ranges of this length. A log that replaces a lost one begins in the first half of a later
- * range, so that an offset identifies its log. A busy log outgrows its range within months, and continues in the next
- * one.
+ * range, so that an offset identifies its log. The length is no limit: a busy log grows into the next range within
+ * months.
  */
 export const offsetsPerLog = 2 ** 32
 
@@ -228,8 +228,8 @@ export const offsetsPerLog = 2 ** 32
  * @param chance random in [0, 1), so that two nodes never start the same log.
  */
 export function nextLog(offset: Offset, chance: number): Offset {
-  // Rounding leaves at least half a range after the offset, for `isLaterLog` and for rebuilt records
-  // (src/replication/sending/stored-records.ts)
+  // Rounding up from the middle of a range leaves a gap of at least half a range after `offset`. `isLaterLog`
+  // recognizes a new log by that gap, and rebuilt records use its offsets (src/replication/sending/stored-records.ts).
   return (Math.round(offset / offsetsPerLog) + 1) * offsetsPerLog + Math.floor(chance * (offsetsPerLog / 2))
 }
 
@@ -292,6 +292,7 @@ export function scopeOf({ hive, foundedMs }: ClusterTable): string {
  * wrong.
  */
 export function isOlder(one: ClusterTable, other: ClusterTable): boolean {
+  // Hives of release 0.1 have no time, and count as the oldest. The ids break a tie.
   if (other.foundedMs === undefined) return false
   return one.foundedMs === other.foundedMs ? one.hive < other.hive : (one.foundedMs ?? -Infinity) < other.foundedMs
 }

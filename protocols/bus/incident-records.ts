@@ -12,8 +12,8 @@ import type { Labels } from '../../src/model/labels.ts'
 import type { EndReason } from '../http/incidents.ts'
 
 /**
- * `duplicate`: two nodes began an incident for the same alert. The other one, which starts at `atMs`, has the events of
- * both.
+ * The reason `duplicate` means that two nodes began an incident for the same alert. `atMs` is then the start of the
+ * surviving incident, which has the events of both.
  */
 export type IncidentEnd = Readonly<{ reason: EndReason | 'duplicate'; atMs: number }>
 
@@ -36,8 +36,8 @@ export type IncidentDetails = Readonly<{
 }>
 
 /**
- * One version of a silence. `named` has the labels for which it lists values; it is visible to the tenants that these
- * labels name.
+ * One version of a silence: `name` is its author, and `note` its comment. `named` has the names of the alert's labels
+ * for which the silence lists explicit values. A tenant sees author and comment only if its tenant label is among them.
  */
 type SilenceFields = Readonly<{
   silenceId: string
@@ -81,6 +81,7 @@ export type RecordedDeployment = Readonly<{ atMs: number; text: string; labels: 
 export type IncidentRecord = Readonly<{
   labels: Labels
   startMs: number
+  /** Whether the alert comes from a rule of this server, or was posted to its Alertmanager. */
   source: 'rule' | 'posted'
   /** Only decides whose share of the storage the incident uses. Who may see it depends on its labels. */
   tenant: string
@@ -94,8 +95,8 @@ export type IncidentRecord = Readonly<{
   /** Whether events were dropped to limit the record's size. */
   isShortened: boolean
   /**
-   * Missing if there are none. They are no events, because release 0.5 fails on an unknown event, but ignores a further
-   * column.
+   * Missing if there are none. They are kept apart from `events`, because release 0.5 fails on an unknown kind of
+   * event, but ignores further elements of a row.
    */
   deployments?: readonly RecordedDeployment[]
 }>
@@ -112,7 +113,8 @@ export type IncidentBounds = Readonly<{ beganMs: number; floors: readonly (reado
  */
 export type IncidentDigest = Readonly<{ node: number; sinceMs: number; sums: readonly number[] }>
 /**
- * Requests the incidents of a bucket of the digest whose checksums are not listed, unless they ended before `sinceMs`.
+ * Requests the incidents that the sender lacks in one bucket of a digest: those whose checksums are not in `known`,
+ * unless they ended before `sinceMs`.
  */
 export type IncidentPull = Readonly<{ bucket: number; sinceMs: number; known: readonly number[] }>
 
@@ -123,6 +125,7 @@ export type IncidentMessage =
   | (Readonly<{ kind: 'pull' }> & IncidentPull)
 
 const silenceFields = ['silenceId', 'name', 'note', 'untilMs', 'updatedMs', 'named']
+/** The order in which an event's fields follow its time and kind in a row. */
 const eventFields: Readonly<Record<RecordedEvent['kind'], readonly string[]>> = {
   notified: ['receiver', 'integration', 'status', 'outcome', 'reason', 'error', 'alerts', 'group'],
   silenced: silenceFields,

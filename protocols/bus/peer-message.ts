@@ -52,8 +52,12 @@ export type OperationRequest = Omit<ReadOptions, 'isLastAttempt'> &
   Readonly<{
     kind: 'ask'
     operation: string
-    /** The isolation of `question`, with a sequence for each of `shards` only. Releases up to 0.5 do not know it. */
+    /**
+     * The unfinished appends that the operation must not see (its isolation), with sequences only for `shards`.
+     * Releases up to 0.5 do not know this field.
+     */
     shardIsolation?: readonly HiddenAppends[]
+    /** The operation's arguments. */
     question: unknown
     /** The name of `isLastAttempt` on the wire. */
     isPatient: boolean
@@ -106,17 +110,17 @@ export type PeerRequest =
 export type PeerView = Readonly<{
   /** Whether the node is partitioned from the NATS servers. */
   isCutOff: boolean
-  /** As in a heartbeat. */
+  /** Set if the node has no disk space for samples. */
   isFull?: true
   /** The highest offset that a query may already have seen. */
   ends: readonly Offset[]
   /** The position of the node's replica: the first offset of its log and its last offset. Null if it has no replica. */
   places: readonly (Readonly<{ log: Offset; offset: Offset }> | null)[]
-  /** The last offset that the node wrote, that a replica has applied and that the node cannot resend; 0 if none. */
+  /** Of the applied records that the node wrote, the offset of the newest that it can no longer resend; 0 if none. */
   applied: readonly Offset[]
   /**
-   * By shard: the offset of this node's last record that a replica has acked. If the log is lost, the node resends such
-   * records.
+   * Of all records that the node wrote, the offset of the newest that a replica has acked. If the log is lost, the node
+   * resends those after `applied`.
    */
   acked: readonly Offset[]
   /** Whether NATS has just confirmed the end of the log. */
@@ -205,8 +209,8 @@ export type AdminOrder =
   | Readonly<{ kind: 'verify'; action: VerificationAction }>
   | Readonly<{ kind: 'snapshot'; name: string; skipHead: boolean; origin?: StorageOrigin | null }>
   /**
-   * `withState` asks for the files that are not blocks too. Release 0.2 neither sets nor reads it.
-   * `stateFolders` names the folders that the sender can tell from blocks. Releases up to 0.4 neither set nor read it.
+   * `withState` also asks for the state: all files besides blocks. Release 0.2 neither sets nor reads it.
+   * `stateFolders` lists the folders of state that the sender knows. Releases up to 0.4 neither set nor read it.
    */
   | Readonly<{
       kind: 'startBackup'
@@ -219,8 +223,9 @@ export type AdminOrder =
   | Readonly<{ kind: 'readBackup'; name: string; path: string; position: number }>
 
 /**
- * See src/storage/shared/origin-file.ts. `labels` is empty if the storage has never had a bucket. Releases before 0.4
- * ignore it.
+ * What a backup's blocks do not say about their storage (src/storage/shared/origin-file.ts). A restored storage needs
+ * the external `labels` to find its blocks in a bucket, and the `deletions` because the bucket may still have those
+ * samples. `labels` is empty if the storage has never had a bucket. Releases before 0.4 ignore the origin.
  */
 export type StorageOrigin = Readonly<{
   labels: readonly string[]
@@ -238,7 +243,7 @@ export type FileTransfer = Readonly<{ copy: string; files: readonly CopiedFile[]
  * come from the log.
  */
 export type ShardTransfer = FileTransfer & Readonly<{ until: Offset }>
-/** The response to `extract`: at most one block, and the times in which it may be incomplete. */
+/** The response to the repair request `extract`: at most one block, and the times in which it may be incomplete. */
 export type ExtractResponse = FileTransfer & Readonly<{ lacking: readonly TimeSpan[] }>
 
 /** Finds the Maps anywhere in a type. Messages must have none, because msgpack would decode them as plain objects. */

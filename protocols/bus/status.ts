@@ -27,11 +27,9 @@ export type ActiveTarget = Readonly<{
 export type TargetFilter = Readonly<{
   /** Default and '': all pools. */
   pool?: string
-  /**
-   * Words that must all be in the target's pool, URL, label values or error; with `searchesDiscovery`, in its pool or
-   * any `name=value`.
-   */
+  /** Words that must all occur in the target's pool, URL, label values or error. */
   search?: string
+  /** Makes `search` look at the pool and at labels as `name=value`, including the discovered ones. */
   searchesDiscovery?: boolean
   /** Matchers that restrict a tenant's request. */
   scope?: readonly Matcher[]
@@ -44,8 +42,9 @@ export type TargetSelection = TargetFilter &
     limits?: readonly (readonly [pool: string, limit: number])[]
   }>
 /**
- * A request for counts of targets. A target that is moving between nodes may be scraped by both, so it is reported
- * singly and then counted once. `movingHashes`: hashes of the targets that some node knows to be moving.
+ * A request for counts of targets. A target that is moving between two nodes may be scraped by both. So each reports it
+ * in a `TargetCount` of its own, and the caller removes the duplicate. `movingHashes`: hashes of the targets that some
+ * node knows to be moving.
  */
 export type TargetCounting = TargetFilter & Readonly<{ movingHashes?: readonly number[] }>
 /**
@@ -95,8 +94,9 @@ export type RuleGroupStatus = Readonly<{
   pausedUntilMs?: number
   /** Until then, alerts from before a downtime cannot end; undefined if there is no such warm-up. */
   warmUpUntilMs?: number
-  /** Both as in RuleGroup. Release 0.2 omits them. */
+  /** The labels of the group's tenant: it reads only series that have them. Release 0.2 omits this and `saved`. */
   owner?: Labels
+  /** Set for a group that was saved through the API. */
   saved?: SavedGroupAddress
   rules: readonly RuleStatus[]
 }>
@@ -134,6 +134,7 @@ export type AlertingRuleStatus = RuleCommon &
   Readonly<{
     kind: 'alerting'
     state: 'unknown' | 'inactive' | 'pending' | 'firing'
+    /** The rule's `for` and `keep_firing_for`. */
     holdMs: number
     keepFiringMs: number
     annotations: Labels
@@ -144,7 +145,7 @@ export type AlertStatus = Readonly<{
   annotations: Labels
   state: 'inactive' | 'pending' | 'firing'
   activeAtMs: number
-  /** 0: not being kept. */
+  /** Since when only `keep_firing_for` has kept the alert firing; otherwise 0. */
   keepFiringSinceMs: number
   value: number
 }>

@@ -2,7 +2,8 @@
 // server is restarted if it ends or hangs, and after a failure of its storage once the disk has room. No failure here
 // stops the node: it only sets `problem`.
 //
-// A generation is one set of nodes that run NATS for the hive. This node has a plan only if it is in that set.
+// A generation is one set of nodes that run NATS for the hive. Only these nodes have a plan: the settings of their
+// server. A server has two ports, one for clients and one for routes (connections between servers).
 import { once } from 'node:events'
 import { connect } from 'node:tls'
 import { isDeepStrictEqual } from 'node:util'
@@ -22,6 +23,7 @@ import { ServerProcess } from './server-process.ts'
 export type SupervisorDependencies = ServerHost &
   Readonly<{ memoryBytes: number; clock: Clock; random: Random; logger: Logger }>
 
+/** One run of the server's process. A probe is a test connection, and `failedProbes` counts failures in a row. */
 type Run = {
   readonly plan: ServerPlan
   readonly server: ServerProcess
@@ -52,7 +54,9 @@ export class NatsSupervisor {
   /** Undefined before the first call of `follow`. */
   #plan: ServerPlan | null | undefined
   #run: Run | null = null
+  /** The path of nats-server, once it has been found. */
   #program: string | null = null
+  /** The number of recent failures, which lengthens the wait before the next attempt. */
   #failures = 0
   #timer: Timer | null = null
   #isClosed = false
@@ -61,7 +65,10 @@ export class NatsSupervisor {
     this.#deps = deps
   }
 
-  /** Resolves when the first attempt has succeeded or failed. @param plan null if this node runs no server. */
+  /**
+   * Applies a plan. Resolves when the first attempt has succeeded or failed, and `problem` says which.
+   * @param plan null if this node runs no server.
+   */
   async follow(plan: ServerPlan | null): Promise<void> {
     if (isDeepStrictEqual(plan, this.#plan)) return
     this.#plan = plan
@@ -87,6 +94,7 @@ export class NatsSupervisor {
     })
   }
 
+  /** Runs `#step`, turns its failure into `problem`, and schedules the next check. */
   #check(): Promise<void> {
     const { clock, random, logger } = this.#deps
     return this.#checks.run(async () => {
@@ -107,6 +115,7 @@ export class NatsSupervisor {
     })
   }
 
+  /** Checks the server if it runs with the current plan, and otherwise replaces or stops it. */
   async #step(): Promise<void> {
     const { listen } = this.#deps
     const plan = this.#plan ?? null
@@ -146,6 +155,7 @@ export class NatsSupervisor {
     this.#run = null
   }
 
+  /** Throws if the server does not work. A failed server is stopped first, so that the next check starts a new one. */
   async #watch(run: Run): Promise<void> {
     const { listen, disk, directory, clock } = this.#deps
     const { server, plan } = run
@@ -183,7 +193,7 @@ export class NatsSupervisor {
   }
 }
 
-/** Whether the server greets a client. Its monitoring port stays closed, because that cannot demand a certificate. */
+/** Whether the server greets a client. NATS' monitoring port is not used, because it cannot demand a certificate. */
 async function greets(address: Address, credentials: Credentials): Promise<boolean> {
   const socket = connect({ ...address, ...credentials, servername: memberName }).on('error', () => {})
   try {
