@@ -43,7 +43,7 @@ const exchangeMsMax = 3_000
 const syncMsMax = 1_000
 /** After this long, a discovery that has not reported counts as one without targets. */
 const discoveryMsMax = 30_000
-/** A failure to store a scrape counts until one is stored, or for this long if no target is left. */
+/** After a scrape could not be stored, the node counts as not working until one is stored, but at most this long. */
 const refusedMsMax = 300_000
 /** A server that crashes has run for a little longer than its file says. */
 const unrecordedMsMin = 2 * uptimeEveryMs
@@ -52,16 +52,20 @@ const sweepEveryMs = 3_600_000
 const absent: GossipResponse = { name: '', parts: [] }
 
 export class DurableRuleStore implements RuleStore, GossipedState {
+  /** Names this state in messages between nodes. */
   readonly key = 'rul'
+  /** Sends an entry to the other nodes. `#peer` sets this function. */
   broadcast: (data: Uint8Array) => void = () => {}
   readonly records: RuleRecords
   readonly uptime: Uptime
   readonly incidents: RuleRecorder | undefined
+  /** The wall time at which this process started, or resumed after a freeze; Infinity before `start`. */
   resumedMs = Infinity
   readonly #deps: RuleStoreDependencies
   readonly #path: string
   /** Null while there is nothing to store, so that a server without rules has no file. */
   #file: StateFile | null = null
+  /** Exchanges entries with the other nodes; null outside a hive, and before `start`. */
   #peer: HivePeer | null = null
   #timer: Timer | null = null
   /** `discovering` until the targets are known. */
@@ -72,12 +76,13 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   #startedMs = 0
   #publishedMs = -Infinity
   #sweptMs = 0
-  /** Until when some node may depend on the uptime of others, because it does not work or receive samples itself. */
+  /** Until when the uptime is broadcast; see `#shareUptime`. */
   #sharesUntilMs = -Infinity
   /** When a scrape last failed to be stored; −Infinity once one has been stored. */
   #refusedMs = -Infinity
   /** The original extent of a downtime that `noteEarlierWork` has shortened, because another program ran during it. */
   #shortened: Downtime | undefined
+  /** The running `#exchange`, for which evaluations wait. */
   #exchanging: Promise<void> | undefined
   /** The last write of a record, until it has ended. */
   #writing: Promise<unknown> | null = null
@@ -107,6 +112,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     this.#startedMs = this.#sweptMs = clock.monotonicMs()
     if (hive !== null) {
       const { membership, gossip } = hive
+      // `reads` is the newest format that a node's release understands
       const request: GossipHive['request'] = async (node, ...rest) =>
         (nodeOf(membership.table, node)?.reads ?? 1) < recordFormats.ruleRecords
           ? absent
@@ -134,12 +140,14 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     )
   }
 
+  /** Resolves when the records of other nodes have been fetched; undefined if there is nothing to wait for. */
   whenCurrent(): Promise<void> | undefined {
     // After a stall, an evaluation may be due before the next poll
     if (this.#timer !== null && (this.#hasStalled() || this.#state === 'discovering')) this.#poll()
     return this.#exchanging
   }
 
+  /** Why this node's clock makes the results of an evaluation at this time meaningless; null if it does not. */
   clockProblem(slotMs: number): string | null {
     const { clock, hive } = this.#deps
     if (this.#hasWrongClock) return hive!.membership.clocks.problem
@@ -178,6 +186,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     return startMs === -Infinity ? null : [startMs + unrecordedMsMin, last.endMs]
   }
 
+  /** Counts the time until `untilMs` as uptime, because a rule group has found that such a program ran until then. */
   noteEarlierWork(untilMs: number): void {
     const downtime = this.uptime.noteEarlierWork(untilMs)
     if (downtime === undefined) return
@@ -191,11 +200,13 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     this.#refusedMs = isStored ? -Infinity : this.#deps.clock.monotonicMs()
   }
 
+  /** To be called when samples arrive by remote write or OTLP. */
   noteReceived(): void {
     this.#shareUptime()
     this.uptime.receivedMs = this.#deps.clock.nowMs()
   }
 
+  /** The uptime and the records written since this time, for another node. */
   encode(sinceMs = -Infinity): Uint8Array {
     return Buffer.concat(this.#entries(sinceMs))
   }
@@ -206,8 +217,10 @@ export class DurableRuleStore implements RuleStore, GossipedState {
       const entry = decodeEntry(message)
       if (entry.kind === 'record' && this.records.merge(entry)) void this.#open().append(new Uint8Array(whole))
       if (entry.kind !== 'uptime') return
+
       this.uptime.merge(entry)
       if (!entry.isWorking) this.#shareUptime()
+      // While the sender works, the hive has no downtime, even if this node is not working
       if (entry.isWorking && !this.#hasWrongClock) this.uptime.extend(entry.periods.at(-1)?.[1])
     })
   }
@@ -263,7 +276,10 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     void this.#open().append(bytes)
   }
 
-  /** Broadcasts the uptime for a while. That is not needed while all nodes work, because each has the same periods. */
+  /**
+   * Broadcasts the uptime for a while, from the next poll on. Nodes normally have the same uptime without messages.
+   * They need each other's only while one is not working, or to learn when another last received samples.
+   */
   #shareUptime(): void {
     const nowMs = this.#deps.clock.monotonicMs()
     if (nowMs > this.#sharesUntilMs) this.#publishedMs = -Infinity
@@ -289,8 +305,10 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     if (this.#isWorking) this.uptime.extend()
     else this.#shareUptime()
 
+    // The first poll counts as a stall too, so a start also fetches the records of other nodes
     if (hasStalled) this.resumedMs = wallMs
     if (hasStalled && this.#peer !== null) this.#exchanging ??= this.#exchange(this.#peer)
+    // Infinity: links to other nodes are not probed merely because they are idle
     this.#peer?.poll(Infinity)
 
     this.records.publishAfterUpgrade()

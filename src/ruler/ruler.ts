@@ -1,4 +1,7 @@
 // Answers the ruler API: checks rule groups and the limits of their tenants, and saves them.
+//
+// A saved group is a versioned YAML document, addressed by tenant ('' for none), namespace and name. Groups from rule
+// files and from Kubernetes' PrometheusRules have no field `saved`, and cannot be changed here.
 import type { GroupAddress, GroupChange, RulerBackend } from '../api/prometheus/rules/ruler-routes.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { joinName } from '../documents/kinds.ts'
@@ -18,6 +21,7 @@ import type { CheckedGroup, SavedGroup, SavedGroups } from './saved-groups.ts'
 export type RulerDependencies = Readonly<{
   savedGroups: SavedGroups
   settings: Readonly<{ promql: PromqlFeatures }>
+  /** The configuration in use. */
   loaded: () => Loaded
   /** The label whose values are the tenants; '' if there are none. */
   scopeLabel: () => string
@@ -50,6 +54,9 @@ export async function groupsOf(
 export function rulerBackend(deps: RulerDependencies): RulerBackend {
   const { savedGroups: groups } = deps
   const { store } = groups
+
+  // Saves what `edit` makes of the group's current text, where null removes the group. Returns the new version once
+  // this node has applied it
   const apply = async (
     change: GroupChange,
     name: string,
@@ -82,6 +89,7 @@ export function rulerBackend(deps: RulerDependencies): RulerBackend {
       const { name } = checked.group
       return { name, version: await apply(change, name, () => withinLimits(deps, change, checked)) }
     },
+    // Adds or replaces one rule. `text` is a group with only that rule
     async saveRule(change, text, replaced) {
       const { name, rules } = (await parse(deps, change, text)).group
       if (rules.length > 1) throw refusal('expected a single rule')
@@ -95,6 +103,7 @@ export function rulerBackend(deps: RulerDependencies): RulerBackend {
           throw refusal(`it already has a rule ${quote(rules[0]!.name)}. Choose another name, or edit that rule`)
 
         index = Math.min(replaced ?? Infinity, present.length)
+        // Only the changed fields are rewritten, so that the rest keeps its spelling and comments
         const changed = changedFields(present[index], rules[0]!, labels, deps.settings.promql)
         const next =
           current === null ? text : await groups.inSlices(withListItem(current, 'rules', index, text, changed))
@@ -133,6 +142,7 @@ async function parse(
   return { ...checked, group }
 }
 
+/** Returns `checked`, or throws if saving it in place of its earlier version would exceed the tenant's limits. */
 async function withinLimits(
   deps: RulerDependencies,
   { tenant, namespace }: GroupChange,
@@ -146,7 +156,8 @@ async function withinLimits(
     group,
     ...present.filter(({ saved, name }) => saved?.namespace !== namespace || name !== group.name),
   ])
-  // After a limit was lowered, the tenant can still correct and remove rules
+  // A change that adds no rules is exempt from `rulesMax` (0 turns it off). So after that limit was lowered, the tenant
+  // can still correct and remove rules
   const problem = limitProblem(tenant, count > countRules(present) ? limit : { ...limit, rulesMax: 0 }, [group], count)
   if (problem !== null) throw refusal(problem)
   return checked

@@ -26,8 +26,16 @@ import { mergePairs, overrideLabels } from '../model/label-changes.ts'
  * unknown alert keeps its state. It neither resolves nor comes closer to firing, and does not count against the limit.
  *
  * A slot is the scheduled time of an evaluation. A warm-up is the period after a downtime in which queries still lack
- * recent samples. A record is the rule's stored state, which survives restarts and moves between nodes. An alert's
- * `replaced` is the resolved alert with the same labels, which returns if the new one ends without firing.
+ * recent samples. A record is the rule's stored state, which survives restarts and moves between nodes. An alert is
+ * live while it is pending or firing. A result is partial if it has `lacks`, the reasons why samples could not be read.
+ *
+ * Fields of an alert:
+ *   beganAtMs      when it became pending. This identifies its incident, and never changes
+ *   activeAtMs     the start of `for`: at first `beganAtMs`, then postponed by time in which the alert was unknown
+ *   seenAtMs       the last slot that confirmed it
+ *   lastSentAtMs   the last slot that sent it. Setting this to null has it sent again without the resend delay
+ *   validUntilMs   when Alertmanagers resolve it by timeout, unless it is sent again
+ *   replaced       of a pending alert: the resolved one with the same labels, which returns if this one never fires
  *
  * If the rule lacks memory, it forgets resolved alerts that were sent, then shortens annotations, and only then drops
  * new alerts.
@@ -39,8 +47,9 @@ export type { Alert }
 export type AlertState = Alert['state']
 
 /**
- * `hasExpired`: the alert is unknown, and expires in separate Alertmanagers. Sending it there after that would page
- * again.
+ * An alert for the notifier. `hasExpired` marks an unknown alert that external Alertmanagers have resolved by timeout,
+ * or are meant to. The notifier withholds it from them, because it would page again. Only the embedded Alertmanager
+ * gets it, and uses the new validity only if it still has the alert as firing.
  */
 export type SentAlert = Readonly<Alert & { hasExpired?: boolean }>
 
@@ -63,9 +72,9 @@ export type AlertEvaluation = TextEvaluation &
      * at that time.
      */
     mayBeOutdated?: boolean
-    /** The time that this evaluation stands for. Default: all since the last one. */
+    /** The most by which this evaluation postpones unknown alerts. Default: the whole time since the last one. */
     intervalMs?: number
-    /** 0 = none. */
+    /** The maximum number of alerts; 0 for no limit. */
     limit: number
   }>
 
@@ -75,10 +84,11 @@ const noOmissions: Omissions = { dropped: 0, shortenedTo: 0 }
 
 export class AlertingRule {
   readonly options: AlertingRuleOptions
-  /** The labels of the group, the rule and the owner. */
+  /** The labels of the group, the rule and the tenant (`owner`). */
   readonly labels: RulePairs
-  /** Alerts by the labelsKey of their labels. */
+  /** Live and recently resolved alerts, by the labelsKey of their labels. */
   readonly active = new Map<string, Alert>()
+  /** This rule's share of the memory for all alerts. */
   readonly memory: AlertAccount
   /** Names a label that changes with the value; '' if there is none. */
   readonly labelWarning: string
@@ -86,7 +96,7 @@ export class AlertingRule {
   omissions = noOmissions
   /** The slot that the alerts are from. */
   slotMs = -Infinity
-  /** Grows when an alert begins, changes its state or ends. */
+  /** Grows when an alert begins, changes its state or ends. group-records.ts then writes the record. */
   changes = 0
   readonly #labelTexts: Texts
   readonly #annotationTexts: Texts
@@ -159,9 +169,10 @@ export class AlertingRule {
     for (const [key, alert] of found) {
       const known = this.active.get(key)
       if (known !== undefined && known.state !== 'inactive') {
-        // An Alertmanager may have let the alert expire, or be waiting for its confirmation
+        // Resend at once if the alert has timed out in the Alertmanagers, or was unknown when it was last sent
         if ((known.validUntilMs ?? Infinity) <= timeMs || known.seenAtMs < (known.lastSentAtMs ?? -Infinity))
           known.lastSentAtMs = null
+
         const isUnconfirmed =
           evaluation.mayBeOutdated === true && known.state === 'firing' && isWarmingUp(known, evaluation)
         Object.assign(known, {
@@ -186,8 +197,10 @@ export class AlertingRule {
     // A pending alert leaves no trace when it ends, so one that a newer record lacks has ended
     for (const [key, { state }] of this.active)
       if (state === 'pending' && slotMs > this.slotMs && !loaded.has(key)) this.active.delete(key)
+
     for (const [key, alert] of loaded) {
       const known = this.active.get(key)
+      // Likewise, a pending alert that only an older record has is not brought back
       const isNewer =
         known === undefined ? alert.state !== 'pending' || slotMs >= this.slotMs : supersedes(alert, known)
       // A record is written before its alerts are sent, so they may be unsent
@@ -200,8 +213,8 @@ export class AlertingRule {
   }
 
   /**
-   * Takes a downtime since the last evaluation out of the waits of the alerts.
-   * @param toleranceMs after a longer one, alerts begin again, except for those that an Alertmanager still has.
+   * Keeps a downtime since the last evaluation from counting towards `for` and `keep_firing_for`.
+   * @param toleranceMs after a longer downtime, alerts begin again, except for those that an Alertmanager still has.
    * @param graceMs a pending alert with at least this `for` waits at least this long from now.
    * @param isKept whether an embedded Alertmanager has kept all firing alerts.
    */
@@ -244,7 +257,12 @@ export class AlertingRule {
     else if (alert.state === 'firing' && alert.keepFiringSinceMs !== null) alert.keepFiringSinceMs += byMs
   }
 
-  /** Resolves or forgets an alert that is absent. */
+  /**
+   * Handles an alert that is absent from the result, by its state:
+   * - firing: it is resolved;
+   * - inactive: it is forgotten after `resolvedRetentionMs`;
+   * - pending: it is forgotten, and the resolved alert that it replaced returns for the rest of its retention.
+   */
   #end(key: string, alert: Alert, timeMs: number): void {
     const resolved = alert.state === 'pending' ? alert.replaced : alert
     if (alert.state !== 'inactive') this.changes++
@@ -293,11 +311,11 @@ export class AlertingRule {
     const texts = new AlertTexts(this.options.name, vector, evaluation, memory.totalBytes)
     const elements = await this.#elementsOf(vector, texts)
 
-    // Existing alerts get memory first, and new ones share the rest
-    const staysUnseen = ({ state }: Alert): boolean =>
+    // Decide which alerts fit: the live ones that remain get memory first, and new ones share the rest
+    const survivesAbsence = ({ state }: Alert): boolean =>
       vector.lacks !== undefined || (state === 'firing' && this.options.keepFiringForMs > 0)
     const known = [...this.active].filter(
-      ([key, alert]) => this.#isLive(key) && (elements.has(key) || staysUnseen(alert)),
+      ([key, alert]) => this.#isLive(key) && (elements.has(key) || survivesAbsence(alert)),
     )
     const admission = new AlertAdmission(memory)
     for (const [key, { labels }] of known) admission.add(labels, this.#leastBytes(key))
@@ -306,8 +324,9 @@ export class AlertingRule {
       if (admission.fits(labels, this.#leastBytes(key))) admission.add(labels, this.#leastBytes(key))
       else elements.delete(key)
     }
+
     const { count, bytes: leastBytes } = admission
-    // Rules that are evaluated at the same time must not all take the same free memory
+    // Reserve the memory before the next await, so that concurrent rules do not count on the same free bytes
     memory.use(Math.max(memory.usedBytes(), leastBytes))
 
     // Expand the annotations, each within its share of the memory
@@ -321,6 +340,7 @@ export class AlertingRule {
       found.set(key, pendingAlert(labels, annotations, value, evaluation.timeMs))
     }
 
+    // Alerts that remain although they are absent get the same limit. Annotations alternate names and texts
     const charactersMax = this.#charactersMax(count, leastBytes)
     for (const [key, alert] of known)
       if (!found.has(key))
@@ -333,7 +353,10 @@ export class AlertingRule {
     }
   }
 
-  /** The labels of the alerts in a result and their positions in it, by key. Leaves out new alerts that cannot fit. */
+  /**
+   * The labels of the alerts in a result and their positions in it, by key. The admission here only bounds this map for
+   * a huge result. `#alertsOf` makes the final choice, once it is known which live alerts remain.
+   */
   async #elementsOf(vector: QueryVector, texts: AlertTexts): Promise<Map<string, { labels: Labels; index: number }>> {
     const elements = new Map<string, { labels: Labels; index: number }>()
     const admission = new AlertAdmission(this.memory)
@@ -382,7 +405,8 @@ export class AlertingRule {
   }
 
   /**
-   * Counts the memory of the alerts. If it is short, forgets resolved alerts whose end has been sent, the oldest first.
+   * Counts the memory of the alerts. If it is short, forgets resolved alerts whose resolution was sent, the oldest
+   * first.
    */
   settleMemory(): void {
     const bytesOf = (key: string, alert: Alert | undefined): number =>
@@ -411,7 +435,7 @@ export class AlertingRule {
    * again.
    * @param nowMs later than `timeMs` when a missed slot is evaluated late.
    *   The alert is valid from this time on, or Alertmanagers would take it for resolved.
-   * @param extendsUnknown false lets unknown alerts expire in separate Alertmanagers.
+   * @param extendsUnknown false lets unknown alerts expire in external Alertmanagers.
    */
   takeUnsent(
     timeMs: number,
@@ -426,6 +450,9 @@ export class AlertingRule {
       alert.lastSentAtMs = timeMs
       // this leaves room for two evaluations or transmissions that fail
       const validUntilMs = Math.max(timeMs, nowMs) + 4 * Math.max(resendDelayMs, intervalMs)
+
+      // A firing alert that this slot has not confirmed is unknown. If it has timed out or must not be extended, the
+      // rule keeps the validity that external Alertmanagers know, and only the returned copy has the new one
       const hasExpired =
         alert.state === 'firing' &&
         alert.seenAtMs < timeMs &&
@@ -501,7 +528,7 @@ export function seriesOf({ labels, state }: Alert): Labels[] {
   ]
 }
 
-/** A copy of an alert with all its times moved. */
+/** A copy of an alert with its times moved. `beganAtMs` stays, because it identifies the incident. */
 export function shifted(alert: Alert, byMs: number): Alert {
   const copy = { ...alert, replaced: alert.replaced && shifted(alert.replaced, byMs) }
   for (const time of [

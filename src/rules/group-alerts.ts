@@ -21,12 +21,14 @@ import { OlderAlertSearch } from './older-alert-search.ts'
 /** A result that leaves all alerts unknown. */
 export const noResult: QueryVector = { labels: [], values: new Float64Array(0), warnings: [], lacks: [] }
 
+/** The parts of a running group (group.ts) that its alerts need. */
 type AlertingGroup = Readonly<{
   options: RuleGroup
   key: string
   intervalMs: number
   rules: readonly Rule[]
   records: GroupRecords
+  /** Keeps alerts from resolving just after a downtime, while queries still lack recent samples. */
   warmUp: GroupWarmUp
   logger: Logger
   signal: AbortSignal
@@ -72,6 +74,7 @@ export class GroupAlerts {
     const doneMs = store === undefined || alerting.slotMs > nowMs() + clockSetMs ? -Infinity : alerting.slotMs
     if (wasDown || slotMs < doneMs) return null
 
+    // A slot that the alerts have already seen is not applied twice, but they are still sent and their samples returned
     if (slotMs > doneMs) {
       const downMs = alerting.active.size === 0 ? 0 : (store?.uptime.downMs(alerting.slotMs, slotMs) ?? 0)
       const settings = {
@@ -88,6 +91,7 @@ export class GroupAlerts {
     // An unknown heartbeat must expire, because its absence is the signal
     const extendsUnknown = !rule.isHeartbeat
     const unsent = alerting.takeUnsent(slotMs, flags.resendDelayMs, intervalMs, validFromMs, extendsUnknown)
+    // Record before sending, so that after a crash the rule still knows the alerts that it has to resolve
     if (unsent.length > 0) this.save(rule, slotMs)
     this.#send(rule, unsent)
     return alerting.samples()
@@ -100,7 +104,8 @@ export class GroupAlerts {
     if (problem !== null) return problem
     if (!rule.isHeartbeat || isMoving === undefined) return null
 
-    // A heartbeat must not hide that other alerts cannot fire, so it depends on all shards.
+    // A heartbeat must not hide that other alerts cannot fire. Its own query reads no shard, so a selection in each
+    // slot tests whether all shards respond. The selected samples do not matter
     if (this.#probe?.slotMs !== slotMs) {
       const selection = selectLast(writtenMatchers(rule, 'ALERTS'), slotMs, slotMs, this.#group.signal)
       this.#probe = { slotMs, canRead: await selection.then(({ lacks }) => lacks === undefined).catch(() => false) }
@@ -135,7 +140,7 @@ export class GroupAlerts {
     if (this.#group.isStopped()) return
 
     for (const rule of this.#group.rules) {
-      // `lackedMs` is the last slot in which the rule lacked samples
+      // A heartbeat is left to expire if its latest evaluation lacked samples (`lackedMs` is the last such slot)
       const isDoubtfulHeartbeat = rule.isHeartbeat && rule.lackedMs >= rule.alerting!.slotMs
       if (rule.isBroken || isDoubtfulHeartbeat) continue
       this.#send(rule, rule.alerting?.takeExpiring(nowMs(), flags.resendDelayMs, this.#group.intervalMs) ?? [])
@@ -154,6 +159,7 @@ export class GroupAlerts {
     return `${groupName};${JSON.stringify([options.name, labels, namesakes])}`
   }
 
+  /** Passes alerts to the notifier, after the records written so far have reached the disk. */
   #send(rule: Rule, alerts: readonly SentAlert[]): void {
     if (alerts.length === 0) return
     const { notify, store } = this.#environment

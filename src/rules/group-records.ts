@@ -5,7 +5,8 @@
 // the rule and its place in the configuration. A slot is the scheduled time of an evaluation.
 //
 // Of a rule's fields, `written` has the series that it writes now, `left` the hashes of series from a loaded record
-// that may need staleness markers, and `lackedMs` the last slot in which it lacked samples.
+// that may need staleness markers, and `lackedMs` the last slot in which it lacked samples. After a recording rule
+// has failed, `incompleteUntilMs` is the time until which queries miss its samples; otherwise it is 0.
 import { unpackRecord, type RecordEntry, type RuleAddress, type RuleRecord } from '../../protocols/bus/rule-records.ts'
 import { shifted, type Alert } from './alerting-rule.ts'
 import type { RuleEnvironment, RuleStore } from './environment.ts'
@@ -32,8 +33,8 @@ type Saved = Readonly<{ entry: RecordEntry; changes: number; slotMs: number }>
 const changesOf = ({ alerting, written }: Rule): number => (alerting?.changes ?? 0) + written.changes
 
 /**
- * Whether servers have run for long since this slot without recording these alerts: the rule was removed, or their node
- * was frozen.
+ * Whether a record's alerts are too old to be restored, because several refreshes are missing although servers were
+ * running. That happens if the rule was removed for a while, or its node was frozen. Downtime does not count.
  */
 export function isOutdated(
   { slotMs, refreshMs }: Pick<RuleRecord, 'slotMs' | 'refreshMs'>,
@@ -50,7 +51,10 @@ export class GroupRecords {
   /** Records with alerts are written at least this often, so that they show how long their alerts are valid. */
   readonly #refreshMs: number
   readonly #saved = new Map<Rule, Saved>()
-  /** The group's name changes if a reload adds a group with the same name and base name of its file. */
+  /**
+   * The rules' addresses, and the unique name of the group from which they were made; null before `load`. That name
+   * changes if a reload adds a group with the same name, in a file with the same base name.
+   */
   #addresses: Readonly<{ name: string; ofRules: ReadonlyMap<Rule, RuleAddress> }> | null = null
   #isClosed = false
 
@@ -76,7 +80,7 @@ export class GroupRecords {
         name,
         ofRules: new Map(addressesOf(this.#group, name).map((address, i) => [this.#rules[i]!, address])),
       }
-      // The added group may have been given some of the records
+      // Under a new name, records must be matched to rules again: some may now belong to the added group
       this.#saved.clear()
     }
     for (const rule of this.#rules) this.#load(rule)
@@ -142,6 +146,7 @@ export class GroupRecords {
     this.#recordIncidents(rule)
   }
 
+  /** Reports the rule's alerts to the history of incidents (src/incidents/), which is separate from the records. */
   #recordIncidents(rule: Rule): void {
     const { alerting, query: expr } = rule
     const record = this.#saved.get(rule)?.entry
@@ -194,7 +199,7 @@ export class GroupRecords {
     return entry !== undefined && this.#environment.store!.records.isContinued(entry, entry.id)
   }
 
-  /** Each rule of this group with the rule of another group that had its record. */
+  /** Matches the rules of this group with those of the group that it replaces, by their records: `[new, old]`. */
   pairs(other: GroupRecords): (readonly [Rule, Rule])[] {
     const keyOf = ({ entry }: Saved): string => `${entry.id};${entry.identity}`
     const before = new Map(Array.from(other.#saved, ([rule, saved]) => [keyOf(saved), rule]))

@@ -6,6 +6,9 @@
 //
 // A result is incomplete if some samples could not be read. A recording rule then writes nothing, and an alerting rule
 // resolves no alerts. A warm-up is the time after a downtime in which targets may not have been scraped again.
+//
+// A failed rule is broken (`isBroken`), unless the only cause is that samples are unavailable. rule-state.ts documents
+// the other fields of a rule.
 import { appendAll } from '../base/append-all.ts'
 import { PromhiveError, messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
@@ -66,8 +69,8 @@ export class GroupState {
   readonly intervalMs: number
   readonly key: string
   /**
-   * Whether an evaluation since the last call of `lastSlot` was quick or could not read samples. If so, a late group is
-   * not simply too slow, and its actor may evaluate the missed slots.
+   * Tells the group's actor whether evaluating missed slots is worthwhile, which it is not for a group that is simply
+   * too slow. Set by an evaluation that was quick or found samples unavailable, and reset by `lastSlot`.
    */
   canCatchUp = false
   readonly #environment: RuleEnvironment
@@ -79,7 +82,9 @@ export class GroupState {
   readonly #logger: Logger
   /** Series of removed rules that still need their staleness markers. */
   #stale: WrittenSeries[] = []
+  /** How long the last evaluation took. */
   #evaluationMs = 0
+  /** When the last evaluation began; 0 before the first. */
   #lastEvaluationMs = 0
   /** By how much the wall clock was ahead of the monotonic one at the last evaluation; null before the first. */
   #clockLeadMs: number | null = null
@@ -100,6 +105,7 @@ export class GroupState {
     this.options = options
     this.intervalMs = intervalMs
     this.key = groupKey(options)
+    // The group of a tenant (`owner`) reads only that tenant's series
     this.#environment = restrictedTo(options.owner, environment)
     this.#logger = environment.logger.child({ file: options.file, group: options.name })
     this.#rules = rules
@@ -139,6 +145,7 @@ export class GroupState {
 
     this.#followClock(startMs - started)
     this.#records.load()
+    // Recovers the alerts of an earlier program that wrote no records, such as Prometheus
     if (this.#alerts.olderSearch.isPending) await this.#alerts.olderSearch.run()
     if ((pausedUntilMs?.(this.options) ?? 0) > 0) return this.#alerts.keep(slotMs)
 
@@ -207,9 +214,10 @@ export class GroupState {
           this.#abort.signal,
           this.#origin(),
         ),
-      // A trace shows each query within the span of its rule
+      // 0 turns batches off, so that a trace can show each query within the span of its rule
       costMax: tracer?.isOn === true ? 0 : batchCostMax,
       settleWrites: () => this.#writes.settle(),
+      // Limits how many queries run concurrently
       places: flags.concurrentEvals ? places : null,
     })
     const evaluation: Evaluation = { slotMs, sampleMs, queries, spans: new Map(), samples: 0 }
@@ -240,7 +248,7 @@ export class GroupState {
     metrics.evaluations.labels(this.key).inc()
 
     const result = await this.#resultOf(rule, evaluation).catch((thrown: unknown) => this.#failed(rule, slotMs, thrown))
-    // A rule that has failed only because samples are unavailable does not count as broken
+    // If samples were unavailable, the rules that read this rule's series must not take the gap for a real absence
     if (result === undefined && !rule.isBroken) this.#noteUnwritten(rule, evaluation)
     rule.alerting?.settleMemory()
     rule.evaluationMs = batchedMs + monotonicMs() - started
@@ -321,6 +329,8 @@ export class GroupState {
       return { samples, lacks: undefined, input }
     }
 
+    // With an incomplete input, new alerts begin as usual. `lackedMs` keeps the existing ones from resolving, in the
+    // same way as a warm-up
     const lacks =
       vector.lacks ??
       (input === null ? undefined : [`the rule that records ${input.metric} cannot read or store samples`])
@@ -336,6 +346,7 @@ export class GroupState {
     // accept the samples of a late evaluation out of order
     const isLate = isMoving !== undefined && nowMs() - slotMs >= this.intervalMs
     const { refused } = await rule.written.write(samples, sampleMs, appender, isLate ? lateMsMax : 0)
+    // Series that are computed from an incomplete input are incomplete for just as long
     if (rule.alerting === null) rule.incompleteUntilMs = input?.untilMs ?? 0
 
     // While the group moves between nodes, the other node may have written these samples first, which is no failure
@@ -356,9 +367,10 @@ export class GroupState {
    */
   async #endLeftSeries(rule: Rule, slotMs: number, sampleMs: number): Promise<void> {
     const { selectLast: select, appender } = this.#environment
+    // `rule.left` has the hashes of the series in the loaded record. Those that this node does not write must be ended
     const left = rule.left.difference(new Set(rule.written.hashes()))
-    // Series that this node writes are taken off `rule.left`, but only in slots after the record was loaded. The
-    // previous owner may have written the earlier slots too, and its sample would win over this node's staleness marker
+    // The others need no more tracking, except in a slot from before the record was loaded: the previous owner may have
+    // written such slots too, and its sample would win over a staleness marker of this node
     if (slotMs > rule.loadedMs) rule.left = left
     if (left.size === 0 || this.#stopped) return
 
@@ -419,7 +431,7 @@ export class GroupState {
     const { selectLast, nowMs } = this.#environment
     const offsetMs = this.#queryOffsetMs()
     const range = { sinceMs: sinceMs - this.intervalMs - offsetMs, untilMs: nowMs() + this.intervalMs }
-    // Stays true if the selection rejects
+    // Stays true if the selection rejects: the storage then delays the group, and not its own slowness
     this.canCatchUp = true
     const last = await lastWrittenMs(this.#rules, range, selectLast, this.#abort.signal)
     this.canCatchUp = false

@@ -49,7 +49,7 @@ type Namesakes = {
 
 /** Above this size, a record has no annotations. The next evaluation that returns an alert expands them again. */
 const annotatedBytesMax = 8 << 20
-/** Half of what nodes accept in one request. */
+/** A larger record stays in memory, and is neither stored nor sent. Half of what nodes accept in one request. */
 const publishedBytesMax = 32 << 20
 
 /** Limits the records of removed rules, which are kept in case a rule returns in another group. */
@@ -236,12 +236,14 @@ export class RuleRecords {
     if (known !== undefined && (entry.version - known.version || Buffer.compare(entry.body, known.body)) <= 0)
       return false
 
+    // A new record or a changed address may change which rule gets which record
     if (known?.place !== entry.place || known.exprHash !== entry.exprHash) namesakes.ids = null
     this.#put(namesakes, entry)
     if (known !== undefined && this.#ownFiring.has(known)) this.#keepAlerts(known, entry)
     return true
   }
 
+  /** Writes a new version of the winning entry if it lacks firing alerts of this process's own entry. */
   #keepAlerts(own: RecordEntry, winner: RecordEntry): void {
     const { identity, place, exprHash, id, incompleteUntilMs } = winner
     const record = withLostAlerts(unpackRecord(winner.body), unpackRecord(own.body))
@@ -254,7 +256,7 @@ export class RuleRecords {
     return all.filter((entry) => !this.#unpublished.has(entry) && entry.body.length <= publishedBytesMax).toArray()
   }
 
-  /** To be called regularly. */
+  /** Publishes the withheld entries once no node runs an older release. To be called regularly. */
   publishAfterUpgrade(): void {
     if (this.#unpublished.size === 0 || this.#deps.hasOlderNodes()) return
     for (const entry of this.#unpublished) if (entry.body.length <= publishedBytesMax) this.#deps.publish(entry)

@@ -54,10 +54,13 @@ export type Rule = {
   loadedMs: number
   /** Whether the last evaluation failed, for another reason than missing samples. */
   isBroken: boolean
+  /** The series that the rule currently writes, which get staleness markers when a result lacks them. */
   written: WrittenSeriesSet
   health: RuleHealth
   lastError: string
+  /** How long the last evaluation took. */
   evaluationMs: number
+  /** When the last evaluation began; 0 before the first. */
   lastEvaluationMs: number
 }
 
@@ -169,6 +172,7 @@ export function statusOf(rule: Rule): RuleStatus {
   }
 
   const { alerting } = rule
+  // `keepsSeries` is null unless the feature auto-recording-metadata is on
   const showsMetadata = rule.metadata !== null && rule.about.keepsSeries !== null
   if (alerting === null) return { kind: 'recording', ...shared, ...(showsMetadata && { metadata: rule.metadata! }) }
 

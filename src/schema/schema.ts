@@ -44,6 +44,7 @@ export function* readSteps<T>({ read }: Schema<T>, node: YamlNode, reader: Reade
 export interface Schema<T> {
   /** Returns the value, or undefined after reporting a problem. */
   readonly read: Read<T>
+  /** Go's zero value, such as '' or 0. It may differ from the default of a field. */
   zero(): T
   isZero(value: T): boolean
   print(value: T): Dump
@@ -84,6 +85,7 @@ export class Reader {
   readonly fileNames: Readonly<{ at: number; path: string }>[] = []
   /** Accepts unknown keys (promtool --ignore-unknown-fields). */
   readonly ignoreUnknown: boolean
+  /** The major version of go-yaml whose messages are imitated. */
   readonly yamlVersion: 2 | 3
   #valuesRead = 0
   readonly #places = new Map<object, { node: YamlNode; path: string; broken: boolean }>()
@@ -463,7 +465,10 @@ function readList<T, Null>(
   })
 }
 
-/** A map from keys of one type to values of another, in the order of the file; printed in the order of keys. */
+/**
+ * A map with arbitrary keys, in the order of the file; printed in the order of keys. `options.key` returns the problem
+ * with a key, or null.
+ */
 export function map<T>(
   item: Schema<T>,
   into = 'map[string]string',
@@ -510,7 +515,7 @@ export function map<T>(
   }
 }
 
-/** A map `{name: value}` whose names may be any UTF-8, which is valid for all names in the file itself. */
+/** A map `{name: value}` of labels. A name may be any non-empty UTF-8 text. */
 export function labelSet(into = 'map[model.LabelName]model.LabelValue'): Schema<Readonly<Record<string, string>>> {
   return map(text(), into, { key: (name) => (isValidName(name) ? null : `${quote(name)} is not a valid label name`) })
 }
@@ -619,6 +624,7 @@ export function struct<F extends Fields>(
       }
       for (const name of names) if (!seen.has(name)) out[name] = fields[name]!.initial()
 
+      // A struct with invalid values is still returned, with defaults in their place, but is marked as broken
       let result = out as Value
       reader.remember(result, node, path, broken)
       if (!broken && options.check !== undefined) {

@@ -4,7 +4,8 @@
 // A separate thread accesses the bucket, and `HistoryClient` calls that thread. The claim is the object in the bucket
 // that says which storage uses a set of external labels. The ledger lists the deletions that the local storage has
 // applied. The origin describes the storage from whose backup this one was restored. Shipping is the upload of local
-// blocks. See docs/internals/bucket.md.
+// blocks. A missed deletion is one that the bucket has and the ledger lacks, as after a restore from an older backup.
+// See docs/internals/bucket.md.
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
@@ -95,9 +96,9 @@ export type ServerHistory = Readonly<{
    * Repairs damaged blocks from the bucket now, as far as that is possible. Returns what the bucket itself has lost.
    */
   repair: () => Promise<readonly string[]>
-  /** The data for the history page. @param works the work of all nodes, if this server is in a hive. */
+  /** The data for the history page. @param works the result of `work` on each node; empty outside a hive. */
   overview(works: readonly HistoryWork[]): Promise<HistoryOverview>
-  /** This node's part of the status of a hive. */
+  /** This node's pending uploads and problems, as a list of one; empty outside a hive. */
   work(): Promise<readonly HistoryWork[]>
   /** Sets the external labels after a reload. */
   identify(externalLabels: Labels): Promise<void>
@@ -208,10 +209,13 @@ export async function openHistory(
     identity: identityOf(flags, externalLabels),
     ...(membership && { node: String(membership.number) }),
   }
+  // Identifies this process in the claim
   const writer = { seed: randomId(ports.random), hive: membership?.table.hive ?? '', node: membership?.number ?? 0 }
   const claim = { ...writer, renewEveryMs, origin }
 
-  // The bucket's earlier deletions must not be applied to samples of unknown origin, such as those of a Prometheus
+  // The bucket's earlier deletions must not be applied to samples of unknown origin, such as those of a Prometheus.
+  // `hasHead` finds a Prometheus' head that awaits its import. With other nodes, the shards have the hive's samples, so
+  // only blocks from elsewhere (foreign blocks) count as this node's own
   const isAlone = membership === null || membership.table.nodes.length === 1
   const hasSamples =
     hasHead(disk, dataDirectory) ||
@@ -219,7 +223,8 @@ export async function openHistory(
   const unknownOrigin = unknownOriginOf({ disk, dataDirectory }, { hasSamples, isInHive: member !== null, isAlone })
 
   const ledger = await readLedgers(storage.workers)
-  // The first check of the claim must know which deletions are the storage's own
+  // The first check of the claim must know which deletions are the storage's own. `owner` has the external labels under
+  // which a deletion was made, and an inherited deletion came with a backup or a joining node
   const deletions = requestsOf(ledger).map((one) => ({
     ...one,
     owner: one.owner ?? externalLabels,
@@ -270,6 +275,8 @@ async function startParts(
   // Local samples that match a missed deletion are kept and reported, because they may have been written after it
   const kept = new KeptSamples({ ...ports, externalUrl })
   kept.report(member?.missedDeletions ?? [])
+
+  // The stored comparison of storage and bucket, and the known deletions, which reads of the bucket must apply
   const state = new HistoryState({
     ...ports,
     directory,
@@ -308,6 +315,7 @@ async function startParts(
     exchange: new StateExchange({ bus: member.hive.bus, membership: member.hive.membership, state }),
   }
 
+  // Deletions. Missed ones are repeated in blocks that came from a backup; a node of a hive did that before it joined
   const restored = member === null ? restoredKeys(disk, `${dataDirectory}/promhive`, logger) : []
   const deleting = new Deleting({
     ...shared,
@@ -329,6 +337,7 @@ async function startParts(
     logger.warn({ err: messageOf(thrown) }, 'The storage cannot be compared with the bucket now: it is tried again')
   }
 
+  // Repair of damaged local blocks from the bucket
   const repair = new BucketRepair({
     ...shared,
     client,
@@ -339,6 +348,7 @@ async function startParts(
     directory: `${dataDirectory}/promhive/incoming/bucket`,
   })
 
+  // The loop that drives these parts. Its `troubles` have the current error of each task, or ''
   const uploads = startUploadLoop({ ...ports, client, shipping, deleting, repair, hive })
   const withTrouble = (problems: readonly string[]): string[] =>
     [...new Set([...Object.values(uploads.troubles), ...problems])].filter((one) => one !== '')
@@ -366,6 +376,7 @@ async function startParts(
       clock,
       scope: readScopes({ ...shared, storage, downtime }),
       lacksDeletions: () => deleting.lacksDeletions(),
+      // A refused claim means that another server uses the same external labels
       sharesLabels: () => status().standing.state === 'refused',
       ofOtherNodes: () => (hive === null ? [] : blocksOfOtherNodes(status(), hive.exchange)),
       rulesReadOthers: flags['history.rules-read-other-servers'],
@@ -415,6 +426,7 @@ function blocksOfOtherNodes(status: HistoryStatus, { targets: { last, all } }: S
   return [...among(others, status.sources), ...among(all, status.duplicates)]
 }
 
+/** Messages for the operator about this server's damaged or lost blocks in the bucket. */
 function bucketLosses({ ownBlocks, trouble }: HistoryStatus, { coverage }: HistoryState): string[] {
   if (trouble !== null) return [`the bucket cannot be checked: ${trouble}`]
   return [
@@ -468,6 +480,7 @@ async function firstList(
 ): Promise<void> {
   client.status = await client.call('status', null)
   const usedMarker = `${directory}/used`
+  // Either file shows that this directory has used a bucket before
   const isFirstUse = !disk.exists(usedMarker) && !disk.exists(`${directory}/servers.json`)
   const listed = client.call('list', null).then(
     () => void (isFirstUse && replaceFile(disk, usedMarker, new Uint8Array(0))),
@@ -479,7 +492,10 @@ async function firstList(
   await Promise.race([listed, clock.sleep(isFirstUse ? startListMs.first : startListMs.later)])
 }
 
-/** This node's share in the work that one node does for the whole hive. */
+/**
+ * One node does the bucket's work for the whole hive. `isOwn` says whether it is this node, and `rank` staggers the
+ * others, so that they do not all take over at once.
+ */
 function shareOf(membership: HistoryOfHive['hive']['membership']): Pick<HiveShippingDependencies, 'isOwn' | 'rank'> {
   const { number, work } = membership
   return {

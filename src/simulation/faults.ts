@@ -13,6 +13,7 @@ export type Fault = Readonly<{
   who: string
   /** A second machine, for faults between two. */
   other: string
+  /** The shard whose stream has the fault. Some kinds use it to choose a NATS server. */
   shard: number
   /** Severity, from 0 to 1. */
   degree: number
@@ -68,6 +69,7 @@ const slowDown =
 /** Does nothing itself: machine-faults.ts adds the faults of the machine's programs to the plan. */
 const ofMachine: Begin = () => () => {}
 
+/** How each kind of fault begins. `world.network` connects the nodes, and `world.wire` the Alertmanagers. */
 const kinds = {
   'a machine dies': ofMachine,
   'a machine is cut off': ofMachine,
@@ -306,6 +308,7 @@ export const slowKinds: readonly FaultKind[] = [
 ]
 /** Kinds that hit a node together with its NATS server and Alertmanager. They have seeds of their own. */
 export const machineKinds: readonly FaultKind[] = ['a machine dies', 'a machine is cut off']
+/** The kinds that `drawFaults` chooses from by default. */
 const basicKinds = (Object.keys(kinds) as FaultKind[]).filter(
   (kind) => ![...laterKinds, ...fencingKinds, ...maintenanceKinds, ...slowKinds, ...machineKinds].includes(kind),
 )

@@ -63,7 +63,7 @@ export type AlertmanagerPorts = Readonly<{
 export type OpenAlertmanager = Readonly<{
   alertmanager: Alertmanager
   runtime: ActorRuntime
-  /** Null unless it is embedded. */
+  /** The interface through which the server's own rules deliver alerts; null unless the Alertmanager is embedded. */
   own: OwnAlertmanager | null
   /** Stops notifying, writes the files, and leaves the cluster. */
   close: () => Promise<void>
@@ -88,9 +88,9 @@ export async function openAlertmanager(
     maintenanceMs: flags['data.maintenance-interval'],
   })
 
-  // An embedded Alertmanager that has run before but has no file of alerts must wait until the rules send them again.
-  // Alone, it waits only if its log shows notifications. In a hive, it also waits with an empty log: other nodes may be
-  // waiting, and their delayed turns to notify could otherwise coincide with this node's
+  // `lacksAlerts`: an embedded Alertmanager has run before, but has no file of alerts. Its notifications must then wait
+  // until the rules have sent their alerts again. Alone, it has run before if its log has entries. In a hive, an empty
+  // log counts too: other nodes may be waiting, and their delayed turns to notify could coincide with this node's
   const hasRunInHive = Boolean(embedded?.hive) && disk.exists(`${dataDirectory}/nflog`)
   const log = new NotificationStore(stateOptions('nflog'), embedded !== undefined)
   const lacksAlerts =
@@ -196,6 +196,7 @@ export async function openAlertmanager(
       sweepUntilMs,
       onSave: incidents?.received.bind(incidents),
     })
+  // The list has the states that the nodes of a hive share in addition to the alerts
   embeddedPeer?.start(
     durableAlerts!,
     embedded?.hive ? [silenceStore, log, sends, sharedDecisions(alertmanager.decisions, alertmanager.store)] : [],

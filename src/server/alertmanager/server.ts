@@ -90,17 +90,20 @@ export class AlertmanagerServer {
   readonly #settings: AlertmanagerSettings
   readonly #logger: Logger
   readonly #hostAccess: AccessFile | null
+  /** Reads configuration files. If they are invalid at the start, it may use a copy of the last valid ones. */
   readonly #files: FallbackFiles
   readonly #clock = nodeClock()
   readonly #random = nodeRandom()
   readonly #metrics = new MetricsRegistry()
+  /** The ports for disk and network. */
   readonly #outside: AlertmanagerOutside
+  /** Set by `promhive try`, which replaces ports and receivers, so that nobody is notified. */
   readonly #trial: AlertmanagerTrial | undefined
   readonly #tracing: Tracing
   readonly #reloadMetrics: ReturnType<typeof reloadMetrics>
   /** The configuration at the start. */
   readonly #initialConfig: AlertmanagerConfig
-  /** The texts of the current notices, with their details. */
+  /** The notices that the web application currently shows, by their texts. `#notices` also passes them to the host. */
   readonly #shownNotices = new Map<string, Readonly<{ details: readonly string[]; manual: ManualTopic | undefined }>>()
   #hostNotices: Notices | undefined
   readonly #notices: Notices = {
@@ -112,7 +115,9 @@ export class AlertmanagerServer {
   }
   #open: OpenAlertmanager | null = null
   #api: Api | null = null
+  /** The API handlers that the host serves on its own port; see `handler`. */
   #hostHandlers: ReadonlyMap<string, Handler> = new Map()
+  /** Applies the routes and receivers that users have saved through the host's API; null without a host. */
   #saved: SavedRoutes | null = null
   /** Loaded only with --kubernetes.configs. */
   #kubernetesModule: typeof KubernetesModule | null = null
@@ -358,6 +363,7 @@ export class AlertmanagerServer {
     )
   }
 
+  /** Keeps the applied files as the last valid ones, and updates tracing and the metrics of reloads. */
   async #finishApplying(config: AlertmanagerConfig): Promise<void> {
     this.#files.applied()
     await this.#tracing.apply(config.tracing)

@@ -24,6 +24,7 @@ export type SubjectDependencies = Omit<ControlDependencies, 'request'> &
   Pick<Edge, 'options' | 'logger'> &
   Readonly<{ request: RequestAll }>
 
+/** The names of the parameters that a NATS subject accepts, and its handler. */
 type Subject = readonly [parameters: readonly string[], respond: (form: Form) => Promise<unknown>]
 
 const requestBytesMax = 64 << 10
@@ -50,6 +51,7 @@ export function actorSubjects(deps: SubjectDependencies): ServiceHandler {
 
     const fields = { credential: 'nats', subject: name, parameters: JSON.stringify(form.entries()) }
     try {
+      // Throws unless orders are enabled
       demandOrders(deps.options)
       const data = await respond(form)
       audit.info({ ...fields, outcome: 'done' }, 'Audit')

@@ -135,6 +135,7 @@ function clusterStatus(
   }
 }
 
+/** The warnings for a node whose scrapes fail, by whether other nodes have taken over its targets. */
 const scrapeTexts = {
   failing: (name: string) =>
     `The scrapes of ${name} fail, while those of other nodes succeed. Its targets may be down, so it keeps them`,
@@ -186,6 +187,7 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
   // Set only while this node's NATS servers have no table: the nodes that are connected to them
   const { here } = membership
   const members = currentNodes(table).length
+  // After `lostMs` without a heartbeat, the hive replaces a node's replicas
   const isNotLost = (node: number): boolean => membership.sinceHeartbeatMs(node) <= lostMs
   const wrongClocks = currentNodes(table).filter(
     ({ number }) => membership.isAlive(number) && membership.clocks.isWrong(number),
@@ -221,6 +223,7 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
     }),
   ]
 
+  // The planner returns the same array if it would change nothing
   const isAsPlanned = plannedRows(membership) === table.rows
   return steps.length > 0 || isAsPlanned ? steps : ['shards are about to move']
 }

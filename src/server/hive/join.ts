@@ -51,6 +51,7 @@ export interface Hive {
   /** The name of this node. */
   readonly name: string
   readonly bus: Bus
+  /** Sets the handler for requests of other programs on NATS (actor-subjects.ts). */
   readonly serve: NatsHive['serve']
   readonly log: SharedLog
   /** The shared progress of remote write in a shard. */
@@ -101,6 +102,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       clock,
       logger,
     },
+    // A random id for this process
     Array.from(random.bytes(8), (byte) => byte.toString(36)).join(''),
   )
 
@@ -129,9 +131,11 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
 
     const { table, number } = membership
     const streams = await nats.streamsOf(scopeOf(table))
+    // `hive` is the hive's unique id, and `called` its name
     const identity = { hive: table.hive, called: flags['cluster.hive'], number }
     nats.link.whenConnected(() => {
-      // A process that started without NATS could not yet check that it is the only one with this identity
+      // A process that started without NATS could not yet check that it is the only one with this identity. After the
+      // check, `announcePresence` responds to the same check of later processes
       const checked = startsWithoutNats ? checkIsOnly(nats.bus, identity, dataDirectory) : Promise.resolve()
       void checked
         .catch((thrown: unknown) => logger.error({}, `${messageOf(thrown)}. End this process`))
@@ -162,7 +166,8 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       async close() {
         natsHealth.stop()
         membership.stop()
-        // The streams of a dissolved hive would count against the limits of NATS for ever.
+        // A sealed directory means that this node has exported its samples for another hive, which displaces this one.
+        // The abandoned streams would count against the limits of NATS for ever
         if (isSealed(disk, dataDirectory))
           await streams
             .remove()

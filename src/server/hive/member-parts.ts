@@ -1,5 +1,8 @@
 // Starts and connects the parts of replication on a node of a hive, once its storage is open.
 // Each part is explained at the head of its file in src/replication/.
+//
+// The spool keeps this node's records on disk while NATS does not accept them. If NATS loses a shard's log, a new log
+// replaces it, and replicas with samples that the new log lacks append them again. Until then, the samples are owed.
 import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -88,9 +91,13 @@ export type OpenMember = Pick<PeerResponderDependencies, 'obey' | 'pushgateway' 
 export type MemberParts = Readonly<{
   /** Reads each shard from one of its replicas, on any node. */
   holders: SeriesHolders
+  /** Builds and drops this node's replicas, as the hive's table says. */
   replicas: ShardReplicas
+  /** Downloads files of replicas from other nodes. */
   fetcher: ReplicaFetcher
+  /** Sends spooled records directly to the replicas, so that queries see them while NATS is down. */
   hints: HintSender
+  /** Handles the requests of other nodes. */
   responder: PeerResponder
   repair: ReplicaRepair
   splitter: ShardSplitter
@@ -116,10 +123,11 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     ...deps,
     diskRoom,
     fetcher,
+    // Appends the samples that only this node's replica has to the current log
     handOver: (...given) => handOver({ ...deps, holders }, ...given),
   })
 
-  // Queries, also while NATS is down
+  // Queries, also while NATS is down. `own` reads this node's replicas, and `holders` chooses a replica for each shard
   const own = new ReplicaResponder({ ...deps, replicas })
   const holders: HiveHolders = new HiveHolders({ membership, own, peers, clock })
   // Queries assume for a while that other nodes have spooled records: NATS may have been down together with this node,
@@ -154,9 +162,11 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     syncTimer.probe(deps.disk, `${deps.dataDirectory}/promhive/received`),
     origins.watch(clock, () => void openBlocks().catch(() => {})),
     logDataLoss(deps),
+    // Leaves this node's work to others while rules cannot read its spooled samples
     checkBacklog({ ...deps, own }),
     distributeBroughtBlocks({ ...deps, give: (...given) => responder.give(...given) }),
     trimLogs({ ...deps, needed: (shard) => (workers.holds(shard) ? hiveLog.needed(shard) : undefined) }),
+    // Frees the series that removed nodes have left open
     releaseDepartedWriters(deps),
   ]
 
@@ -190,6 +200,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   }
 }
 
+/** Describes what is left to do after an outage of NATS or the loss of logs, for the status of the hive. */
 function unsettledLogs(
   { membership, workers, hiveLog }: MemberStorageDependencies & OpenMember,
   replicas: ShardReplicas,

@@ -3,8 +3,12 @@
 // The storage calls `openLog`, recovers its replicas, and then calls `opened`, which starts those parts.
 //
 // The hive's table has a row for each shard, whose `ready` lists the nodes with an in-sync replica, the leader first. A
-// log is identified by its first offset. A split divides a parent shard, and the new shard is its child. Most methods
-// are documented in the interface HivePart (../storage/hive-part.ts).
+// log is identified by its first offset. A split divides a parent shard, and the new shard is its child. A node keeps
+// two kinds of records on disk: its own that NATS has not accepted (the spool), and those that its replicas have
+// received from NATS, in case NATS loses them.
+//
+// HivePart (../storage/hive-part.ts) and OtherReplicas (src/storage/main/other-replicas.ts) say when the storage calls
+// each method.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { orderOthers } from '../../replication/peers/admin-orders.ts'
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
@@ -50,7 +54,9 @@ import { startMemberParts, type MemberParts, type MemberStorageDependencies } fr
 type GossipKind = 'gossip' | 'rules' | 'incidents'
 
 export class MemberStorage implements HivePart {
+  /** The id of the hive. */
   readonly id: string
+  /** The shards whose replicas the storage opens at the start. */
   readonly held: readonly ShardId[]
   /** The time up to which all nodes delete blocks, for retention by size. */
   readonly horizon: RetentionHorizon
@@ -60,8 +66,10 @@ export class MemberStorage implements HivePart {
   readonly #deps: MemberStorageDependencies
   readonly #logStatus: LogStatus
   readonly #slowServers: SlowServers
+  /** Sends and receives acks, which tell a writer that its record was applied. */
   readonly #acks: RecordAcks
   readonly #peers: Peers
+  /** Tells this hive's blocks from those of another storage. */
   readonly #origins: BlockOrigins
   /** Null until the storage is open. */
   #parts: MemberParts | null = null
@@ -71,13 +79,14 @@ export class MemberStorage implements HivePart {
   /** The offset of each replica's snapshot at the start, by shard. */
   readonly #snapshotOffsets: ReadonlyMap<number, number>
   #lastRunEndedCleanly = true
-  /** Null until `openLog` has resolved. */
+  /** The log with its spool, and the received records. Null until `openLog` has resolved. */
   #records: LocalRecords | null = null
   /** Replicas that could not follow their log at the start, and are rebuilt once the storage is open. */
   readonly #outdated = new Set<number>()
   readonly #gossipHandlers: Partial<Record<GossipKind, Parameters<GossipHive['serve']>[0]>> = {}
   #remoteWrite: HiveRemoteWrite | null = null
   readonly #split = Promise.withResolvers<void>()
+  /** Resolves once a split has been requested. */
   readonly whenSplit = this.#split.promise
   /** Executes this node's part of an order. */
   obey: PeerResponderDependencies['obey'] = () =>
@@ -126,6 +135,7 @@ export class MemberStorage implements HivePart {
     this.#snapshotOffsets = new Map(this.held.map((shard) => [shard, newestSnapshotOffset(disk, dataDirectory, shard)]))
   }
 
+  /** Runs before blocks are opened. Adds those that this node has brought into the hive (the sealed blocks). */
   prepareBlocks: HivePart['prepareBlocks'] = (previous) => {
     this.#origins.prepare(previous)
     placeSealed(this.#deps.disk, this.#deps.dataDirectory, this.#deps.membership.number)
@@ -135,6 +145,7 @@ export class MemberStorage implements HivePart {
     return this.#deps.membership.table.rows.length
   }
 
+  /** The number of shards before any split. */
   get firstShards(): number {
     return firstShardsOf(this.#deps.membership.table)
   }
@@ -168,6 +179,7 @@ export class MemberStorage implements HivePart {
     return this.#records!.log
   }
 
+  /** Points each shard's writer at the log that the table names, and notes a requested split. */
   #followLogsOfTable(): void {
     const { rows, split } = this.#deps.membership.table
     rows.forEach((row, shard) => this.#log.writer(shard).setLogStart(logOf(row)))
@@ -186,6 +198,7 @@ export class MemberStorage implements HivePart {
 
   async openLog(): Promise<HiveLog> {
     this.#records = await openMemberLog(this.#deps, this.#logStatus, {
+      // Sends spooled records directly to the replicas, so that queries see them
       show: (shard) => this.#parts?.hints.send(shard) ?? Promise.resolve(),
       appliedHere: (shard) => this.#appliedHere(shard),
     })
@@ -196,16 +209,21 @@ export class MemberStorage implements HivePart {
   #appliedHere(shard: ShardId): Offset | null {
     const workers = this.#workers
     if (workers === null || !workers.holds(shard) || !workers.isFollowing(shard)) return null
-    // A follower would hold its records back, to apply them in a batch
+    // Flush the records that are deferred for a batch (see `mayWait`), so that the offset advances
     workers.sendDeferred([shard])
     return workers.appliedTo(shard)
   }
 
+  /**
+   * Begins a new epoch of this node, which fences its earlier processes. Returns the id that this run's records carry:
+   * the node's number combined with the epoch.
+   */
   publisher(newest: number, hasEnded: boolean): number {
     const { membership } = this.#deps
     return membership.number * publisherEpochs + membership.incarnate(newest, hasEnded)
   }
 
+  /** Passes a record that a local replica has applied on to the acks. `refusals` are its rejected samples. */
   applied(
     shard: ShardId,
     offset: Offset,
@@ -309,14 +327,17 @@ export class MemberStorage implements HivePart {
     return this.#parts?.replicas.isMoving(shard) ?? false
   }
 
+  /** A replica that cannot split applies no records, so this node leaves the shard to another replica. */
   cannotSplit(shard: ShardId): void {
     void this.#parts?.splitter.stepDown(shard)
   }
 
+  /** Resumes the work on replicas that was waiting for a split. */
   hasSplit(): void {
     this.#parts?.replicas.joined()
   }
 
+  /** Called before appends to an unresponsive shard succeed without an ack. */
   async beforeUnacked(shard: ShardId): Promise<void> {
     // Records that land after the split marker reach only the parent. This node must send them to the child too, even
     // after a crash.
@@ -378,6 +399,7 @@ export class MemberStorage implements HivePart {
     return (this.#remoteWrite = new HiveRemoteWrite({ ...this.#deps, ...deps, workers, hiveLog: this.#log, request }))
   }
 
+  /** Whether all members run a release that can import blocks of another storage. */
   get importsBlocks(): boolean {
     return allRead(this.#deps.membership.table, recordFormats.repairs)
   }
@@ -451,6 +473,7 @@ export class MemberStorage implements HivePart {
 
   /** Resolves when this node's in-sync replicas have applied all acknowledged records. Throws UNAVAILABLE. */
   catchUp(): Promise<void> {
+    // No offset is needed, because the replicas look up the ends of their logs themselves
     return this.#applyTo(async () => 0)
   }
 
@@ -530,6 +553,7 @@ export class MemberStorage implements HivePart {
     )
   }
 
+  /** Why writes are refused now; null if they are not. Scrapes are refused only for a wrong clock. */
   refusal(isScrape: boolean): string | null {
     const { clocks, isAdmitted } = this.#deps.membership
     return isScrape || isAdmitted ? clocks.problem : 'this node has joined the hive, and no member knows of it yet'
@@ -539,6 +563,7 @@ export class MemberStorage implements HivePart {
     return this.#deps.membership.clocks.isDoubted
   }
 
+  /** The newest method for counting the memory of series that all members support. */
   accounting: HivePart['accounting'] = () => accountingOf(this.#deps.membership.table)
 
   shardHeadBytes(shard: ShardId): number | null {

@@ -61,6 +61,7 @@ export async function openHiveNode(
   const webConfig = flags['web.config.file']
   const web = webConfig === '' ? null : new WebConfigFile(webConfig, webFiles)
   checkHiveFlags(flags)
+  // The last run may have ended after sealing
   startOver(deps.disk, dataDirectory)
 
   const managed =
@@ -85,6 +86,8 @@ export async function openHiveNode(
   const hasData = isNewMember && (shards !== null || isRestored)
 
   const { externalLabels } = loaded.config.global
+  // A backup may have samples that were deleted after it was taken. The bucket knows these deletions, which are applied
+  // before the restored blocks reach the hive
   const bucketDeletions = hasData && settings.hasHistory ? await import('./missed-deletions.ts') : null
   await bucketDeletions?.deleteInRestoredBlocks(externalLabels, settings, deps)
 

@@ -106,7 +106,8 @@ export class SetupWarnings {
       const other = this.#summaries.get(number)
       if (other === undefined || !membership.isAlive(number)) continue
 
-      // Nodes with different configurations tell each other their targets, so none is left out (inventories.ts)
+      // Targets are compared only between nodes with the same configuration. Other nodes exchange their lists of
+      // targets (inventories.ts), so a difference leaves no target unscraped
       const isConfiguredAlike = membership.configurationOf(number) === membership.configurationOf(own.node)
       for (const kind of isConfiguredAlike ? (['flags', 'jobs'] as const) : (['flags'] as const)) {
         const theirs = new Map(other[kind])
@@ -176,6 +177,7 @@ function* ownWarnings(
   const gatewayPorts = flags['pushgateway.web.listen-address'].map((address) => /:(\d+)$/.exec(address)?.[1])
   const isSameEverywhere = (url: string): boolean =>
     isProbeUrl(url) || gatewayPorts.includes(/:(\d+)\//.exec(url)?.[1] ?? '')
+  // Whether each of the job's targets that names a machine is scraped by the node of that name
   const hasPinnedTargets = (job: string): boolean =>
     membership.table.nats !== undefined &&
     discovered.targets.every(

@@ -37,18 +37,21 @@ type Series = Pick<SeriesBackend, 'reserving' | 'samples' | 'labelValues'>
  */
 const samplesMax = 20_000_000
 
-/** Also sets `incidents.deploymentSource`, through which the record finds deployments in the samples. */
+/** Also sets `incidents.deploymentSource`, through which the record finds deployments: changes of targets' versions. */
 export function incidentsBackend(deps: IncidentDependencies, series: Series): IncidentsBackend {
   if (!deps.settings.isAgent)
     deps.incidents.deploymentSource = () => (deps.state() === 'ready' ? deploymentSource(deps.storage(), series) : null)
 
   // The server and its embedded Alertmanager both serve incidents, and may have different users. A client of one port
-  // must not see the other's data if the other port would refuse its login
-  const { 'web.config.file': ofServer, 'alertmanager.web.config.file': ofAlertmanager } = deps.settings.flags
-  const serverExcludes = exclusionCheck(ofServer, ofAlertmanager, deps.incidents.store.options)
-  const alertmanagerExcludes = exclusionCheck(ofAlertmanager, ofServer, deps.incidents.store.options)
+  // must not see the other's data if the other port would refuse its login. Each check takes an
+  // Authorization header, and returns true if the port in its name would refuse it
+  const { 'web.config.file': serverWebConfig, 'alertmanager.web.config.file': alertmanagerWebConfig } =
+    deps.settings.flags
+  const serverExcludes = exclusionCheck(serverWebConfig, alertmanagerWebConfig, deps.incidents.store.options)
+  const alertmanagerExcludes = exclusionCheck(alertmanagerWebConfig, serverWebConfig, deps.incidents.store.options)
 
-  // With a filter, this also warns if matching alerts are only in the bucket
+  // Checks the client's access, runs `work` on the incidents that it may see, and collects the warnings. With a filter,
+  // this also warns if matching alerts are only in the bucket
   const read = async <T>(
     request: IncidentRequest,
     work: (reader: IncidentReader) => Promise<T>,
@@ -111,9 +114,11 @@ async function bucketWarnings(
   recordedSinceMs: number,
 ): Promise<readonly string[]> {
   const hasBucket = flags['objstore.config'] !== '' || flags['objstore.config-file'] !== ''
+  // Samples name no receivers, and are not needed for times that the record covers
   if (!hasBucket || filter.receiver !== '' || filter.startMs >= recordedSinceMs) return []
 
   try {
+    // The part of the range that precedes both the record and the local samples
     const endMs = Math.min(filter.endMs, recordedSinceMs, (await queries().queryable.statistics()).oldestMs - 1)
     if (filter.startMs > endMs) return []
 
@@ -138,6 +143,7 @@ async function bucketWarnings(
   }
 }
 
+/** Returns a function that selects samples. All its calls together may read `samplesMax`. */
 function sampleReader(
   series: Series,
   { scope, cancellation }: Pick<IncidentRequest, 'scope' | 'cancellation'>,

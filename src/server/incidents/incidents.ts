@@ -45,16 +45,20 @@ const loadMsMax = 10_000
 export class Incidents {
   readonly store: IncidentStore
   readonly recorder: IncidentRecorder
-  /** Set when the rules are created. Returns null while it is unknown which rules other nodes evaluate. */
+  /**
+   * Gives the time of each rule's last evaluation, which shows incidents whose rule no longer runs. Set when the rules
+   * are created. Returns null while it is unknown which rules other nodes evaluate.
+   */
   ruleSlots: () => RuleSlots | null = () => null
-  /** Set when the API is created. Returns null while the storage is not ready. */
+  /** Reads the build metrics. Set when the API is created. Returns null while the storage is not ready. */
   deploymentSource: () => DeploymentSource | null = () => null
   readonly #deployments: DeploymentRecorder
   readonly #ports: IncidentPorts
   readonly #tenantLabel: () => string
   readonly #clockSteps: ClockSteps
   readonly #loaded = Promise.withResolvers<void>()
-  readonly #timers: (() => void)[] = []
+  readonly #timerStops: (() => void)[] = []
+  /** Null outside a hive, and until the file has been read. */
   #exchange: IncidentExchange | null = null
   /** When expired incidents are next deleted, on the monotonic clock. */
   #expireAfterMs: number
@@ -77,6 +81,7 @@ export class Incidents {
       sizeMax: Math.min(flags['incidents.max-size'], clientBytes(memory.limitBytes, 'incidents')),
     })
     this.#deployments = new DeploymentRecorder(this.store, scopeLabel)
+    // Whether the store has what other nodes have recorded. Until then, an incident that has ended may look active
     const isCurrent = (): boolean => hive === null || this.#exchange?.isCurrent === true
     this.recorder = new IncidentRecorder({ store: this.store, tenantLabel: scopeLabel, isCurrent })
   }
@@ -95,8 +100,8 @@ export class Incidents {
     const exchange = (this.#exchange = hive && new IncidentExchange(this.store, hive, this.recorder.hasAlertmanager))
     // Infinity: idle links to other nodes are never probed. Nothing waits for them, and comparing digests repairs what
     // they have missed
-    if (exchange !== null) this.#timers.push(every(clock, pollEveryMs, () => exchange.peer.poll(Infinity)))
-    this.#timers.push(every(clock, reviewEveryMs, () => this.#review()))
+    if (exchange !== null) this.#timerStops.push(every(clock, pollEveryMs, () => exchange.peer.poll(Infinity)))
+    this.#timerStops.push(every(clock, reviewEveryMs, () => this.#review()))
     this.recorder.resume()
     this.#loaded.resolve()
   }
@@ -178,7 +183,7 @@ export class Incidents {
   /** To be called when the rules and the embedded Alertmanager have stopped. */
   async close(): Promise<void> {
     this.#isClosed = true
-    for (const cancel of this.#timers) cancel()
+    for (const cancel of this.#timerStops) cancel()
     this.#deployments.close()
     await this.recorder.close()
     await this.#exchange?.close()

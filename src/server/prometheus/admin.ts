@@ -2,7 +2,11 @@
 //
 // The node that gets an API request sends an order to the others, and each node carries it out on its own data in
 // `obey`. A loss is a time range in which a replica may lack samples. A foreign block has series of all shards, and
-// replicas import their part of it. The origin identifies the storage that a snapshot was taken from.
+// replicas import their part of it.
+//
+// A snapshot has blocks and an origin: the storage's id, external labels and deletions. A restored storage needs the
+// deletions because the bucket may still have the deleted samples. A backup is a temporary snapshot that a client
+// downloads. It also has the state, which is everything besides blocks, such as silences, dashboards and incidents.
 import { takeSlices } from '../../base/slices.ts'
 import { makeForeign } from '../../tsdb/block/foreign.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
@@ -31,8 +35,9 @@ import { originOf } from '../../data-directory/origin.ts'
 import { writeOrigin } from '../../storage/shared/origin-file.ts'
 
 /**
- * Sends an order to the other nodes of a hive, or only to the one with this name. See
- * src/replication/peers/admin-orders.ts. `own` is this node's execution of the same order.
+ * Sends an order to the other nodes of a hive, or `only` to the one with that name
+ * (src/replication/peers/admin-orders.ts). Rejects if any node fails, including this one, whose execution of the order
+ * is `own`. Two orders tolerate failures: `verify`, and `startBackup` if the remaining nodes have all shards.
  */
 export type OrderOthers = <Order extends AdminOrder>(
   order: Order,
@@ -52,6 +57,7 @@ export type AdminDependencies = Readonly<{
   clock: Clock
   random: Random
   dataDirectory: string
+  /** Makes the receivers of all nodes release idle series, so that deleted ones stop counting against the limits. */
   onDeleted: () => void
   /** --alertmanager.storage.path; '' for the default. */
   alertmanagerDirectory: string
@@ -65,6 +71,7 @@ export type AdminDependencies = Readonly<{
   history: Readonly<{ deleting: Deleting; repair: () => Promise<readonly string[]> }> | null
   /** Null on a node that is alone. */
   orderOthers: OrderOthers | null
+  /** Only in a hive: repairs replicas, and tracks the import of foreign blocks. */
   repair?: ReplicaRepair | null | undefined
 }>
 
@@ -78,25 +85,35 @@ export class Admin implements AdminBackend {
 
   constructor(deps: AdminDependencies) {
     this.#deps = deps
+    // A single server has nobody to send to, but must still reject if its own execution fails
     this.#orderOthers = deps.orderOthers ?? ((_order, _only, own) => Promise.resolve(own).then(() => new Map()))
     this.#backups = new BackupFiles(deps)
     this.#verification = new StorageVerification(deps.workers, deps.repair ?? null, deps.history?.repair)
   }
 
+  /** Deletes samples from the shards, from foreign blocks that await their import, and from the bucket. */
   async deleteSeries(selectors: readonly (readonly Matcher[])[], startMs: number, endMs: number): Promise<void> {
     const { appender, clock, random, onDeleted, history, repair } = this.#deps
-    // In a hive, the deletion also applies to the foreign blocks that have arrived so far
+    // Only in a hive. Names the foreign blocks that have arrived so far, by their keys (`imports`) and by a time
+    // (`arrivedBeforeMs`). The deletion carries both fields, so that it spares blocks that arrive later
     const foreignBlocks = await repair?.imports.presentBlocks()
+
     const nowMs = Math.ceil(clock.nowMs())
-    // `request` describes the deletion for the bucket. Its range ends now, or with the newest uploaded sample, so that
-    // it does not hide future samples. `owner` has this server's external labels
+    // The shards get the range as it was given. The bucket gets `request`, whose range ends now or with the newest
+    // uploaded sample, so that it hides no future samples. It applies to the blocks with this server's external labels
+    // (`owner`), or with --history.delete-other-servers to those of all servers
     const { newestMs = nowMs, ofAllServers = false, owner } = history?.deleting.scope() ?? {}
-    const times = {
+    const bucketRange = {
       startMs: Math.max(startMs, Number.MIN_SAFE_INTEGER),
       endMs: Math.min(endMs, Math.max(nowMs, newestMs)),
     }
     const deletions = selectors.map((matchers) => {
-      const request = { id: ulidFrom(nowMs, random.bytes(16).join()), ...times, ofAllServers, ...(owner && { owner }) }
+      const request = {
+        id: ulidFrom(nowMs, random.bytes(16).join()),
+        ...bucketRange,
+        ofAllServers,
+        ...(owner && { owner }),
+      }
       return { matchers, startMs, endMs, ...foreignBlocks, request }
     })
 
@@ -107,6 +124,8 @@ export class Admin implements AdminBackend {
       onDeleted()
     }
 
+    // A node may have foreign blocks but follow no log. So the deletions, which are durable by now, also go directly to
+    // all live nodes, whose backups then include them at once
     if (foreignBlocks !== undefined && foreignBlocks.imports.length > 0) await repair!.imports.announce(deletions)
     await history?.deleting.publish(deletions)
     if (isPending) await awaitDeletions(appender, clock).then(onDeleted)
@@ -155,6 +174,7 @@ export class Admin implements AdminBackend {
   }
 
   async readBackup(name: string, node: string, path: string, position: number): Promise<Uint8Array> {
+    // The empty name stands for this node
     if (node === '') return this.#backups.read(name, path, position)
     const piece = (await this.#orderOthers({ kind: 'readBackup', name, path, position }, node)).get(node)
     if (!(piece instanceof Uint8Array)) throw new PromhiveError('NOT_FOUND', `there is no other node ${quote(node)}`)
@@ -202,6 +222,8 @@ export class Admin implements AdminBackend {
     const others = this.#orderOthers(order, undefined, own)
     // After a failure, the caller can clean up only when all work has ended
     await Promise.allSettled([own, others])
+    // `others` rejects with any failure that is not tolerated, even that of `own`. So only tolerated errors are
+    // returned
     return new Map([['', await own.catch((thrown: unknown) => thrown as Error)], ...(await others)])
   }
 
@@ -234,9 +256,12 @@ export class Admin implements AdminBackend {
     try {
       makeDurableDirectory(disk, temporaryPath)
       await appender.drain()
-      const [, seen] = await workers.losses.during(() => workers.snapshotTo(temporaryPath, !isBackup && order.skipHead))
+      // Collects the losses that exist at any time while the blocks are written
+      const [, lossesSeen] = await workers.losses.during(() =>
+        workers.snapshotTo(temporaryPath, !isBackup && order.skipHead),
+      )
 
-      const lacking = seen.filter((loss) => {
+      const lacking = lossesSeen.filter((loss) => {
         // A loss is covered if a foreign block on this node has its samples, which the snapshot then includes
         if (!loss.isCovered) return true
 

@@ -86,7 +86,8 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     status: statusBackend(deps),
     admin: {
       deleteSeries: (selectors, startMs, endMs) => {
-        // A selector must not delete other series than it shows in a query
+        // With this flag, queries accept matchers for external labels, which stored series lack. A deletion must treat
+        // them alike, so that a selector deletes the series that it shows
         const stored = settings.flags['query.external-labels']
           ? selectors.map((matchers) => withoutExternalLabels(matchers, deps.loaded().config.global.externalLabels))
           : selectors
@@ -127,6 +128,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
   }
 }
 
+/** Reports where the number of series grows, and where metrics are used. `counting` reserves the memory for a count. */
 function cardinalityBackend(
   deps: BackendDependencies,
   dashboards: MetricUseDependencies['dashboards'],

@@ -66,6 +66,10 @@ export class ServerBacktests implements BacktestBackend {
     })
   }
 
+  /**
+   * Writes a unit test for the request's first alerting rule, from the samples around `atMs`. `alert` selects an alert
+   * by its labels, and may be ''.
+   */
   unitTest(
     request: BacktestRequest,
     { atMs, alert }: Readonly<{ atMs: number; alert: string }>,
@@ -95,11 +99,15 @@ export class ServerBacktests implements BacktestBackend {
   #asSaved(groups: readonly RuleGroup[], { scope }: BacktestRequest): readonly RuleGroup[] {
     const label = this.#deps.scopeLabel()
     const [tenant, ...others] = tenantsOf(scope?.matchers ?? [], label)
+    // Applies only to a user with exactly one tenant, on a server where groups can be saved
     if (tenant === undefined || others.length > 0 || !this.#deps.settings.flags['web.enable-config-api']) return groups
     return groups.map((group) => ({ ...group, labels: mergePairs([label, tenant], group.labels) }))
   }
 
-  /** Reads the rules of a request, and runs the work unless too many backtests are running. */
+  /**
+   * Parses the rules of a request, and runs the work unless too many backtests are running. The work gets this server's
+   * settings and samples, and an allowance that limits its time and memory.
+   */
   async #admit<T>(
     request: BacktestRequest,
     signal: Cancellation,
@@ -123,6 +131,7 @@ export class ServerBacktests implements BacktestBackend {
       features,
       externalUrl,
       resendDelayMs: flags['rules.alert.resend-delay'],
+      // Hides the groups of other tenants
       groups: running.filter(({ owner }) => owner === undefined || (request.scope?.includes(owner) ?? true)),
       isHive: isInHive(flags),
       source: this.#source(request, signal),

@@ -128,6 +128,7 @@ function* readConfig(settings: LoadSettings, given: ConfigFiles, before?: Promet
   return config
 }
 
+/** Completes a parsed prometheus.yml with its rule files, the limits file and the checksums. */
 function* withRules(
   settings: LoadSettings,
   config: PrometheusConfig,
@@ -254,10 +255,11 @@ export function sharedChecksumOf(
   { sharedChecksum, groups }: Loaded,
   { example }: Pick<LoadSettings, 'example'>,
 ): string {
-  // A saved group must not be assigned to a node that lacks it, such as one of release 0.2
+  // The names of groups saved through the API count too. Otherwise such a group could be assigned to a node that lacks
+  // it, such as one of release 0.2
   const saved = utf8Bytes(
     groups.map((group) => (group.saved === undefined ? '' : `${group.file};${group.name}\0`)).join(''),
   )
-  // With the example, each node scrapes itself, and no other node can do this for it
+  // With the example, each node must scrape itself, so its address makes the checksum differ from those of the others
   return `${crc32c(saved, 0, saved.length, sharedChecksum).toString(16)}${example?.address ?? ''}`
 }

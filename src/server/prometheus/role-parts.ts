@@ -75,7 +75,7 @@ export type RolePorts = Readonly<{
   tracer?: Tracer
   /** Default: targets are found and scraped through the general ports. */
   targets?: TargetPorts
-  /** In a trial, adds the samples of Prometheus, in place of `remote_read`. */
+  /** For `promhive try`: adds the samples of the existing Prometheus, in place of `remote_read`. */
   withPast?: ((own: Queryable) => Queryable) | undefined
   /** The label whose values are the tenants; default: there are none. */
   scopeLabel?: () => string
@@ -146,6 +146,7 @@ export function createQueries(
     clock,
     ports.hive && { ...ports.hive, holders: storage.holders, metrics },
   )
+  // From now on, the number of storage workers follows the load
   storage.startScaling(isolation)
   return new QueryService({
     clock,
@@ -226,6 +227,7 @@ export function createRules(
     query: flags['web.enable-remote-write-receiver'] ? withRetries(query, onDuplicates, clock) : query,
     batches: { query: (...request) => queries.ruleBatch(...request), costMax: batchCostMax(memory.queryBytes) },
     selectLast: (...request) => queries.selectLast(...request),
+    // For the check that finds rules whose selectors match no series
     selectors: {
       reads: (signal) => selectorReads(shards, signal),
       lookbackMs: flags['query.lookback-delta'],
@@ -262,6 +264,7 @@ function scrapeIntervalsOf({ config }: Loaded): ScrapeIntervals {
   }
 }
 
+/** @param onAppended is told whether each scrape was stored. Rules treat a time without stored scrapes as downtime. */
 export function createScrapes(
   { settings, storage, ports, runtime, loaded }: RoleContext,
   pauses: Pauses,
@@ -307,6 +310,7 @@ export function createScrapes(
       exemplarStorage: features.has('exemplar-storage') || settings.isAgent,
       timestampToleranceMs: timestampToleranceOf(settings),
     },
+    // All nodes of a hive use the hive's id, so a target keeps its scrape times when it moves to another node
     offsetSeed: offsetSeed(
       hive?.membership.table.hive ?? ports.hostname,
       printLabels(loaded().config.global.externalLabels),
@@ -327,7 +331,7 @@ function timestampToleranceOf({ flags, given }: Settings): number {
   return given.has('scrape.timestamp-tolerance') ? flags['scrape.timestamp-tolerance'] : Infinity
 }
 
-/** @param requestAll queries all nodes of a hive. */
+/** `requestOwn` queries the actors of this node, and `requestAll` those of all nodes of a hive. */
 export function createRemoteWrite(
   context: RoleContext,
   requestOwn: RequestOwn,

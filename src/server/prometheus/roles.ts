@@ -56,6 +56,7 @@ const discoveryUpdateMs = 5_000
 
 export class Roles {
   readonly runtime: ActorRuntime
+  /** Carries typed requests to this node's parts over the Bus; see `#registerHandlers`. */
   readonly control: ControlPlane
   readonly queries: QueryService
   readonly #logger: Logger
@@ -63,6 +64,7 @@ export class Roles {
   readonly #activeQueries: ActiveQueries
   readonly #notifier: Notifier<RelabelRule>
   readonly #rules: RuleManager
+  /** Keeps the alerts of rules across restarts and moves between nodes. */
   readonly ruleStore: DurableRuleStore
   readonly #scrapes: ScrapeManager
   /** Finds jobs whose targets other nodes reach and this one does not; null outside a hive. */
@@ -74,6 +76,7 @@ export class Roles {
   requestEveryone: RequestOwn | null = null
   readonly discoveryPorts: Omit<DiscoveryPorts, 'trouble'>
   readonly #remoteRead: RemoteRead
+  /** The targets and rule groups that users have paused. */
   readonly #pauses: Pauses
   readonly #membership: Membership | null
   readonly #ownAlertmanager: RolePorts['ownAlertmanager']
@@ -122,7 +125,8 @@ export class Roles {
       hasTargets: () => this.#scrapeDiscovery.unseen().length === 0,
     }))
 
-    // Incidents are compared with the stored state of all rules, which nodes of older releases do not share
+    // The record of incidents needs each rule's last evaluation, to find incidents whose rule no longer runs. It gets
+    // null while the hive has nodes of older releases, which do not share that state
     const slots = ruleSlots(store, clock)
     const hasAllRecords = (): boolean => hive === null || allRead(hive.membership.table, recordFormats.ruleRecords)
     if (ports.incidents !== undefined) ports.incidents.ruleSlots = () => (hasAllRecords() ? slots : null)
@@ -142,6 +146,7 @@ export class Roles {
 
     this.#reach =
       hive && new ReachCheck({ scrapes: this.#scrapes, membership: hive.membership, bus: hive.bus, clock, logger })
+    // Tells the hive which work this node knows and can do, so that the work can be divided among the nodes
     hive?.membership.offerWork?.({
       targets: () => this.#scrapes.workItems(),
       groups: () => this.#rules.workItems(),
@@ -217,7 +222,8 @@ export class Roles {
   }
 
   /**
-   * Applies only rules and targets. Unchanged ones are not interrupted; with `all`, jobs get all their targets again.
+   * Applies only rule groups and jobs, without interrupting unchanged ones.
+   * @param all makes discovery report the targets of unchanged jobs again too.
    */
   async follow(loaded: Loaded, all = false): Promise<void> {
     const { config, groups } = loaded
@@ -234,7 +240,10 @@ export class Roles {
     this.#loaded = loaded
   }
 
-  /** Rejects if the node has stopped meanwhile, so that the caller starts no discovery. */
+  /**
+   * Sends a part its share of the configuration. Rejects if the node has stopped meanwhile, so that the caller starts
+   * no discovery.
+   */
   async #assign<Q>(channel: Channel<Q, null>, share: Q): Promise<void> {
     await this.control.request(channel, share, assignDeadlineMs)
     if (this.#isStopped) throw new PromhiveError('UNAVAILABLE', 'the server is stopping')

@@ -5,7 +5,8 @@
 //   stop:  discovery, scraping ─▶ rules ─▶ notifier (drains) ─▶ listeners ─▶ storage (snapshots)
 //
 // A trial is a run of `promhive try`, which replaces some parts. `member` is this node's part in a hive, or null. The
-// effective configuration is that of the files, plus Kubernetes resources and saved rule groups.
+// effective configuration is that of the files, plus Kubernetes resources and saved rule groups. Documents are the
+// dashboards, rule groups and routes that users save through the API. The history is the samples in a bucket.
 import { hostname } from 'node:os'
 import { commandLineForApi } from '../../config/serve-flags.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -75,7 +76,9 @@ export class Server {
   readonly #settings: Settings
   readonly #logger: Logger
   readonly #deps: ServerDependencies
+  /** The parts that need no storage. Their `notifications` are notices in the web application, not those of alerts. */
   readonly #shared: SharedParts
+  /** Reports work that blocks the event loop. */
   readonly #watch: LoopWatch
   readonly #tasks: PeriodicTasks
   readonly #configuration: ConfigurationInUse
@@ -83,8 +86,11 @@ export class Server {
   #opened: Opened | null = null
   /** Set before `#opened`, so that `stop` releases this server's claim in the bucket even after a failed start. */
   #history: ServerHistory | null = null
+  /** Dashboards from Kubernetes ConfigMaps; null without --kubernetes.dashboards. */
   #dashboardMaps: DashboardMaps | null = null
+  /** Stops what `#serveSubjects` has started. */
   #endSubjects: (() => void) | null = null
+  /** The API of incidents, for the port of the embedded Alertmanager. */
   #incidentRoutes: readonly Route[] = []
   #api: PrometheusApi | null = null
   #deleted: DeletedSeries | null = null
@@ -109,6 +115,7 @@ export class Server {
         await opened(this.#opened).roles.follow(effective)
         deps.member?.hive.membership.configure(sharedChecksumOf(effective, settings))
       },
+      // The last step to the effective configuration: adapts the jobs to a trial or this machine, and adds saved groups
       complete: (loaded) =>
         this.#shared.teamRules.addTo(
           deps.trial?.withoutSkippedJobs(loaded) ?? deps.member?.managed?.adapt(loaded) ?? loaded,
@@ -182,6 +189,7 @@ export class Server {
     await this.#shared.documents.start()
     this.#followSavedGroups()
     await this.#configuration.apply()
+    // Restores which sender of each HA pair the remote-write receiver had elected
     if (flags['web.remote-write-receiver.replica-label'].length > 0)
       await this.#api!.resumePairs(
         await openPairLog(dataDirectory, {
@@ -198,6 +206,7 @@ export class Server {
     if (this.#deps.member !== null) await this.#watchSetup(this.#deps.member, roles)
 
     this.#state = 'ready'
+    // Runs the reloads that were queued during the start
     this.#configuration.begin()
     this.#shared.notifications.remove(notices.starting)
     this.#startChecks()
@@ -295,6 +304,7 @@ export class Server {
   async stop(): Promise<void> {
     if (this.#state === 'stopping') return
     const { member, alertmanager, opening } = this.#deps
+    // Does nothing unless this node's pod was removed by scaling down
     if (this.#state === 'ready') await member?.leave()
 
     this.#state = 'stopping'
@@ -341,7 +351,7 @@ export class Server {
     member?.hive.membership.configure(sharedChecksumOf(effective, this.#settings))
     setLogLevel(files.config.logLevel || this.#settings.logLevel)
 
-    // the storage was opened with the first configuration
+    // True at the start, when the storage has just been opened with these settings
     if (files === before) return
     const { exemplarsMax } = files.config.storage
     if (before.config.storage.exemplarsMax !== exemplarsMax && this.#settings.features.has('exemplar-storage')) {
@@ -430,7 +440,7 @@ export class Server {
     const request: BackendDependencies['request'] = async (channel, request, warnings) => {
       const { everyone, roles } = opened(this.#opened)
       if (everyone === null) return roles.control.request(channel, request)
-      // Once a node counts as dead, the others do its work
+      // Warns only of nodes that count as alive. The work of a dead node has moved to the others, so nothing is missing
       const warning = 'partial response: a node of the hive has not responded, so its targets and alerts are missing'
       return everyone.request(channel, request, (_, isAlive) => isAlive && warnings?.add(warning))
     }

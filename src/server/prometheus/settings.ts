@@ -123,6 +123,7 @@ export function settingsOf({ flags, given, features }: Given): Settings {
 const limitOf = (flags: ServeFlags): number =>
   memoryLimit(flags['auto-gomemlimit'] ? flags['auto-gomemlimit.ratio'] : null)
 
+/** Divides the memory limit. If the hive runs NATS itself, the share of the NATS server is taken off first. */
 export function budgetOf(flags: ServeFlags): MemoryBudget {
   const managesNats = flags['cluster.secret-file'] !== ''
   return memoryBudget(managesNats ? divideWithNats(limitOf(flags)).nodeBytes : limitOf(flags))
@@ -190,10 +191,12 @@ export function checkHiveMode({ flags, given, dataDirectory }: Settings): void {
     throw refusal(
       `cannot use --${managedFlag} without --cluster.secret-file, which names the file with the secret of the hive`,
     )
-  const hiveFlags = isInHive(flags)
+  // From here on, a hive is one that manages NATS. It refuses the flags for external servers, and a single server
+  // refuses all flags of hives
+  const refusedFlags = isInHive(flags)
     ? externalNatsFlags
     : [...given].filter((name) => name.startsWith('cluster.') && name !== 'cluster.nats')
-  const needless = hiveFlags.find((name) => given.has(name))
+  const needless = refusedFlags.find((name) => given.has(name))
   if (needless !== undefined)
     throw refusal(`cannot use --${needless} without --cluster.nats, which names the NATS servers of the hive`)
 

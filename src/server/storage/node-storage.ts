@@ -52,7 +52,8 @@ export function openNodeStorage(
     )
   if (!isAgent) warnOfDataBelow(dataDirectory, logger)
 
-  // A Thanos sidecar cannot use the overlapping blocks of several shards
+  // A Thanos sidecar cannot use the overlapping blocks of several shards. The sign is the evidence that one uploads
+  // from this directory, or undefined
   const sidecarSign = signOfSidecar(settings, nodeDisk())
   const hasOneShard = isAgent || (sidecarSign !== undefined && !settings.given.has('storage.shards'))
   const storage = openStorage(
@@ -68,6 +69,7 @@ export function openNodeStorage(
       // An agent keeps exemplars only to recognize repeated ones, which it must not send again
       exemplarsMax: isAgent || features.has('exemplar-storage') ? Math.max(0, loaded.config.storage.exemplarsMax) : 0,
       wholeBlocksDirectory: flags['storage.whole-blocks.path'],
+      // Remote write reads the log, so records must stay until they are sent
       holdLog: loaded.config.remoteWrite.length > 0,
       lockFile: !flags[isAgent ? 'storage.agent.no-lockfile' : 'storage.tsdb.no-lockfile'],
       blockSegmentBytesMax: flags['storage.tsdb.max-block-chunk-segment-size'] || 512 << 20,
@@ -122,6 +124,7 @@ export function storageSettings({ flags, features }: Settings, { config, seriesL
     outOfOrderTimeWindowMs,
     staleSeriesCompactionThreshold,
     seriesLimits,
+    // Gives uploaded blocks other names than those of other servers in the bucket
     owner: config.global.externalLabels.length === 0 ? '' : printLabels(config.global.externalLabels),
   }
 }

@@ -4,6 +4,9 @@
 //   ‹data›/promhive/layout.json   number of shards and their generation                 ‹data›/promhive/log/      the write-ahead log
 //   ‹data›/promhive/shards/       snapshots and chunks of the heads                      ‹data›/‹ULID›/            blocks
 //   ‹data›/promhive/ended/        heads without new samples (ended-heads.ts)
+//
+// A start loads each shard's snapshot, and replays the log after it. A single server has its own (embedded) log. In a
+// hive, the log is on NATS, and `hive` supplies all that differs. The option `forgetsChunks` means agent mode.
 import type { CollectGarbage } from '../../base/query-memory/account.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -139,6 +142,7 @@ const hiveLingerMs = 2_000
 const hiveAppliedWaitMs = 5_000
 /** How long a durable record counts as outstanding if no replica acks it. */
 const hiveForgetMs = 10_000
+/** Appends are rejected while more than this waits for the shards. */
 const outstandingBytesMax = 256 << 20
 const sliceMs = 8
 /** Full chunks of the head that stay in memory. Reading the others from files costs little more. */
@@ -203,6 +207,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
 
     const embedded = await ownLog
     const log = embedded ?? (await hive!.openLog())
+    // The wrapper keeps records until remote write has read them too
     const retained = embedded === null ? null : new RetainedLog(embedded, layout.shards, options.holdLog ?? false)
     openingLog.resolve(retained ?? log)
     deps.onRecovering?.()
@@ -216,8 +221,8 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     }
     await recovered
 
-    // Outside a hive, the node's number is 0. Every start has a new epoch, so that refs of earlier starts are not valid
-    // any more
+    // The publisher id marks this run's records, and consists of the node's number (0 outside a hive) and an epoch.
+    // Every start takes a higher epoch, so that shards forget the series numbers (refs) of earlier runs
     const publisher = hive?.publisher(workers.publisher, cleanStart) ?? (workers.publisher + 1) % publisherEpochs
     const openAppender: LogAppender = (appender = newAppender(options, deps, log, publisher, layout.shards, () =>
       maintenance.refusal(),
@@ -242,7 +247,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     const holders =
       hive?.opened(workers, openAppender, cleanStart, () => maintenance.historyBytesMax(settings)) ?? workers
 
-    // A restored storage adds the deletions of the backup to its ledger
+    // A restored storage adopts the deletions of its backup, because a bucket may still have the deleted samples
     const inherited = inheritDeletions({ disk, dataDirectory }, openAppender, deps.logger)
     // A node of a hive does not wait for this, because its shards may be unavailable
     if (hive === undefined) await inherited
@@ -314,6 +319,7 @@ function beginLayout(
   const ownDirectory = `${dataDirectory}/promhive`
   refuseNewerFormats(disk, ownDirectory)
   const isNew = !disk.exists(`${ownDirectory}/layout.json`)
+  // A restored backup has a folder origin/ that describes its storage. This moves it into promhive/
   if (isNew) takeOrigin(disk, dataDirectory, dataDirectory)
   noteStart({ disk, dataDirectory }, clock.nowMs(), logger)
 
@@ -339,7 +345,8 @@ function beginLayout(
   hive?.prepareBlocks(found.layout)
   disk.remove(`${ownDirectory}/layout.json.tmp`)
 
-  // The file is written only if it changes. After a crash, it already says `clean: false`
+  // The file is written only if it changes. After a crash, it already says `clean: false`. `needs` names the oldest
+  // release that can read the directory
   const isCurrent =
     layout.needs === neededVersion &&
     layout.version === found.layout.version &&
@@ -375,6 +382,7 @@ function raiseVersionAtSplit(
   return () => version
 }
 
+/** Creates the part that shrinks heads. It opens each shard in a temporary worker, without contact with the hive. */
 function oversizedHeads(options: StorageOptions, deps: StorageDependencies, layout: Layout): OversizedHeads {
   const { hive, replay: _, ...alone } = deps
   return new OversizedHeads({
@@ -476,7 +484,10 @@ function newAppender(
   return appender
 }
 
-/** The limits that this node's records carry; null if there are none, or if a node of the hive could not apply them. */
+/**
+ * The series limits for one shard. They travel in this node's records, so that all replicas reject the same series.
+ * Null if there are none, or if a node of the hive could not apply them.
+ */
 function shardLimits(
   options: StorageOptions,
   settings: StorageSettings,
@@ -513,7 +524,7 @@ async function openOwnLog(
   const directory = `${dataDirectory}/promhive/log`
   const nowMs = (): number => clock.monotonicMs()
   const onCommit = (durationMs: number): void => metrics.committed(durationMs)
-  // While a long log is read, the lock settles and the workers start
+  // Reading a long log yields to the event loop, so that locking and the start of the workers can proceed meanwhile
   let isOpen = false
   const pause = (): Promise<void> => (isOpen ? Promise.resolve() : clock.sleep(0))
   const log = await openEmbeddedLog({ disk, directory, segmentBytes, compression, nowMs, onCommit, pause })

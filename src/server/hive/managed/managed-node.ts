@@ -6,6 +6,8 @@
 //   roster       the current generation and the addresses of all nodes
 //   greeting     the message by which nodes exchange their rosters
 //   takeover     a generation that `drain --dead` has forced without a quorum
+//   seeds        the addresses of --cluster.join
+//   role         how this node starts: as the founder of a hive, as a joiner, or as a member from an earlier run
 //
 // See docs/internals/managed-nats.md.
 import type { NodeMembership } from '../../../../actors/membership/node-membership.ts'
@@ -68,6 +70,7 @@ export class ManagedNode {
   readonly mayFound: boolean
   /** For a new hive. With the defaults, a small hive has all series on every node, which costs least. */
   readonly layout: Readonly<{ shards: number; copies: number }>
+  /** Tells the NATS client which servers to connect to, and when they change. */
   readonly servers: ManagedServers
   /** For requests to other nodes. */
   readonly http: Http
@@ -75,11 +78,15 @@ export class ManagedNode {
   readonly #roster: Roster
   readonly #port: PeerPort
   readonly #greetings: Greetings
+  /** Runs this node's NATS server as a child process. */
   readonly #supervisor: NatsSupervisor
+  /** Fetches the target files of `promhive add` from other nodes. */
   readonly #sharing: ConfigSharing
+  /** Runs repeated tasks. Their failures are logged and shown in the status, and not thrown. */
   readonly #chores: Chores
   /** Null until `attach`. */
   #member: Member | null = null
+  /** Null until `extend`. */
   #backend: ClusterBackend | null = null
   /** Caches the TLS credentials for the current generation. */
   #endpoint: ReturnType<ManagedServers['current']> | null = null
@@ -87,6 +94,7 @@ export class ManagedNode {
   #stopPolling = (): void => {}
   #greetedMs = -Infinity
   #sharedMs = -Infinity
+  /** The start of the wait for `settledMsMin`. Like the two times above, it is on the monotonic clock. */
   #cleanupWaitStartMs: number
 
   private constructor({ role, state }: Start, deps: Dependencies) {
@@ -182,8 +190,10 @@ export class ManagedNode {
       if (request.headers[lineageHeader] === lineageOf(roster.generation)) serve(request, response)
       else response.writeHead(409).end()
     }
+    // Another node asks which of its ports cannot be reached from here
     this.#port.handle('probe', closedPorts)
     this.#port.handle('introduce', ({ dialed }, from) => {
+      // `dialed` is the host at which the caller has reached this node
       roster.noteOwnHost(dialed)
       return this.#introduction(membership, from)
     })
@@ -232,7 +242,7 @@ export class ManagedNode {
     await this.#listen()
     // The hive may have changed its servers while this node was down
     await this.#greet()
-    // Otherwise this node would be given targets that it does not know
+    // Fetch the target files before joining, or this node would be assigned targets that it does not know
     await this.#share()
 
     this.#roster.onChange = () => void this.#followRoster()
@@ -360,6 +370,7 @@ export class ManagedNode {
     }
   }
 
+  /** Removes the NATS data of earlier generations, once the hive has no replicas left to move or repair. */
   #removeOldStorage(isQuiet: boolean): void {
     const nowMs = this.#deps.clock.monotonicMs()
     if (!isQuiet) this.#cleanupWaitStartMs = nowMs

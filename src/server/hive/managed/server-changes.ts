@@ -63,8 +63,8 @@ export class ServerChanges {
   }
 
   /**
-   * While this is set, the node spools its records. The old logs then stop growing, so that all replicas can reach
-   * their ends.
+   * This node's progress towards the next generation, for its greetings; null if no change is announced. While this is
+   * set, the node spools its records. The old logs then stop growing, so that all replicas can reach their ends.
    */
   get preparation(): Greeting['preparation'] {
     const next = this.#next
@@ -85,7 +85,10 @@ export class ServerChanges {
     return `NATS waits for ${unable.map(({ name }) => name).join(', ')} before it moves`
   }
 
-  /** To be called every second. Throws UNAVAILABLE. */
+  /**
+   * Advances an announced change, or on the planner announces one that is due. To be called every second. Throws
+   * UNAVAILABLE.
+   */
   async poll(): Promise<void> {
     const { membership, storage, clock } = this.#deps
     const next = this.#next
@@ -133,7 +136,8 @@ export class ServerChanges {
       throw refusal(`NATS still works for ${namesOf(connected)}. Check the network, or run this command there`)
     if (roster.generation !== generation) throw refusal('NATS has just moved. Run this command again')
 
-    // Nodes that are down must not delay the takeover. When they return, they may cause another change
+    // Choose only among nodes that respond and report no problem with running NATS, so that those that are down do not
+    // delay the takeover. When they return, they may cause another change
     const present = membership.table.nodes.filter(({ number }) => alive.get(number)?.problem === '')
     const servers = chooseServers(present, generation, () => true)
     if (servers === null) throw refusal('no remaining member can run NATS. `promhive cluster status` says why')
@@ -160,12 +164,12 @@ export class ServerChanges {
     // If no in-sync replica of a shard responds, the old servers may have the only copy of its newest records
     if (table.rows.some(({ ready }) => !ready.some(this.#responds))) return null
 
-    // Waits for replicas that are being built: a new log would make them begin again, and drop a draining node's
-    // replicas before the remaining ones are verified. With a server missing, the change cannot wait, because the next
-    // failure would end the quorum
+    // Wait while replicas are moving or about to move. New logs would restart their copying, and drop a draining node's
+    // replicas before the remaining ones are verified
     const isCopying =
       plannedRows(membership, table) !== table.rows ||
       table.rows.some(({ learning, verified }) => verified !== undefined || learning.some(this.#responds))
+    // Do not wait if a server is already missing, because the next failure would end the quorum
     if (isCopying && generation.servers.every(({ node }) => this.#responds(node))) return null
 
     const servers = chooseServers(table.nodes, generation, this.#canRunNats)
