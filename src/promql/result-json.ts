@@ -192,6 +192,7 @@ function writeFloats(
       out.at = at
       out.room(pointBytesMax)
       ;({ bytes, view, at } = out)
+      // The buffer may have changed, so the previous text cannot be copied
       previousValue = NaN
     }
     if (first) first = false

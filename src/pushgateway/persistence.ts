@@ -8,6 +8,8 @@
 //
 // In a hive, each gob has a second value: a string with the versions of its groups and tombstones (versions.ts), as a
 // JSON array. The original Pushgateway and release 0.3 read only the first value.
+//
+// Gob is Go's binary encoding. A tombstone records that a group was deleted, so that no other node brings it back.
 import { Serial } from '../base/serial.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
@@ -32,6 +34,7 @@ import { groupKey, type GroupLabels } from './grouping.ts'
 import { pushFailureName, pushTimeName, timesOf, type Group, type PushStore, type TimedFamily } from './store.ts'
 import { initialVersions, type GroupVersions, type VersionedGroup } from './versions.ts'
 
+/** `isReplicated`: whether this is a node of a hive. Otherwise stored versions are ignored. */
 export type PersistenceDependencies = Readonly<{ disk: Disk; path: string; logger: Logger; isReplicated?: boolean }>
 
 const utf8 = new TextEncoder()
@@ -52,7 +55,7 @@ export class Persistence {
   /** The write that will take `#queue`; null once it has started, so that later changes schedule another. */
   #nextWrite: Promise<void> | null = null
   /** Writes are carried out one after the other. */
-  readonly #changes = new Serial()
+  readonly #writes = new Serial()
 
   constructor(store: PushStore, deps: PersistenceDependencies) {
     this.#deps = deps
@@ -117,6 +120,7 @@ export class Persistence {
     this.#journalBytes = headBytes
   }
 
+  /** Applies one gob to the store: the whole file, or a change from the journal. */
   #load(bytes: Uint8Array): void {
     const { groups, versions } = readGroups(bytes)
     for (const group of groups) {
@@ -134,6 +138,7 @@ export class Persistence {
    */
   #replay(bytes: Uint8Array): number {
     let at = headBytes
+    // Length and checksum take 8 bytes before each change
     while (at + 8 <= bytes.length) {
       const length = uint32(bytes, at)
       const end = at + 8 + length
@@ -160,7 +165,7 @@ export class Persistence {
       versions ? [versions] : [],
     )
     this.#queue.push(uint32Bytes(change.length), uint32Bytes(crc32c(change)), change)
-    this.#nextWrite ??= this.#changes.run(() => this.#write())
+    this.#nextWrite ??= this.#writes.run(() => this.#write())
     await this.#nextWrite
   }
 
@@ -180,7 +185,7 @@ export class Persistence {
 
   /** Writes the file again, and empties the journal. Does nothing if nothing has changed. */
   save(): Promise<void> {
-    return this.#changes.run(async () => {
+    return this.#writes.run(async () => {
       const { disk, path } = this.#deps
       if (this.#needsRewrite || this.#journalBytes > headBytes || !disk.exists(path)) await this.#rewrite()
     })
@@ -236,9 +241,10 @@ function uint32Bytes(value: number): Uint8Array {
   return bytes
 }
 
-/** The ids of the types in a gob, Go's binary encoding. Lower ids are reserved for built-in types. */
+/** The ids of the types in a gob. Lower ids are reserved for built-in types. */
 const types = { groups: 65, group: 66, labels: 67, families: 68, timed: 69, time: 70, family: 71 } as const
 
+/** The journal stores a deletion as a group that has only labels. */
 const isDeletion = ({ families, pushedMs, failedMs }: Group): boolean =>
   families.size === 0 && pushedMs === 0 && failedMs === 0
 
@@ -277,6 +283,7 @@ export function writeGroups(groups: readonly Group[], versions: readonly GroupVe
         family,
         timeMs,
       ])
+      // The format stores the group's two push times as further families
       if (!isDeletion(group))
         for (const family of timesOf(group))
           all.push([family.name, family, family.name === pushTimeName ? group.pushedMs : group.failedMs])
@@ -349,6 +356,7 @@ function readGroup(value: GobValue): Group {
   for (const [name, timed] of (metrics ?? new Map<GobValue, GobValue>()) as Map<string, GobStruct>) {
     const family = readPushedFamily(timed['GobbableMetricFamily'] as Uint8Array)
     const first = family.metrics[0]
+    // The push times are gauges in seconds. Convert them to milliseconds, rounded to a microsecond
     if (Object.hasOwn(times, name))
       times[name as keyof typeof times] = first === undefined ? 0 : Math.round(valuesOf(first).values.gauge * 1e6) / 1e3
     else families.set(name, { family, timeMs: readTime(timed['Timestamp'] as Uint8Array) })

@@ -1,12 +1,13 @@
-// Keeps the groups of the embedded Pushgateways of a hive equal, by digests and pulls like those of saved documents.
+// Keeps the groups of the embedded Pushgateways of a hive equal. A group is the metrics that were pushed with one set
+// of labels. Each change gets a version from the clock, and the highest version wins.
 // The requests take the nodes' HTTP route and need no lock, so pushes are accepted and replicated while NATS is down.
 //
 //   a change:  store it ─▶ let all reachable nodes pull the group ─▶ respond
 //   a poll:    compare digests with each node ─▶ pull the groups that differ ─▶ let it pull those that still differ
 //
-// A node that was drained (drains.ts) gives its groups to nobody until it is a member again and has reconciled them: it
-// takes a member's groups in place of its own, and keeps only the changes that it has acknowledged while it could not
-// reach any member.
+// A node that was drained (removed from the hive) is outdated, because it may have missed deletions. It gives its
+// groups to nobody until it is a member again and has reconciled them: it takes a member's groups in place of its own,
+// and keeps only the changes that it has acknowledged while it could not reach any member.
 //
 // A digest is the checksum of a group's versions (versions.ts), and `total` is the sum of a node's digests. A tombstone
 // is the versions of a deleted group: its `names` are empty. To offer groups is to ask another node to pull them. A
@@ -47,6 +48,7 @@ export type PushgatewayPeers = Readonly<{
 export type ReplicationDependencies = Readonly<{
   store: PushStore
   persistence: Persistence
+  /** Stores the known drains, which nodes send each other, and `unsharedFrom`: the lowest unshared version. */
   record: DrainRecord
   peers: PushgatewayPeers
   clock: Clock
@@ -67,8 +69,9 @@ export class PushReplication {
   readonly #deps: ReplicationDependencies
   readonly #versions: Map<string, GroupVersions>
   readonly #digestCache = new WeakMap<GroupVersions, number>()
+  /** Nodes whose last exchange has failed. Pushes skip them until either side's poll gets through. */
   readonly #unreachable = new Set<number>()
-  /** The lowest version of each change that is being offered to the other nodes. */
+  /** The lowest version of each change that is being offered. It may end up unshared, so `#reconcile` must keep it. */
   readonly #offering = new Set<Readonly<{ version: number }>>()
   /** Counts the changes that were acknowledged although no member has stored them. */
   #unsharedChanges = 0
@@ -110,7 +113,8 @@ export class PushReplication {
 
   /**
    * Call it right after a change of the store, and before that is persisted, because it sets the versions.
-   * Resolves when all reachable nodes have the change. Rejects as `checkMember` throws, if no member has stored it.
+   * Resolves when all reachable nodes have the change. If none has stored it, the change is recorded as unshared; only
+   * a drained node rejects, with UNAVAILABLE.
    */
   async changed(groups: readonly GroupLabels[], change: GroupChange): Promise<void> {
     const { peers, record, clock } = this.#deps
@@ -135,6 +139,10 @@ export class PushReplication {
     record.unsharedFrom = Math.min(record.unsharedFrom ?? Infinity, offer.version)
   }
 
+  /**
+   * Handles another node's request: `digests` lists this node's digests (null if there is nothing to pull), `read`
+   * returns groups, and `pull` is an offer, whose response is null on success.
+   */
   async respond(request: PushgatewayRequest): Promise<PeerResponse<PushgatewayRequest>> {
     const { record, store } = this.#deps
     this.#checkRunning()
@@ -157,8 +165,8 @@ export class PushReplication {
         return writeGroups(groups, versions)
       }
       case 'pull':
-        // The response notifies the sender of a drain. Release 0.4 would take any response for a success, so it gets
-        // the error below
+        // If either node was drained, refuse the offer and report the drains. Release 0.4, which sends no `drains`,
+        // would mistake this response for a success. If such a sender was drained, `#pull` throws instead
         if (request.drains !== undefined && (this.#isDrained || record.isDrained(request.from)))
           return { groups: null, drains: record.drains }
         await this.#pull(request.from, request.keys)
@@ -187,7 +195,8 @@ export class PushReplication {
     const { revision } = table
     const expired = [...this.#versions].filter(([, versions]) => this.#isExpired(versions))
     const unsharedChangesBefore = this.#unsharedChanges
-    // A node lists its digests only if its total differs. No total is negative, so −1 forces the list
+    // A node lists its digests only if its total differs. Reconciling and clearing `unsharedFrom` need the list, so −1,
+    // which equals no total, forces it
     const total = record.isOutdated || record.unsharedFrom !== undefined ? -1 : totalOf(this.#digests())
 
     // Transfers take turns, so that a new node fetches each group only once
@@ -199,11 +208,12 @@ export class PushReplication {
       this.#unreachable.delete(node)
       if (groups === null) return true
 
-      // Release 0.4 reports no drains and accepts groups from any node, while this node's table may be from before a
-      // freeze
+      // This node may have been drained unawares, while its process was suspended. Release 0.4 neither reports drains
+      // nor refuses a drained node's groups, so check that node's table
       if (drains === undefined) await peers.learnTable(node)
       const theirs = new Map(groups)
       return transfers.run(async () => {
+        // Stop if either node has turned out to be drained
         if (record.wasDrainedAfter(revision) || record.isDrained(node)) return false
         if (record.isOutdated) await this.#reconcile(theirs, revision)
         await this.#pull(node, this.#differing(theirs))
@@ -217,8 +227,9 @@ export class PushReplication {
     const compared = await Promise.all(this.#others().map((node) => this.#attempt(node, () => compare(node.number))))
     if (compared.includes(false)) return
 
-    // If this node is still outdated, the members have the same groups, or none of them has a current Pushgateway
+    // If this node is still outdated, no member has listed its digests, so there is nothing to reconcile with
     record.markReconciled(revision)
+    // All members have been compared, so drop the expired tombstones that have not changed meanwhile
     for (const [key, versions] of expired) if (this.#versions.get(key) === versions) this.#versions.delete(key)
   }
 
@@ -233,6 +244,7 @@ export class PushReplication {
       record.unsharedFrom ?? Infinity,
       ...Array.from(this.#offering, ({ version }) => version),
     ])
+    // Reduce each differing group to what this node has written from the version `keptFrom` on
     const reduced = this.#differing(theirs).flatMap((key) => {
       const versions = this.#versions.get(key)
       if (versions === undefined || versions.names.length === 0) return []

@@ -1,6 +1,7 @@
 // Stores pushed metrics by group until they are replaced or deleted. A push is accepted as a whole or not at all,
 // because metrics that contradict those of other groups or of the Pushgateway itself would break every scrape.
-// Tenants cannot see each other's metrics, so each may use a name with its own type and help text.
+// A group is identified by the labels in the URL of a push; a family is all its metrics with one name. Tenants cannot
+// see each other's metrics, so each may use a name with its own type and help text.
 // Source: pushgateway storage/diskmetricstore.go, client_golang prometheus/registry.go.
 import { appendAll } from '../base/append-all.ts'
 import { PromhiveError } from '../base/errors.ts'
@@ -22,6 +23,7 @@ export type Group = Readonly<{
 
 export const pushTimeName = 'push_time_seconds'
 export const pushFailureName = 'push_failure_time_seconds'
+/** The store makes these families itself (`timesOf`), and ignores pushed ones. */
 const reserved: ReadonlySet<string> = new Set([pushTimeName, pushFailureName])
 
 /** The family that has a series, and the key of its group. All its series share this object. */
@@ -170,6 +172,9 @@ export class PushStore {
     )
   }
 
+  /**
+   * Whom a group's memory is charged to: its tenant, or else its job. Large owners cannot use the last of the memory.
+   */
   #ownerOf(labels: GroupLabels): string {
     return labels.get(this.#tenantLabel()) ?? labels.get('job') ?? ''
   }
@@ -187,6 +192,7 @@ export class PushStore {
     return group
   }
 
+  /** Removes a group's series from `#holders`. */
   #unindex(key: string): void {
     for (const { family } of this.#groups.get(key)?.families.values() ?? []) {
       const known = this.#holders.get(family.name)
@@ -212,7 +218,7 @@ export class PushStore {
       )
       if (others.length === 0) continue
 
-      // A further bucket corrupts a histogram, whatever its bound is.
+      // Compare buckets without `le`: a plain x_bucket corrupts the histogram x even if its bound is a new one
       const isBucket = name === `${otherName}_bucket` || otherName === `${name}_bucket`
       const seriesOf = ({ labels }: PushedMetric): string =>
         labelsKey(isBucket ? withoutLabels(labels, boundLabel) : labels)
@@ -223,7 +229,7 @@ export class PushStore {
     }
   }
 
-  /** The families of this name in all groups, if the group `key` had `groupFamilies`. */
+  /** The families of this name in all groups after the push, which gives the group `key` the `groupFamilies`. */
   #familiesNamed(name: string, key: string, groupFamilies: Group['families']): PushedFamily[] {
     const holders = new Set(Array.from(this.#holders.get(name)?.values() ?? [], ({ group }) => group)).add(key)
     return [...holders].flatMap(
@@ -332,7 +338,7 @@ export function timesOf({ labels, pushedMs, failedMs }: Group): PushedFamily[] {
   ]
 }
 
-/** Encodes the protobuf message Metric {gauge {value}}. */
+/** A metric without labels. Its `rest` is the protobuf message Metric {gauge {value}}, one character for each byte. */
 function gaugeMetric(value: number): PushedMetric {
   const rest = Buffer.alloc(11)
   // The tag of `gauge`, its length, and the tag of `value`

@@ -37,6 +37,7 @@ export class Explanation {
     this.#query = query
   }
 
+  /** Counts a stage: one round in which leaves are sent to this many workers. */
   noteStage(workers: number): void {
     this.#totals.stages++
     this.#totals.workers = Math.max(this.#totals.workers, workers)
@@ -46,6 +47,7 @@ export class Explanation {
   noteRun({ task: { index, chain }, leaf }: StagedLeaf, workers: number, results: readonly PackedLeafResult[]): void {
     const received = { series: 0, bytes: 0 }
     for (const packed of results) {
+      // Packed labels have an entry in `ends` for each series. Raw series are not packed, and count in addition
       received.series += packed.labels.reduce((sum, { ends }) => sum + ends.length, packed.result.raw?.length ?? 0)
       received.bytes += encodePeerMessage(packed).length
     }
@@ -53,6 +55,8 @@ export class Explanation {
     this.#totals.bytesToCoordinator += received.bytes
     this.#totals.bytesToShards += encodePeerMessage(leaf).length * workers
 
+    // Every worker gets the vector operands of pushed-down operations, such as the other side of a join. Scalars
+    // (Float64Array) are not shown
     for (const [i, { operands }] of (leaf.pushdown?.operations ?? []).entries())
       for (const operand of operands)
         if (operand !== null && !(operand instanceof Float64Array))
@@ -62,10 +66,14 @@ export class Explanation {
           })
   }
 
-  /** @param tasks none if the query has not run in stages. */
+  /**
+   * Builds the tree after the query has run.
+   * @param tasks by leaf: its `chain` and `kept`. Empty if one worker has run the whole query.
+   */
   result(tasks: readonly LeafTask[]): QueryPlan {
     const details = this.#pushdownDetails(tasks)
     const describe = (node: Node): PlanNode => {
+      // Hide the wrappers that the planner has added
       if (node.kind === 'constant' || isCheck(node)) return describe(childrenOf(node)[0]!)
       if (node.kind !== 'leaf')
         return {
@@ -105,7 +113,10 @@ export class Explanation {
     return details
   }
 
-  /** @param part the index of the leaf's aggregation; negative for its series. */
+  /**
+   * Expands a leaf into a node for each operation, from the selector outwards.
+   * @param part the index of the leaf's aggregation; negative for its series.
+   */
   #leafNode({ span, work, operations = [], aggregates }: Leaf, part: number, params: readonly PlanNode[]): PlanNode {
     const onShards = (operation: string, inputs: readonly PlanNode[]): PlanNode => ({
       operation,

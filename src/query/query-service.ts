@@ -3,6 +3,9 @@
 // (the parts that read samples) go to all sources (queryable.ts), and one worker combines their results.
 //
 //   query ─▶ memory (memory-queue.ts) ─▶ slot (query-slots.ts) ─▶ storage worker: parse, plan, leaves, evaluate, write JSON ─▶ bytes
+//
+// That worker is the coordinator (worker-query.ts). A slot is the right to run, which limits the concurrency. A
+// `Reservation` holds a query's memory, and is also the signal that cancels its work.
 import type { QueryPlan } from '../../protocols/http/query-plan.ts'
 import { Cancel, type Cancellation } from '../base/cancel.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
@@ -52,7 +55,10 @@ export type QueryServiceOptions = Readonly<{
   workers: StorageWorkers
   /** All sources of samples. */
   queryable: Queryable
-  /** The appends that a query that begins now must not see. Only a rule passes its timestamp. Default: none. */
+  /**
+   * Returns the unfinished appends that a new query must not see, and in a hive its read index: the offsets that
+   * replicas must have applied. Only a rule passes its timestamp. Default: nothing is hidden.
+   */
   isolation?: (ruleTimeMs?: number) => Promise<Visibility>
   clock: Clock
   logger: Logger
@@ -90,7 +96,9 @@ export type CostInput = CostLimits & Readonly<{ isShown: boolean }>
 
 export type QueryInput = Readonly<{
   query: string
+  /** Null here and in `lookbackMs`: uses the setting of the server. */
   timeoutMs: number | null
+  /** The most series in the response; 0: no limit. */
   limit: number
   lookbackMs: number | null
   stats: 'none' | 'basic' | 'all'
@@ -105,6 +113,7 @@ export type QueryInput = Readonly<{
   bucket?: BucketOptions
   /** Matchers that restrict the query to a tenant's series. */
   scope?: readonly Matcher[]
+  /** External labels that the server's own series appear to have. */
   external?: QueryRequest['external']
   origin: Readonly<{ clientIp: string; method: string; path: string; span?: Span | null }>
 }>
@@ -141,7 +150,7 @@ export class QueryService {
   readonly #tenantSlots: Readonly<Record<'rules' | 'clients', TenantSlots>>
   /** Counts queries in stages, to choose their coordinators round-robin. */
   #turn = 0
-  readonly #active: Numbers
+  readonly #queriesGauge: Numbers
   readonly #queued: PhaseMetrics
   readonly #prepared: PhaseMetrics
   readonly #evaluated: PhaseMetrics
@@ -158,7 +167,7 @@ export class QueryService {
     this.#slots = new QuerySlots(options.active, options.clock)
     this.#tenantSlots = { rules: new TenantSlots(options.clock), clients: new TenantSlots(options.clock) }
     const { metrics } = options
-    this.#active = metrics.gauge(
+    this.#queriesGauge = metrics.gauge(
       'prometheus_engine_queries',
       'The current number of queries being executed or waiting.',
     )
@@ -225,6 +234,7 @@ export class QueryService {
     range: Readonly<{ startMs: number; endMs: number; stepMs: number }>,
     signal: Cancellation,
   ): Promise<Readonly<{ estimate: QueryCost; warnings: readonly string[] }>> {
+    // The limits of query-cost do not apply to an estimate (0: no limit)
     const request = { ...this.#request(query, range, 'cost'), seriesMax: 0, samplesReadMax: 0 }
     const { cost, warnings } = await this.#run<CostResponse>(request, null, signal)
     return { estimate: cost, warnings }
@@ -306,6 +316,7 @@ export class QueryService {
     const read = new Read(signal)
     read.isOfRule = true
     const responses = await withScope(this.queryable, scope).lastFloats({ matchers, startMs, endMs }, read)
+    // `lacks` are the warnings about samples that could not be read
     const lacks = read.lacks.length === 0 ? {} : { lacks: read.lacks }
     if (responses.length === 1) return { ...responses[0]!, ...lacks }
     return {
@@ -316,6 +327,7 @@ export class QueryService {
     }
   }
 
+  /** Combines the input with the server's settings into a request for a worker. `form` selects the kind of response. */
   #request(
     input: Omit<QueryInput, 'origin'>,
     range: Readonly<{ startMs: number; endMs: number; stepMs: number }>,
@@ -351,6 +363,7 @@ export class QueryService {
     }
   }
 
+  /** Runs a query and lists it in `running`, through which it can be cancelled. A disconnect cancels it too. */
   async #forClient<T extends FinalResponse>(
     request: QueryRequest,
     { origin, partialResponse = true, isStreamed = false }: QueryInput,
@@ -389,12 +402,12 @@ export class QueryService {
     let startedMs = null as number | null
     const queued = (): number => startedMs! - receivedMs
     const quotas = (request.scope && this.#options.quotasOf?.(request.scope)) ?? []
-    let leaveTenants: (() => void) | null = null
+    let releaseTenantSlots: (() => void) | null = null
 
-    this.#active.inc()
+    this.#queriesGauge.inc()
     try {
       if (quotas.length > 0) {
-        leaveTenants = await this.#tenantSlots[priority === priorities.rule ? 'rules' : 'clients'].enter(
+        releaseTenantSlots = await this.#tenantSlots[priority === priorities.rule ? 'rules' : 'clients'].enter(
           quotas,
           request.timeoutMs,
           signal,
@@ -421,6 +434,7 @@ export class QueryService {
       this.#recordSuccess(request, origin, response, receivedMs, queued())
       return response
     } catch (thrown) {
+      // A query that never left the queue is not recorded
       if (startedMs === null) throw thrown
       this.#queued.observe(queued())
       this.#cost?.failed(thrown, this.#options.costLimits() ?? noCostLimits, request.timeoutMs)
@@ -439,8 +453,8 @@ export class QueryService {
       }
       throw thrown
     } finally {
-      leaveTenants?.()
-      this.#active.inc(-1)
+      releaseTenantSlots?.()
+      this.#queriesGauge.inc(-1)
     }
   }
 
@@ -498,6 +512,7 @@ export class QueryService {
 
       this.#evaluate<T>(request, reservation, origin).then(
         (response) => {
+          // After an abort, the promise is already rejected and nobody will send the response, so its pages are freed
           if (!reservation.aborted)
             resolve(
               request.isStreamed === true && isLarge(response)
@@ -531,7 +546,9 @@ export class QueryService {
    * Workers take turns as coordinators.
    */
   async #evaluate<T>({ scope, ...request }: QueryRequest, signal: Reservation, origin: QueryOrigin | null): Promise<T> {
+    // A rule also sees its group's results that still wait for the disk (`unsynced`)
     const queryable = withScope(withUnsynced(this.queryable, origin?.unsynced ?? []), scope)
+    // Null unless a single worker has all samples
     const direct = queryable.direct()
     const isolate = async (): Promise<Visibility> =>
       this.#options.isolation?.(signal.rank.priority === priorities.rule ? request.startMs : undefined) ?? {
@@ -543,6 +560,7 @@ export class QueryService {
 
     const visibility = await isolate()
     read.index = visibility.index
+    // Null if the response would need a warning about missing samples, which only a query in stages can add
     const response = await direct.query({ ...request, isolation: visibility.isolation }, read)
     return response
       ? (this.#withStream(response, 0, signal) as T)
@@ -565,12 +583,17 @@ export class QueryService {
   ): Promise<T> {
     const { workers } = this.#options
     const coordinator = this.#turn++ % workers.count
+    // Joins and label functions may run on the shards only for leaves that read nothing before this time
     const pushdownFromMs = await queryable.pushdownFromMs(request)
+    // Fetch the isolation while the coordinator plans
     const isolating = isolate()
     let stage = await workers.request(coordinator, operations.queryStart, { ...request, pushdownFromMs }, signal)
     /** Identifies the unfinished query in the coordinator, which must drop it after a failure; otherwise null. */
     let id: number | null = null
-    /** False once a source has added a warning or an info, or has replaced or hidden steps of a result. */
+    /**
+     * False once a source has added a warning or an info, or has replaced or hidden steps of a result. A rule gets this
+     * flag with its result, to know whether its query may run in a batch.
+     */
     let canBatch = true
 
     try {
@@ -587,12 +610,13 @@ export class QueryService {
           mayEncode: request.form === 'vector',
           request: limits,
         }
-        // `handOver` keeps the results from counting twice, because the coordinator reserves memory for them too
+        // `handOver` keeps the results from counting twice, because the coordinator reserves memory for them too.
+        // `overlays` are results from the bucket that replace some steps, and `hidden` are steps that lack samples
         const { results, overlays, hidden } = await signal.handOver(() => queryable.leaves(leaves, request, read))
         read.check(request)
 
-        // Sources warn, and decide to read the bucket, for a whole stage. That must not affect the other queries of a
-        // batch.
+        // Warnings and reads of the bucket apply to a whole stage, and would affect all queries of a batch. So the
+        // batch fails, and its queries run alone.
         canBatch &&= read.warnings.length + read.infos.length + overlays.length + hidden.length === 0
         if (!canBatch && request.batch !== undefined) return failedBatch as T
         if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
@@ -609,6 +633,7 @@ export class QueryService {
       id = null
       const answer = this.#withStream(stage.answer, coordinator, signal)
       const { lacks, warnings, infos } = read
+      // Add the sources' warnings and infos, if there are some. `vectors` marks a batch, and `values` a rule's result
       if (canBatch || 'vectors' in answer) return answer as T
       if (lacks.length > 0) this.#partial.inc()
       return {
@@ -648,6 +673,7 @@ function isOfClient(origin: QueryOrigin | null): boolean {
   return origin !== null && 'httpRequest' in origin
 }
 
+/** What the error suggests if a query needs too much memory. */
 function adviceFor({ stepMs }: QueryRequest): string {
   const fewer = 'select fewer series, aggregate them (for example with sum by)'
   return stepMs === 0 ? `${fewer}, shorten the ranges` : `${fewer}, use a larger step or a shorter range`

@@ -7,6 +7,9 @@
 // Functions named `…Steps` are generators, which yield so that the worker can do other work. A batch is several queries
 // of rules that share their requests. A request's `form` selects the response: `json` or `columns` for clients,
 // `vector` for rules, `cost` for an estimate, and `plan` for an explanation.
+//
+// A leaf stops early if its series are sparse: most have samples at only a few steps. A survey then estimates the sizes
+// of all leaves, and the query starts again, divided into slices of time that need less memory.
 import type { WorkerState, WorkerResponse, Handlers, RequestContext } from '../storage/worker/state.ts'
 import { PromhiveError } from '../base/errors.ts'
 import type { MemoryAccount } from '../base/query-memory/account.ts'
@@ -80,7 +83,7 @@ type Timing = { startedMs: number; preparedMs: number; evaluatedMs: number }
  * A query that this worker evaluates. It may span several requests: one for each stage, and one for each piece of the
  * response.
  */
-type Coordinated = {
+type QueryState = {
   /** Identifies its memory reservation. Only the queries of one batch have the same id. */
   id: number
   request: QueryRequest
@@ -88,6 +91,7 @@ type Coordinated = {
   evaluation: Evaluation
   budget: Budget
   memory: MemoryAccount
+  /** The memory to which the response is written. */
   pages: SharedPages
   /** Chooses the leaves of each stage. Null if the query does not run in stages, or is only a cost estimate. */
   schedule: LeafSchedule | null
@@ -98,15 +102,13 @@ type Coordinated = {
   context: RequestContext
   /** Steps that are left out of the response, because samples are missing. */
   hidden: HiddenSteps
+  /** Null until a JSON response begins. `queryMore` fetches its further pieces. */
   writer: ResponseWriter | null
   /** Whether another request for this query will follow. */
   continues: boolean
   /** The number of its leaves in the current stage. */
   staged: number
-  /**
-   * The sparsity at which a leaf has stopped, while the next stage is the survey that decides on slices; otherwise
-   * null.
-   */
+  /** What a leaf has measured when it stopped at sparse series. Null unless the query waits for the survey. */
   stoppedSparsity: number | null
   /** In a batch: its result, which waits for those of the others. */
   vector?: VectorResponse
@@ -128,24 +130,31 @@ function* stageSteps(
     storedSeries(state, { view, shards: context.shards, fromMs, hints: hints.parts }, more)
   try {
     let budget = budgetOf(request, context.memory, view, context)
+    // Selects, by their hashes, the series of other servers that belong to this worker's shards
     const { total, isMeant } = blocks.hashFilter(context.shards)
     const local = sourceOf()
     const packed: ReturnType<typeof packLeafResult>[] = []
     for (const [i, leaf] of leaves.entries()) {
       // `starts` has the first leaf of each query in a batch, and each query has its own limits
       if (i > 0 && starts?.includes(i)) budget = budgetOf(request, context.memory, view, context)
+      // Record which metrics are in use
       queried.queried(leaf.matchers)
       // Series of other servers come with the request: as chunks in `flat`, or as samples in `remote`
       const elsewhere = flat?.[i]?.map((series) => flatPart(series, total, isMeant)) ?? []
       if (remote?.[i]?.length) elsewhere.push(remotePart(remote[i], total, isMeant))
+      // Before `localFromMs`, only the other servers' samples are used
       const source = elsewhere.length === 0 ? local : sourceOf(elsewhere, localFromMs?.[i])
+      // The caller uses `coverage` to find the steps that may lack samples
       const coverage = leaf.notesCoverage === true ? new Uint8Array(leaf.grid.steps) : null
       const plain = yield* leafSteps(leaf, coverage === null ? source : notingCoverage(source, leaf, coverage), budget)
+      // Apply the joins and label functions that the coordinator has pushed down to the shards
       const result = yield* pushdownSteps(leaf, plain, budget)
       packed.push(packLeafResult(coverage === null ? result : { ...result, coverage }))
       if (budget.takePause()) yield
     }
 
+    // Small results travel as one buffer, which only the coordinator decodes. So this excludes results with `coverage`,
+    // which is read on the way
     const messages = packed.map(({ message }) => message)
     if (
       mayEncode === true &&
@@ -166,10 +175,11 @@ function* stageSteps(
   }
 }
 
+/** The worker's handlers. `query` runs a whole query or batch here; `queryDrop` ends a query that was abandoned. */
 export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
   const { head, pages, queryMemory, queried, recent } = state
   /** Queries that wait for their next request: single ones, and batches. */
-  const coordinated = new Map<number, readonly Coordinated[]>()
+  const waiting = new Map<number, readonly QueryState[]>()
   return {
     *query(request, context) {
       const vectors: VectorResponse[] = []
@@ -192,6 +202,7 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
     queryStart(request, context) {
       const queries = requestsOf(request).map((one) => begin(one, context, null))
       const { form } = request
+      // A cost estimate needs no schedule: it has one stage, which reads a few series of each leaf
       for (const query of form === 'cost' ? [] : queries) query.schedule = scheduleOf(query)
       return serve(queries, nextSteps(queries, form === 'cost' ? sampledLeaves(queries[0]!.planned) : []))
     },
@@ -206,13 +217,14 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
       return serve(queries, pieceSteps(queries[0]!))
     },
     queryDrop({ id }) {
-      coordinated.get(id)?.forEach(end)
-      coordinated.delete(id)
+      waiting.get(id)?.forEach(end)
+      waiting.delete(id)
       return { body: null }
     },
   }
 
-  function begin(request: QueryRequest, context: RequestContext, view: ReadView | null): Coordinated {
+  /** Plans a query and opens its memory account. `view` is null for a coordinator, which reads no samples itself. */
+  function begin(request: QueryRequest, context: RequestContext, view: ReadView | null): QueryState {
     const timing = { startedMs: context.monotonicMs(), preparedMs: 0, evaluatedMs: 0 }
     const whole = planOf(request, () => checkPlanning(request, context, timing))
     const planned = maySlice(request, whole) ? stoppingIfSparse(whole) : whole
@@ -222,7 +234,7 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
     const budget = budgetOf(afterPlanning(request, timing), memory, view, context, () => query.context)
     const evaluation = new Evaluation(planned, budget)
     const explanation = request.form === 'plan' ? new Explanation(planned, request.query) : null
-    const query: Coordinated = {
+    const query: QueryState = {
       id,
       request,
       planned,
@@ -243,33 +255,33 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
     return query
   }
 
-  function resume(id: number, context: RequestContext): readonly Coordinated[] {
-    const queries = coordinated.get(id)
+  function resume(id: number, context: RequestContext): readonly QueryState[] {
+    const queries = waiting.get(id)
     if (queries === undefined)
       throw new PromhiveError('UNAVAILABLE', 'cannot continue the query: its storage worker has been restarted')
-    coordinated.delete(id)
+    waiting.delete(id)
     for (const query of queries) Object.assign(query, { context, continues: false })
     return queries
   }
 
   /** Runs one request of a query. Afterwards the query waits for its next request, or has ended. */
-  function* serve<T>(queries: readonly Coordinated[], steps: Steps<T>): Steps<T> {
+  function* serve<T>(queries: readonly QueryState[], steps: Steps<T>): Steps<T> {
     try {
       return yield* steps
     } finally {
-      if (queries[0]!.continues) coordinated.set(queries[0]!.id, queries)
+      if (queries[0]!.continues) waiting.set(queries[0]!.id, queries)
       else queries.forEach(end)
     }
   }
 
-  function end({ writer, memory }: Coordinated): void {
+  function end({ writer, memory }: QueryState): void {
     writer?.drop()
     memory.close()
   }
 
   /** Evaluates a query whose series are all in this worker. */
   function* wholeSteps(
-    query: Coordinated,
+    query: QueryState,
     view: ReadView,
     hints: readonly SeriesPart[],
   ): Steps<WorkerResponse<FinalResponse>> {
@@ -293,23 +305,20 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
       )
     throwIfSamplesLost()
 
+    // Null unless a leaf has stopped at sparse series
     const slices = yield* leavesSteps(planned, query.evaluation, source, budget)
     if (slices !== null) {
       restartInSlices(query, slices)
       yield* leavesSteps(query.planned, query.evaluation, source, budget)
     }
     throwIfSamplesLost()
+    // All samples have been read, unless further queries of the batch need the view
     if (request.batch === undefined) view.close()
     return yield* responseSteps(query)
   }
 }
 
-function scheduleOf({
-  planned,
-  evaluation,
-  budget,
-  request: { pushdownFromMs = Infinity },
-}: Coordinated): LeafSchedule {
+function scheduleOf({ planned, evaluation, budget, request: { pushdownFromMs = Infinity } }: QueryState): LeafSchedule {
   return new LeafSchedule(planned, evaluation, budget, { pushdownFromMs })
 }
 
@@ -322,16 +331,18 @@ function maySlice(
   { leaves }: Plan,
 ): boolean {
   if (form === 'cost' || form === 'plan' || seriesMax > 0 || samplesReadMax > 0) return false
+  // From `pushdownFromMs` on, only the shards are read
   return leaves.every(({ leaf }) => leaf.startMs >= pushdownFromMs)
 }
 
 /** Discards what the query has evaluated, after one of its leaves has stopped at sparse series. */
-function restartInSlices(query: Coordinated, slices: number): void {
+function restartInSlices(query: QueryState, slices: number): void {
   const { request, budget } = query
   query.planned = planOf(request, () => budget.poll(), slices)
   query.stoppedSparsity = null
   query.evaluation = new Evaluation(query.planned, budget)
   query.schedule &&= scheduleOf(query)
+  // The discarded samples and their memory no longer count
   budget.give(budget.current)
   query.evaluation.settleMemory()
 }
@@ -340,12 +351,13 @@ function requestsOf(request: QueryRequest): QueryRequest[] {
   return request.batch?.map((query) => ({ ...request, query })) ?? [request]
 }
 
+/** Divides a stage's results among the queries, in the order of their leaves, and begins the next stage. */
 function* provideSteps(
-  queries: readonly Coordinated[],
+  queries: readonly QueryState[],
   results: ProvideRequest['results'],
   overlays: LeafOverlay[],
 ): Steps<WorkerResponse<StageResponse>> {
-  // `splice` empties the request's lists, so that merged results can be collected before the request ends
+  // `splice` empties the request's lists, so that merged results can be garbage-collected before the request ends
   const lists = results
     .splice(0)
     .map((one) => (one instanceof Uint8Array ? (codec.unpack(one) as PackedLeafResult[]) : [...one]))
@@ -365,7 +377,7 @@ function* provideSteps(
  * @param results by worker, then by leaf.
  * @param overlays by leaf: results from the bucket, which replace some steps.
  */
-function* mergeSteps(query: Coordinated, results: PackedLeafResult[][], overlays: LeafOverlay[]): Steps<void> {
+function* mergeSteps(query: QueryState, results: PackedLeafResult[][], overlays: LeafOverlay[]): Steps<void> {
   const all = results.flat().map(({ result }) => result)
   // If a leaf stops at sparse series, the next stage is a survey, after which the query starts again
   if (query.stoppedSparsity !== null)
@@ -385,6 +397,7 @@ function* mergeSteps(query: Coordinated, results: PackedLeafResult[][], overlays
     explanation?.noteRun(schedule!.stage[i]!, packed.length, [...packed, ...(overlay?.results ?? [])])
     const local = packed.map(unpackLeafResult)
     const ofLeaf = overlay === undefined ? local : overlaid(local, overlay.steps, overlay.results.map(unpackLeafResult))
+    // A cost estimate needs only the statistics
     if (schedule === null) evaluation.count(i, ofLeaf)
     else schedule.provide(i, ofLeaf)
   }
@@ -395,7 +408,7 @@ function* mergeSteps(query: Coordinated, results: PackedLeafResult[][], overlays
  * Returns the leaves of the next stage, or the response.
  * @param sampled for an estimate, the leaves that have yet to run.
  */
-function* nextSteps(queries: readonly Coordinated[], sampled: readonly Leaf[]): Steps<WorkerResponse<StageResponse>> {
+function* nextSteps(queries: readonly QueryState[], sampled: readonly Leaf[]): Steps<WorkerResponse<StageResponse>> {
   const leaves: Leaf[] = []
   const starts: number[] = []
   for (const query of queries.filter(({ vector }) => vector === undefined)) {
@@ -429,7 +442,7 @@ function* nextSteps(queries: readonly Coordinated[], sampled: readonly Leaf[]): 
   }
 }
 
-function* stageOf({ planned, stoppedSparsity }: Coordinated, schedule: LeafSchedule): Steps<readonly Leaf[]> {
+function* stageOf({ planned, stoppedSparsity }: QueryState, schedule: LeafSchedule): Steps<readonly Leaf[]> {
   return stoppedSparsity === null ? yield* schedule.nextSteps() : surveyLeaves(planned)
 }
 
@@ -445,6 +458,7 @@ function budgetOf(
   currentRequest = (): RequestContext => context,
 ): Budget {
   const { monotonicMs } = context
+  // The worker applies records during a pause. Freezing the view hides their samples from the query
   const freeze = (): void => view?.freeze()
   return new Budget({
     samplesMax,
@@ -491,7 +505,7 @@ function checkPlanning({ timeoutMs }: QueryRequest, context: RequestContext, { s
 }
 
 /** Evaluates the rest of a query whose leaves have been provided, and returns its response or the first piece of it. */
-function* responseSteps(query: Coordinated): Steps<WorkerResponse<FinalResponse>> {
+function* responseSteps(query: QueryState): Steps<WorkerResponse<FinalResponse>> {
   const { request, timing, memory, pages, context } = query
   const whole = yield* query.evaluation.resultSteps()
   const result = { ...whole, value: withoutSteps(labelledSamples(whole.value, query), query.hidden) }
@@ -517,8 +531,7 @@ function* responseSteps(query: Coordinated): Steps<WorkerResponse<FinalResponse>
   const sortMs = (): number => context.monotonicMs() - timing.evaluatedMs
   query.writer = new ResponseWriter(pages, budget, memory, isStreamed, function* (out) {
     yield* queryValueSteps(value, out, budget, request.form === 'columns')
-    // A large result has outlived the collections of young objects by now, and would stay until the next full
-    // collection
+    // Free the columns now: a large result would otherwise stay until the next full garbage collection
     if (value.kind === 'matrix') freeVector(value.vector)
     if (request.stats === 'none' && request.estimate === null) return
     // Removes the closing brace, to append members to the object
@@ -536,7 +549,7 @@ function* responseSteps(query: Coordinated): Steps<WorkerResponse<FinalResponse>
 
 /** The response to the query of a rule. */
 function vectorResponse(
-  { request, memory }: Coordinated,
+  { request, memory }: QueryState,
   result: QueryResult,
   { warnings, prepareMs, evalMs }: Pick<VectorResponse, 'warnings' | 'prepareMs' | 'evalMs'>,
 ): VectorResponse {
@@ -559,15 +572,17 @@ function vectorResponse(
   }
 }
 
-/** Adds the external labels to the result of a bare range selector, which no function can do. */
-function labelledSamples(value: QueryValue, { request: { external }, planned }: Coordinated): QueryValue {
+/**
+ * Adds the external labels to the result of a bare range selector. No label function can add them to a range vector.
+ */
+function labelledSamples(value: QueryValue, { request: { external }, planned }: QueryState): QueryValue {
   if (external === undefined || value.kind !== 'samples' || planned.leaves[0]?.leaf.work.kind !== 'raw') return value
   const shown = withoutLabels(external.labels, new Set(external.hidden))
   const series = value.series.map((one) => ({ ...one, labels: withDefaults(one.labels, shown) }))
   return { ...value, series: series.sort((a, b) => compareLabels(a.labels, b.labels)) }
 }
 
-function* pieceSteps(query: Coordinated): Steps<WorkerResponse<ResponsePiece>> {
+function* pieceSteps(query: QueryState): Steps<WorkerResponse<ResponsePiece>> {
   const piece = yield* query.writer!.nextPiece()
   query.continues = !piece.body.isLast
   return piece
@@ -581,6 +596,7 @@ function labelTextBytes(value: QueryValue): number {
   const lengthOf = (labels: Labels): number => labels.reduce((sum, text) => sum + text.length, 0)
   if (value.kind === 'samples') return listBytes(value.series, ({ labels }) => lengthOf(labels))
   if (value.kind !== 'vector' && value.kind !== 'matrix') return 0
+  // `limit` may have left out series, so scale to those that remain
   const { labels, length } = value.vector
   return (
     (listBytes(labels, lengthOf) * (value.kind === 'matrix' ? value.order.length : length)) / Math.max(1, labels.length)

@@ -1,10 +1,11 @@
 // Updates the series that belong to one remote-write endpoint, and removes them with it. metrics.ts registers the
-// metrics, and explains how the endpoints of a hive share a row.
+// metrics. A row is a metric's series for one endpoint name and URL. In a hive, each storage shard has its own sender
+// with its own EndpointMetrics, so several instances may share a row. An entry is a sample, exemplar or histogram.
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import type { Numbers } from '../base/metrics.ts'
 import { byKind, type DropReason, type RemoteWriteMetrics, type SampleCounts, type SampleKind } from './metrics.ts'
 
-type Cell = ReturnType<Numbers['labels']>
+type Row = ReturnType<Numbers['labels']>
 
 const kinds = ['samples', 'exemplars', 'histograms'] as const
 const metadataFields = ['type', 'unit', 'help'] as const
@@ -15,23 +16,26 @@ const recordTypes = ['series', 'samples', 'exemplars', 'histogram_samples'] as c
 /** The metrics of one endpoint. */
 export class EndpointMetrics {
   readonly all: RemoteWriteMetrics
-  readonly pending: Readonly<Record<SampleKind, Cell>>
+  readonly pending: Readonly<Record<SampleKind, Row>>
   readonly #nameAndUrl: readonly [name: string, url: string]
-  readonly #total: Readonly<Record<SampleKind, Cell>>
-  readonly #dropped = new Map<DropReason, Readonly<Record<SampleKind, Cell>>>()
+  readonly #total: Readonly<Record<SampleKind, Row>>
+  readonly #dropped = new Map<DropReason, Readonly<Record<SampleKind, Row>>>()
+  /** The entries read from the log, by all senders of this row together. */
   readonly #read: Record<SampleKind, number>
-  readonly #records: readonly Cell[]
+  /** Counters in the order of `recordTypes`. */
+  readonly #records: readonly Row[]
   /** Counters for type, unit and help of samples, then of histograms. */
-  readonly #described: readonly Cell[]
+  readonly #described: readonly Row[]
   /** This endpoint's part of gauges that several endpoints share. */
   readonly #shares = new Map<Numbers, number>()
   /**
-   * Inputs for the number of write shards: entries sent or rejected, the time this took, and entries dropped by
-   * relabeling.
+   * The endpoint chooses its number of parallel senders from these fields. `out`: samples and histograms that were sent
+   * or rejected. `outMs`: the time this took. `droppedByRules`: those dropped by relabeling.
    */
   out = 0
   outMs = 0
   droppedByRules = 0
+  /** The time of the newest sample that was sent; 0 if there is none. */
   highestSentMs = 0
 
   /**
@@ -68,7 +72,7 @@ export class EndpointMetrics {
   }
 
   /** This endpoint's row of a metric. */
-  of(metric: Numbers): Cell {
+  of(metric: Numbers): Row {
     return metric.labels(...this.#nameAndUrl)
   }
 
@@ -132,6 +136,7 @@ export class EndpointMetrics {
    */
   describe(described: Uint32Array): void {
     for (const [i, cell] of this.#described.entries()) {
+      // The counter of one field gets the sum over all sets that include the field
       const bit = 1 << (i % 3)
       const first = i < 3 ? 0 : 8
       let count = 0

@@ -12,6 +12,10 @@
 //   base   u32 magic "PRB1" · u32 CRC32C of the rest · f64 takenMs · f64 publisher · f64 sequence · (u32 length, bytes)
 //          for each record. Little-endian. Publisher −1 means that there is none.
 //          The records of each further publisher are preceded by u32 2^32−1 · f64 publisher · f64 sequence.
+//
+// Records name series by refs, whose labels a publisher (one run of a node) announces only once. So a base has, for
+// each publisher, records that repeat these announcements. The two notes are overwritten in turn, so that a crash
+// leaves one intact. A write shard is one of an endpoint's parallel senders; `shard` alone is a shard of the storage.
 import { ByteWriter, utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { messageOf } from '../base/errors.ts'
@@ -36,11 +40,14 @@ const rowsShape = list(list(integer))
 const entryShape = object({ key: text, turn: count, done: rowsShape, sending: rowsShape, section: sectionShape })
 const fileShape = object({ version: count, endpoints: list(entryShape) })
 
-/** Stores the progress of endpoints, and bases. */
+/** Stores the progress of endpoints, and bases. A hive has another implementation, which keeps the progress on NATS. */
 export interface PositionStore {
   /** The progress by endpoint. */
   read(shards: number): Map<string, Progress>
-  /** Stores the progress. Returns the progress that is durable. */
+  /**
+   * Stores the progress, and returns the progress that is durable. A store may put off the write, unless `isEnding`
+   * says that sending stops.
+   */
   write(endpoints: ReadonlyMap<string, Progress>, isEnding: boolean): Promise<ReadonlyMap<string, Progress>>
   /**
    * Stores the progress before each request. May return a promise: true allows the request, false asks for another
@@ -53,6 +60,7 @@ export interface PositionStore {
   /** Null if the base is damaged. */
   readBase(shard: number, offset: number): Base | null
   writeBase(shard: number, base: Base, takenMs: number): Promise<void>
+  /** When a base was made. */
   baseTakenMs(shard: number, offset: number): number
   removeBase(shard: number, offset: number): void
   /** Called when there are no endpoints any more. */
@@ -85,6 +93,7 @@ export class PositionsFile implements PositionStore {
   read(shards: number): Map<string, Progress> {
     const found = new Map<string, ReturnType<typeof entryShape>>()
     const keepIfNewest = (entry: ReturnType<typeof entryShape>): void => {
+      // Ignore an entry that is malformed, or was written for another number of shards
       const rows = [...entry.done, ...entry.sending]
       if (
         entry.done.length === 0 ||
@@ -102,6 +111,7 @@ export class PositionsFile implements PositionStore {
         if (name === 'places.json') fileShape(parsed(name), '').endpoints.forEach(keepIfNewest)
         else if (/^now-.*\.json$/.test(name)) keepIfNewest(entryShape(parsed(name), ''))
       } catch (thrown) {
+        // A lack of resources does not mean that the file is damaged
         if (isShortage(thrown)) throw thrown
         // A note is incomplete if the machine crashed while it was written. Its request was not sent then.
         if (name !== 'places.json') continue

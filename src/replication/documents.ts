@@ -8,9 +8,9 @@
 // because the hive is partitioned, both succeed. Their histories are merged later: both versions are kept, and the page
 // reports the conflict.
 //
-// Only members save. A drained node still follows the others, and cannot bring a deleted document back when it rejoins,
-// because a hive keeps each deletion for ever. Versions are ordered by their parents; their times only decide between
-// conflicting versions.
+// Only members save. A drained node (one that was removed from the hive) still follows the others, and cannot bring a
+// deleted document back when it rejoins, because a hive keeps each deletion for ever. Versions are ordered by their
+// parents; their times only decide between conflicting versions.
 //
 // A document is a dashboard, rule group or route, identified by its `uid`. Each of its versions names a text by a hash.
 // A document's digest is a hash of the ids of its versions.
@@ -32,6 +32,7 @@ import { randomId, type Random } from '../ports/random.ts'
 import type { Membership } from '../../actors/membership/membership.ts'
 
 export type ReplicationDependencies = Readonly<{
+  /** This node's documents of one kind. Its `repair` reconciles files and history after a crash or a full disk. */
   folder: DocumentFolder
   bus: Bus
   membership: Pick<Membership, 'number' | 'table' | 'isAlive' | 'onChange'>
@@ -53,6 +54,9 @@ const lockRetryMs = 50
 export class DocumentReplication implements Sharing {
   readonly folder: DocumentFolder
   readonly #deps: ReplicationDependencies
+  /**
+   * The locks that this node has granted, by their names. A lock's `uid` is its name, and `token` identifies a save.
+   */
   readonly #locks = new Map<string, DocumentLock & Readonly<{ untilMs: number }>>()
   readonly #unsubscribers: readonly (() => void)[]
   #timer: Timer | null = null
@@ -91,7 +95,10 @@ export class DocumentReplication implements Sharing {
     for (const end of this.#unsubscribers) end()
   }
 
-  /** Runs `change` on the document `uid` as a save (see the head of this file). Throws UNAVAILABLE. */
+  /**
+   * Runs `change` on the document `uid` as a save (see the head of this file). Throws UNAVAILABLE.
+   * @param lockName saves with the same name exclude each other, even if they change different documents.
+   */
   async exclusively<T>(uid: string, change: () => Promise<T>, lockName: string): Promise<T> {
     const { membership, random } = this.#deps
     const lock = { uid: lockName, token: randomId(random), holder: membership.number }
@@ -163,6 +170,7 @@ export class DocumentReplication implements Sharing {
     if (this.#locks.get(uid)?.token === token) this.#locks.delete(uid)
   }
 
+  /** Fetches the versions and texts of a document that this node lacks, and merges them into its history. */
   async #pull(uid: string, node: NodeId): Promise<void> {
     const { history } = this.folder
     const versions = history.lacking(
@@ -171,6 +179,7 @@ export class DocumentReplication implements Sharing {
     )
     const texts = new Map<string, Uint8Array>()
     for (const { hash } of versions) {
+      // A deletion has no text, and the hash ''
       if (hash === '' || texts.has(hash) || history.hasText(uid, hash)) continue
       try {
         texts.set(hash, await this.#request(this.#subjectsOf(node).text, { uid, hash }))

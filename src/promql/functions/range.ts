@@ -4,6 +4,8 @@
 // A row has a value for each step k, at the index base + k. The window of step k has the floats [lo[k], hi[k]) of the
 // `WindowFrame`, and the histograms [histogramLo[k], histogramHi[k]). `a` and `b` are the bounds of one window. With
 // the modifiers `anchored` and `smoothed`, windows also include the lookback before the range, or on both sides.
+//
+// The query's Budget counts work (`tick`), memory (`reserve`), and the samples in use (`take`, then `give`).
 import { weightedOverTime, type WeightedResult } from '../../kernels/weighted.ts'
 import {
   countEvents,
@@ -61,7 +63,10 @@ export type RangeCall = Readonly<{
   paramSpan: Span
 }>
 
-/** Times of window ends and evaluations, in ms. stepMs is 0 if all windows are the same (`@`). */
+/**
+ * The window of step k ends at firstEndMs + k · stepMs; stepMs is 0 if all windows are the same (`@`). The step itself
+ * is at evalStartMs + k · evalStepMs, which `offset` and `@` do not shift.
+ */
 export type WindowTimes = Readonly<{
   firstEndMs: number
   stepMs: number
@@ -73,13 +78,15 @@ export type WindowTimes = Readonly<{
 /** Number of samples handled between two pauses. Sorting so many takes a few milliseconds. */
 const partWork = 1 << 16
 
+/** Computes the steps [from, to), and writes them to `frame.out` and `frame.present`. */
 type Kernel = (frame: WindowFrame, from: number, to: number) => void
 
 /**
- * Functions over windows of floats. Those that need more than the samples in the window (rate, resets,
- * changes and others) are in RangeRunner.#kernel.
+ * Functions over windows of floats; the last arguments select a variant of a shared kernel. Those that need more than
+ * the samples in the window (rate, resets, changes and others) are in RangeRunner.#kernel.
  */
 const kernels: Readonly<Record<string, Kernel>> = {
+  // The evaluator inverts this once it has the rows of all series
   absent_over_time: presentOverTime,
   avg_over_time: (frame, from, to) => sumOverTime(frame, from, to, true),
   count_over_time: countOverTime,
@@ -105,7 +112,7 @@ const kernels: Readonly<Record<string, Kernel>> = {
   ts_of_min_over_time: (frame, from, to) => extremeOverTime(frame, from, to, -1, true),
 }
 
-/** Functions for which it matters how many samples a point stands for. */
+/** Functions that need `#weights`, because they depend on the number of samples behind each point. */
 const weightedResults: Readonly<Record<string, WeightedResult>> = {
   avg_over_time: 'mean',
   count_over_time: 'count',
@@ -124,9 +131,10 @@ export class RangeRunner {
   readonly #times: WindowTimes
   readonly #annotations: Annotations
   readonly #budget: Budget
-  readonly #useStarts: boolean
-  readonly #typeLabels: boolean
+  readonly #usesStartTimes: boolean
+  readonly #hasTypeLabels: boolean
   readonly #frame = new WindowFrame()
+  /** This and `#perSecond` matter only for rate, increase and delta, which share their kernels. */
   readonly #isCounter: boolean
   readonly #perSecond: boolean
   /** Whether the kernel reads each window anew, which may take so long that it needs pauses. */
@@ -159,8 +167,8 @@ export class RangeRunner {
     this.#times = times
     this.#annotations = annotations
     this.#budget = budget
-    this.#useStarts = options.useStartTimestamps && traits.usesStartTimes === true
-    this.#typeLabels = options.typeAndUnitLabels
+    this.#usesStartTimes = options.useStartTimestamps && traits.usesStartTimes === true
+    this.#hasTypeLabels = options.typeAndUnitLabels
     this.#isCounter = func !== 'delta'
     this.#perSecond = func === 'rate'
     this.#readsAgain = traits.readsWindowsAgain === true
@@ -181,8 +189,9 @@ export class RangeRunner {
       this.#hasInvalidParams = call.params[0]!.some((rule) => !isIntegralRule(rule))
   }
 
+  /** Whether `#noteParams` may have something to warn of. */
   #hasInvalidParams = false
-  /** How many samples each point of the series stands for; null if each stands for itself. */
+  /** For a series whose points are means of several samples, the number of samples in each; otherwise null. */
   #weights: Float64Array | null = null
 
   /**
@@ -205,7 +214,7 @@ export class RangeRunner {
     const histograms = columns.histograms === null ? null : splitHistograms(columns)
     const length = removeStale(columns)
     frame.setSamples(columns.times, columns.values, length)
-    frame.startTimes = this.#useStarts ? columns.startTimes : null
+    frame.startTimes = this.#usesStartTimes ? columns.startTimes : null
     frame.omitted = columns.omitted
     frame.omittedChanges = columns.omittedChanges
     this.#weights = columns.weights
@@ -216,6 +225,7 @@ export class RangeRunner {
     return row
   }
 
+  /** Fills `lo` and `hi` with the bounds of each step's window in `times`. */
   #findWindows(times: Float64Array, length: number, lo: Uint32Array, hi: Uint32Array): void {
     const { anchored, smoothed, lookbackMs, rangeMs } = this.#call
     const { firstEndMs, stepMs, steps } = this.#times
@@ -232,7 +242,8 @@ export class RangeRunner {
 
   /** Evaluates a series that has only floats. */
   #runFloats(labels: Labels): null {
-    // Count the samples for the statistics. `end` is the end of the previous window.
+    // Count the samples for the statistics. `end` is the end of the previous window, and `omitted` the number of
+    // samples that the storage has only counted instead of returning them.
     const { steps, lo, hi, omitted } = this.#frame
     let largestWindow = 0
     let touched = 0
@@ -256,7 +267,10 @@ export class RangeRunner {
     return null
   }
 
-  /** @param touched the sum of the numbers of samples in all windows. */
+  /**
+   * Runs the kernel for all steps. Long work is divided into parts, so that the budget is checked in between.
+   * @param touched the sum of the numbers of samples in all windows.
+   */
   #runKernels(touched: number, labels: Labels): void {
     const { steps } = this.#frame
     if (this.#hasInvalidParams) this.#noteParams()
@@ -293,6 +307,7 @@ export class RangeRunner {
             this.#call.lookbackMs,
           )
         } else if (frame.startTimes !== null && this.#isCounter) {
+          // The kernel returns the number of windows in which a start time precedes the previous sample
           for (let n = growthWithStarts(frame, from, to, this.#perSecond); n > 0; n--)
             this.#annotations.startOverlap(metricName(labels), this.#call.span)
         } else extrapolatedGrowth(frame, from, to, this.#isCounter, this.#perSecond)
@@ -349,7 +364,7 @@ export class RangeRunner {
       this.#histogramLo = new Uint32Array(steps)
       this.#histogramHi = new Uint32Array(steps)
     }
-    if (!this.#useStarts) series.starts = null
+    if (!this.#usesStartTimes) series.starts = null
     const histogramLo = this.#histogramLo
     const histogramHi = this.#histogramHi
     this.#findWindows(series.times, series.length, histogramLo, histogramHi)
@@ -440,6 +455,7 @@ export class RangeRunner {
     else if (func === 'resets' || func === 'changes') {
       const anchorMs = this.#call.anchored ? this.#times.firstEndMs + k * this.#times.stepMs - this.#call.rangeMs : null
       const count = mixedEvents({ frame: this.#frame, series, a, b, k }, func === 'resets', anchorMs)
+      // Negative: an anchored range has no samples of its own
       if (count < 0) present[cell] = absent
       else out[cell] = count
     } else throw new Error(`BUG: no function ${func} for ranges with histograms`)
@@ -476,7 +492,7 @@ export class RangeRunner {
     if (func !== 'rate' && func !== 'increase') return
     const name = metricName(labels)
     if (name === this.#checkedName || name === '') return
-    if (this.#typeLabels) {
+    if (this.#hasTypeLabels) {
       const type = labelValue(labels, '__type__')
       if (type === 'counter' || type === 'histogram' || !hasFloat(presence, base, this.#times.steps)) return
       this.#annotations.possibleNonCounterType(name, type, span)

@@ -75,7 +75,7 @@ export type Leaf = Readonly<{
   work: Readonly<{ kind: 'lookback'; mode: LookbackMode }> | Readonly<{ kind: 'range'; call: RangeCall }> | RawWork
   /** What is done with each series after `work`. */
   operations?: readonly RowOperation[]
-  /** What the result contains: the series, and aggregations of them. */
+  /** Whether the result has a row for each series. It may have `aggregates` of the series as well, or only these. */
   wantsVector: boolean
   aggregates: readonly LeafAggregate[]
   /** Only count and sum of histograms are needed. Their buckets are removed once counter resets have been found. */
@@ -104,6 +104,7 @@ export type Leaf = Readonly<{
   /** Position of the selector in the query. */
   span: Span
 }>
+/** A bare range selector such as `x[5m]`, whose samples are the result. */
 export type RawWork = Readonly<{ kind: 'raw'; rangeMs: number; anchored: boolean; smoothed: boolean }>
 export type LeafAggregate = Readonly<{
   op: AccumulatedOp | 'topk' | 'bottomk'
@@ -123,10 +124,9 @@ export function runLeaf(leaf: Leaf, source: SeriesSource, budget: Budget): LeafR
 
 /**
  * Like runLeaf, with pauses between series.
- * @param isAll no results of other sources will be merged, so creation times are not needed if series are already
- * sorted by them.
+ * @param isOnlySource whether no results of other sources will be merged with this one.
  */
-export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isAll = false): Steps<LeafResult> {
+export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isOnlySource = false): Steps<LeafResult> {
   budget.poll()
   const annotations = new Annotations()
   const { steps } = leaf.grid
@@ -167,6 +167,7 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   // Estimate a large result before building it: it may be sparse, or need more memory
   const seriesToRead = leaf.sampledMax > 0 ? Math.min(leaf.sampledMax, set.length) : set.length
   reserve(set.length * selectedSeriesBytes)
+  // Probes skip series, which a sequential set does not allow
   const isEstimated = seriesToRead === set.length && mayBeLarge(leaf, seriesToRead) && !isSequential(set)
   const estimate = isEstimated ? yield* estimateSteps(set, probeRunner(leaf, budget)) : null
   const stopAsSparse = (sparsity: number): LeafResult => {
@@ -182,8 +183,10 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
     result.raw = yield* rawSteps(leaf, work, set, seriesToRead, columns, stats, budget)
   } else {
     const rows = new LeafRows(leaf, seriesToRead, estimate?.rows ?? null, annotations, stats, budget)
+    // Each series decodes its histograms into the same memory
     const buckets = (columns.reusedBuckets = new ReusedBuckets())
-    const isInOrder = isAll && (!hints.inAnyOrder || set.isInCreationOrder === true)
+    // Series are later sorted by their creation times, unless one source has them all and returns them in that order
+    const isInOrder = isOnlySource && (!hints.inAnyOrder || set.isInCreationOrder === true)
     for (let i = 0; i < seriesToRead; i++) {
       buckets.reset()
       set.read(i, columns)
@@ -232,6 +235,7 @@ function mayBeLarge(leaf: Leaf, series: number): boolean {
   )
 }
 
+/** Returns a function that evaluates probes into rows, without the leaf's aggregations. */
 function probeRunner(leaf: Leaf, budget: Budget): ProbeRunner {
   // The set already has classic histograms in place of native ones. The probes must not count for the query's
   // statistics and limits
@@ -269,8 +273,10 @@ function summaryKindOf({ work, grid, startMs, endMs }: Leaf): SummaryKind | null
   return anchored || smoothed || endMs - startMs >= rangeMs ? null : (summaryKinds[func] ?? null)
 }
 
-/** The times that a leaf looks at: that of the first step, and the distance between steps (0 for `@`). */
-function lookTimes(leaf: Leaf): { firstMs: number; stepMs: number } {
+/**
+ * The times of the steps after `offset` and `@`: that of the first step, and the distance between steps (0 for `@`).
+ */
+function readTimesOf(leaf: Leaf): { firstMs: number; stepMs: number } {
   return leaf.fixedMs === null
     ? { firstMs: leaf.grid.startMs - leaf.shiftMs, stepMs: leaf.grid.stepMs }
     : { firstMs: leaf.fixedMs, stepMs: 0 }
@@ -282,7 +288,7 @@ function separateWindows(leaf: Leaf): StepWindows | null {
   if (work.kind === 'raw' || grid.steps === 1) return null
   // These modifiers also look at samples around the window
   if (work.kind === 'range' ? work.call.anchored || work.call.smoothed : work.mode === 'smoothed') return null
-  const { firstMs, stepMs } = lookTimes(leaf)
+  const { firstMs, stepMs } = readTimesOf(leaf)
   const widthMs = work.kind === 'range' ? work.call.rangeMs : lookbackMs
   return widthMs < stepMs ? { firstEndMs: firstMs, stepMs, widthMs } : null
 }
@@ -290,7 +296,7 @@ function separateWindows(leaf: Leaf): StepWindows | null {
 /** To reach a window, a source decodes about this many samples that it does not return. */
 const workOfWindow = 32
 
-/** Initial size of a vector whose size has not been estimated, because growing copies it. */
+/** Initial size of a vector whose size has not been estimated. It is large, because growing copies the vector. */
 const cellsAtFirst = 1 << 20
 
 /** Makes rows from series, and groups from rows if the leaf aggregates. */
@@ -305,6 +311,7 @@ class LeafRows {
   readonly #keepsRows: boolean
   /** Null unless the leaf applies a range function. */
   readonly #runner: RangeRunner | null
+  /** The leaf's `operations`, as functions that change a row in place. */
   readonly #changes: readonly RowChange[]
   readonly #dropsName: boolean
   /** The current series' newest sample at each step; negative if there is none within the lookback. */
@@ -313,6 +320,7 @@ class LeafRows {
   readonly #stepMs: number
   readonly #seriesCount: number
   readonly #sparsity = new SparsityCheck()
+  /** Whether a series has `__type__` or `__unit__`. These are dropped with the name, which may make series equal. */
   #hasTypeOrUnit = false
 
   constructor(
@@ -328,7 +336,7 @@ class LeafRows {
     this.#annotations = annotations
     this.#stats = stats
     this.#budget = budget
-    const { firstMs, stepMs } = lookTimes(leaf)
+    const { firstMs, stepMs } = readTimesOf(leaf)
     this.#firstMs = firstMs
     this.#stepMs = stepMs
     budget.reserve(grid.steps * Int32Array.BYTES_PER_ELEMENT)
@@ -397,6 +405,7 @@ class LeafRows {
     }
 
     if (this.#leaf.sameName && !this.#hasTypeOrUnit) this.#hasTypeOrUnit = hasTypeOrUnit(labels)
+    // With delayed name removal, each row is marked to lose its name. Otherwise `finish` marks the whole vector
     const delayed = this.#leaf.features.delayedNameRemoval
     for (const accumulator of this.#accumulators)
       if (accumulator !== null)
@@ -407,6 +416,7 @@ class LeafRows {
       return
     }
     this.#budget.reserve(8 + labelSetBytes(labels) + (row === null ? 0 : histogramRowBytes(row)))
+    // Copy the histograms out of the memory that the next series reuses
     if (row !== null) unpoolAll(row)
     pushRow(vector, labels, row, this.#dropsName && delayed, createdUs)
   }
@@ -495,6 +505,7 @@ class LeafRows {
       }
 
       const i = firstAtOrBeyond(times, a, b, t)
+      // No value if all samples are later than t
       if (i === a && (i === b || times[i] !== t)) continue
       if (i < b && times[i] === t) values[base + k] = own[i]!
       else if (i < b) values[base + k] = interpolated(times[i - 1]!, own[i - 1]!, times[i]!, own[i]!, t, false)
@@ -504,6 +515,7 @@ class LeafRows {
     return row
   }
 
+  /** Fills the result. Each aggregation has an entry in `parts`, or for topk and bottomk its best rows in `kept`. */
   finish(result: LeafResult): void {
     const vector = this.#vector
     const { features, aggregates, sameName, wantsVector } = this.#leaf
@@ -574,8 +586,8 @@ function* rawSteps(
   budget: Budget,
 ): Steps<RawSeries[]> {
   const out: RawSeries[] = []
-  const { firstMs } = lookTimes(leaf)
-  const reach = work.anchored || work.smoothed ? leaf.lookbackMs : 0
+  const { firstMs } = readTimesOf(leaf)
+  const marginMs = work.anchored || work.smoothed ? leaf.lookbackMs : 0
   const startMs = firstMs - work.rangeMs
   for (let i = 0; i < length; i++) {
     set.read(i, columns)
@@ -588,16 +600,16 @@ function* rawSteps(
     const count = removeStale(columns)
     const { times, values } = columns
     // The range has the floats [a, b) and the histograms [ha, hb)
-    const a = firstAfter(times, 0, count, startMs - reach)
-    const b = firstAfter(times, a, count, work.smoothed ? firstMs + reach : firstMs)
-    const ha = series === null ? 0 : firstAfter(series.times, 0, series.length, startMs - reach)
+    const a = firstAfter(times, 0, count, startMs - marginMs)
+    const b = firstAfter(times, a, count, work.smoothed ? firstMs + marginMs : firstMs)
+    const ha = series === null ? 0 : firstAfter(series.times, 0, series.length, startMs - marginMs)
     const hb =
-      series === null ? 0 : firstAfter(series.times, ha, series.length, work.smoothed ? firstMs + reach : firstMs)
-    if (ha < hb && reach > 0)
+      series === null ? 0 : firstAfter(series.times, ha, series.length, work.smoothed ? firstMs + marginMs : firstMs)
+    if (ha < hb && marginMs > 0)
       throw executionError(`${work.anchored ? 'anchored' : 'smoothed'} modifier is not supported with histograms`)
 
     const raw: RawSeries =
-      reach > 0 && a < b
+      marginMs > 0 && a < b
         ? extended(set.labels(i), times, values, a, b, startMs, firstMs, work.smoothed)
         : {
             labels: set.labels(i),
@@ -652,6 +664,7 @@ function extended(
       ? interpolated(times[last - 1]!, values[last - 1]!, times[last]!, values[last]!, endMs, false)
       : values[last]!
 
+  // Between `left` and `right`, keep only the samples strictly inside the range
   if (times[first]! <= startMs) first++
   if (times[last]! >= endMs) last--
   return {

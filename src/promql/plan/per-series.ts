@@ -28,17 +28,20 @@ export function hasOneName({ matchers }: VectorSelector): boolean {
  * coordinating worker evaluates the operations.
  */
 const knownValuesMax = 1 << 20
-/** Limits the arithmetic for known scalars, because planning cannot be cancelled during a search. */
+/** Limits the arithmetic for known scalars, because the query cannot be cancelled while they are computed. */
 const knownOperationsMax = 1 << 22
 
 /** Searches the expressions of one query. */
 export class PerSeriesFinder {
-  /** Expressions that do not qualify. The planner asks for each operand in turn, which would take quadratic time. */
+  /**
+   * Expressions that do not qualify. After a rejection the planner tries each operand, so without this cache a deep
+   * expression would take quadratic time.
+   */
   readonly #rejected = new Set<Expr>()
   readonly #scalars = new Map<Expr, Readonly<{ grid: Grid; values: Float64Array }>>()
   #valuesLeft = knownValuesMax
   #operationsLeft = knownOperationsMax
-  /** Whether a value of `time()` has been computed in advance. */
+  /** Whether a value of `time()` has been computed in advance. The plan cannot be reused at another time then. */
   hasUsedTime = false
 
   /** Returns null if the expression needs more than one series at a time. */
@@ -76,6 +79,7 @@ export class PerSeriesFinder {
       case 'call': {
         const { func, args } = expr
         const range = args.map(withoutParens).find(({ kind }) => kind === 'matrix')
+        // absent_over_time needs the series of all shards
         if (range?.kind === 'matrix')
           return func !== 'absent_over_time' && this.of(range.selector, grid) !== null
             ? { base: expr, operations: [] }
@@ -116,7 +120,10 @@ export class PerSeriesFinder {
   }
 }
 
-/** Null if the scalar depends on more than the time. `operators` is the number that each call of `valueAt` applies. */
+/**
+ * Compiles a scalar into a function of the time; null if it depends on anything else. `operators` is the cost of one
+ * call of `valueAt`.
+ */
 function functionOfTime(
   whole: Expr,
 ): Readonly<{ valueAt: (seconds: number) => number; operators: number; usesTime: boolean }> | null {

@@ -6,8 +6,9 @@
 //
 //   leaf 0 = selector x, range call rate, operations [* 8], aggregates [sum by (job)]
 //
-// A grid is the list of times at which a node is evaluated. The last argument of `PlanGraph.node` is a key by which
-// equal nodes are recognized and shared.
+// A leaf's `part` is one of its aggregates, and a node's `of` is its operand. A grid is the list of times at which a
+// node is evaluated, and a slice is a section of a grid; slices save memory if most series exist only briefly. The last
+// argument of `PlanGraph.node` is a key by which equal nodes are recognized and shared.
 //
 // Source of the rules: prometheus promql/engine.go PreprocessExpr, promql/durations.go.
 import { appendAll } from '../../base/append-all.ts'
@@ -68,7 +69,7 @@ export type PlanOptions = Readonly<{
 
 /**
  * Plans any valid expression. Throws PROMQL_PARSE if a duration is invalid, or if the type of the expression does not
- * fit the query.
+ * fit the query. A plan with `isMovable` can be reused at another time.
  */
 export function plan(expr: Expr, options: PlanOptions): Plan {
   const { startMs, endMs, stepMs } = options
@@ -133,10 +134,10 @@ class PlanBuilder {
   readonly #constants = new Map<Expr, Node>()
   #hasSubquery = false
   /**
-   * True inside histogram_count and similar functions, which need only count and sum, as long as nothing in between
-   * needs more.
+   * Whether only the count and sum of histograms matter in the expression that is being built. True inside
+   * histogram_count and similar functions, unless an operation in between needs the buckets.
    */
-  #statsSuffice = false
+  #needsNoBuckets = false
   #subqueryDepth = 0
   #expressions = 0
 
@@ -203,25 +204,28 @@ class PlanBuilder {
 
   /** Builds one leaf that evaluates `base` and all the operations that follow it. */
   #pushedDown({ base, operations }: PerSeries, grid: Grid): Node {
-    const outerStatsSuffice = this.#statsSuffice
+    const outerNeedsNoBuckets = this.#needsNoBuckets
+    // Visit the operations from the outermost inwards, as `build` would
     for (const operation of operations.toReversed()) {
       if (operation.kind === 'function') this.#enterCall(operation.func)
-      else if (operation.kind === 'operator' && !bucketNeutralOps.has(operation.op)) this.#statsSuffice = false
+      else if (operation.kind === 'operator' && !bucketNeutralOps.has(operation.op)) this.#needsNoBuckets = false
     }
     const node =
       base.kind === 'call'
         ? this.#call(base, grid, operations)
         : this.#checked(this.#lookback(base, grid, base.smoothed ? 'smoothed' : 'value', operations), 'merged')
-    this.#statsSuffice = outerStatsSuffice
+    this.#needsNoBuckets = outerNeedsNoBuckets
     return node
   }
 
-  /** Updates `#statsSuffice` for the arguments of a function. The caller restores it. */
+  /** Updates `#needsNoBuckets` for the arguments of a function. The caller restores it. */
   #enterCall(func: string): void {
+    // `stats`: the function needs no buckets. `pass`: it needs them only if its caller does
     const { histograms } = traitsOf(func)
-    if (histograms !== 'pass') this.#statsSuffice = histograms === 'stats'
+    if (histograms !== 'pass') this.#needsNoBuckets = histograms === 'stats'
   }
 
+  /** Evaluates an expression at the first step only, and repeats the value for all steps. */
   #constant(expr: Expr, grid: Grid): Node {
     const of = this.#constants.get(expr) ?? this.build(expr, { startMs: grid.startMs, stepMs: grid.stepMs, steps: 1 })
     if (this.#sliced.has(grid)) this.#constants.set(expr, of)
@@ -234,6 +238,7 @@ class PlanBuilder {
 
   // ── selectors ──
 
+  /** The leaf of an instant selector. Windows are left-open, but the range of a leaf is closed: hence `+ 1`. */
   #lookback(expr: VectorSelector, grid: Grid, mode: LookbackMode, operations: Operations = []): Node {
     const { lookbackMs } = this.#options
     const selectorTimes = this.#times.ofSelector(expr, grid)
@@ -246,19 +251,21 @@ class PlanBuilder {
     })
   }
 
+  /** The leaf of a range selector that is the whole query. */
   #raw(expr: MatrixSelector, grid: Grid): Node {
     const { selector } = expr
     const rangeMs = this.#times.durationMs(expr.range, false)
     const selectorTimes = this.#times.ofSelector(selector, grid)
-    const reach = selector.anchored || selector.smoothed ? this.#options.lookbackMs : 0
+    const marginMs = selector.anchored || selector.smoothed ? this.#options.lookbackMs : 0
     return this.#graph.leafNode('matrix', [], {
       ...this.#leafBase(selector, grid, selectorTimes),
-      startMs: selectorTimes.firstMs - rangeMs - reach + 1,
-      endMs: selectorTimes.lastMs + (selector.smoothed ? reach : 0),
+      startMs: selectorTimes.firstMs - rangeMs - marginMs + 1,
+      endMs: selectorTimes.lastMs + (selector.smoothed ? marginMs : 0),
       work: { kind: 'raw', rangeMs, anchored: selector.anchored, smoothed: selector.smoothed },
     })
   }
 
+  /** The common fields of leaves. PlanGraph later sets `wantsVector` and `aggregates`, by how the leaf is used. */
   #leafBase(expr: VectorSelector, grid: Grid, selectorTimes: SelectorTimes): Omit<Leaf, 'startMs' | 'endMs' | 'work'> {
     return {
       matchers: expr.matchers,
@@ -268,7 +275,8 @@ class PlanBuilder {
       lookbackMs: this.#options.lookbackMs,
       wantsVector: false,
       aggregates: [],
-      statsOnly: this.#statsSuffice && this.#subqueryDepth === 0,
+      // Subqueries keep the buckets, because counter resets must be found among all their samples
+      statsOnly: this.#needsNoBuckets && this.#subqueryDepth === 0,
       features: this.#features,
       sameName: hasOneName(expr),
       selectors: 1,
@@ -284,9 +292,11 @@ class PlanBuilder {
     const { func } = expr
     const traits = traitsOf(func)
     const args = expr.args.map(withoutParens)
+    // Some functions depend only on the times of the query, so their value is known now
     if (traits.isOfQuery === true) return this.#number(this.#times.secondsOf(func), grid)
     if (func === 'time') return this.#graph.node(grid, 'scalar', { kind: 'time' }, '')
 
+    // Over a selector, these functions return times of the samples, which only the leaf knows
     const first = args[0]
     if ((func === 'timestamp' || func === 'start_timestamp') && first !== undefined && first.kind === 'selector') {
       if (func === 'start_timestamp' && !this.#features.useStartTimestamps) return this.#plainCall(expr, args, grid)
@@ -294,14 +304,15 @@ class PlanBuilder {
     }
 
     const rangeAt = args.findIndex((arg) => arg.kind === 'matrix' || arg.kind === 'subquery')
-    const outerStatsSuffice = this.#statsSuffice
+    const outerNeedsNoBuckets = this.#needsNoBuckets
     this.#enterCall(func)
     const node =
       rangeAt < 0 ? this.#plainCall(expr, args, grid) : this.#rangeCall(expr, args, rangeAt, grid, operations)
-    this.#statsSuffice = outerStatsSuffice
+    this.#needsNoBuckets = outerNeedsNoBuckets
     return node
   }
 
+  /** A call without a range argument. Only info() and absent() get `matchers`: those that the query has written. */
   #plainCall(expr: Call, args: readonly Expr[], grid: Grid): Node {
     const { func } = expr
     const strings = args.flatMap((arg) => (arg.kind === 'string' ? [arg.value] : []))
@@ -316,6 +327,7 @@ class PlanBuilder {
     } else {
       if (func === 'absent' && args[0]!.kind === 'selector') matchers = args[0].matchers
       nodes = args.filter((arg) => arg.kind !== 'string').map((arg) => this.build(arg, grid))
+      // Without an argument, functions such as hour() apply to time()
       if (nodes.length === 0 && traitsOf(func).dependsOnTime === true)
         nodes = [this.#graph.node(grid, 'scalar', { kind: 'time' }, '')]
     }
@@ -356,6 +368,7 @@ class PlanBuilder {
         : this.#subqueryCall(call, range, others, grid)
 
     if (func !== 'absent_over_time') return this.#checked(node, 'distinct')
+    // The range call finds where series are present. A second node inverts that, with labels from the matchers
     const matchers = range.kind === 'matrix' ? range.selector.matchers : []
     return this.#graph.node(
       grid,
@@ -376,16 +389,18 @@ class PlanBuilder {
     const rangeMs = this.#times.durationMs(range.range, false)
     const { selector } = range
     const selectorTimes = this.#times.ofSelector(selector, grid)
-    const back = selector.anchored || selector.smoothed ? this.#options.lookbackMs : 0
+    const marginMs = selector.anchored || selector.smoothed ? this.#options.lookbackMs : 0
     return this.#graph.leafNode('vector', params, {
       ...this.#leafBase(selector, grid, selectorTimes),
-      startMs: selectorTimes.firstMs - rangeMs - back + 1,
-      endMs: selectorTimes.lastMs + (selector.smoothed ? back : 0),
+      startMs: selectorTimes.firstMs - rangeMs - marginMs + 1,
+      endMs: selectorTimes.lastMs + (selector.smoothed ? marginMs : 0),
+      // The evaluator fills in the values of `params` before the leaf runs
       work: { kind: 'range', call: { ...call, rangeMs, params: [] } },
       operations,
     })
   }
 
+  /** A range function over a subquery. In a sliced query, each slice takes its steps from one shared result. */
   #subqueryCall(call: Omit<RangeCall, 'rangeMs' | 'params'>, range: Subquery, args: readonly Expr[], grid: Grid): Node {
     const sliced = this.#sliced.get(grid)
     if (sliced === undefined) return this.#wholeSubqueryCall(call, range, args, grid, null)
@@ -431,6 +446,7 @@ class PlanBuilder {
     )
   }
 
+  /** Builds the expression of a subquery on its own grid, which covers the windows of all steps of `grid`. */
   #subquery(expr: Subquery, grid: Grid): { of: Node; rangeMs: number; selectorTimes: SelectorTimes; offsetMs: number } {
     const rangeMs = this.#times.durationMs(expr.range, false)
     const offsetMs = expr.offset === null ? 0 : this.#times.durationMs(expr.offset, true)
@@ -440,7 +456,7 @@ class PlanBuilder {
     const stepMs = written > 0 ? written : Math.max(1, fallback)
     const selectorTimes = this.#times.shifted(expr.at, offsetMs, grid)
 
-    // Steps are multiples of the step. The first one is the first multiple in the left-open range
+    // The subquery's times are multiples of `stepMs`, from the first multiple in the left-open range
     const low = selectorTimes.firstMs - rangeMs
     // Adding 0 turns −0 into 0
     let startMs = stepMs * Math.trunc(low / stepMs) + 0
@@ -448,7 +464,7 @@ class PlanBuilder {
     const inner = gridOf(startMs, grid.steps === 0 ? startMs - 1 : selectorTimes.lastMs, stepMs)
 
     this.#hasSubquery = true
-    this.#subqueryDepth++ // inside of subqueries, counter resets must be found among all samples
+    this.#subqueryDepth++
     const invariant = inner.steps > 1 && this.#invariance.of(expr.expr).invariant
     const of = invariant ? this.#constant(withoutParens(expr.expr), inner) : this.buildSliced(expr.expr, inner)
     this.#subqueryDepth--
@@ -465,6 +481,7 @@ class PlanBuilder {
    * the first argument share, or else the evaluation time.
    */
   #infoSeries(expr: Expr, matchers: readonly Matcher[], span: Span, grid: Grid): Node {
+    // The default name is target_info. If the matchers only exclude names, all other `…_info` metrics are selected
     const names = matchers.filter((m) => m.name === metricNameLabel)
     const positive = names.some((m) => m.kind === '=' || m.kind === '=~')
     const all: Matcher[] = matchers.filter((m) => m.name !== metricNameLabel)
@@ -505,9 +522,10 @@ class PlanBuilder {
     const { op, without } = expr
     const inner = withoutParens(expr.expr)
     const grouping = [...expr.grouping].sort()
-    const outerStatsSuffice = this.#statsSuffice
-    if (!bucketNeutralOps.has(op)) this.#statsSuffice = false
+    const outerNeedsNoBuckets = this.#needsNoBuckets
+    if (!bucketNeutralOps.has(op)) this.#needsNoBuckets = false
 
+    // The parameter is a label name for count_values, and otherwise a scalar
     let label = ''
     let param: Node | null = null
     if (expr.param !== null) {
@@ -518,20 +536,21 @@ class PlanBuilder {
       } else param = this.build(written, grid)
     }
     const of = this.build(inner, grid)
-    this.#statsSuffice = outerStatsSuffice
+    this.#needsNoBuckets = outerNeedsNoBuckets
 
     const spans = { list: [expr.span, inner.span, param === null ? expr.span : withoutParens(expr.param!).span] }
     const body = { kind: 'aggregate', op, of, param, label, grouping, without, spans } as const
     const key = JSON.stringify([op, of.id, param === null ? -1 : param.id, label, grouping, without])
+    // If possible, the operand's leaf aggregates on the shards
     return this.#graph.foldAggregate(body) ?? this.#graph.node(grid, 'vector', body, key)
   }
 
   #binary(expr: Binary, grid: Grid): Node {
-    const outerStatsSuffice = this.#statsSuffice
-    if (!bucketNeutralOps.has(expr.op)) this.#statsSuffice = false
+    const outerNeedsNoBuckets = this.#needsNoBuckets
+    if (!bucketNeutralOps.has(expr.op)) this.#needsNoBuckets = false
     const left = this.build(expr.left, grid)
     const right = this.build(expr.right, grid)
-    this.#statsSuffice = outerStatsSuffice
+    this.#needsNoBuckets = outerNeedsNoBuckets
     const { op, returnBool, matching } = expr
     return this.#graph.node(
       grid,

@@ -46,7 +46,9 @@ const localStartKeptMs = 60_000
 type Endpoint = Readonly<{
   options: RemoteReadOptions
   name: string
+  /** Redacted, for metrics and messages. */
   url: string
+  /** This server's external labels; empty unless `filter_external_labels` is set. */
   external: Labels
   client: HttpClient
 }>
@@ -86,6 +88,7 @@ export class RemoteRead {
     return this.#endpoints.length > 0
   }
 
+  /** Replaces the endpoints by those of a new configuration. */
   async apply(all: readonly RemoteReadOptions[], externalLabels: Labels): Promise<void> {
     const before = this.#endpoints
     this.#endpoints = all.map((options) => {
@@ -108,8 +111,9 @@ export class RemoteRead {
   }
 
   /**
-   * Errors become warnings. Throws only if the query's reservation was cancelled, for example to run it again with more
-   * memory.
+   * Fetches the series of the leaves from all endpoints. Errors become warnings. Throws only if the query's memory
+   * reservation was cancelled, for example to run the query again with more memory.
+   * @param within the parent span for tracing.
    */
   async read(wanted: readonly AskedQuery[], signal: Cancellation, within?: Span | null): Promise<RemoteSeries> {
     const series = wanted.map((): SeriesColumns[] => [])
@@ -192,6 +196,7 @@ export class RemoteRead {
     const startedMs = clock.monotonicMs()
     const inFlight = this.#inFlight.labels(name, url)
     const reservation = reservationOf(signal)
+    // The response counts towards the query's memory while it arrives
     const into = reservation === null ? undefined : new ReservedBody(reservation, responseExpansion)
     inFlight.inc()
     try {
@@ -257,6 +262,7 @@ export function decodeSeries(
   return {
     labels,
     times: columns.times.slice(0, length),
+    // Copied as bits, two words for each value, so that staleness markers stay intact
     values: new Float64Array(columns.bits.slice(0, length * 2).buffer),
     histograms: columns.histograms,
   }

@@ -4,8 +4,9 @@
 // files in pieces, and then releases the transfer, which removes the directory.
 //
 // Some names on the wire differ: `ask` runs a storage operation, `early` brings hinted records, `look` requests this
-// node's view of shards, and the field `copy` is a transfer's id. `isLookedUp` makes a replica catch up with the end of
-// its log before it is read.
+// node's view of shards, and the field `copy` is a transfer's id. `total` is the number of shards that the requesting
+// node knows, and `isPatient` marks a query's last attempt. `isLookedUp` makes a replica catch up with the end of its
+// log before it is read.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { every, type Clock } from '../../ports/clock.ts'
@@ -45,11 +46,13 @@ import type { Base, PeerResponse } from '../../../protocols/bus/peer-responses.t
 
 export type PeerResponderDependencies = Readonly<{
   workers: StorageWorkers
+  /** `hidden` lists this node's unfinished appends, which the queries of other nodes must not see either. */
   appender: Pick<LogAppender, 'hidden'>
   replicas: Pick<ShardReplicas, 'isInUse'>
+  /** Reads this node's replicas, once they have applied their logs up to a request's `offsets`. */
   own: OwnReplicas
   membership: Membership
-  /** Takes note of another node's foreign blocks, and returns this node's state. */
+  /** Takes note of another node's foreign blocks (blocks with series of all shards), and returns this node's state. */
   exchangeImports: (from: number, state: ImportState) => Promise<ImportState>
   disk: Disk
   clock: Clock
@@ -74,7 +77,7 @@ export type PeerResponderDependencies = Readonly<{
   bring: (files: readonly CopiedFile[], from: number) => Promise<void>
 }>
 
-/** Gossip is handled elsewhere, because it must work before the storage is open. */
+/** The other kinds are handled elsewhere; gossip, for example, must work before the storage is open. */
 type StorageRequest = Exclude<PeerRequest, { kind: 'gossip' | 'rules' | 'incidents' }>
 
 /**
@@ -186,6 +189,7 @@ export class PeerResponder {
       case 'sent':
         return this.#deps.sentOf(request.shard)
       case 'ping':
+        // The uptime reveals a restart
         return this.#deps.clock.monotonicMs() - this.#startMs
       case 'appends':
         return { ...this.#deps.appender.hidden(), ...(this.#deps.own.hasBacklog && { hasBacklog: true }) }
@@ -213,6 +217,7 @@ export class PeerResponder {
     }
     const options = { ...request, isLastAttempt: request.isPatient }
     return workers.queryMemory.run(demand, async (reservation) => {
+      // After `handOver`, the workers' memory no longer counts, because the responses are reserved again below
       const responses = await reservation.handOver(() =>
         own.request(operation, questionOf(request), options, reservation),
       )
@@ -226,6 +231,10 @@ export class PeerResponder {
     })
   }
 
+  /**
+   * Offers a replica's files to a node that builds its own replica. That node checks that the files and the log
+   * together reach the offset `until`.
+   */
   async #transferShard(shard: ShardId, withManifest: boolean): Promise<ShardTransfer> {
     const { workers, replicas } = this.#deps
     if (!replicas.isInUse(shard))
@@ -273,6 +282,7 @@ export class PeerResponder {
           offsets: [offset],
           ...caughtUp,
         })
+        // If no worker has returned a result, the whole range is lacking
         lacking = responses.find((one) => one !== null) ?? [span]
       } else {
         // A foreign block gets its deletions from the log of any replica on this node. So first let one replica catch

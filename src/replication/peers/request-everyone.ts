@@ -1,5 +1,8 @@
 // Status pages show the whole hive: every node answers with the targets, metadata and rule groups of all nodes.
 // Answers are streamed in pieces, so that their size is not limited.
+//
+// A channel is one kind of request. Orders, such as to scrape now, also go to all nodes, because any of them may own
+// the target or group.
 import { otherNodes } from '../../../protocols/http/node-states.ts'
 import { targetKey } from '../../api/prometheus/target-selection.ts'
 import { appendAll } from '../../base/append-all.ts'
@@ -70,7 +73,8 @@ function targetsOfAll(lists: Lists<ActiveTarget>): ActiveTarget[] {
 }
 
 /**
- * Nodes count a moving target separately from their sums, so that it can be counted once although two nodes have it.
+ * A target that moves between nodes may be on both. So nodes leave it out of their sums and report it singly, with
+ * `moving`. Only the newest report of each such target counts.
  */
 function countsOfAll(lists: Lists<TargetCount>): TargetCount[] {
   const { true: sums = [], false: single = [] } = Object.groupBy(lists.flat(), ({ moving }) => String(!moving))
@@ -94,8 +98,8 @@ function groupsOfAll(lists: Lists<RuleGroupStatus>): RuleGroupStatus[] {
 }
 
 /**
- * Adds keys that are the same on all nodes, where rule files may be in different directories.
- * Files with the same name are in the same order on all nodes.
+ * Adds keys that are the same on all nodes. Directories may differ, so a key has only the names of file and group, and
+ * a counter for equal names. Files with the same name are in the same order on all nodes.
  */
 function keyed(groups: readonly RuleGroupStatus[]): { key: string; group: RuleGroupStatus }[] {
   const seen = new Map<string, number>()
@@ -143,7 +147,7 @@ export function requestEveryone({
   request,
   logger,
 }: EveryoneDependencies): Readonly<{ request: RequestAll; close(): void }> {
-  const endings = Array.from(hiveChannels.values(), ({ channel }) =>
+  const unsubscribers = Array.from(hiveChannels.values(), ({ channel }) =>
     servePieces(bus, statusSubject(membership.number, channel), async (payload) =>
       piecesOf(await request(channel, payload)),
     ),
@@ -192,7 +196,7 @@ export function requestEveryone({
       ) as A
     },
     close() {
-      for (const end of endings) end()
+      for (const end of unsubscribers) end()
     },
   }
 }

@@ -16,6 +16,9 @@
 // - Partial replica: one that was built from the log alone, and lacks older samples.
 // - Settled leader: one that has led its shard for long enough to have all acked records (settled-leaders.ts).
 // - `ready`, in a row of the table: the nodes with in-sync replicas of the shard.
+// - Follower: an in-sync replica other than the leader's.
+// - Spooled record: one that waits on its writer's disk for NATS. Replicas may get a backlog of these late.
+// - Owed samples: those of a lost log that some node has yet to append to the new log.
 // - `quietMs`: for how long JetStream has not responded to this node.
 import { appendAll } from '../../base/append-all.ts'
 import type { Cancellation } from '../../base/cancel.ts'
@@ -95,8 +98,8 @@ export class HiveHolders implements SeriesHolders {
    */
   #leadersOnlyUntilMs = -Infinity
   /**
-   * Whether a first attempt has failed since this node began to spool. Some logs are then slow or lost, although others
-   * work.
+   * Whether a query has needed a last attempt since this node began to spool. Some logs are then slow or lost, although
+   * others work, so later queries begin with the poll.
    */
   #hasFailedWhileSpooling = false
   #probedMs = -Infinity
@@ -113,10 +116,12 @@ export class HiveHolders implements SeriesHolders {
     this.#unavailable = new UnavailableShards(deps)
   }
 
+  /** This node's part of a read index; null if it is unreliable now. */
   progress(): ShardProgress | null {
     return this.#own.progress()
   }
 
+  /** Another node's unfinished appends, which queries must hide. Works without NATS. */
   appendsOf(node: NodeId, timeoutMs: number): Promise<HiddenAppends> {
     return this.#peers.request(node, { kind: 'appends' }, timeoutMs)
   }
@@ -129,12 +134,16 @@ export class HiveHolders implements SeriesHolders {
     this.#poller.noteBacklog(forMs)
   }
 
+  /** Whether this node has an in-sync replica of every shard, and is not known to be slow. */
   holdsAll(): boolean {
     const { table, number } = this.#membership
     return table.rows.every(({ ready }) => ready.includes(number)) && this.#membership.slowPartOf(number) === undefined
   }
 
-  /** Prepares a read of all shards from this node's own replicas. Null if the query must use `requestAll` instead. */
+  /**
+   * Prepares a read of all shards from this node's own replicas. The caller reads them itself, and then calls `verify`.
+   * Null if the query must use `requestAll` instead.
+   */
   async prepareLocal({ isolation, index }: Visibility): Promise<LocalRead | null> {
     const membership = this.#membership
     if (index === undefined) return null
@@ -188,7 +197,7 @@ export class HiveHolders implements SeriesHolders {
 
     /**
      * Adds the children of unread shards that have split. A shard that was read before its split has already returned
-     * their series.
+     * their series. Returns whether the table has new shards.
      */
     const followSplits = (): boolean => {
       const { length } = this.#membership.table.rows
@@ -213,7 +222,7 @@ export class HiveHolders implements SeriesHolders {
 
     // Decide whether even the first attempt needs a poll
     if (this.#own.quietMs > partitionedMs && !this.#isWithoutLogs) await this.#probe()
-    const needsView = this.#isWithoutLogs || (gaps !== undefined && (await this.#needsView()))
+    const needsView = this.#isWithoutLogs || (gaps !== undefined && (await this.#needsViewForSpooled()))
     let view: HiveView | null = null
     let hasBegunLastAttempt = false
     const readShards = new Set<ShardId>()
@@ -242,7 +251,7 @@ export class HiveHolders implements SeriesHolders {
 
       const { shares, withoutReplica } = this.#assignShards(pending, failures, view, losses, index, signal)
       if (withoutReplica.length > 0) {
-        unreadableError = this.#unreadable(withoutReplica[0]!, failures)
+        unreadableError = this.#unreadableError(withoutReplica[0]!, failures)
         if (gaps === undefined) throw unreadableError
         for (const shard of withoutReplica) this.#unavailable.add(shard)
         appendAll(unreadable, withoutReplica)
@@ -256,6 +265,7 @@ export class HiveHolders implements SeriesHolders {
         const share = shares[i]!
         const { node, shards } = share
         if (outcome.status === 'rejected') {
+          // A replica that reports a loss has not failed: it may be read again, with a gap, if no other is better
           const isLoss = losses.note(node, outcome.reason)
           if (!isLoss) this.#noteFailure(share, outcome.reason, failures, signal)
           return appendAll(pending, shards)
@@ -355,8 +365,9 @@ export class HiveHolders implements SeriesHolders {
     return gaps.needsWholeRange
   }
 
+  /** Reads these shards from partial replicas, and adds what those lack to `gaps`. */
   #requestPartial<Q, A>(
-    lost: readonly number[],
+    unreadable: readonly number[],
     operation: Operation<Q, A>,
     request: Q,
     gaps: Gaps,
@@ -366,7 +377,7 @@ export class HiveHolders implements SeriesHolders {
     const send = <R, B>(node: NodeId, shards: ShardId[], asked: Operation<R, B>, body: R): Promise<B[]> =>
       this.#request({ node, shards, isLookedUp: true }, asked, body, { view: null, signal, partial })
 
-    return readPartialReplicas(lost, {
+    return readPartialReplicas(unreadable, {
       membership: this.#membership,
       gaps,
       signal,
@@ -400,11 +411,14 @@ export class HiveHolders implements SeriesHolders {
 
     if (node === this.#membership.number) return this.#own.request(operation, request, about, signal)
     const whole = operationRequest(operation, request, about)
+    // If all releases in the hive understand it, send only the part of the isolation that concerns these shards
     const mayNarrow = allRead(this.#membership.table, recordFormats.shardIsolation)
     return this.#peers.request(node, mayNarrow ? narrowIsolation(whole) : whole, longDeadlineMs, signal)
   }
 
-  /** Polls the nodes for a last attempt, in which only those count as failed that are known to be gone. */
+  /**
+   * Polls the nodes for a last attempt. Resets `failures`, so that all nodes are tried again unless known to be down.
+   */
   async #prepareLastAttempt(
     shards: readonly ShardId[],
     failures: Map<NodeId, string>,
@@ -421,10 +435,10 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /**
-   * Whether a first attempt would only wait for NATS again, or could read a replica that lacks spooled records without
-   * noticing it.
+   * Whether spooled records require a poll before the first attempt. Without it, that attempt would wait for a slow log
+   * again, or read a replica without noticing that it lacks spooled records.
    */
-  async #needsView(): Promise<boolean> {
+  async #needsViewForSpooled(): Promise<boolean> {
     this.#hasFailedWhileSpooling &&= this.#own.isSpooling
     return this.#hasFailedWhileSpooling || (this.#poller.mayLackSpooled && (await this.#poller.lacksSpooled()))
   }
@@ -446,6 +460,7 @@ export class HiveHolders implements SeriesHolders {
     const membership = this.#membership
     const shares = new Map<number, Share>()
     const withoutReplica: number[] = []
+    // Only an undisturbed first attempt may prefer a follower to the leader
     const hasChoice = view === null && failures.size === 0 && this.#mayReadFollowers
     const isIndexed = hasChoice && this.#leaders.isValidIndex(index, shards)
 
@@ -472,6 +487,7 @@ export class HiveHolders implements SeriesHolders {
         )
     }
 
+    // A follower is chosen if the leader is slow or in another zone. Rules with a read index also prefer this node
     const chosen = this.#choice.choose(
       candidates,
       isIndexed && reservationOf(signal)?.rank.priority === priorities.rule,
@@ -497,7 +513,7 @@ export class HiveHolders implements SeriesHolders {
     return { shares: [...shares.values()], withoutReplica }
   }
 
-  #unreadable(shard: ShardId, failures: ReadonlyMap<number, string>): PromhiveError {
+  #unreadableError(shard: ShardId, failures: ReadonlyMap<number, string>): PromhiveError {
     const why = this.#membership.table.rows[shard]!.ready.map((one) => failures.get(one)).join('; ')
     return new PromhiveError('UNAVAILABLE', `cannot read shard ${shard}: no node that has it answers: ${why}`, {
       shard,

@@ -19,8 +19,8 @@ import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import type { Gaps } from '../../storage/shared/gaps.ts'
 
 /**
- * A shard's in-sync replicas, and the wall time when one was last removed. That replica may have had records that the
- * rest lack.
+ * `ready`: the nodes with in-sync replicas of a shard. `droppedMs`: the wall time when one was last removed. That
+ * replica may have had records that the rest lack.
  */
 export type InSyncReplicas = Readonly<{ ready: readonly NodeId[]; droppedMs: number }>
 
@@ -43,7 +43,7 @@ export type PollResult = Readonly<{
   isWithoutLogs: boolean
 }>
 
-/** A replica that lacks more records of its log would keep a query waiting. */
+/** A replica that lacks more than this many records of its log is far behind: it would keep a query waiting. */
 export const farBehindRecords = 200
 
 export class HiveView {
@@ -71,9 +71,9 @@ export class HiveView {
   }
 
   /**
-   * The last offset of a node's replica if that is before `endOf`, and the replica cannot catch up now. It is then read
-   * as it is. This happens when a machine dies with the shard's leader and NATS just after an ack, and until a replica
-   * follows a new log.
+   * The last offset of a replica that is behind `endOf` and cannot catch up now; the query then reads it without
+   * waiting. Undefined for other replicas, and if the query accepts no gaps. A replica is stuck while its log is lost,
+   * or if one machine with both the shard's leader and NATS dies just after an ack.
    */
   stuckAt(shard: ShardId, node: NodeId): Offset | undefined {
     const isLogDown = this.#poll.isWithoutLogs && this.#nodesWith('isSure', shard).length === 0
@@ -108,15 +108,16 @@ export class HiveView {
     if (this.#nodesWith('isLost', shard).length > 0) return gaps.lacksLog(shard)
     // The end of the log is confirmed, so there are no unknown records
     if (this.#nodesWith('isSure', shard).length > 0) return
+    // The newest samples may be missing: from an unknown time after crashes, or else since the replica was complete
     if (this.#isForgotten(shard)) gaps.lacksNewest(shard)
     else if (this.#isOutdated(shard) || this.stuckAt(shard, node) !== undefined)
       gaps.lacksSince(shard, this.#completeMs(shard, node))
   }
 
   /**
-   * Whether rules would get new samples sooner from another node than from a writer with a spool: some replicas are
-   * current, and all of them lack the spooled records. The writer's own replica gets these without the network, so a
-   * writer with a current replica is never backlogged.
+   * For backlog-check.ts: whether the writer's new samples wait behind its spool, so that rules would get them sooner
+   * if another node did its work. This is so if some replicas are current, and all of them lack the spooled records.
+   * The writer's own replica gets these without the network, so a writer with a current replica is never backlogged.
    */
   isBacklogged(shard: ShardId, writer: NodeId): boolean {
     const { ready } = this.#poll.shards.get(shard)!
@@ -152,11 +153,16 @@ export class HiveView {
    */
   #isForgotten(shard: ShardId): boolean {
     const { ready } = this.#poll.shards.get(shard)!
+    // Writer and leader each know of an acked record, so it takes two crashes to forget it, including one of a replica.
+    // For a shard with a single replica, that replica's crash counts as enough
     const crashed = this.#nodesWith('isForgotten', shard)
     return crashed.length >= Math.min(2, ready.length) && crashed.some((node) => ready.includes(node))
   }
 
-  /** Whether the shard may have records of which no responding node knows. */
+  /**
+   * Whether the shard may have records of which no responding node knows: an unreached member may have written some, or
+   * a removed replica may have received some after the remaining replicas were last complete.
+   */
   #isOutdated(shard: ShardId): boolean {
     const { ready, droppedMs } = this.#poll.shards.get(shard)!
     return this.#poll.unreached.length > 0 || ready.every((node) => this.#completeMs(shard, node) < droppedMs)

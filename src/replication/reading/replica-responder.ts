@@ -3,6 +3,10 @@
 // may lack acked records, up to the end of the log, which it fetches from NATS. If the replica cannot catch up, the
 // responder throws UNAVAILABLE, and the caller (hive-holders.ts) tries another replica. When all replicas have failed,
 // the caller makes a last attempt (`isLastAttempt`), which waits longer and is served even without NATS.
+//
+// A read has three steps: `prepare` waits, the storage workers read, and `verify` checks that no replica was replaced
+// or split meanwhile. In the table, `ready` lists a shard's in-sync replicas, the leader first. Spooled records wait on
+// their writer's disk for NATS, and reach replicas early as hints. A view is what a node knows about the logs.
 import { encodeTable, firstShardsOf, logOf } from '../../../protocols/bus/cluster-table.ts'
 import type { PeerView, ReadOptions, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { Cancellation } from '../../base/cancel.ts'
@@ -79,6 +83,7 @@ const appliedPollMs = 5
 
 export class ReplicaResponder implements OwnReplicas {
   readonly #deps: ReplicaResponderDependencies
+  /** Lets a rule wait for records whose ack is overdue, so that it does not see half a scrape. */
   readonly #unacked: UnackedWait
 
   constructor(deps: ReplicaResponderDependencies) {
@@ -124,6 +129,7 @@ export class ReplicaResponder implements OwnReplicas {
   progress(): ShardProgress | null {
     const { membership, replicas, workers, hiveLog } = this.#deps
     const { table, number, isPartitioned, fence } = membership
+    // Offsets do not describe all writes while some exist only as hints, or while a shard splits
     const shards = [...table.rows.keys()]
     if (
       isPartitioned ||
@@ -148,6 +154,9 @@ export class ReplicaResponder implements OwnReplicas {
     const { workers } = this.#deps
     const { shards, accepted = [] } = about
     const read = await this.prepare(about, isolationOf(operation, request) ?? [])
+
+    // A loss is a time range in which a replica may lack samples. Unless the caller has accepted the loss, the read
+    // fails, so that the caller can try another replica
     const isRefused = ({ shard, id }: Loss): boolean =>
       shards.includes(shard) && !accepted.some((one) => one.shard === shard && one.id === id)
     const throwIfSamplesLost = (losses: readonly Loss[]): void =>
@@ -182,6 +191,7 @@ export class ReplicaResponder implements OwnReplicas {
     // `movesOf` counts how often a replica was created, replaced or dropped, so that `verify` can notice a change
     const moves = shards.map((shard) => replicas.movesOf(shard))
     const received = shards.map((shard) => workers.receivedTo(shard))
+    // Received records are normally held back to be applied in a batch. Pass them to the workers now
     workers.sendDeferred(shards)
 
     // The offset that each replica must reach. `isLookedUp`: the caller demands the end of the log. `isIndexed`:
@@ -257,12 +267,15 @@ export class ReplicaResponder implements OwnReplicas {
       isCutOff: isPartitioned,
       ...(membership.fullNodes.has(membership.number) && { isFull: true }),
       ends: found.map(({ end }) => end),
+      // Only while NATS lacks the hive's table: the members whose heartbeats still arrive
       ...(here !== undefined && { here }),
       places: shards.map((shard) => workers.positionOf(shard)),
+      // Of this node's own records: the last that it no longer keeps for resending, and the last that was acked
       applied: shards.map((shard) => hiveLog.writer(shard).discardedTo),
       acked: shards.map((shard) => hiveLog.writer(shard).ackedTo),
       isSure: found.map(({ isSure }) => isSure),
       isLost: shards.map((shard) => !workers.isFollowing(shard)),
+      // After a crash, this node may not know its last records until NATS confirms the end of the log
       isForgotten: shards.map((shard) => hasCrashed && hiveLog.status.confirmed.firstEnd(shard) === undefined),
       // Converted from monotonic time to wall time
       completeMs: shards.map((shard) =>
@@ -289,7 +302,7 @@ export class ReplicaResponder implements OwnReplicas {
     const confirm = async (): Promise<typeof knownHere> => {
       const end = await hiveLog.status.endOf(shard)
       // NATS reports a lost log as short or empty, and this node may have no replica that would notice the loss. So
-      // trust the end only if it reaches all offsets known here, and the log exists.
+      // trust the end only if the log exists, and reaches its start in the table (`logOf`) and all offsets known here.
       const row = table.rows[shard]
       const isIntact =
         end >= Math.max(knownHere.end, row === undefined ? 0 : logOf(row) - 1) &&
@@ -301,17 +314,15 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   /**
-   * Whether the replica may lack records that another node acked as the shard leader. This is assumed until the replica
-   * has reached an end of the log that NATS confirmed at least `settledMs` after another node can last have been the
-   * leader. Each shard is checked separately, because after a partition some logs recover long before others. Checking
-   * `isPartitioned` is not enough: a node that is cut off together with its NATS server still receives its own
-   * heartbeats.
+   * Whether the replica may lack records that a former leader has acked. Such acks may occur until `settledMs` after
+   * that node last led the shard, so the replica must be known to be complete up to then (`completeMs`).
+   * Each shard is checked separately, because after a partition some logs recover long before others. `isPartitioned`
+   * is not enough: a node that is cut off together with its NATS server still receives its own heartbeats.
    */
   #mayLackAckedRecords(shard: ShardId): boolean {
     const { membership, hiveLog, clock } = this.#deps
-    // The time since this node's last partition. Only a pause in both the responses from NATS and the heartbeats
-    // counts: one in the responses alone means that there were few writes, and one in the heartbeats alone that a peer
-    // was down.
+    // A partition interrupts both the responses of NATS (`sureMs` ago) and the peers' heartbeats (`steadyMs` ago), so
+    // the longer time counts. Responses alone also pause if there are few writes, and heartbeats if a peer is down.
     const sincePartitionMs = Math.max(hiveLog.status.sureMs, membership.steadyMs)
     // Another node may have led the shard until its heartbeats stopped claiming that, or unnoticed during the
     // partition.
@@ -347,7 +358,7 @@ export class ReplicaResponder implements OwnReplicas {
             },
           )
         await clock.sleep(appliedPollMs)
-        // Pass newly received records to the worker now. Otherwise they would be held back to be applied in a batch.
+        // More records may have been received and held back meanwhile
         workers.sendDeferred(shards)
       }
   }

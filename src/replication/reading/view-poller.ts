@@ -4,6 +4,9 @@
 // A view is what one node knows about the table and the logs of some shards. Queries need views when NATS is down, or
 // when records wait in a writer's spool. On the wire, `look` requests a view, and `kept` has a node's newest spooled
 // records. `early` without records asks which shards lack the records in `after`.
+//
+// A node that a query has failed to reach is avoided for a while (`isReached`). If it fails a poll too, it is polled
+// less often. Once others have taken over its work, it is gone (`isGone`), and is only pinged in the background.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { absentPeerMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
@@ -29,11 +32,12 @@ export class ViewPoller {
   /** Until when replicas may lack spooled records. A poll that finds them on all responding replicas ends this. */
   #mayLackUntilMs = -Infinity
   readonly #deps: ViewPollerDependencies
+  /** By shard. Updated on every change of the table, to record when a replica is removed. */
   readonly #replicas: InSyncReplicas[] = []
   /** By node: until when queries avoid the node after a request has failed to reach it. */
-  readonly #unresponsiveUntilMs = new Map<NodeId, number>()
+  readonly #avoidedUntilMs = new Map<NodeId, number>()
   /** The nodes whose last poll has failed, with the time of that failure. */
-  readonly #failedMs = new Map<NodeId, number>()
+  readonly #pollFailedMs = new Map<NodeId, number>()
   readonly #pinging = new Set<NodeId>()
 
   constructor(deps: ViewPollerDependencies) {
@@ -45,16 +49,16 @@ export class ViewPoller {
 
   /** False for `absentPeerMs` after a query failed to reach the node, unless it has responded to a poll since. */
   isReached(node: NodeId): boolean {
-    return this.#deps.clock.monotonicMs() > (this.#unresponsiveUntilMs.get(node) ?? -Infinity)
+    return this.#deps.clock.monotonicMs() > (this.#avoidedUntilMs.get(node) ?? -Infinity)
   }
 
   noteUnreached(node: NodeId): void {
-    this.#unresponsiveUntilMs.set(node, this.#deps.clock.monotonicMs() + absentPeerMs)
+    this.#avoidedUntilMs.set(node, this.#deps.clock.monotonicMs() + absentPeerMs)
   }
 
   /** Whether a node has lost its work to others, and does not respond by HTTP either. No query waits for it. */
   isGone(node: NodeId): boolean {
-    return this.#failedMs.has(node) && this.#deps.membership.isTakenOver(node)
+    return this.#pollFailedMs.has(node) && this.#deps.membership.isTakenOver(node)
   }
 
   /** Notes that another node may have so many spooled records that replicas need long to get them. */
@@ -62,6 +66,7 @@ export class ViewPoller {
     this.#mayLackUntilMs = this.#deps.clock.monotonicMs() + forMs
   }
 
+  /** Whether a query has reason to call `lacksSpooled`, which costs a poll. */
   get mayLackSpooled(): boolean {
     return this.#deps.clock.monotonicMs() < this.#mayLackUntilMs || this.#deps.own.hasBacklog
   }
@@ -75,7 +80,8 @@ export class ViewPoller {
 
   /**
    * Collects the views of all members that are worth polling. Also adopts the newest table, because this node may have
-   * missed changes. With `onlyOwnSpool`, the view ignores the records that other nodes have spooled.
+   * missed changes. With `onlyOwnSpool`, the view ignores the records that other nodes have spooled. The other options
+   * are only passed on to the HiveView.
    */
   async poll(
     shards: readonly ShardId[],
@@ -111,7 +117,7 @@ export class ViewPoller {
     const { membership, clock } = this.#deps
     if (node === membership.number) return true
     if (this.isGone(node)) return false
-    return this.isReached(node) || clock.monotonicMs() - (this.#failedMs.get(node) ?? -Infinity) > pollAgainMs
+    return this.isReached(node) || clock.monotonicMs() - (this.#pollFailedMs.get(node) ?? -Infinity) > pollAgainMs
   }
 
   async #viewOf(node: NodeId, shards: readonly ShardId[]): Promise<PeerView> {
@@ -121,11 +127,11 @@ export class ViewPoller {
 
     const deadlineMs = this.isReached(node) && !membership.isTakenOver(node) ? viewDeadlineMs : pollUnresponsiveMs
     const view = await peers.request(node, { kind: 'look', shards, revision }, deadlineMs).catch((thrown: unknown) => {
-      this.#failedMs.set(node, clock.monotonicMs())
+      this.#pollFailedMs.set(node, clock.monotonicMs())
       throw thrown
     })
-    this.#failedMs.delete(node)
-    this.#unresponsiveUntilMs.delete(node)
+    this.#pollFailedMs.delete(node)
+    this.#avoidedUntilMs.delete(node)
     if (view.table !== null) membership.learn(decodeTable(view.table))
     return view
   }
@@ -150,6 +156,7 @@ export class ViewPoller {
     const { table, number } = membership
     const request = async (node: NodeId): Promise<[NodeId, readonly ShardId[]]> => {
       const after = spooled.filter(({ shard }) => table.rows[shard]!.ready.includes(node))
+      // A node that does not respond counts as lacking all these records
       const all = after.map(({ shard }) => shard)
       if (after.length === 0 || !views.has(node)) return [node, all]
       const response =

@@ -3,8 +3,8 @@
 // replica's series from the block. The node then removes the block.
 //
 // A foreign block has series of all shards, for example from Prometheus or a backup. A loss is a time range in which a
-// replica lacks samples; for an import, its `id` is the block's key. If the imports would exceed the retention's size
-// limit, they wait for room: for more nodes, or for an operator's consent.
+// replica lacks samples; for an import, its `id` is the block's key, which all copies of the block share. If the
+// imports would exceed the retention's size limit, they wait for room: for more nodes, or for an operator's consent.
 //
 // Nodes exchange their `ImportState`: the foreign blocks that they have, the keys that their replicas have imported or
 // still need, and the deletions that apply to those blocks.
@@ -30,8 +30,8 @@ export type BlockImportsDependencies = MeasuredSizesDependencies & Readonly<{ pe
 export type Holder = Readonly<{ node: NodeId; block: ForeignBlock }>
 
 /**
- * What an import adds to a replica. A `bound` is the size of the whole block, used while the block's node is still
- * measuring.
+ * What an import adds to a replica. `measured` by the block's node; `estimated` as the shard's even share of the block;
+ * or, while the node is still measuring, an upper `bound`: the size of the whole block.
  */
 type AddedSize = Readonly<{ kind: 'measured' | 'estimated' | 'bound'; bytes: number }>
 
@@ -40,10 +40,7 @@ type AddedSize = Readonly<{ kind: 'measured' | 'estimated' | 'bound'; bytes: num
  * import.
  */
 const rememberMs = 4 * requestDeadlineMs
-/**
- * How long a node with replicas pauses if no import is in progress. A new foreign block causes a loss, which ends the
- * pause.
- */
+/** How long a node with replicas skips its polls if no import is in progress. A new foreign block ends the pause. */
 const idleMs = 60_000
 /** How long imports that would displace older samples wait for the next node to join. */
 const growingMs = 15 * 60_000
@@ -78,8 +75,11 @@ export class BlockImports {
   /** Whether a warning about the present wait has been logged. */
   #hasWarned = false
   /** The keys of the blocks that an operator wants imported although they do not fit. */
-  readonly #accepted = new Set<string>()
-  /** The replicas and imports that were found to fit into this limit together. */
+  readonly #forcedKeys = new Set<string>()
+  /**
+   * The last decision that the imports fit: the limit at that time, and in `parts` a key for each replica and each
+   * pending import that it covers.
+   */
   #fitting = { limitBytes: 0, parts: new Set<string>() }
   readonly #sizes: MeasuredSizes
 
@@ -121,9 +121,9 @@ export class BlockImports {
   }
 
   /**
-   * Whether imports wait for their sizes or for more nodes. The first nodes of a restored hive have more shards than
-   * they will keep, and if they imported all these shards now, retention by size would delete history that fits in the
-   * end.
+   * Whether replica-repair.ts must put off the imports, until their sizes are measured or more nodes have joined. The
+   * first nodes of a restored hive have more shards than they will keep, and if they imported all these shards now,
+   * retention by size would delete history that fits in the end.
    */
   async awaitsRoom(): Promise<boolean> {
     const { logger } = this.#deps
@@ -151,22 +151,25 @@ export class BlockImports {
     return this.#waitMs
   }
 
-  /** Ends the wait for room. Returns whether imports were waiting. */
+  /** Ends the wait for room, on an operator's order. Returns whether imports were waiting. */
   async stopWaiting(): Promise<boolean> {
     if (!this.isOn || !(await this.awaitsRoom())) return false
-    for (const { id } of this.#deps.workers.losses.all) this.#accepted.add(id)
+    for (const { id } of this.#deps.workers.losses.all) this.#forcedKeys.add(id)
     return true
   }
 
   /**
-   * The remaining time to wait for room. Blocks that exceed the limit by themselves come from a larger hive, and wait
-   * without a deadline. Other blocks have a deadline, because a hive whose history is limited by size is always nearly
-   * full. Negative if the deadline has passed.
+   * The remaining time to wait for room:
+   * - 0 if the imports fit, or there is no limit;
+   * - `measuring` if that depends on sizes that are not known yet;
+   * - Infinity if the imports alone exceed the room, so that they must come from a larger hive;
+   * - otherwise the rest of `growingMs` since the last node joined, negative once it has passed. This wait must end,
+   * because a hive whose history is limited by size is always nearly full.
    */
   async #roomWaitMs(): Promise<number | 'measuring'> {
     const { membership, workers, clock } = this.#deps
     const limitBytes = this.#deps.limitBytes()
-    const pending = this.#pending.filter(({ id }) => !this.#accepted.has(id))
+    const pending = this.#pending.filter(({ id }) => !this.#forcedKeys.has(id))
     if (pending.length === 0 || limitBytes === 0) {
       this.#fitting.parts.clear()
       return 0
@@ -184,8 +187,8 @@ export class BlockImports {
     const { rows, nodes, copies } = membership.table
     const ownBytes = sizes.reduce((sum, [, size]) => sum + size, 0)
 
-    // The planner sees only empty replicas, and may give this node more of them. So scale the room down to the present
-    // replicas' part of all those that this node can expect.
+    // Before the import, replicas look empty to the planner, which may give this node more of them: its even share, or
+    // at worst all shards while replicas move. If the node has 2 of 4 expected replicas, these 2 get half the limit.
     const expectedShare = this.#areReplicasMoving
       ? 1
       : Math.min(1, copies / nodes.filter(({ state }) => state === 'member').length)
@@ -201,13 +204,14 @@ export class BlockImports {
     return addedBytes > excessShare * roomBytes ? Infinity : this.#grown.atMs + growingMs - clock.monotonicMs()
   }
 
+  /** Whether a replica is being built (`learning`), or is about to be removed (`verified`). */
   get #areReplicasMoving(): boolean {
     return this.#deps.membership.table.rows.some(
       ({ learning, verified }) => learning.length > 0 || verified !== undefined,
     )
   }
 
-  /** What this node's replicas have yet to import, as far as that is known. */
+  /** What this node's replicas have yet to import, as far as that is known. For disk-room.ts. */
   pendingSizes(): PendingSize[] {
     if (this.#deps.limitBytes() === 0) return []
     const sizes = new Map<ShardId, number>()
@@ -233,8 +237,8 @@ export class BlockImports {
   }
 
   /**
-   * The foreign blocks to which a deletion applies: all blocks that a live node knows, and any other block that has
-   * arrived earlier, with a tolerance for differing clocks.
+   * The foreign blocks to which a deletion that is made now applies. `imports`: the keys of all blocks that a live node
+   * knows. `arrivedBeforeMs` covers unknown blocks that have arrived earlier, with a tolerance for differing clocks.
    */
   async presentBlocks(): Promise<Required<Pick<BatchDeletion, 'imports' | 'arrivedBeforeMs'>>> {
     const arrivedBeforeMs = Math.floor(this.#deps.clock.nowMs()) - toleranceMs
@@ -303,6 +307,8 @@ export class BlockImports {
 
     const pending = workers.losses.all.filter(({ isImport }) => isImport).map(({ id }) => id)
     const hasReplicas = membership.table.rows.some((_, shard) => workers.holds(shard))
+
+    // A drain waits until the node is known to have no blocks, so do not pause then
     if (membership.table.nodes.some(({ number, state }) => state === 'draining' && this.#mayHaveBlocks(number)))
       this.#idleUntilMs = -Infinity
     if (!this.isOn || (hasReplicas && pending.length === 0 && clock.monotonicMs() < this.#idleUntilMs)) return
@@ -330,6 +336,7 @@ export class BlockImports {
       await this.#drop(state.blocks.filter(({ key }) => this.#isImported(key)))
   }
 
+  /** Whether this node is draining, and has already given up all its replicas and work. */
   get #isAboutToLeave(): boolean {
     const { table, number } = this.#deps.membership
     return nodeOf(table, number)?.state === 'draining' && !isEstablished(table, number)
@@ -352,7 +359,7 @@ export class BlockImports {
     const nowMs = this.#deps.clock.monotonicMs()
     this.#goneSinceMs = new Map(gone.map((key) => [key, this.#goneSinceMs.get(key) ?? nowMs]))
     const old = gone.filter((key) => nowMs - this.#goneSinceMs.get(key)! > rememberMs)
-    for (const key of gone) this.#accepted.delete(key)
+    for (const key of gone) this.#forcedKeys.delete(key)
     if (old.length > 0) await this.#update(nothing, old)
   }
 
@@ -360,6 +367,7 @@ export class BlockImports {
     const { workers, logger } = this.#deps
     if (blocks.length === 0) return
     await workers.request(foreignBlocksWorker, repairOperations.dropImported, blocks)
+    // Makes all workers reload their blocks
     await workers.requestAll(operations.maintain, null)
     logger.info({ blocks: blocks.map(({ ulid }) => ulid) }, 'Foreign blocks are divided into shards')
   }
@@ -384,6 +392,7 @@ export class BlockImports {
   }
 }
 
+/** The keys of all blocks that a state mentions. */
 function keysOf({ blocks, imported, pending, deletions }: ImportState): string[] {
   return [
     ...blocks.map(({ key }) => key),

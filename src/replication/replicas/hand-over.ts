@@ -5,7 +5,8 @@
 // The storage does not know which record a sample came from, only the oldest timestamp among the samples that arrived
 // after an offset. So all samples from that timestamp on are appended, including those that the other replicas already
 // have. Duplicates have no effect. The deletions in the missing records are appended first, and samples that the hive
-// has deleted in the meantime are left out. A repair's block would be simpler, but remote write reads only the log.
+// has deleted in the meantime are left out. Passing the samples on as a block, like a repair, would be simpler, but
+// remote write reads only the log and would miss them.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Appender, HistogramSample, SeriesHandle } from '../../model/appender.ts'
@@ -25,6 +26,7 @@ import type { TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 
 export type HandOverDependencies = Readonly<{
   workers: StorageWorkers
+  /** Reads the hive's in-sync replicas, whereas `workers` reads this node's diverged one. */
   holders: SeriesHolders
   appender: LogAppender
   clock: Clock
@@ -34,7 +36,7 @@ export type HandOverDependencies = Readonly<{
 /**
  * The length of the time range that one request reads. Limits memory, because a request reads all series of the shard.
  */
-const spanMs = 60_000
+const readRangeMs = 60_000
 const samplesPerBatch = 5_000
 const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
 
@@ -54,11 +56,14 @@ export async function handOver(
   // The time range of the samples that arrived after the offset
   const span = await workers.requestOwner(shard, operations.since, { shard, offset })
 
-  // A ledger lists the deletions that a replica has applied. Repeat those that the current log lacks
+  // A ledger lists the deletions that a replica has applied. An entry's `request` is the user's request behind it
   const ownLedger = (await workers.requestAbout([shard], operations.status, { withLedger: true })).flatMap(
     ({ ledger = [] }) => ledger,
   )
+  // Deletions go to this shard, and to the shards that have split from it since
   const isTargetShard = descendsFrom(shard, workers)
+
+  // Repeat the deletions that the current log lacks, shortened so that they spare samples that were written later
   for (const entry of ownLedger)
     if (entry.offset > offset && entry.request !== undefined)
       await appender.appendDeletion(
@@ -66,7 +71,8 @@ export async function handOver(
         isTargetShard,
       )
 
-  // An offset of Infinity marks an entry whose record was lost with a log
+  // The deletions that this replica's samples already reflect. Entries with the offset Infinity do not count, because
+  // their records were lost with a log
   const applied = requestsOf(ownLedger.filter((entry) => entry.offset < Infinity))
   const handles = new Map<string, SeriesHandle>()
   let samples = 0
@@ -80,14 +86,14 @@ export async function handOver(
     const requests = requestsOf([...ownLedger, ...ledger].filter((entry) => overlaps(entry, times)))
     const missed = requests.filter((request) => !applied.some((one) => implies(one, request)))
     const deleted: DeletedTimes = (labels) => missed.filter((request) => seriesTest(request)(labels))
-    // A deletion may reach the log after the ledger was read, and before these samples. The guard makes the shard apply
-    // such deletions again
+    // A deletion may reach the log after the ledger was read, and before these samples, which would survive it. So a
+    // guard entry follows the samples: it makes the shard repeat all deletions in this range, except the `known` ones
     const guard = reapplying({ ...times, known: requests.map(({ id }) => id) })
 
     while (isWanted()) {
       try {
         // Allow samples as old as the start of the range, with a margin
-        const lateMs = clock.nowMs() - span.fromMs + spanMs
+        const lateMs = clock.nowMs() - span.fromMs + readRangeMs
         await Promise.all([
           append(appender, handles, series, deleted, lateMs),
           appender.appendDeletion(guard, isTargetShard),
@@ -101,8 +107,8 @@ export async function handOver(
   }
 
   try {
-    for (let startMs = span.fromMs; startMs <= span.toMs && isWanted(); startMs += spanMs) {
-      const times = { startMs, endMs: startMs + spanMs - 1 }
+    for (let startMs = span.fromMs; startMs <= span.toMs && isWanted(); startMs += readRangeMs) {
+      const times = { startMs, endMs: startMs + readRangeMs - 1 }
       const range = { matchers: everything, ...times, samplesMax: Infinity }
       const responses = (await workers.requestAbout([shard], operations.samples, range)).flat()
       const ledger = responses.length === 0 ? [] : await readLedgers(holders)

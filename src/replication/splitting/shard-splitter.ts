@@ -32,8 +32,8 @@ export type ShardSplitterDependencies = Readonly<{
 }>
 
 /**
- * The publisher id of markers. Its node number is above those of real nodes and of the ids that fenced-exit.ts resends
- * records with.
+ * The publisher id of markers. An id is a node number times `publisherEpochs`, plus an epoch. This node number collides
+ * neither with real nodes nor with the aliases of fenced-exit.ts.
  */
 const markerPublisher = (2 ** 20 + 1) * publisherEpochs
 
@@ -84,6 +84,8 @@ export class ShardSplitter {
     const space = diskSpaceOf(membership)
     const full = nodes.filter(({ number }) => ready.includes(number) && !space.fitsSplit(number, rows.length))
     if (full.length > 0) return `waiting for disk space on ${full.map(({ name }) => name).join(' and ')}`
+
+    // No replica may be incomplete, and no node may still have samples of a lost log to append
     const isSettled = learning.length + partial.length === 0 && owedUntilMs(membership, shard) === -Infinity
     return isSettled ? null : `waiting for a replica of shard ${shard}`
   }
@@ -106,6 +108,7 @@ export class ShardSplitter {
   async #poll(): Promise<void> {
     const { membership, workers, replicas, log, logger } = this.#deps
     const { table, number, isPartitioned } = membership
+    // `split` is missing if the hive has never been asked for more shards
     if (table.split === undefined || isPartitioned) return
     const total = table.rows.length
     try {
@@ -115,7 +118,7 @@ export class ShardSplitter {
         const isAtEnd =
           replicas.followsLog(shard) && workers.isFollowing(shard) && workers.receivedTo(shard) >= log.end(shard)
         if (isAtEnd && (workers.modulusOf(shard) ?? Infinity) < modulusOf(shard, total))
-          await this.#mark(shard, modulusOf(shard, total))
+          await this.#appendMarker(shard, modulusOf(shard, total))
       }
 
       const shard = nextToSplit(table)
@@ -125,7 +128,7 @@ export class ShardSplitter {
         // stream.
         const child = total
         await log.restart(child, 1)
-        await this.#mark(shard, 2 * modulusOf(shard, total))
+        await this.#appendMarker(shard, 2 * modulusOf(shard, total))
       }
       this.#failure = ''
     } catch (thrown) {
@@ -138,7 +141,9 @@ export class ShardSplitter {
 
   /**
    * Called while this node's replica cannot split, usually because its disk filled after the split began. The replica
-   * applies no records meanwhile, so this node becomes a learner, and another replica acks the records. Never rejects.
+   * applies no records meanwhile, so this node moves from the in-sync replicas (`ready`) to those that are being built
+   * (`learning`), and another replica acks the records. Does nothing unless another one is alive and has disk space.
+   * Never rejects.
    */
   async stepDown(shard: ShardId): Promise<void> {
     const { membership } = this.#deps
@@ -155,7 +160,7 @@ export class ShardSplitter {
     if (row !== undefined && demoted(row) !== null) await membership.changeLogs?.(shard, demoted).catch(() => {})
   }
 
-  async #mark(shard: ShardId, modulus: number): Promise<void> {
+  async #appendMarker(shard: ShardId, modulus: number): Promise<void> {
     const { log, clock } = this.#deps
     const marker = markModulus(new WriteBatchBuilder().encode(clock.nowMs()), modulus)
     const outcome = await log.append(shard, marker, { publisher: markerPublisher, sequence: modulus })

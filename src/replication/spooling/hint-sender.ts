@@ -1,13 +1,15 @@
-// Keeps queries and rules working while NATS accepts no records. This node sends its spooled records over HTTP to the
-// in-sync and partial replicas of their shard, as hinted records (hints) that queries can see. Each node gets the hints
-// in order, with one request in flight at a time. Requests are repeated, if need be without records, until the replicas
-// have applied the spooled records from the log.
+// Keeps queries and rules working while NATS accepts no records. Records then wait in the spool on this node's disk.
+// This node sends them over HTTP to the in-sync and partial replicas of their shard, as hinted records (hints) that
+// queries can see. Each node gets the hints in order, with one request in flight at a time. Requests are repeated, if
+// need be without records, until the replicas have applied the spooled records from the log.
 //
 // A node loses its latest hints when it restarts. So each request names, in `after`, the last record of each shard that
 // was delivered to that node. If the node no longer has that record, sending starts over, after the records that the
 // node has kept in blocks.
 //
 // On the wire, a request with hints has the kind `early`. Its response lists the shards whose hints were refused.
+//
+// A request without records only checks `after`, and so asks whether the node has certain records.
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { HintRequest, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { SendToPeer } from '../../../protocols/bus/peer-responses.ts'
@@ -89,6 +91,7 @@ export class HintSender {
     return [...ready, ...partial]
   }
 
+  /** The shards with spooled records that replicas have yet to apply from the log. */
   #spooledShards(): number[] {
     const { membership, spool } = this.#deps
     return [...membership.table.rows.keys()].filter((shard) => !spool.isSettled(shard))
@@ -98,6 +101,7 @@ export class HintSender {
     return this.#spooledShards().filter((shard) => this.#holders(shard).includes(node))
   }
 
+  /** Repeats the deliveries while spooled records are unapplied, to notice nodes that have lost their hints. */
   #poll(): void {
     const shards = this.#spooledShards()
     for (const node of new Set(shards.flatMap((shard) => this.#holders(shard)))) void this.#deliverTo(node)
@@ -161,11 +165,11 @@ export class HintSender {
   /**
    * Sends a node one request with records that it does not have yet. Returns whether another request should follow at
    * once.
+   * A spooled record may use series that were announced in earlier records, which went through the log. The first
+   * request assumes that the replica has those, to save a round trip. If it refuses, the next one adds announcements.
    * @param skipped collects the shards of which the node has no replica, so that their records do not fill the
    * following requests.
-   * @param behind collects the shards whose replica may lack records that went through the log. Other replicas are
-   * assumed to have them, and refuse the request otherwise. Asking first would delay hints by a round trip for each
-   * shard.
+   * @param behind collects the shards that were refused under that assumption.
    */
   async #sendSome(
     node: NodeId,
@@ -239,9 +243,9 @@ export class HintSender {
   }
 
   /**
-   * A replica that was behind when NATS failed may not know the series of a record, and would drop their samples for
-   * the whole outage.
-   * @param previous the preceding record, which went through the log.
+   * Returns records that announce the labels of this node's series, or [] if the replica has `previous`. A replica that
+   * was behind when NATS failed may not know these series, and would drop their samples for the whole outage.
+   * @param previous the record before `record`, which went through the log.
    */
   async #missingAnnouncements(node: NodeId, previous: SpooledId, record: RecordId): Promise<HintedRecord[]> {
     const lacking = await this.#request(node, { kind: 'early', records: [], after: [previous] })
@@ -249,8 +253,8 @@ export class HintSender {
   }
 
   /**
-   * Finds by bisection a record near the end of those that a node has. Sending days of records again would hold up its
-   * rules.
+   * Finds by bisection a record near the end of those that a node has, because sending days of records again would hold
+   * up its rules. Undefined if sending must begin with the first unapplied record.
    */
   async #findResumePoint(node: NodeId, shard: ShardId): Promise<Delivered | undefined> {
     let { first, last } = this.#deps.spool.unappliedRange(shard)

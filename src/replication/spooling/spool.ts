@@ -31,7 +31,10 @@ export type SpoolDependencies = Readonly<{
    * this.
    */
   show: (shard: ShardId) => Promise<void>
-  /** The last offset that this node's replica has applied; null if it has none. Acks come only from the leader. */
+  /**
+   * The last offset of the shared log that this node's replica has applied; null if it has none. Acks do not show this,
+   * because they come only from the shard's leader.
+   */
   appliedHere?: (shard: ShardId) => Offset | null
   clock: Clock
   logger: Logger
@@ -41,14 +44,17 @@ const dayMs = 86_400_000
 /** The out-of-order window of spooled records. It is extended for a record that waits longer. */
 const lateWindowMs = 7 * dayMs
 
-/** Scrapes give a shard this many records in about three minutes. */
+/** This many unapplied records of one shard are a backlog. Scrapes write them in about three minutes. */
 export const backlogRecordsMin = 100
 
 /** While it sends a backlog, the spool pauses for the replicas whenever it has shrunk by this many records. */
 const recordsPerPause = 16
 /** The longest wait for replicas. A replica may have to cut blocks before it applies more records. */
 const applyMsMax = 10_000
-/** The pause, relative to the wait before it. It is short, because the spool must shrink while new records arrive. */
+/**
+ * Once the replicas have caught up, sending rests for this share of the time that it has waited for them. It is small,
+ * because the spool must shrink while new records arrive.
+ */
 const idleShare = 0.25
 
 /** One shard's position in the spool. */
@@ -101,6 +107,7 @@ export const whyTooBig = ({ length }: Uint8Array, bytesMax: number): string =>
 export class Spool {
   readonly #deps: SpoolDependencies
   readonly #positions: ShardPosition[] = []
+  /** The shards for which `#send` is running. */
   readonly #sending = new Set<number>()
   /** Why the last attempt to send failed. */
   #lastFailure = ''
@@ -165,7 +172,7 @@ export class Spool {
     return !this.#positions.some((_, shard) => this.#hasUnsent(shard))
   }
 
-  /** Whether so many records are unapplied that a replica may need long to get them, also as hints. */
+  /** Whether so many records are unapplied that a replica may need long to get them, even through `show`. */
   get hasBacklog(): boolean {
     return this.#positions.some(({ applied }, shard) => this.#deps.log.end(shard) - applied >= backlogRecordsMin)
   }
@@ -234,8 +241,8 @@ export class Spool {
   }
 
   /**
-   * The id of the newest spooled record, by which a query checks that it sees all hinted records; null if replicas have
-   * applied all.
+   * The id of the newest spooled record, by which a query checks that it sees all spooled records; null if replicas
+   * have applied all.
    */
   async newest(shard: ShardId): Promise<RecordId | null> {
     return this.isSettled(shard) ? null : this.#positionOf(shard).newest
@@ -348,6 +355,7 @@ export class Spool {
         let sharedOffset: number | null = null
         while (sharedOffset === null && position.generation === generation) {
           if (this.#stopped) return
+          // However long the record has waited, shards must still accept its samples until a day from now
           extendLateWindow(bytes, clock.nowMs() + dayMs)
           const outcome = await send(shard, bytes, { publisher, sequence })
           if (outcome.kind === 'ok') sharedOffset = outcome.offset
@@ -364,7 +372,8 @@ export class Spool {
         }
         this.#accepted(shard, offset, sharedOffset!)
 
-        // Pause by how much the spool has shrunk, not by how much was sent, so that it shrinks despite new records
+        // Pause only when the number of unsent records has fallen by `recordsPerPause`. Counting sent records instead
+        // could slow sending below the rate of new records. `+ 1` is the record that was just sent
         unsentAtPause ??= unsent() + 1
         if (unsentAtPause - unsent() < recordsPerPause) continue
         unsentAtPause = unsent()
@@ -388,7 +397,7 @@ export class Spool {
 
     const isBusy = (): boolean => {
       const waitedMs = clock.monotonicMs() - startMs
-      // Without any ack since the last pause began, no replica may be running
+      // If no ack has come since the last pause began, perhaps no replica is running, so wait only briefly
       const ackMsMax = position.applied === position.appliedAtPause ? replyMs : applyMsMax
       if (position.awaitingAck.length > 0 && waitedMs < ackMsMax) return true
       return this.#isApplyingHere(shard, offset) && waitedMs < applyMsMax
@@ -401,8 +410,9 @@ export class Spool {
   }
 
   /**
-   * This node's replica may be the only one with all hints, so it must stay readable. One that is already far behind,
-   * as after a partition, is not read, and is not waited for.
+   * Whether sending should wait for this node's replica to reach `offset`. It may be the only replica that was shown
+   * all spooled records, so it must keep up to serve queries. One that is already far behind, as after a partition, is
+   * not read, and is not waited for.
    */
   #isApplyingHere(shard: ShardId, offset: Offset): boolean {
     const behind = offset - (this.#deps.appliedHere?.(shard) ?? offset)

@@ -1,6 +1,9 @@
 // A node's access to the logs of all shards in NATS JetStream. Each shard has a writer for this node's records
 // (shard-writer.ts), and up to two local readers: the replica and remote write. trimming.ts keeps the records that
 // these readers still need.
+//
+// All writers share the spool, where records wait on this node's disk while NATS is down. When a shard (the parent)
+// splits, `SpoolSplit` copies its spooled records to the new shard (the child).
 import type { Log, LogReadFailure, LogRecord, SharedLog } from '../../../cluster/ports.ts'
 import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
 import { parentOf } from '../../../protocols/bus/shard-numbers.ts'
@@ -18,10 +21,12 @@ import { ShardWriter, type Announcer, type ShardWriterDependencies } from './sha
 
 export type HiveLogDependencies = Readonly<{
   log: SharedLog
+  /** Tracks whether NATS responds, and in `confirmed` up to what time each local replica is complete. */
   status: LogStatus
   /** The first offset of each shard's current log. */
   logStarts: readonly Offset[]
   spool: Pick<SpoolDependencies, 'log' | 'bytes' | 'bytesMax' | 'show' | 'appliedHere'>
+  /** Stores the labels of the series that spooled records refer to. */
   series: SpooledSeries
   received: ReceivedRecords
   clock: Clock
@@ -44,9 +49,11 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   readonly #deps: HiveLogDependencies
   readonly #writerDeps: ShardWriterDependencies
   readonly #shards: ShardState[] = []
+  /** This node's appender, which knows the labels of its series; null until `attachAppender`. */
   #announcer: Announcer | null = null
   /** The publisher id that `resendAs` has set; otherwise null. */
   #alias: number | null = null
+  /** True until the configuration is known, so that no record is trimmed that remote write may need. */
   #hasRemoteWrite = true
 
   constructor(deps: HiveLogDependencies) {
@@ -100,7 +107,10 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return this.writer(shard).append(record, id)
   }
 
-  /** Resends all unapplied records, and sends all later records, as another publisher. */
+  /**
+   * Resends all unapplied records, and sends all later records, under another publisher id. Replicas refuse the usual
+   * id once a newer process of this node has started (fenced-exit.ts).
+   */
   async resendAs(publisher: number): Promise<void> {
     this.#alias = publisher
     await Promise.all(this.#writers.map((writer) => writer.resend()))
@@ -124,7 +134,8 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
   /**
    * Passes each record from an offset on to the local replica, to remote write, and to the copy on disk
-   * (received-records.ts).
+   * (received-records.ts). Returns a function that stops this.
+   * @param room awaited before each batch, so that a backlog is not read faster than it is applied.
    */
   follow(
     shard: ShardId,

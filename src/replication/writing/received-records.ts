@@ -38,31 +38,32 @@ const entryHeadBytes = 32
 /** A new file begins at this size. Only whole files are removed, so smaller files free their space sooner. */
 const fileBytesDefault = 16 << 20
 /**
- * Above `waitingBytes`, waiting records are written immediately; above `waitingBytesMax`, the disk is too slow and new
+ * Above `writeNowBytes`, waiting records are written immediately; above `waitingBytesMax`, the disk is too slow and new
  * records are not stored.
  */
-const waitingBytes = 1 << 20
+const writeNowBytes = 1 << 20
 const waitingBytesMax = 64 << 20
 
 type Entry = LogRecord & Readonly<{ shard: ShardId }>
 /** A file on disk. `lasts` has the offset of each shard's last record in it, until a snapshot covers that record. */
-type Written = { readonly path: string; readonly lasts: Map<number, number> }
-type Open = { readonly file: DiskFile; size: number; readonly written: Written }
+type RecordsFile = { readonly path: string; readonly lasts: Map<number, number> }
+type OpenFile = { readonly file: DiskFile; size: number; readonly written: RecordsFile }
 
 export class ReceivedRecords {
   readonly #deps: ReceivedRecordsDependencies
   /** The oldest first. */
-  readonly #files: Written[] = []
+  readonly #files: RecordsFile[] = []
   /** By shard: the offset of the last record received. At a start, it is read from the files. */
-  readonly #lasts = new Map<number, number>()
+  readonly #receivedTo = new Map<number, number>()
   /** By shard: the last offset that a snapshot covers. */
-  readonly #saved = new Map<number, number>()
+  readonly #snapshotTo = new Map<number, number>()
   /** Two buffers that swap roles: `#next` collects entries while `#spare` is being written. */
   #next = emptyPart()
   #spare = emptyPart()
-  #open: Open | null = null
+  #open: OpenFile | null = null
   #lastFileNumber = 0
   #isWriteScheduled = false
+  /** Whether the last write has failed. Writes are then retried less often, without further warnings. */
   #hasFailed = false
   #writing: Promise<void> = Promise.resolve()
   #soon: Promise<void> | null = null
@@ -71,6 +72,7 @@ export class ReceivedRecords {
    * restored.
    */
   readonly isNew: boolean
+  /** Times the writes, so that the hive can detect a slow disk. */
   readonly writeTimer: SyncTimer
 
   constructor(deps: ReceivedRecordsDependencies) {
@@ -81,7 +83,8 @@ export class ReceivedRecords {
     for (const name of disk.list(directory).filter((name) => name.endsWith('.records'))) {
       this.#lastFileNumber = Math.max(this.#lastFileNumber, Number.parseInt(name, 10) || 0)
       const written = { path: `${directory}/${name}`, lasts: this.#lastsOf(`${directory}/${name}`) }
-      for (const [shard, offset] of written.lasts) this.#lasts.set(shard, Math.max(offset, this.#lasts.get(shard) ?? 0))
+      for (const [shard, offset] of written.lasts)
+        this.#receivedTo.set(shard, Math.max(offset, this.#receivedTo.get(shard) ?? 0))
       this.#files.push(written)
     }
     this.isNew = this.#files.length === 0
@@ -103,8 +106,8 @@ export class ReceivedRecords {
   /** Stores a record that has arrived for the replica of a shard. Copies its bytes. */
   take(shard: ShardId, { offset, publisher, sequence, bytes }: LogRecord): void {
     // Skip records that are read again after a node or worker restart, and all records while the disk is too slow.
-    if (offset <= (this.#lasts.get(shard) ?? 0) || this.#next.length > waitingBytesMax) return
-    this.#lasts.set(shard, offset)
+    if (offset <= (this.#receivedTo.get(shard) ?? 0) || this.#next.length > waitingBytesMax) return
+    this.#receivedTo.set(shard, offset)
     const next = this.#next
     next.u32(bytes.length)
     next.u32(shard)
@@ -112,7 +115,7 @@ export class ReceivedRecords {
     next.f64(publisher)
     next.f64(sequence)
     next.raw(bytes)
-    if (next.length > waitingBytes && !this.#hasFailed) void this.write()
+    if (next.length > writeNowBytes && !this.#hasFailed) void this.write()
     this.#writeLater()
   }
 
@@ -153,7 +156,7 @@ export class ReceivedRecords {
       await this.writeTimer.time(() => open.file.writeSynced([bytes], open.size))
       open.size += part.length
       for (const { shard, offset } of entriesIn(bytes, partHeadBytes))
-        if (offset > (this.#saved.get(shard) ?? 0)) open.written.lasts.set(shard, offset)
+        if (offset > (this.#snapshotTo.get(shard) ?? 0)) open.written.lasts.set(shard, offset)
       if (open.size > (this.#deps.fileBytes ?? fileBytesDefault)) this.#closeFile()
       this.#hasFailed = false
       part.length = partHeadBytes
@@ -175,7 +178,7 @@ export class ReceivedRecords {
     }
   }
 
-  async #openFile(): Promise<Open> {
+  async #openFile(): Promise<OpenFile> {
     const { disk, directory } = this.#deps
     const path = `${directory}/${String(++this.#lastFileNumber).padStart(8, '0')}.records`
     const written = { path, lasts: new Map<number, number>() }
@@ -201,7 +204,7 @@ export class ReceivedRecords {
 
   /** Called when a snapshot covers a shard up to `offset`. Removes the files that are no longer needed. */
   saved(shard: ShardId, offset: Offset): void {
-    this.#saved.set(shard, offset)
+    this.#snapshotTo.set(shard, offset)
     for (const written of this.#files.slice()) {
       const { lasts } = written
       if ((lasts.get(shard) ?? Infinity) <= offset) lasts.delete(shard)
@@ -210,7 +213,7 @@ export class ReceivedRecords {
     }
   }
 
-  #remove(written: Written): void {
+  #remove(written: RecordsFile): void {
     this.#files.splice(this.#files.indexOf(written), 1)
     try {
       this.#deps.disk.remove(written.path)
@@ -222,13 +225,13 @@ export class ReceivedRecords {
   /** Forgets a shard whose replica is gone: a later replica may begin at another offset. */
   forget(shard: ShardId): void {
     this.saved(shard, Infinity)
-    this.#saved.delete(shard)
-    this.#lasts.delete(shard)
+    this.#snapshotTo.delete(shard)
+    this.#receivedTo.delete(shard)
   }
 
   /** Yields a shard's records, starting at the offset `from`. Stops at the first offset that is missing. */
   async *read(shard: ShardId, from: Offset): AsyncGenerator<LogRecord, void, undefined> {
-    if ((this.#lasts.get(shard) ?? 0) < from) return
+    if ((this.#receivedTo.get(shard) ?? 0) < from) return
     await this.write()
     let next = from
     for (const { path, lasts } of this.#files.slice()) {
@@ -262,6 +265,7 @@ export class ReceivedRecords {
   }
 }
 
+/** A part without entries. `#write` fills in its header. */
 function emptyPart(): ByteWriter {
   const part = new ByteWriter(16 << 10)
   part.length = partHeadBytes

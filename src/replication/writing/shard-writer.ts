@@ -16,6 +16,10 @@
 //   2n           the record itself
 //   2n + 1       its spooled copy, which must not be dropped as a duplicate (see `append`)
 //   fractions    announcements that are repeated before a record (see `announcementsFor`)
+//
+// A publisher is one run of a node, and its sequence numbers its records. It announces the labels of a series once, and
+// then uses only a number, the ref; open series are those whose refs are in use. Hints are spooled records that were
+// sent directly to the replicas. The type `HintedRecord` is simply a record with publisher and sequence.
 import type { AppendOutcome, SharedLog } from '../../../cluster/ports.ts'
 import { isRepeatable, type LimitsOf } from '../../../protocols/bus/write-batch.ts'
 import { assert } from '../../base/assert.ts'
@@ -59,7 +63,9 @@ export type ShardWriterDependencies = Readonly<{
   log: Pick<SharedLog, 'append' | 'expect' | 'recordBytesMax'>
   status: LogStatus
   spool: Spool
+  /** After a split, copies the spooled records of a shard to its new child. */
   spoolSplit: SpoolSplit
+  /** Stores the announcements that spooled records need, so that a later run can repeat them. */
   series: SpooledSeries
   clock: Clock
   /** Null until the appender exists. The spool sends the records of earlier runs before that. */
@@ -68,7 +74,10 @@ export type ShardWriterDependencies = Readonly<{
   alias: () => number | null
 }>
 
-/** The record that a publisher wrote before `record`; null if there is none, or if it is not later than `known`. */
+/**
+ * For hint-sender.ts, which reads `record` after `known` in the spool. If the publisher wrote records in between, which
+ * went straight to NATS, returns the id of the last of them; otherwise null.
+ */
 export function skippedBefore(record: RecordId, known: RecordId | undefined): RecordId | null {
   const { publisher } = record
   const sequence = logSequenceOf(appenderSequenceOf(record.sequence) - 1)
@@ -79,6 +88,7 @@ export function skippedBefore(record: RecordId, known: RecordId | undefined): Re
 export class ShardWriter {
   readonly #shard: ShardId
   readonly #deps: ShardWriterDependencies
+  /** An ack moves records from here to `#recent`. */
   readonly #unacked = new UnackedRecords((record) => this.#recent.add(record, this.#deps.clock.monotonicMs()))
   #recent = new RecentRecords()
   #logStart: Offset | null = null
@@ -90,7 +100,7 @@ export class ShardWriter {
    * earlier runs.
    */
   #announcedPublisher: number | null = null
-  /** The appender's sequence of the last record that was sent for an earlier run of this node. */
+  /** The appender's sequence of the last record that was sent for an earlier run of this node; Infinity if none was. */
   #earlierSequence = Infinity
   #isWatching = false
 
@@ -150,6 +160,10 @@ export class ShardWriter {
     )
   }
 
+  /**
+   * Sends a record to NATS, with retries. Spools it after `spoolAfterMs`, or at once if older records wait in the
+   * spool, to keep their order.
+   */
   async append(bytes: Uint8Array, { publisher, sequence }: RecordId): ReturnType<RecordLog['append']> {
     const { log, status, spool, spoolSplit, clock } = this.#deps
     const shard = this.#shard
@@ -164,8 +178,8 @@ export class ShardWriter {
       // The log was replaced meanwhile, and the record may have gone to the lost log.
       if (generation !== this.#generation) continue
       if (outcome.kind === 'ok') {
-        // The log ended at this offset no earlier than the first attempt began. A retry may only have learned that
-        // attempt's offset.
+        // A replica that reaches this offset has all records from before `startMs`. The time of a retry would be too
+        // late, because NATS may return the offset that it gave to the first attempt.
         status.confirmed.confirm(shard, outcome.offset, startMs)
         this.#unacked.add({ record, offset: outcome.offset, sentMs: clock.monotonicMs() })
         this.#watchUnacked()
@@ -206,11 +220,16 @@ export class ShardWriter {
     this.#logStart = first
     this.#deps.log.expect(this.#shard, first)
     if (before === null) return
+
+    // The replicas may have crashed before they stored recently acked records, so resend those too
     this.#deps.spool.unapply(this.#shard)
     void this.resend(this.#recent.takeKept()).then(() => this.#deps.announcer()?.replaced(this.#shard, first))
   }
 
-  /** Spools the given recent records and all unacked records. The spool then resends them. */
+  /**
+   * Starts over in a new log, or under an alias. Marks the given recent records and all unacked records as lost, and
+   * spools them; the spool then resends them. They also become due: `send` puts them before any later record.
+   */
   resend(recent: readonly SentRecord[] = []): Promise<void> {
     this.#generation++
     this.announceAgain()
@@ -244,8 +263,8 @@ export class ShardWriter {
     if (records.length === 0) return
     const outcomes = await Promise.all(records.map(({ record }, i) => this.#spool(record, offsets[i]!)))
     this.#unacked.endSpooling(records, new Set(records.filter((_, i) => outcomes[i]!.kind === 'ok')))
-    // A query waits until its replica has applied this node's writes. Spooled records reach the query as hinted records
-    // instead.
+    // Queries wait until their replica reaches `written`. They now get these records as hints, so lower it to the last
+    // ack, unless a newer record was written meanwhile.
     if (this.#written === offsets.at(-1)) this.#written = this.ackedTo
     this.#watchUnacked()
   }
@@ -285,7 +304,7 @@ export class ShardWriter {
   async send(record: HintedRecord): Promise<AppendOutcome> {
     const generation = this.#generation
     for (;;) {
-      // A record is due if it went to a lost log, and has yet to be sent to the new one
+      // Send the due records (see `resend`) that precede `record`, one in each round, and then `record` itself
       const next = this.#recent.dueBefore(record) ?? record
       const outcome = await this.#sendOne(next)
       if (outcome.kind === 'ok' && generation === this.#generation) {
@@ -293,7 +312,8 @@ export class ShardWriter {
         const sent = { record: next, offset: outcome.offset, sentMs: nowMs }
         this.#recent.accepted(next)
         this.#unacked.resent(sent)
-        // The spool may have this record after later records. If the new log is lost too, the record must be due again.
+        // Keep a due record as recent, so that it becomes due again if the new log is lost too. Its spooled copy is not
+        // enough, because that may lie behind later records.
         if (next !== record) this.#recent.add(sent, nowMs)
       }
       if (next === record) return outcome
@@ -306,12 +326,12 @@ export class ShardWriter {
   async #sendOne(record: HintedRecord): Promise<AppendOutcome> {
     const { log, status, clock, announcer, alias } = this.#deps
     const startMs = clock.monotonicMs()
-    const isOwn = record.publisher === announcer()?.publisher
-    const publisher = isOwn ? (alias() ?? record.publisher) : record.publisher
+    const isOfThisRun = record.publisher === announcer()?.publisher
+    const publisher = isOfThisRun ? (alias() ?? record.publisher) : record.publisher
 
-    if (!isOwn) {
-      // The spool lacks the records that went straight to NATS. They may have announced series, and have been lost with
-      // the log.
+    if (!isOfThisRun) {
+      // The record is from an earlier run. A gap in its sequences stands for records that went straight to NATS. These
+      // may have announced series, and have been lost with the log.
       const sequence = appenderSequenceOf(record.sequence)
       if (sequence > this.#earlierSequence + 1) this.announceAgain()
       this.#earlierSequence = sequence

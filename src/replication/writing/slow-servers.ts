@@ -9,6 +9,9 @@
 // If one server leads all streams, as with one shard, there is nothing to compare it with. Very slow streams are then
 // moved as a trial, and the server counts as slow if that helps. If it does not, the streams stay with their new
 // leader, so leadership does not circle.
+//
+// Each shard's log is one stream. Every node watches its own appends, and announces its findings and trials to the
+// other nodes, so that they do not all move streams at once.
 import { publish, subscribe } from '../../../cluster/messaging.ts'
 import type { Bus, SharedLog } from '../../../cluster/ports.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
@@ -38,16 +41,21 @@ const slowFactor = 4
 const soleLeaderSlowMs = 1_000
 /** How long a trial that has not helped prevents the next one, unless appends become quick meanwhile. */
 const failedTrialMs = 3_600_000
-/** After a server was found slow, no other one loses its streams for this long. */
+/**
+ * After a server was found slow, no other one loses its streams for this long. Also the time within which a trial must
+ * help.
+ */
 const nextServerMs = 60_000
 /** After any node has asked for new leaders, no node does so for this long. */
 const pauseMs = windowMs
 /** How long a server counts as slow. Without streams, nothing shows that it has recovered. */
 const rememberedMs = 600_000
 
+/** A server that was slow in one window, with the shards whose streams it leads. */
 type Suspect = Readonly<{ server: string; shards: readonly ShardId[]; isSoleLeader: boolean }>
 /**
- * `isWitnessed`: this node's appends were slow too, so the cause was not the network of the node that began the trial.
+ * The latest trial by any node, which moved the streams away from `server`. `isWitnessed`: this node suspected the
+ * server too. Only then do its quick appends afterwards show that the trial has helped.
  */
 type Trial = Readonly<{ server: string; atMs: number; isWitnessed: boolean }>
 
@@ -114,7 +122,7 @@ export class SlowServers {
     const isDue = this.#deps.clock.monotonicMs() - this.#lookedUpMs > lookupEveryMs
     if (slow.length > 0 || isDue || this.#trial !== null) await this.#lookUp(all)
 
-    // A node that has started beside a slow server has not learned its name in advance
+    // If the server was already slow when this node started, no lookup has returned its name. Wait longer for it
     const leaders = this.#leaders
     if (slow.length > 0 && !slow.some((shard) => leaders.has(shard))) await this.#lookUp(slow, true)
 
@@ -139,12 +147,13 @@ export class SlowServers {
   async #beginTrial({ server, shards }: Suspect): Promise<void> {
     const last = this.#trial
     const sinceMs = this.#deps.clock.monotonicMs() - (last?.atMs ?? -Infinity)
-    // If the last trial suspected another server, moving the streams has not helped
+    // If the last trial suspected another server, moving the streams has not helped, so wait much longer
     if (sinceMs < (last?.server === server ? pauseMs : failedTrialMs)) return
 
-    // Appends also time out if the leader is dead, or has been replaced by one that is just as slow
+    // Confirm that the suspect still leads. Appends also time out if it is dead, or its successor is just as slow
     const leaders = await this.#lookUp(shards, true)
     const led = shards.filter((_, i) => leaders[i] === server)
+    // Another node may have begun a trial during the lookup
     if (led.length === 0 || this.#trial !== last || this.#isStopped) return
 
     this.#noteTrial(server)
@@ -157,7 +166,10 @@ export class SlowServers {
     this.#trial = { server, atMs: this.#deps.clock.monotonicMs(), isWitnessed }
   }
 
-  /** Appends are quick. If that has closely followed a change of the leader, the former leader was the cause. */
+  /**
+   * Called after a window in which all appends were quick. If the trial has just moved the streams, their former leader
+   * was the cause, and counts as slow.
+   */
   #endTrial(): void {
     if (this.#trial === null) return
     const { server, atMs, isWitnessed } = this.#trial
