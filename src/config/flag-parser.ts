@@ -8,8 +8,8 @@ import { printGoDuration, readGoDuration } from '../model/go-duration.ts'
 import { printSize, readSize } from '../schema/quantity.ts'
 
 /**
- * The type of a flag's value: durations are in ms, sizes in bytes, `texts` may be repeated,
- * `words` are separated by commas and may be repeated.
+ * The type of a flag's value. A `duration` has Prometheus' syntax and a `goDuration` Go's; both become ms. A `size`
+ * becomes bytes. `texts` may be repeated; `words` are also split at commas.
  */
 export type FlagKind =
   'text' | 'texts' | 'words' | 'bool' | 'int' | 'float' | 'duration' | 'goDuration' | 'size' | 'choice'
@@ -45,6 +45,7 @@ type KindValue<K extends FlagKind> = K extends 'bool'
 /** The values of a table's flags, by name. */
 export type FlagValues<T extends readonly FlagSpec[]> = { readonly [S in T[number] as S['name']]: KindValue<S['kind']> }
 
+/** `flags` includes the defaults, and `given` names the flags that the command line has. */
 export type ParsedFlags<T extends readonly FlagSpec[]> =
   | Readonly<{ kind: 'flags'; flags: FlagValues<T>; given: ReadonlySet<string> }>
   | Readonly<{ kind: 'help' }>
@@ -65,6 +66,7 @@ export function parseFlags<const T extends readonly FlagSpec[]>(table: T, argv: 
   for (let i = 0; i < argv.length; i++) {
     const word = argv[i]!
     if (word === '-h') return { kind: 'help' }
+    // There are no positional arguments, so nothing may follow `--`
     if (!word.startsWith('--') || word === '--') {
       if (word === '--') return i + 1 < argv.length ? fail(`unexpected ${argv[i + 1]}`) : finish(table, given)
       return fail(/^-./.test(word) ? `unknown short flag '${word.slice(0, 2)}'` : `unexpected ${word}`)
@@ -122,7 +124,7 @@ function finish<const T extends readonly FlagSpec[]>(
   return { kind: 'flags', flags: Object.freeze(flags) as FlagValues<T>, given: new Set(given.keys()) }
 }
 
-/** Kingpin's messages about a value do not say which flag has it. */
+/** Names the flag, which kingpin's messages about a value do not, and suggests units for a bare number. */
 function adviceFor({ name, kind }: FlagSpec, text: string): string {
   const usualUnits: Partial<Record<FlagKind, readonly string[]>> = {
     duration: ['s', 'd'],
@@ -152,8 +154,8 @@ function readValue(spec: FlagSpec, written: readonly string[]): Value | { proble
       return Object.freeze([...written])
     case 'words': {
       const words = written.flatMap((part) => part.split(','))
-      const odd = spec.values === undefined ? undefined : words.find((word) => !spec.values!.includes(word))
-      return odd === undefined ? Object.freeze(words) : refused(odd)
+      const unknownWord = spec.values === undefined ? undefined : words.find((word) => !spec.values!.includes(word))
+      return unknownWord === undefined ? Object.freeze(words) : refused(unknownWord)
     }
     case 'bool':
       return text === 'true'

@@ -96,6 +96,7 @@ export type ConfigFeatures = Readonly<{
   startTimes?: boolean
 }>
 
+/** The `global` section with its defaults, from which other sections inherit. `validation` is its scheme for names. */
 export type GlobalDefaults = Readonly<{ value: GlobalValue; externalLabels: Labels; validation: NameValidation }>
 
 /** Checks the section as it is `written` in the file, and adds the defaults. Problems are reported to `reader`. */
@@ -184,6 +185,7 @@ function expandVariables(
     if (found === '') options.warn(`Empty environment variable name=${name}`)
     return found
   }
+  // As in Go, a digit or a shell's special character is a whole name, and `${}` or an unclosed `${` is dropped
   return value.replace(
     /\$(?:\{([^}]*)\}|([*#$@!?\-0-9])|([A-Za-z_][A-Za-z0-9_]*)|\{)/g,
     (_, braced?: string, sign?: string, word?: string) => {

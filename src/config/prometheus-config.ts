@@ -4,7 +4,9 @@
 //   text ──yaml──▶ nodes with positions ──schema──▶ values with the file's names ──finish…──▶ options with the program's names
 //                                                                └──dump──▶ the redacted YAML of /api/v1/status/config
 //
-// Generators (`Steps`) yield now and then, so that a reload of a large file does not block the server.
+// Generators (`Steps`) yield now and then, so that a reload of a large file does not block the server. `finishSteps`
+// runs one to its end at once. The other `finish…` functions check a section and add its defaults; a `Reader` collects
+// their problems. A `JobLoader` skips the parsing of jobs whose text is the same as in the previous load.
 import { appendAll } from '../base/append-all.ts'
 import { freezeDeep } from '../base/freeze.ts'
 import { sameValue } from '../base/secret.ts'
@@ -108,8 +110,8 @@ export function* loadConfigSteps(path: string, options: LoadOptions, before?: Kn
   const jobs = new JobLoader(before?.byText)
   const result = yield* parseConfigSteps(text, path, options, jobs)
 
-  // Parse again without reusing jobs if `global`, from which they inherit, has changed. Do so after a problem too
-  // (`config` is then null), because reused jobs have no positions for its message
+  // Reused jobs have inherited from the previous `global`, so parse again without reuse if that has changed. A failed
+  // load (`config` is null) is repeated too, because skipping jobs makes the positions of problems wrong
   const isFinal = !jobs.hasReused || sameValue(result.config?.knownJobs.global, before?.global)
   return isFinal ? result : yield* parseConfigSteps(text, path, options, new JobLoader())
 }
@@ -132,14 +134,15 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
     : yield* readSteps(prometheusConfig, tree.root, reader, '')
   if (value === undefined) return { config: null, problems: reader.problems }
 
+  // Without --config.expand-env, warn of text that looks like a variable
   const warnings = options.expandsEnv === true ? [] : unexpandedWarnings(source, path)
   const global = finishGlobal(value.global, reader, {
     features: options.features ?? {},
     env: options.env,
     warn: (message) => warnings.push(message),
   })
-  const escaping = globalEscapingProblem(global.value.metric_name_escaping_scheme)
-  if (escaping !== null) reader.problemIn(value.global, 'metric_name_escaping_scheme', escaping)
+  const escapingProblem = globalEscapingProblem(global.value.metric_name_escaping_scheme)
+  if (escapingProblem !== null) reader.problemIn(value.global, 'metric_name_escaping_scheme', escapingProblem)
 
   const mainJobs = yield* jobs.finish(value.scrape_configs, global, reader, 'main')
   const included = yield* includeScrapeConfigs(value.scrape_config_files, global, jobs, options)
@@ -216,6 +219,7 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
   return { config: Object.freeze({ ...config, scrapeJobs }), problems: [] }
 }
 
+/** Prints the sections in the schema's order. Jobs are not printed again: each has its YAML from the loader. */
 function* printConfig(value: PrometheusValue, jobs: readonly LoadedJob[]): Steps<string> {
   const sections = new Map((prometheusConfig.print({ ...value, scrape_configs: [] }) as DumpMap).entries)
   let text = ''

@@ -1,7 +1,8 @@
 // The flags of `promhive serve`: all of Prometheus' own, hidden ones included, with its defaults.
 // Source: prometheus cmd/prometheus/main.go.
 //
-// A flag is declared as `kind(default or options, help)`; the first argument is optional (flag-table.ts).
+// A flag is declared as `kind(default or options, help)`; the first argument is optional (flag-table.ts). In the
+// options, `initial` is the default. Flags in `onlyIn('agent', …)` need --agent, and those of 'server' exclude it.
 import { printDuration } from '../model/duration.ts'
 import { quote } from '../model/labels.ts'
 import { regexProblem } from '../model/regex.ts'
@@ -309,7 +310,7 @@ const inertFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
 
 /**
  * Prometheus' flags for parts that this program doesn't have, and why they have no effect.
- * If a user sets one, a warning is logged at the start.
+ * If a user sets one, the reason is logged at the start.
  */
 export const needlessFlags: ReadonlyMap<ServeFlagName, string> = new Map<ServeFlagName, string>([
   ['storage.tsdb.head-chunks-write-queue-size', 'head chunks are written with snapshots'],
@@ -356,6 +357,7 @@ export function parseServeFlags(
   }
 }
 
+/** Checks ranges and combinations of flags. Each of Prometheus' checks has its message and exit code. */
 function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): ParsedServeFlags {
   const fail = (message: string, exitCode: 1 | 2 | 3): ParsedServeFlags => ({ kind: 'problem', message, exitCode })
   const { features, warnings } = readFeatures(flags['enable-feature'])
@@ -389,7 +391,8 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
   if (maxLimit < 0)
     return fail(`--web.search.max-limit must be non-negative; got ${maxLimit} (use 0 to disable the cap)`, 1)
 
-  // Unlike in the retention flags for samples, 0 would delete all incidents here; a size of 0 even on every node
+  // Users may take 0 for "no limit", as in the retention of samples. Here it would delete all incidents, and a size of
+  // 0 would do so on every node
   if (flags['incidents.max-size'] < 1 << 20) return fail('--incidents.max-size must be at least 1MB.', 1)
   if (flags['incidents.retention'] <= 0) return fail('--incidents.retention must be greater than 0.', 1)
 
@@ -417,12 +420,12 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
     )
   }
 
-  const replicaLabel = flags['web.remote-write-receiver.replica-label'].find(
+  const invalidReplicaLabel = flags['web.remote-write-receiver.replica-label'].find(
     (name) => name === '__name__' || /^$|[\s,=]/.test(name),
   )
-  if (replicaLabel !== undefined) {
+  if (invalidReplicaLabel !== undefined) {
     return fail(
-      `--web.remote-write-receiver.replica-label takes the name of one label other than __name__, and may be repeated; got ${quote(replicaLabel)}`,
+      `--web.remote-write-receiver.replica-label takes the name of one label other than __name__, and may be repeated; got ${quote(invalidReplicaLabel)}`,
       1,
     )
   }
@@ -481,6 +484,7 @@ function redact(flag: string, value: string): string {
 /** The arguments for /debug/pprof/cmdline, without credentials. */
 export function commandLineForApi(argv: readonly string[]): string[] {
   return argv.map((argument, i) => {
+    // An argument is `--flag=value`, or else may be the value of the flag before it
     const [, flag, value = ''] = /^(--\w[\w.-]*)=(.*)$/s.exec(argument) ?? []
     return flag === undefined ? redact(argv[i - 1] ?? '', argument) : `${flag}=${redact(flag, value)}`
   })

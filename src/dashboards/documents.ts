@@ -1,5 +1,7 @@
 // Reads the dashboards in a file below --web.dashboards. The file is JSON as Grafana exports it, the answer of its API,
 // a resource of its new API, or YAML with ConfigMaps that hold such JSON.
+//
+// Grafana has two formats: the classic one with `panels` or `rows`, and a new one with `elements` and `layout`.
 import { PromhiveError, messageOf } from '../base/errors.ts'
 import { resolveScalar } from '../yaml/scalar.ts'
 import { parseYaml, type YamlNode } from '../yaml/tree.ts'
@@ -16,6 +18,7 @@ export type Document = Readonly<{
   /** The JSON as it was written, with a byte order mark if it has one. */
   text: string
 }>
+/** A candidate, whose `dashboard` is null if its JSON is something else. */
 type Found = Omit<Document, 'dashboard'> & Readonly<{ dashboard: Json | null }>
 
 export const isYaml = (file: string): boolean => /\.ya?ml$/i.test(file)
@@ -82,7 +85,7 @@ function dashboardIn(value: unknown): Json | null {
 }
 
 function ofYaml(text: string, file: string): readonly Found[] {
-  // documents of one file are separate resources
+  // Each YAML document is a resource, or a list of them in `items`. Documents with only comments are skipped
   const parts = text.split(/^---[ \t]*$/m).filter((part) => /^[^#\s]/m.test(part))
   return parts.flatMap((part) => {
     const { short, blocks } = withoutDashboards(part)
@@ -132,6 +135,7 @@ function withoutDashboards(text: string): Readonly<{ short: string; blocks: read
 
 const indentOf = (line: string): number => line.length - line.trimStart().length
 
+/** The JSON files of a ConfigMap. Any other resource may itself be a dashboard. */
 function ofResource(resource: Json, blocks: readonly string[], file: string): readonly Found[] {
   const metadata = recordOf(resource['metadata'])
   const folder = textOf(recordOf(metadata['annotations'])['grafana_folder'])

@@ -38,7 +38,7 @@ export function fieldOf(from: Json): FieldData {
     isDashed: 'lineStyle' in custom ? lineFill === 'dash' || lineFill === 'dot' : undefined,
     isStepped: 'lineInterpolation' in custom ? textOf(custom['lineInterpolation']).startsWith('step') : undefined,
     points: text(custom['showPoints']),
-    // a number is the longest gap that the line spans
+    // `spanNulls` may also be a number, the longest gap to span. That counts as true here
     spansGaps: 'spanNulls' in custom ? custom['spanNulls'] !== false : undefined,
     stacking: 'stacking' in custom ? textOf(stacking['mode'], 'none') : undefined,
     stackGroup: text(stacking['group']),
@@ -69,7 +69,10 @@ function thresholdsOf(from: Json): FieldData['thresholds'] {
   return { isPercentage: from['mode'] === 'percentage', steps }
 }
 
-/** Mappings with one value each. Before Grafana 8, a mapping was a flat object with a number as its type. */
+/**
+ * Converts a value mapping, which shows a text or colour in place of matching values. One of the type `value` lists
+ * several values, and gives a mapping for each.
+ */
 export function mappingsOf(from: Json): readonly MappingData[] {
   const options = recordOf(from['options'])
   const result = recordOf(options['result'])
@@ -93,6 +96,7 @@ export function mappingsOf(from: Json): readonly MappingData[] {
     return [{ ...mapping, kind: 'range', from: numberOf(options['from']), to: numberOf(options['to']) }]
   if (from['type'] === 'regex') return [{ ...mapping, kind: 'regex', match: textOf(options['pattern']) }]
   if (from['type'] === 'special') return [{ ...mapping, kind: 'special', match: textOf(options['match']) }]
+  // An unknown type of the current format
   if (typeof from['type'] === 'string' && numberOf(from['type']) === null) return []
 
   // The format before Grafana 8, in which type 1 is a value and type 2 a range
@@ -132,6 +136,7 @@ export const isSavedSelection = ({ __systemRef: origin }: Json): boolean => orig
  * The properties of an override, whose ids are paths such as `custom.hideFrom.viz`, in the shape of a panel's defaults.
  */
 export function propertiesOf(override: Json): Json {
+  // Returns a copy of `outer` with the value at this path
   const withValue = (outer: unknown, [key, ...rest]: readonly string[], value: unknown): unknown =>
     key === undefined ? value : { ...recordOf(outer), [key]: withValue(recordOf(outer)[key], rest, value) }
   return recordsOf(override['properties']).reduce(
@@ -147,24 +152,25 @@ const clearable = ['unit', 'decimals', 'min', 'max', 'displayName', 'noValue', '
 export function overrideOf(from: Json): OverrideData | null {
   const matcher = recordOf(from['matcher'])
   const id = matchers.find((one) => one === matcher['id'])
+  // The options are an object for `byNames` and `byValue`, and a string for the other matchers
   const options = matcher['options']
-  const comparison = recordOf(options)
+  const optionsObject = recordOf(options)
   if (id === undefined || isSavedSelection(from)) return null
 
   const properties = propertiesOf(from)
   const field = fieldOf(properties)
   const cleared = clearable.filter((name) => name in properties && !(name in field))
-  const match = id === 'byNames' ? textsOf(comparison['names']) : [textOf(options)]
+  const match = id === 'byNames' ? textsOf(optionsObject['names']) : [textOf(options)]
 
   return {
-    matcher: id === 'byNames' && comparison['mode'] === 'exclude' ? 'byOtherNames' : id,
+    matcher: id === 'byNames' && optionsObject['mode'] === 'exclude' ? 'byOtherNames' : id,
     match: id === 'byValue' ? [] : match,
     value:
       id === 'byValue'
         ? {
-            reducer: textOf(comparison['reducer']),
-            op: textOf(comparison['op'], 'eq'),
-            value: numberOf(comparison['value']) ?? 0,
+            reducer: textOf(optionsObject['reducer']),
+            op: textOf(optionsObject['op'], 'eq'),
+            value: numberOf(optionsObject['value']) ?? 0,
           }
         : null,
     field,

@@ -4,6 +4,9 @@
 // - a machine: a host on whose usual ports exporters are looked for.
 //
 // A new target is contacted first, so that a typing error is reported now and not by an alert.
+//
+// A target's name is its `instance` label. The nodes of a hive share the target files, so a loopback address can be
+// listed once for each node.
 import { PromhiveError } from '../../base/errors.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
 import { isLoopbackUrl } from '../../model/net/url.ts'
@@ -18,11 +21,13 @@ export type AddFlags = Readonly<{
   directory?: string
   name?: string
   job?: string
+  /** The ports on which a machine's exporters are looked for. */
   ports: readonly number[]
+  /** Adds the target even if it fails the check. */
   force?: true
 }>
 
-/** `detail` is the result of the check, which is printed for the user. */
+/** For the user: `detail` is the result of the check, and `disks` a node exporter's mount points that have alerts. */
 type CheckedTarget = NewTarget & Readonly<{ detail: string; disks?: readonly string[] | null }>
 
 export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<void> {
@@ -30,7 +35,7 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
   const files = new TargetFiles(flags.directory, io)
   const kind = argument.kind === 'site' ? 'sites' : 'machines'
 
-  // The starter rules tell sites from exporters by this label
+  // The rules that `promhive init` writes tell sites from exporters by the job label
   if (flags.job !== undefined && (kind === 'sites' || flags.job === sitesJob))
     throw new PromhiveError(
       'BAD_REQUEST',
@@ -38,7 +43,7 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
     )
 
   const job = files.jobOf(kind)
-  // Each node of a hive has its own loopback address, so such a target is named after the node that scrapes it
+  // In a hive, an exporter on loopback is named after this node, unless --name is given. Null for all other targets
   const nodeName = kind === 'machines' && isLoopbackUrl(argument.url.href) ? files.nodeName : null
   const flagsWithName = nodeName === null ? flags : { name: nodeName, ...flags }
   const targets =
@@ -49,7 +54,7 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
   const listed = files.list()
   for (const target of targets) {
     const { instance, __metrics_path__: path = '' } = target.labels
-    // An added target with the same loopback address but another name is not a duplicate
+    // Another node's exporter is no duplicate. It is recognized by its name, which is neither ours nor the bare address
     const isOfOtherNode = (other: ListedTarget): boolean =>
       nodeName !== null && files.isAdded(other) && ![instance, other.address].includes(other.instance)
     const existing = listed
@@ -80,7 +85,10 @@ function reportExisting(existing: ListedTarget, instance: string, flags: AddFlag
     io.printError(`${existing.instance} keeps its job. To change it, remove it first.`)
 }
 
-/** Exporters have a start page, whose URL people copy from the browser. It passes the check of a site. */
+/**
+ * Warns if the site is really an exporter. People copy the URL of an exporter's start page from the browser, and that
+ * page passes the check of a site.
+ */
 async function warnOfExporter(site: URL, io: ToolIo): Promise<void> {
   if (site.port === '' || site.pathname !== '/') return
   const url = new URL('/metrics', site)
@@ -158,7 +166,7 @@ function exporterTarget(url: URL, job: string, name: string | undefined): NewTar
 
 /** @param text the address or name of a target, or a machine, which stands for all its exporters. */
 export function remove(text: string, directory: string | undefined, io: ToolIo): void {
-  // A name such as ubuntu-24.04 is no valid host
+  // Null if the text can only be the name of a machine: ubuntu-24.04, for example, is no valid host
   const argument = isName(text) && !URL.canParse(`http://${text}`) ? null : parseArgument(text)
   const names = argument === null ? [text] : [text, addressOf(argument)]
   const isMachine = argument === null || argument.kind === 'machine'
@@ -170,7 +178,8 @@ export function remove(text: string, directory: string | undefined, io: ToolIo):
 
   const files = new TargetFiles(directory, io)
   const listed = files.list()
-  // In a hive, several nodes may have a target at this loopback address
+  // In a hive, several nodes may have a target at a loopback address. Only remove one that is unnamed, or named after
+  // this node
   const nodeName =
     argument !== null && argument.kind !== 'site' && isLoopbackUrl(argument.url.href) ? files.nodeName : null
   const isOfThisNode = ({ address, instance }: ListedTarget): boolean =>

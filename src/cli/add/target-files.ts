@@ -51,6 +51,10 @@ export class TargetFiles {
   readonly #jobs: readonly ScrapeJob[]
   readonly configFile: string
 
+  /**
+   * Without a `directory`, uses the working directory if it has a folder for added targets, or else that of the
+   * service.
+   */
   constructor(directory: string | undefined, io: ToolIo) {
     const usesWorkingDirectory = existsSync(targetDirectories.machines) || !existsSync(serviceDirectory)
     this.#directory = resolve(directory ?? (usesWorkingDirectory ? '.' : serviceDirectory))
@@ -114,6 +118,7 @@ export class TargetFiles {
   /** Creates the target's file atomically, so that the server never reads half of it. Returns its path. */
   write(kind: Kind, { address, labels }: NewTarget): string {
     const directory = join(this.#directory, targetDirectories[kind])
+    // The hash keeps instances apart whose letters and digits are the same
     const nameParts = labels.instance.replace(/^https?:\/\//, '').match(/[a-z\d]+/gi) ?? ['target']
     const path = join(
       directory,
@@ -132,7 +137,7 @@ export class TargetFiles {
 
     const draft = `${path}.${process.pid}`
     mkdirSync(directory, { recursive: true })
-    // In a hive, the service may write to this directory, so root must follow no link in it
+    // 'wx' follows no symbolic link. That protects root in a hive, where the service may write to this directory
     const file = openSync(draft, 'wx')
     try {
       const text = `- targets: [${JSON.stringify(address)}]\n${pairs.length === 0 ? '' : '  labels:\n'}${pairs.join('')}`
@@ -145,6 +150,7 @@ export class TargetFiles {
       closeSync(file)
       rmSync(draft, { force: true })
     }
+    // Delete the tombstone of an earlier `remove`
     rmSync(path + removedSuffix, { force: true })
     return path
   }
@@ -190,7 +196,10 @@ function targetsOf(groups: readonly TargetGroup[], file: string): ListedTarget[]
   )
 }
 
-/** The server may run with --config.expand-env. Its variables are required only if the file is invalid without them. */
+/**
+ * The server may or may not run with --config.expand-env, so this tries the file with expansion first, and then
+ * without. If both fail, returns the problems of the first attempt.
+ */
 function loadServerConfig(file: string, io: ToolIo): LoadResult {
   const ofService = serviceVariables(io)
   const options = { ...io, env: (name: string) => processEnvironment(name) ?? ofService.get(name) }

@@ -1,4 +1,4 @@
-// A client for API v2 of an Alertmanager.
+// The client by which the commands of `promhive amtool` call API v2 of an Alertmanager, separate or embedded.
 import { alertmanagerVersion } from '../../alerting/version.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -109,7 +109,7 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
       headers: { Accept: 'application/json', ...(body !== undefined && { 'Content-Type': 'application/json' }) },
       ...(body !== undefined && { body: utf8Bytes(JSON.stringify(body)) }),
       timeoutMs: server.timeoutMs,
-      bodyBytesMax: 0,
+      bodyBytesMax: 0, // only the HTTP adapter's limit
     })
     if (server.isVerbose) {
       const took = `${Math.round(performance.now() - startedMs)} ms`
@@ -129,6 +129,7 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
     }
   }
 
+  // The flags of `promhive serve`; empty for a separate Alertmanager, which lacks this path
   const serverFlags = onFirstUse(async () => {
     const response = await send('GET', '/api/v1/status/flags', []).catch(() => null)
     return (response as Readonly<{ data?: Readonly<Record<string, string>> }> | null)?.data ?? {}
@@ -145,6 +146,7 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
       const flags =
         thrown instanceof Refusal && thrown.message.endsWith('404 page not found') ? await serverFlags() : {}
       if ((flags['alertmanager.config.file'] ?? '') === '') throw thrown
+      // The server offers /alertmanager only if the Alertmanager has no separate web configuration
       if (!['', flags['web.config.file']].includes(flags['alertmanager.web.config.file']))
         throw new PromhiveError(
           'FORBIDDEN',
@@ -173,7 +175,7 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
     async get<T>(path: string, parameters: Parameters = []) {
       const response = await checkedRequest('GET', path, parameters)
       try {
-        // Validates the response. The table has /api/v2/silence/<id> without the id.
+        // Throws if the response lacks a needed part. /api/v2/silence/<id> is looked up without the id
         responseShapes[path.replace(/(?<=\/silence)\/.*/, '')]?.(response, '')
       } catch (thrown) {
         throw new PromhiveError(

@@ -1,5 +1,8 @@
 // `promhive amtool`: commands, flags and exit codes of amtool, and further commands: `acknowledge`, `explain` and
 // `receiver test`.
+//
+// This file only declares the command line. Each command runs with a `Session`, which has the client, the printer and
+// the values of the global flags.
 import { homedir, userInfo } from 'node:os'
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander'
 import type { MatcherMode } from '../../alerting/matching/matchers.ts'
@@ -47,12 +50,13 @@ export async function amtool(argv: readonly string[]): Promise<number> {
     return 0
   }
   try {
+    // amtool's config.yml sets the defaults of flags
     applySettings(program, readSettings(settingsFiles(homedir(), process.env), io))
     await program.parseAsync(argv, { from: 'user' })
     return hasSucceeded ? 0 : 1
   } catch (thrown) {
     if (thrown instanceof CommanderError) return thrown.exitCode
-    // Errors of files are not bugs
+    // Expected failures and failed system calls get a short message. Anything else is a bug, and keeps its stack
     if (!(thrown instanceof PromhiveError) && !(thrown instanceof Error && 'syscall' in thrown)) throw thrown
     io.printError(`amtool: error: ${messageOf(thrown)}`)
     return 1
@@ -95,14 +99,15 @@ function sessionOf(flags: GlobalFlags & ExpandEnvFlag, readsFile: boolean, io: T
   }
 }
 
+/** Chooses the parser for matchers. `fallback` accepts both the UTF-8 and the classic syntax. */
 function modeOf(features: string): MatcherMode {
   const named = features.split(',')
   return named.includes('classic-mode') ? 'classic' : named.includes('utf8-strict-mode') ? 'utf8-strict' : 'fallback'
 }
 
 /**
- * Runs a command, and returns false if it has failed. `words` are its positional arguments. `flags` has the type
- * `never`, so that each command can declare its own.
+ * Runs a command, and returns false if it has failed. `words` are its positional arguments; for a single one such as
+ * `<id>`, commander passes the string itself. `flags` has the type `never`, so that each command can declare its own.
  */
 type Run = (session: Session, words: readonly string[], flags: never) => Promise<boolean | void> | boolean | void
 
@@ -131,6 +136,7 @@ function commands(io: ToolIo, onResult: (isSuccess: boolean) => void): Command {
     .addOption(expandEnvOption())
   program.configureHelp({ ...readableDefaults, showGlobalOptions: true })
 
+  // `verb` adds a command that runs something, and `group` one that only has subcommands
   const verb = (parent: Command, usage: string, about: string, run: Run, isDefault = false): Command =>
     parent
       .command(usage, { isDefault })
@@ -172,6 +178,7 @@ type Verb = (parent: Command, usage: string, about: string, run: Run, isDefault?
 type Group = (parent: Command, name: string, about: string) => Command
 
 const statusOf = (session: Session): Promise<Status> => session.client().get<Status>('/api/v2/status')
+/** Collects the values of a repeated flag. */
 const appendValue = (value: string, before: unknown): string[] => [
   ...(Array.isArray(before) ? (before as string[]) : []),
   value,

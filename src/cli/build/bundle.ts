@@ -18,6 +18,7 @@ import { bundledLicences, licencesFile } from './licences.ts'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url)).slice(0, -1)
 const sources = join(root, 'src')
+/** The entry points of programs and threads, relative to src/. */
 const entries = {
   serve: 'cli/serve/main.ts',
   worker: 'server/worker.ts',
@@ -85,6 +86,7 @@ export async function build(target = join(root, 'dist')): Promise<void> {
 
   rmSync(target, { recursive: true, force: true })
   renameSync(draft, target)
+  // Runs the built programs, to store V8's compiled code with them
   await compile(target)
 }
 
@@ -92,6 +94,7 @@ export async function build(target = join(root, 'dist')): Promise<void> {
 async function bundle(modules: Set<string>, entry: string, options: OutputOptions): Promise<void> {
   const input: InputOptions = {
     cwd: root,
+    // The bundle is named like its entry point, without directory and extension
     input: { [entry.replace(/^.*\/|\.[^.]*$/g, '')]: join(sources, entry) },
     platform: 'node',
     resolve: {
@@ -156,6 +159,7 @@ function serverGroups(): {
         (members ??= transitiveImports(paths, context)).has(id) ? name : null,
     }
   }
+  // Earlier stages have a higher priority, so they get the modules that several stages import
   return Object.entries(stages).map(([name, paths], i, all) => group(name, all.length - i, paths))
 }
 
@@ -181,7 +185,7 @@ function writeAsciiAndPlaces(path: string, map: OutputChunk['map']): void {
     let lastPlace = -1
     for (const [column, source, sourceLine] of segments) {
       while (escapesBefore < escapedColumns.length && escapedColumns[escapesBefore]! < column) escapesBefore++
-      // Consecutive segments of the same source line need only one entry
+      // Consecutive segments of the same source line need only one entry. `place` has file and line in one number
       const place = source === undefined ? -1 : source * 0x10000 + sourceLine!
       if (place === lastPlace || source === undefined) continue
       lastPlace = place
@@ -199,5 +203,5 @@ function writeAsciiAndPlaces(path: string, map: OutputChunk['map']): void {
   rmSync(`${path}.map`)
 }
 
-// Strings, templates, regular expressions and names may all have such escapes
+// Can be replaced anywhere in the code: strings, templates, regular expressions and names all accept \u escapes
 const notAscii = /[^\0-\x7f]/g

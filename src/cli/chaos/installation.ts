@@ -29,7 +29,7 @@ import { SetClock } from './set-clock.ts'
 import { Program, type ProgramOptions } from './program.ts'
 import type { Timeline } from './timeline.ts'
 
-/** This version of Promhive. */
+/** The script that starts this version of Promhive. */
 export const ownLauncher = fileURLToPath(new URL('../../../src/cli/promhive.js', import.meta.url))
 
 /** The programs and settings that a scenario needs. */
@@ -41,9 +41,9 @@ export type Needs = Readonly<{
   replicas?: number
   /** Whether each node runs its embedded Alertmanager, in which a team has saved routes. */
   embedsAlertmanagers?: true
-  /** Another program that replaces the last Alertmanager. */
+  /** The path of an original Alertmanager, which runs in place of the last of ours. */
   stockAlertmanager?: string
-  /** The command that starts the first node. It gets the data directory, and executes the node. */
+  /** Returns a wrapper command to put before the first node's command line, for example to give it a small disk. */
   firstNodeBy?: (dataDirectory: string) => readonly string[]
   /** Whether the clock of the first node can be changed. */
   hasClock?: true
@@ -74,6 +74,7 @@ export class Installation {
   readonly #needs: Needs
   #natsDoors: readonly number[] = []
   #pagerDoor = 0
+  /** Those that `replaceNats` has replaced. They must still be ended with the installation. */
   #oldNatsServers: readonly Program[] = []
   /** Number of nodes that have a name, including those that are still starting. */
   #nodeCount = 0
@@ -258,6 +259,7 @@ export class Installation {
   async #createAlertmanagers(stock: string | undefined): Promise<number[]> {
     const names = Array.from({ length: this.#needs.alertmanagers }, (_, i) => `a${i + 1}`)
     const ports = await Promise.all(names.map(async () => ({ web: await freePort(), gossip: await freePort() })))
+    // With `true`, a door also forwards UDP
     const gossipDoors = await Promise.all(names.map((name, i) => this.network.door(name, ports[i]!.gossip, true)))
     for (const [i, name] of names.entries()) {
       const home = this.#makeHome(name)
@@ -294,6 +296,7 @@ export class Installation {
     return new Program(options, this.network, this.#timeline)
   }
 
+  /** Creates a program's working directory. */
   #makeHome(name: string): string {
     const home = join(this.directory, name)
     mkdirSync(home)

@@ -2,6 +2,9 @@
 //
 // A scenario only causes and ends its faults; `runScenario` checks the effects. `wait` waits for the scenario's
 // `seconds`, and the timeline records the faults for the report.
+//
+// `needs` describes the installation, `limits` overrides how much harm is accepted, and `missing` says why this machine
+// cannot run the scenario.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import { flipBits } from './damage.ts'
@@ -11,9 +14,10 @@ import type { Scenario } from './scenario.ts'
 import { fillDisk, onSmallDisk, smallDiskMissing } from './small-disk.ts'
 import { clientMetric } from './client.ts'
 
+/** The pause after a node has returned, before the next fault or the checks. */
 const recoveryMs = 5_000
-const clockOffMs = 300_000
-const moveMsMax = 120_000
+const clockOffsetMs = 300_000
+const drainMsMax = 120_000
 const hardQueriesAtOnce = 8
 const slowDiscoveryMs = 15_000
 
@@ -92,7 +96,7 @@ export const nodeScenarios: readonly Scenario[] = [
       await Promise.all([installation.addNode(), installation.addNode()])
       await wait()
       await order(first!.url, 'drain', leaving!.name)
-      await until(`${leaving!.name} has left`, moveMsMax, async () =>
+      await until(`${leaving!.name} has left`, drainMsMax, async () =>
         (await clusterStatus(first!.url)).nodes.some((node) => node.name === leaving!.name && hasLeft(node)),
       )
       await leaving!.stop()
@@ -105,7 +109,7 @@ export const nodeScenarios: readonly Scenario[] = [
     needs: { ...whole, hasClock: true },
     seconds: 15,
     async run({ installation: { clock }, timeline, wait }) {
-      for (const byMs of [clockOffMs, -clockOffMs]) {
+      for (const byMs of [clockOffsetMs, -clockOffsetMs]) {
         const endEvent = timeline.begin('n1', `is ${byMs / 1000} s off`)
         clock.set(byMs)
         await wait()

@@ -21,10 +21,11 @@ export const program = isDebianPackage ? ['/usr/bin/promhive'] : [process.execPa
 /** Throws if no service can be set up. `init` calls this before it asks any question. */
 export function checkServiceIsPossible(): void {
   checkProgramCanServe()
-  // This file would also override the unit of the package
+  // Also checked for the Debian package, whose own unit a file at this path would override
   refuseExisting([unitFile])
 }
 
+/** Throws unless this is root on Linux, and Promhive is installed where the sandboxed service can read it. */
 export function checkProgramCanServe(): void {
   const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot set up a service: ${why}`)
   if (process.platform !== 'linux') throw refusal('it needs Linux')
@@ -46,6 +47,7 @@ export function serviceFiles(setup: Setup): NewFile[] {
 /** The unit file to write. Empty for the Debian package, which installs the unit itself. */
 export function unitFiles(): (NewFile & Readonly<{ text: string }>)[] {
   if (isDebianPackage) return []
+  // Quoted for systemd, in whose units % is special
   const command = program.map((path) => JSON.stringify(path).replaceAll('%', '%%')).join(' ')
   const unit = readFileSync(`${root}examples/promhive-init.service`, 'utf8').replaceAll(
     '/usr/bin/promhive',
@@ -82,7 +84,7 @@ modules:
       preferred_ip_protocol: ip4 # with the default, sites that have an IPv6 address seem down if this machine has none
 `
   const files = [{ path: modulesFile, purpose: 'how web sites are probed', text: modules }, blackbox.dropIn]
-  // The drop-in of an earlier `init` still needs its modules
+  // The exporter is ours to configure if it is yet to be installed, or if an earlier `init` has written its drop-in
   const isOurs = existsSync(dropInFile) || (existsSync('/etc/debian_version') && !existsSync(exporter))
   return isOurs ? files.filter(({ path }) => !existsSync(path)) : []
 }

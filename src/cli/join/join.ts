@@ -37,12 +37,14 @@ import { followJoin } from './progress.ts'
 import { flagsOf, inheritedWords, nodeWords, withArguments, type NodeChoices } from './service-flags.ts'
 import { unreachedTargets } from './target-check.ts'
 
+/** `yes` skips the question about the blackbox exporter, and `force` accepts missing files and unreachable targets. */
 export type JoinFlags = NodeChoices & Readonly<{ secretFile?: string; yes?: true; force?: true; wait: boolean }>
 
 const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot join: ${why}`)
 
 export async function join(member: string, options: JoinFlags, io: ToolIo): Promise<void> {
   const seed = parsePeerAddress(member, JSON.stringify(member))
+  // Null if this machine has no service yet
   const existingWords = service.serviceWords('join', io)
   const dialog = terminalDialog(
     process.stdout,
@@ -51,6 +53,7 @@ export async function join(member: string, options: JoinFlags, io: ToolIo): Prom
   )
   const words = existingWords ?? (await setUp(seed, options, dialog, io).finally(() => dialog.close()))
   const flags = flagsOf(words)
+  // Only a service that was set up as a node of a hive uses this secret file
   if (flags['cluster.secret-file'] !== serviceSecretFile)
     throw refusal(
       `this machine has a service of its own, so stop that and move ${serviceDirectory} away; its samples then join the hive`,
@@ -58,19 +61,22 @@ export async function join(member: string, options: JoinFlags, io: ToolIo): Prom
 
   const client = new MemberClient(readSecret(serviceSecretFile))
   if (existingWords !== null) {
-    // A repeated command must not report success for another hive
+    // Throws if the seed has another secret: a repeated command must not report success for another hive
     await findMember(client, seed)
 
-    // A node that has lost its data must join again. Give it this seed, because its earlier one may be gone
-    const others = existingWords.filter((word) => !/^--cluster\.(init$|join=)/.test(word))
-    if (!service.isMember(flags)) service.writeArguments([...others, `--cluster.join=${printAddress(seed)}`])
+    // `isMember` is false if the data directory has not joined yet, or was lost. The node then gets this seed, because
+    // its earlier one may be gone
+    const wordsWithoutSeed = existingWords.filter((word) => !/^--cluster\.(init$|join=)/.test(word))
+    if (!service.isMember(flags)) service.writeArguments([...wordsWithoutSeed, `--cluster.join=${printAddress(seed)}`])
   }
 
   io.print(
     existingWords === null ? 'Starting the service …' : 'This machine is set up already, and keeps its settings.',
   )
   io.flush()
+  // Nodes exchange the target files of `promhive add`
   service.letServiceWriteTargets(flags)
+  // A running member is left alone. Any other service must restart to read its new arguments
   service.controlService(service.isMember(flags) ? 'start' : 'restart')
   run(['systemctl', 'enable', 'promhive'])
 
@@ -118,6 +124,7 @@ async function checkMachine(client: MemberClient, seed: Address, options: JoinFl
   const { clock, disk } = toolPorts
   const node = nodeOptionsOf(flagsOf(nodeWords(options)))
   const member = await findMember(client, seed)
+  // The member describes its hive: the table, and its own release, time and disk usage
   const introduction = await client.send(member, 'introduce', { dialed: member.host })
 
   const { freeBytes } = disk.space(existsSync(dataDirectory) ? dataDirectory : dirname(dataDirectory))
@@ -125,6 +132,7 @@ async function checkMachine(client: MemberClient, seed: Address, options: JoinFl
   await checkPorts(client, node, introduction)
 
   const fetched = await fetchFiles(client, member, io)
+  // Take over the member's flags, with this machine's host in the listen addresses
   const inherited = inheritedWords(fetched.words, addressOf(node, introduction).host)
   const words = [...inherited, ...nodeWords(options), `--cluster.join=${printAddress(seed)}`]
   if (service.isMember(flagsOf(words))) throw refusal(`${dataDirectory} has the data of a former node, so move it away`)
@@ -177,7 +185,10 @@ async function maySetUpProber({ files }: MemberFiles, { yes }: JoinFlags, dialog
   return /^y/i.test(await dialog.ask("Give the blackbox exporter the hive's modules, and keep it on loopback?", 'yes'))
 }
 
-/** The flags come last, because their file shows that the machine is set up. */
+/**
+ * The member's files, the directories for added targets, and the flags file. The flags file is written last, because
+ * its presence marks the machine as set up.
+ */
 function copiesOf({ files, flags }: MemberFiles, words: readonly string[]): NewFile[] {
   const purpose = 'a copy from the hive'
   return [
@@ -192,7 +203,7 @@ function copiesOf({ files, flags }: MemberFiles, words: readonly string[]): NewF
   ]
 }
 
-/** Leaves out what an interrupted attempt has written. */
+/** Leaves out the files that an interrupted attempt has written. Throws if an existing file has other content. */
 function withoutWritten(files: readonly NewFile[]): NewFile[] {
   const present = files.filter(({ path }) => existsSync(path))
   const differing = present.filter(({ path, text }) => text !== null && !readFileSync(path).equals(Buffer.from(text)))

@@ -1,4 +1,7 @@
 // `promhive cluster pull`: makes the configuration of this machine's service equal to that of another node.
+//
+// It shows the changes, backs up the old files, writes and checks the new ones, and reloads the service. Only files in
+// `serviceDirectory` are copied. `words`, the service's command-line arguments, are merely compared.
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -75,6 +78,7 @@ function restartProber(changes: readonly Change[]): void {
 
 /** Warns of the differences that a pull does not remove. Flags are named without their values, which may be secret. */
 function warnOfUncopiedDifferences(words: readonly string[], fetched: MemberFiles, io: ToolIo): void {
+  // Flags and addresses that are specific to a machine are expected to differ
   const differing = new Set(sharedWords(words)).symmetricDifference(new Set(sharedWords(fetched.words)))
   const names = new Set(
     Array.from(differing, (word) => word.split('=')[0]!).filter((name) => !/(listen-address|external-url)$/.test(name)),
@@ -88,16 +92,17 @@ function warnOfUncopiedDifferences(words: readonly string[], fetched: MemberFile
     io.printError(`Warning: the configuration needs ${path}, which this machine lacks.`)
 }
 
+/** The changes that make this machine's files equal to the other node's. */
 function changesTo({ files, skipped }: MemberFiles): Change[] {
   const byPath = (all: readonly ServiceFile[]) =>
     new Map(all.filter((file) => !isFlagsFile(file)).map((file) => [file.path, file]))
   const own = byPath(readServiceFiles(serviceDirectory).files)
   const theirs = byPath(files)
-  // A file that the other node cannot read has not been removed there
-  const isKnown = (path: string): boolean => !skipped.some((other) => `${path}/`.startsWith(`${other}/`))
+  // `skipped` are files and directories that the other node could not read. They must not count as removed
+  const isComparable = (path: string): boolean => !skipped.some((other) => `${path}/`.startsWith(`${other}/`))
 
   return [...new Set([...own.keys(), ...theirs.keys()])]
-    .filter(isKnown)
+    .filter(isComparable)
     .sort()
     .map((path) => ({ path, before: own.get(path), after: theirs.get(path) }))
     .filter(({ before, after }) => before?.base64 !== after?.base64)
@@ -112,6 +117,7 @@ function describe({ path, before, after }: Change): string {
     input: contentOf(after),
     encoding: 'utf8',
   })
+  // Without the two header lines of the diff
   return [`Changed: ${path}`, ...(stdout ?? '').split('\n').slice(2, -1)].join('\n  ')
 }
 

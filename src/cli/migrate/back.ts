@@ -32,8 +32,12 @@ import { say, type Step } from './terminal.ts'
 const { clock, disk } = toolPorts
 const discoveryMsMax = 30_000
 
-/** Where Promhive has its data now. Its flags may have been edited since the move, and may be invalid. */
+/**
+ * Where Promhive has its data now. Its flags may have been edited since the move, and may be invalid, so they are
+ * searched instead of parsed.
+ */
 function ownDirectories(): Readonly<{ samples: string; alertmanager: string }> {
+  // Splits `--name=value`, so that a value is always the word after its flag
   const words = serviceArguments(nodeConfigFiles)?.flatMap((word) => word.split(/=(.*)/, 2)) ?? []
   const pathOf = (flag: string, otherwise: string): string => {
     const path = resolve(dataDirectory, words.find((_, i) => words[i - 1] === flag) || otherwise)
@@ -112,6 +116,7 @@ export function backSteps(migration: Migration): Step[] {
   ]
 }
 
+/** Writes Promhive's samples and Alertmanager state into the directories of the old services. */
 async function handOver(plan: Plan): Promise<void> {
   const { prometheus, alertmanager, account } = plan
   if (!hasPromhiveRun()) return say('Promhive has stored nothing.')
@@ -128,7 +133,10 @@ async function handOver(plan: Plan): Promise<void> {
   say((stderr + stdout).trimEnd())
 }
 
-/** Promhive needs no `alerting` section, so somebody may have removed it. Prometheus would then lose every page. */
+/**
+ * Throws unless the restarted Prometheus discovers an Alertmanager. Promhive needs no `alerting` section, so somebody
+ * may have removed it, and all pages would be lost. `before` is what Prometheus showed before the move.
+ */
 async function checkAlerting({ plan, before }: Migration): Promise<void> {
   if (plan.alertmanager === undefined) return
 
@@ -173,9 +181,9 @@ export async function cleanUp(
     asUser(account, () => entries.forEach((name) => disk.remove(`${dataDirectory}/${name}`)))
   }
 
-  // If the directory kept its owner, systemd would give all contents to the user of a later service, including blocks
-  // that are hard-linked with Prometheus'. This fails harmlessly after an installation from the tarball, which has no
-  // such user
+  // The directory belongs to Prometheus' user. If a later service ran as `promhive`, systemd would change the owner of
+  // all its contents, including blocks that are hard-linked with Prometheus'. Changing only the directory prevents
+  // that. The command fails harmlessly if there is no such user, as after an installation from the tarball
   await run(['chown', 'promhive:', dataDirectory]).catch(() => {})
   for (const { path } of files) disk.remove(path)
   await systemctl('daemon-reload')

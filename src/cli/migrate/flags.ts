@@ -15,6 +15,7 @@ export type Flag = Readonly<{ name: string; value: string | null }>
  */
 export type Translation = Readonly<{ words: string[]; dropped: string[] }>
 
+/** Their values are made absolute, because Promhive's service has another working directory. */
 const pathFlags = [
   'config.file',
   'storage.path',
@@ -25,6 +26,7 @@ const pathFlags = [
   'web.user-assets',
 ]
 
+/** The flags in these two sets are `dropped`. */
 const needlessInPrometheus = new Set([
   'alertmanager.timeout',
   'storage.tsdb.allow-overlapping-blocks',
@@ -80,7 +82,8 @@ export function readFlags({
   for (const word of argv) {
     const [, name, value = null] = /^--([^=]+)(?:=(.*))?$/s.exec(word) ?? []
     if (name !== undefined) flags.push({ name, value })
-    // Neither program has positional arguments, but `@file` stands for the flags in that file
+    // Neither program has positional arguments, so this is the value in `--name value`. Only `@file`, which stands for
+    // the flags in that file, is not supported
     else if (flags.at(-1)?.value === null && !word.startsWith('@')) flags.push({ name: flags.pop()!.name, value: word })
     else throw refusal(`the argument ${JSON.stringify(word)} is not a flag`)
   }
@@ -138,6 +141,7 @@ export function translateAlertmanager(
   const words: string[] = []
   const dropped: string[] = []
   for (const flag of flags) {
+    // The embedded Alertmanager keeps its data in Promhive's directory
     if (flag.name === 'storage.path') continue
     const name = embeddedAlertmanagerFlagNames.find((embedded) => embedded === `alertmanager.${flag.name}`)
     if (name !== undefined) words.push(wordOf({ ...flag, name }))

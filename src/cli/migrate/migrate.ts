@@ -30,11 +30,13 @@ export async function migrate(options: MigrateFlags): Promise<void> {
   if (!existsSync('/run/systemd/system'))
     throw refusal('systemd is not running. For containers and other setups, see docs/migration.md')
   if (process.getuid!() !== 0) throw refusal('run this command with sudo')
+  // The service must be able to read new files, whatever root's umask is
   process.umask(0o022)
 
   const lock = toolPorts.disk.lock('/run/promhive-migrate.lock')
   try {
     await lock.settled
+    // Null unless an earlier command has begun a migration
     const recorded = readMigration()
     updateLogin(recorded?.plan.prometheus, options['http.config.file'])
     updateLogin(recorded?.plan.alertmanager, options['alertmanager.http.config.file'])
@@ -52,6 +54,7 @@ function updateLogin(service: OldService | undefined, given: string | undefined)
   else if (service.url.startsWith('http:') && !existsSync(service.httpConfigFile)) service.httpConfigFile = ''
 }
 
+/** Replaces the old services, or continues an interrupted attempt. If a step fails, the old services run again. */
 async function move(recorded: Migration | null, options: MigrateFlags): Promise<void> {
   if (recorded?.phase === 'moved') {
     if (!(await isRunning(ownUnit)))
@@ -66,7 +69,7 @@ async function move(recorded: Migration | null, options: MigrateFlags): Promise<
     throw refusal('the old services run again. Repeat the command for a new attempt')
   }
 
-  // Once Promhive has run, it has data of its own, so the copying must not be repeated
+  // Only `copying` and `checking` remain. Once Promhive has run, it has data of its own, so skip the copying
   const hasNewData = recorded !== null && (hasPromhiveRun() || (await isRunning(ownUnit)))
   const migration =
     recorded !== null && hasNewData
@@ -77,12 +80,13 @@ async function move(recorded: Migration | null, options: MigrateFlags): Promise<
   const steps = moveSteps(migration, options)
   if (!(await confirm(steps, options))) return
 
+  // From here on, a closed terminal must not leave the machine without monitoring
   outliveTerminal()
   try {
     await runSteps(steps)
   } catch (thrown) {
     say(`${messageOf(thrown)}\n\nGoing back.`)
-    // Since an interruption, Promhive may have collected samples and silences for days
+    // If Promhive ran before this command, it may have days of samples and silences, which the old services must get
     await (hasNewData ? returnWithData(migration) : abandon(migration))
     throw new PromhiveError(
       'UNAVAILABLE',
@@ -115,7 +119,8 @@ async function fromTheStart(recorded: Migration | null, options: MigrateFlags): 
 async function abandon(migration: Migration): Promise<void> {
   await stopPromhive()
 
-  // The phase `returned` keeps a later --back from handing the data of this failed attempt to the old services
+  // The data of the failed attempt is only set aside. The phase `returned` keeps a later --back from handing it to the
+  // old services
   const keepsData = hasPromhiveRun()
   if (keepsData) enterPhaseIfPossible(migration, 'returned')
   try {
@@ -137,6 +142,7 @@ async function goBack(migration: Migration | null, options: MigrateFlags): Promi
   const { plan } = migration
 
   if (migration.phase === 'returned') {
+    // No data is left to hand over, but an earlier command has ended before the cleanup
     const steps = [
       { title: 'Make sure that the old services run', run: () => stopPromhive().then(() => startOld(plan)) },
     ]
@@ -179,7 +185,7 @@ async function returnWithData(migration: Migration): Promise<void> {
   await cleanUp(plan, { keepsData: true })
 }
 
-/** Returns whether Promhive runs. If not, whichever old service can run is better than none. */
+/** Returns whether Promhive has started. If not, tries the old services once more: one of them is better than none. */
 async function restartPromhive(migration: Migration): Promise<boolean> {
   try {
     await stopOld(migration.plan)

@@ -76,6 +76,7 @@ export async function prepare(options: MigrateFlags): Promise<Readonly<{ plan: P
   const environment = sharedEnvironment(found)
 
   await checkPromhiveWouldStart(words, { account, environment, oldDirectory: prometheus.service.dataDirectory })
+  // Promhive must be able to read the files that the configurations refer to, if the old services can
   for (const one of found) checkReadable(namedFiles(valueOf(one.flags, 'config.file')), one.account, account)
   say(await checkSpace(prometheus.service.dataDirectory, dataDirectory))
 
@@ -161,6 +162,7 @@ async function embeddedAlertmanagerFlags(
     )
 
   const { cluster } = await getJson<{ cluster: { peers?: unknown[] } }>(service, '/api/v2/status')
+  // The list of peers includes this Alertmanager itself
   return translateAlertmanager(flags, { hasPeers: (cluster.peers?.length ?? 0) > 1 })
 }
 
@@ -174,6 +176,7 @@ async function checkVersion({ service, flags }: Found, configFile: string, { rul
     throw refusal(`the last reload of ${service.unit} failed, so it might not start again. Correct its files first`)
 
   const { version } = await getData<{ version: string }>(service, 'status/buildinfo')
+  // The way back exports overlapping blocks, which Prometheus accepts by default only since 2.39
   if (isBefore(version, 2, 39) && !hasFlag(flags, 'storage.tsdb.allow-overlapping-blocks'))
     throw refusal(
       `for the way back, Prometheus ${version} needs --storage.tsdb.allow-overlapping-blocks. Restart it with that flag`,
@@ -200,6 +203,7 @@ function printSettings(found: readonly Found[], translations: readonly Translati
   const variables = Object.keys(sharedEnvironment(found))
   if (variables.length > 0) say(`It also gets the variables ${variables.join(', ')}.`)
 
+  // The resource limits that the old services have, and that Promhive will not get
   const limits = found.flatMap(({ properties, environment }) =>
     ['MemoryMax', 'MemoryHigh', 'CPUQuotaPerSecUSec', 'GOMEMLIMIT'].filter(
       (name) => (properties[name] ?? environment[name] ?? 'infinity') !== 'infinity',

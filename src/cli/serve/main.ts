@@ -86,8 +86,9 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   // The storage workers load their code while this thread loads the rest
   const compute = nodeCompute({ threads })
   const workers = workersOf(parsed.flags, compute.cores)
-  // There are never more workers than shards. `preparing` resolves to a function that releases the unused threads. A
-  // failure is ignored here, because the start of the worker reports it
+  // `workers.first` is the expected number at the start, but there are never more workers than shards. `preparing`
+  // resolves to a function that releases the unused threads. A failure is ignored here: the start of the worker reports
+  // it
   const preparing = compute
     .prepare(storageWorker, Math.min(workers.first, parsed.flags['storage.shards']))
     .catch(() => () => {})
@@ -107,7 +108,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   // Load and check all configuration before the storage is opened
   let settings: Settings
   let loaded: Loaded
-  // Stays null for a single server
+  // This process as a node of a hive. Stays null for a single server
   let member: HiveNode | null = null
   let access: AccessFile | null
   let alertmanager: EmbeddedAlertmanager | null = null
@@ -119,6 +120,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     warnOfTemporaryStorage(settings.dataDirectory, logger)
     const hasFallback = settings.flags['config.fallback-path'] !== ''
     loaded = hasFallback ? configFiles.loadFirst(() => loadUsable(settings, configFiles)) : loadConfiguration(settings)
+    // Loads --web.access.file. The hive's secret for login cookies is read later, once the node has joined
     access = await serverAccess(settings, () => member?.hive.membership.table.secret ?? null, logger)
     if (settings.hasHistory) {
       const { checkHistory } = await import('../../server/history.ts')
@@ -155,6 +157,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
       member = await openHiveNode(
         settings,
         loaded,
+        // A former single server first opens its storage alone, to apply its local log
         () => openStorage(null).storage,
         logger.child({ component: 'hive' }),
       )
@@ -167,6 +170,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   const opening = openStorage(member)
   // Release the prepared threads that the storage has not needed
   void Promise.allSettled([opening.storage]).then(async () => (await preparing)())
+  // Waits only until the recovery has begun
   await opening.recovering
 
   // Loading code blocks this thread, which also feeds the log to the recovering workers. So the server's largest
@@ -199,13 +203,15 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     logger.warn({ signal }, 'Received an OS signal, exiting gracefully...')
     ended.resolve()
   })
+  // Reloads log their own failures
   const reload = (): void => {
     void server.reload().catch(() => {})
     void alertmanager?.reload().catch(() => {})
   }
   process.off('SIGHUP', deferReload).on('SIGHUP', reload)
   if (isReloadPending) reload()
-  // The configuration is invalid, so its fallback copy was loaded. A failing reload shows that on pages and in metrics
+  // If the fallback copy was loaded, reload the invalid files on purpose: the failure then shows on pages and in
+  // metrics
   if (configFiles.usesCopy()) void server.reload().catch(() => {})
 
   // A node also stops when it is fenced: a newer process has superseded it, or an older hive has displaced its hive
@@ -224,7 +230,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   return 1
 }
 
-/** Null if no flag asks for one. */
+/** The embedded Pushgateway; null if it has no listen address. */
 async function pushgatewayOf(
   { flags, dataDirectory }: Settings,
   host: Readonly<{ access: AccessFile | null; member: HiveNode | null }>,
@@ -286,7 +292,7 @@ async function run(
     tuneHeap(memory)
     await server.start()
     await pushgateway?.start()
-    keepCompiledLater(startProfiler)
+    startProfilerAndCacheCodeLater(startProfiler)
     await ended
     await pushgateway?.stop()
     await server.stop()
@@ -301,8 +307,10 @@ async function run(
   }
 }
 
-/** Writes the compiled code to the cache some time after the start, because the process may be killed later. */
-function keepCompiledLater(startProfiler: () => Promise<void>): void {
+/**
+ * Node writes its compile cache at the exit, which a killed process never reaches. So this writes it after the start.
+ */
+function startProfilerAndCacheCodeLater(startProfiler: () => Promise<void>): void {
   setTimeout(() => {
     // The profiler starts first, so that the code which it loads is cached too
     void startProfiler().finally(() => module.flushCompileCache())

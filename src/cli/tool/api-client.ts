@@ -21,6 +21,7 @@ export type ApiServer = Readonly<{
   httpConfigFile: string
   headers: Readonly<Record<string, string>>
 }>
+/** A server as the command line names it. Its URL may lack the scheme, and its headers are optional. */
 type GivenServer = Pick<ApiServer, 'url' | 'httpConfigFile'> & Partial<ApiServer>
 
 const usualTimeoutMs = 120_000
@@ -49,17 +50,18 @@ export class ApiClient {
       Array.from(parameters, ([name, value]): [string, string] => [name, value]),
     ).toString()
     const url = `${this.#base}${path}`
-    const send = (as: 'GET' | 'POST'): ReturnType<HttpClient['request']> =>
-      as === 'GET'
+    // `bodyBytesMax: 0` leaves only the HTTP adapter's limit for the response
+    const send = (sentMethod: 'GET' | 'POST'): ReturnType<HttpClient['request']> =>
+      sentMethod === 'GET'
         ? this.#client.request({
-            method: as,
+            method: sentMethod,
             url: form === '' ? url : `${url}?${form}`,
             headers: this.#headers,
             timeoutMs,
             bodyBytesMax: 0,
           })
         : this.#client.request({
-            method: as,
+            method: sentMethod,
             url,
             headers: { ...this.#headers, 'Content-Type': 'application/x-www-form-urlencoded' },
             body: utf8Bytes(form),

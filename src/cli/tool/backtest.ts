@@ -1,5 +1,5 @@
 // `backtest`: runs alerting rules over the past samples of a server. It uses only Prometheus' API, and evaluates the
-// rules itself.
+// rules itself (src/backtest/). With an Alertmanager's routes, it also counts the notifications.
 import { parse } from 'yaml'
 import type { Backtest, NotificationBacktest, RuleBacktest } from '../../../protocols/http/backtest.ts'
 import { Cancel } from '../../base/cancel.ts'
@@ -33,7 +33,7 @@ export type BacktestFlags = Readonly<{
   lastMs: number
   /** '' for now. */
   end: string
-  /** '' if not given. */
+  /** The file or URL from which the routes are read. If both are '', they come from the server. */
   alertmanagerFile: string
   alertmanagerUrl: string
   /** Only with --config.expand-env. */
@@ -55,6 +55,7 @@ export async function backtestFiles(
   io: CheckIo,
   ports: Ports,
 ): Promise<ExitCode> {
+  // A file may also be a PrometheusRule of prometheus-operator
   const checks = { ...ruleChecks(flags.features), acceptsResource: true }
   const { groups, problems, warnings } = loadRuleFiles(files, {
     readFile: io.readFile,
@@ -97,8 +98,8 @@ const invalid = (problems: readonly ConfigProblem[]): PromhiveError =>
   new PromhiveError('CONFIG_INVALID', problems.map(printProblem).join('\n'))
 
 /**
- * Requests the settings that affect rules. Gateways and tenants may not get them; then `notes` says that the defaults
- * apply.
+ * Requests the settings that affect rules. A gateway may lack these endpoints, and a tenant may be refused; `notes`
+ * then tells the user that defaults apply.
  */
 async function describeServer(
   client: ApiClient,
@@ -131,6 +132,7 @@ async function describeServer(
     groups: rules?.groups ?? [],
     isHive: ['cluster.nats', 'cluster.secret-file'].some((name) => (flags?.[name] ?? '') !== ''),
     source,
+    // Asks why a query has no result. Only Promhive has this endpoint
     async diagnose(query: string, timeMs: number) {
       const parameters = Object.entries({ query, time: secondsText(timeMs) })
       const found = (await client.request('POST', diagnosisPath, parameters, statusTimeoutMs))
@@ -159,7 +161,7 @@ function configOf(printed: string): BacktestedServer['config'] {
     env: () => undefined,
   })
   if (config === null) throw invalid(problems)
-  // These are not parsed again, because environment variables in them have been expanded already
+  // External labels bypass `parseConfig`, which would expand environment variables in them a second time
   const externalLabels = labelsFromObject((external_labels ?? {}) as Record<string, string>)
   return { global: { ...config.global, externalLabels }, alerting: { ...config.alerting, externalLabels } }
 }
@@ -255,6 +257,10 @@ function report({ startMs, endMs, rules, notifications, warnings }: Backtest): s
   ]
 }
 
+/**
+ * An alert has a period for each time that it was active. `firedAtMs` is null if the period was only pending, and
+ * `endedAtMs` if it lasts beyond the range.
+ */
 function ruleRow({ name, alerts }: RuleBacktest, endMs: number): string[] {
   const periods = alerts.flatMap((alert) => alert.periods)
   const fired = periods.filter(({ firedAtMs }) => firedAtMs !== null)
@@ -288,6 +294,7 @@ function receiverLines({ origin, receivers }: NotificationBacktest): string[] {
   ]
 }
 
+/** Applies --max-notifications. Throws if the number of notifications is not known. */
 function exitCodeOf({ rules, notifications, unrecorded }: Backtest, notificationsMax: number, io: CheckIo): ExitCode {
   if (notificationsMax === Infinity) return exitCodes.success
   if (notifications === null)

@@ -26,9 +26,11 @@ type CheckFlags = Pick<ReleaseFlags, 'dryRun' | 'force'>
 
 type Liveness = Readonly<{ kind: 'stopped' } | { kind: 'running' | 'unknown'; claim: Claim }>
 
+/** Long enough for a running server to check its claim once, and so to find the probe (see `livenessOf`). */
 const probeWaitMs = 1.5 * renewEveryMsUsual
 const pollEveryMs = 5_000
 
+/** `opened.catalog` lists the blocks and claims that the bucket had when it was opened. Returns the exit code. */
 export async function releaseLabels(
   opened: OpenedBucket,
   flags: ReleaseFlags,
@@ -81,21 +83,21 @@ async function claimsToRelease(
   print: (line: string) => void,
 ): Promise<Claim[]> {
   const { catalog } = opened
-  // With Infinity as the time, even a change of labels that is still in its waiting period counts
-  const present = lineageOf(catalog, Infinity).presentOf(labels)
-  const successors = labelsEqual(present, labels) ? [] : holdersOf(present, catalog.claims)
+  // The server's latest labels. With Infinity as the time, even a change that is still in its waiting period counts
+  const latestLabels = lineageOf(catalog, Infinity).presentOf(labels)
+  const successors = labelsEqual(latestLabels, labels) ? [] : holdersOf(latestLabels, catalog.claims)
   const successor = await livenessOf(successors, opened, flags, print)
   if (successor.kind === 'unknown')
     print(
-      `warning: a server with the labels ${printLabels(present)} may be running. Only a run without --dry-run and --force checks that`,
+      `warning: a server with the labels ${printLabels(latestLabels)} may be running. Only a run without --dry-run and --force checks that`,
     )
   const isSuccessorRunning = successor.kind === 'running'
   if (isSuccessorRunning)
     print(
-      `${printLabels(present)} keeps running, and reads its past from the blocks of ${printLabels(labels)} until their next owner removes them`,
+      `${printLabels(latestLabels)} keeps running, and reads its past from the blocks of ${printLabels(labels)} until their next owner removes them`,
     )
 
-  // The next server takes over the storage id in a claim. Clear it if the successor still runs under that id
+  // The next server takes over the storage id in a released claim. Clear the id if the successor still runs under it
   return isSuccessorRunning ? holders.map((claim) => ({ ...claim, id: '' })) : [...holders, ...successors]
 }
 
@@ -145,6 +147,7 @@ async function livenessOf(
   const { labels } = activeClaims[0]!
   print(`waiting up to ${probeWaitMs / 1000} seconds to see whether ${printLabels(labels)} is running`)
   await probe(bucket, activeClaims)
+  // A claim was renewed if its time is none of those from before the probe
   const isRenewed = (claim: Claim): boolean =>
     !claim.isStopped && !claims.some(({ renewedMs }) => renewedMs === claim.renewedMs)
   for (let waitedMs = 0; running === undefined && waitedMs < probeWaitMs; waitedMs += pollEveryMs) {

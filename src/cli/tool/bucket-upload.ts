@@ -28,7 +28,7 @@ import { exitCodes } from './check/io.ts'
 import type { ProgressBar } from './tool-io.ts'
 
 export type UploadFlags = Readonly<{ label: Readonly<Record<string, string>>; dryRun: boolean }>
-/** Blocks of which each overlaps an earlier one. */
+/** Blocks that overlap, directly or through others, with their total time range and size. */
 type Group = { readonly metas: BlockMeta[]; readonly minTime: number; maxTime: number; bytes: number }
 
 export async function uploadDirectory(
@@ -39,7 +39,7 @@ export async function uploadDirectory(
 ): Promise<number> {
   const { disk, clock, temporary } = ports
   const labels = externalLabels(flags.label, 'upload', 'label')
-  // Labels that are copied from a query would otherwise become one label with a strange name
+  // A label set that is pasted from a query, as in --label={a="b",c="d"}, would become one label with the name `{a`
   const wrong = Object.keys(flags.label).find((name) => /^[\s{]|\s$/.test(name))
   if (wrong !== undefined)
     throw new PromhiveError(
@@ -47,10 +47,12 @@ export async function uploadDirectory(
       `cannot upload with a label named "${wrong}": give one --label=NAME=VALUE for each label`,
     )
 
-  // List the bucket as a server with these labels sees it, including the blocks from before changes of its labels
+  // The catalog lists the bucket. View it as a server with these labels does: the lineage says which other labels that
+  // server had before, and their blocks count as its own
   const lineage = lineageOf(listed, Infinity, labels)
   const catalog = withSharedPast(renamed(listed, lineage), lineage, { externalLabels: labels, replicaLabels: [] })
   const groups = groupsIn(disk, from)
+  // The source ids, as numbers, of this server's blocks that are not marked for deletion
   const uploadedSources = new Set(
     stayingBlocks(catalog.entries).flatMap((block) => (labelsEqual(block.labels, labels) ? [...block.sources] : [])),
   )
@@ -67,6 +69,7 @@ export async function uploadDirectory(
     for (const { metas, minTime, maxTime, bytes } of groups) {
       // The same labels and blocks always give the same source id
       const source = ulidFrom(maxTime, JSON.stringify([labels, metas.map(({ ulid, stats }) => [ulid, stats])]))
+      // The order decides which sample is kept if several blocks have one with the same time
       const parts = metas.sort(byPrecedence).map(({ ulid }) => ulid)
       const window = {
         startMs: minTime,
@@ -78,7 +81,7 @@ export async function uploadDirectory(
         deletions: [],
       }
 
-      // Merge the group into this directory. It gets no block if the bucket already has all samples
+      // `prepareUpload` merges the group, and leaves the block in `ready`. It leaves none if the bucket has all samples
       const ready = `${temporary}/ready`
       if (!uploadedSources.has(sourceNumber(source)))
         await prepareUpload(window, ready, {
@@ -96,13 +99,14 @@ export async function uploadDirectory(
       else {
         // The merged block has another size than the group, so its progress is capped until the upload has ended
         const counting = countingBytes(bucket, (sent) => progress(doneBytes + Math.min(sent, bytes - 1), totalBytes))
+        // In Thanos' terms: uploaded by a server rather than a compactor, and not downsampled
         const description = { labels, source: 'sidecar', resolutionMs: 0, nowMs: clock.nowMs() } as const
         await uploadBlock(counting, disk, `${ready}/${ulid}`, readMeta(disk, `${ready}/${ulid}`), description)
         uploaded += metas.length
       }
 
       disk.remove(ready)
-      // Frees what was fetched of the bucket's earlier blocks
+      // Keep only the bucket's blocks that later groups can overlap, and free what was fetched of the others
       reader.use(catalog.blocks.filter((block) => block.maxTime > maxTime))
       progress((doneBytes += bytes), totalBytes)
     }
@@ -138,7 +142,10 @@ function printWarnings(
       )
 }
 
-/** Thanos' tools want the values in quotes, so these are accepted too. */
+/**
+ * Converts the values of --label or a similar flag. Values may be quoted, as Thanos' tools require. `verb` and `flag`
+ * are for the error message.
+ */
 export function externalLabels(given: UploadFlags['label'], verb: string, flag: string): Labels {
   const pairs = Object.entries(given).map(([name, value]): [string, string] => [name, value.replace(/^"(.*)"$/s, '$1')])
   if (pairs.length === 0 || pairs.some(([, value]) => value === ''))

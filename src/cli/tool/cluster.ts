@@ -34,6 +34,7 @@ type Options = Readonly<{
   acceptLosses?: boolean
 }>
 
+/** @param ended gets the exit code of the subcommand that has run. */
 export function clusterCommands(io: ToolIo, ended: (code: number) => void): Command {
   const program = new Command('promhive cluster')
     .description(
@@ -75,6 +76,7 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
     '--json',
     'print the answer of the API',
   )
+  // The subcommands that work on this machine's systemd service, such as `invite` and `pull`
   addServiceVerbs(program, io)
 
   const noWait = ['--no-wait', 'do not wait until the copies are complete'] as const
@@ -147,8 +149,8 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
   return program
 }
 
-/** Servers before release 0.5.0 know only `scrapePool`. */
-const targetsOf = (job: string, scrapeUrl: string) => ({ job, scrapePool: job, scrapeUrl })
+/** The parameters that select targets. The job is sent twice: servers before release 0.5.0 know only `scrapePool`. */
+const targetParameters = (job: string, scrapeUrl: string) => ({ job, scrapePool: job, scrapeUrl })
 
 /** The subcommands that call the API. Each prints its result, and returns the exit code. */
 class Hive {
@@ -166,6 +168,7 @@ class Hive {
     return exitCodes.success
   }
 
+  /** `argument` is the node to restore, or the new number of shards. With `wait`, returns once the hive has settled. */
   async order(what: 'restore' | 'rebalance' | 'reshard', argument: string, wait: boolean): Promise<ExitCode> {
     const parameters: [string, string][] =
       what === 'rebalance' ? [] : [[what === 'reshard' ? 'shards' : 'node', argument]]
@@ -176,7 +179,7 @@ class Hive {
     const parameters = names.map((name): [string, string] => ['node', name])
     let status = await this.#sendOrder('drain', parameters)
 
-    // Servers before release 0.7.0 read only the first name
+    // Servers before release 0.7.0 read only the first name, so repeat the order for each node that is not draining
     for (const name of names.slice(1)) {
       const node = findNode(status.nodes, name)
       if (node === undefined || node.state === 'member') status = await this.#sendOrder('drain', [['node', name]])
@@ -240,7 +243,7 @@ class Hive {
 
   /** Scrapes targets now. Fails if the scrape of a target fails. */
   async scrape(job: string, scrapeUrl: string): Promise<ExitCode> {
-    const { activeTargets } = await this.#post<TargetsData>('targets/scrape', targetsOf(job, scrapeUrl))
+    const { activeTargets } = await this.#post<TargetsData>('targets/scrape', targetParameters(job, scrapeUrl))
     for (const { scrapeUrl: url, health, lastScrapeDuration, lastError } of activeTargets)
       this.#io.print(
         `${url}: ${health}, took ${lastScrapeDuration.toFixed(3)} s${lastError === '' ? '' : `: ${lastError}`}`,
@@ -266,7 +269,10 @@ class Hive {
   }
 
   async pauseTargets(job: string, scrapeUrl: string, duration: string): Promise<ExitCode> {
-    const { activeTargets } = await this.#post<TargetsData>('targets/pause', { ...targetsOf(job, scrapeUrl), duration })
+    const { activeTargets } = await this.#post<TargetsData>('targets/pause', {
+      ...targetParameters(job, scrapeUrl),
+      duration,
+    })
     for (const { scrapeUrl: url, pausedUntil } of activeTargets) this.#io.print(`${url}: ${pauseText(pausedUntil)}`)
     return exitCodes.success
   }
@@ -370,7 +376,8 @@ export function printStatus(status: ClusterStatus): string[] {
           `${unavailableShards} of the shards have no whole copy on a node that is alive: answers lack their samples until one of these nodes is back`,
         ]
       : []),
-    // Nodes of older releases omit the following fields. `recordsKept` counts spooled records
+    // Nodes of older releases omit the following fields. `recordsKept` counts spooled records, and `gone` describes
+    // lost samples
     ...((status.natsFull ?? null) === null ? [] : [natsFullText(status.natsFull!)]),
     ...((status.recordsKept ?? 0) > 0
       ? [

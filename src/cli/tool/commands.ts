@@ -36,6 +36,7 @@ const knownFeatures: ReadonlySet<string> = new Set([
 const { clock, http } = toolPorts
 const nowMs = (): number => clock.nowMs()
 
+/** @param ended gets the exit code of the command that has run. */
 export function toolCommands(io: ToolIo, ended: (code: number) => void): Command {
   const program = new Command('promhive tool')
     .description(
@@ -64,6 +65,7 @@ export function toolCommands(io: ToolIo, ended: (code: number) => void): Command
         ended(await (run as (...args: unknown[]) => Promise<number> | number)(...args)),
       )
   const group: Group = (parent, name, about) => parent.command(name).description(about).helpCommand(false)
+  // A function, because the flags are parsed only after all commands are declared
   const features = (): PromqlFeatures =>
     featuresOf(program.opts<{ enableFeature: readonly string[] }>().enableFeature, io)
 
@@ -436,6 +438,7 @@ function promqlCommands(
   program: Command,
   io: ToolIo,
 ): void {
+  // Runs any of the three commands. `name`, `kind` and `value` describe the matcher to set; `delete` needs only `name`
   const edit = async (
     text: string,
     change: 'format' | 'set' | 'delete',

@@ -1,4 +1,5 @@
-// Output, files and standard input for the tools.
+// What the command-line tools use of the outside world: buffered output, files, standard input, progress reports, and
+// the real adapters for clock, disk and network.
 import { SharedWatches } from '../../discovery/kubernetes/shared.ts'
 import { loadMachineZone } from '../../ports/node/machine-zone.ts'
 import { nodePrograms } from '../../ports/node/programs.ts'
@@ -49,7 +50,7 @@ export function toolIo(): ToolIo {
   let buffered = ''
   let unreadBytes = 0
   const flush = (): void => {
-    // Files and pipes get the exact text, because a dump must be read back
+    // Text is made safe for a terminal. Files and pipes get the exact text, because a dump must be read back
     if (!writeAll(1, process.stdout.isTTY ? forTerminal(buffered) : buffered)) unreadBytes += buffered.length
     if (unreadBytes > unreadBytesMax) process.exit(0)
     buffered = ''

@@ -45,7 +45,10 @@ import { tuneHeap } from '../serve/heap.ts'
 import { workersOf } from '../serve/workers.ts'
 import type { TrialSettings } from './settings.ts'
 
-/** `prometheus` is the client of its API, `samples` that of its remote read, and `facts` its version and settings. */
+/**
+ * Of the production Prometheus, `prometheus` is the API client, `samples` the remote-read client, and `facts` the
+ * version and settings. `directory` is the trial's temporary one.
+ */
 export type TrialSetup = TrialSettings &
   Pick<TrialDependencies, 'prometheus' | 'samples' | 'facts' | 'unknownFlags' | 'skippedJobs' | 'clock'> &
   Readonly<{ directory: string; grafana: GrafanaApi | null; onQuit: () => void }>
@@ -69,6 +72,7 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
   }
   const loaded = finishSteps(read(null))
 
+  // A trial is in no hive, so there is no shared secret
   const access = await serverAccess(settings, () => null, logger)
 
   // `standIn` replaces each receiver by one that only records its notifications for the report
@@ -84,18 +88,22 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
 
   // Notes the targets that respond without a known Content-Type, which only Prometheus 2 accepts
   const contentTypes = new ContentTypes()
-  // `withPast` wraps a storage so that samples up to `untilMs` come from Prometheus; with Infinity, all do. It notes in
-  // `queriesWithoutPast` the rules for which that read has not succeeded
+  // The options of `withPast`, which wraps a storage so that samples up to `untilMs` come from Prometheus; with
+  // Infinity, all do. If that read fails for a rule, it notes the query in `queriesWithoutPast`, which the comparison
+  // reads
   const past = { ...setup, queriesWithoutPast: new Set<string>() }
 
   // The comparison (`Trial`) needs the server's API backend, so it is created when the server calls `backendOf`
   const created = Promise.withResolvers<Trial>()
   const backendOf = (deps: BackendDependencies): ApiBackend => {
+    // The API gets the status of targets and rules by `request`. `mirroredStatus` answers with that of Prometheus
     const request = scrapes ? deps.request : mirroredStatus(deps.request, prometheus, clock)
     const backend = apiBackend({
       ...deps,
       request,
+      // Without scrapes, no rules run here, so no incidents are recorded
       hasOnlySamples: !scrapes,
+      // Diagnoses of empty results must also see Prometheus' series, not only those in the shards
       diagnosed: () => deps.queries().queryable,
     })
 
@@ -106,6 +114,7 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
       notifications,
       features: settings.promql,
       queries: deps.queries,
+      // "Own" is the side of the trial, and "their" that of Prometheus
       ownSeries: () => shardsQueryable(deps.storage()),
       theirSeries: () => withPast(shardsQueryable(deps.storage()), { ...past, untilMs: Infinity }),
       ownTargets: async () => contentTypes.marked(await backend.targets.active(), deps.loaded().config.scrapeJobs),
@@ -146,6 +155,7 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
     trial: {
       confine: (ports) => contentTypes.watching(confinedServer(ports, directory)),
       read,
+      // For the jobs of Kubernetes resources, which `read` does not see
       withoutSkippedJobs: (all) => withoutJobs(all, skippedJobs),
       withPast: (own) => withPast(own, { ...past, untilMs: scrapes ? Math.floor(clock.nowMs()) : Infinity }),
       backend: backendOf,
@@ -202,6 +212,7 @@ async function importGrafana(
   const files = new ImportedFiles(disk, savedDirectory(settings.dataDirectory))
   for await (const dashboard of grafana.dashboards(onProgress)) {
     files.save(dashboard)
+    // The file was written directly, so notify the server of it
     documents.folder('sharedDashboards').onChange(dashboard.uid)
   }
 

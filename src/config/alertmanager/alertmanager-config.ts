@@ -44,8 +44,8 @@ export type AlertmanagerConfig = Readonly<{
   /** The outputs of `--enable-feature=event-recorder`. */
   eventOutputs: EventOutputOptions
   /**
-   * The text of the file, with its secrets. Environment variables are already replaced, so that added sections cannot
-   * use any.
+   * The text of the file, with its secrets. It is parsed again when sections from Kubernetes resources are added.
+   * Environment variables are already replaced, so that this second parse need not give these sections access to them.
    */
   text: string
   /** Includes defaults, and shows secrets as `<secret>`: for /api/v2/status. */
@@ -68,6 +68,9 @@ const globalConfig = struct(
   { check: checkReceiverGlobals },
 )
 
+/**
+ * `reading` chooses the syntax of matchers, and gets their warnings. An `always` field is printed even if it is empty.
+ */
 export function schemaOf(reading: MatcherReading) {
   return struct('config.plain', {
     global: field(optional(globalConfig)),
@@ -101,6 +104,7 @@ export function loadAlertmanagerConfig(path: string, { readFile, mode, env }: Lo
   if (env === undefined) return parseAlertmanagerConfig(text, path, mode)
 
   const tree = finishSteps(expandEnvironment(parseYaml(text, path), { file: path, env }))
+  // The expanded tree is printed as YAML again, to become `config.text`
   return readTree(tree, { source: printFlow(tree.root), path, mode })
 }
 
@@ -121,6 +125,7 @@ type TreeOptions = Readonly<{
   check?: FurtherCheck | undefined
 }>
 
+/** Reads the sections, and checks the references between them. `reader` collects the problems. */
 function readTree(tree: YamlTree, { source, path, mode, check }: TreeOptions): AlertmanagerLoadResult {
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
   const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path) })
@@ -187,10 +192,13 @@ function readTree(tree: YamlTree, { source, path, mode, check }: TreeOptions): A
   return { config, problems: [] }
 }
 
-/** Warnings about valid settings with unexpected effects. */
+/**
+ * Warnings about valid settings with unexpected effects. Visits each route in two forms: as `written` in the file, and
+ * as a `Route` with its inherited settings.
+ */
 function routeWarnings(value: RouteValue, options: RouteOptions, reader: Reader): string[] {
   const warnings: string[] = []
-  const logEntries = new Map<string, Route>()
+  const leafRoutesByKey = new Map<string, Route>()
   const visit = (written: RouteValue, route: Route): void => {
     const { line, column } = reader.placeOf(written)
     const warn = (message: string): void => void warnings.push(`${reader.file}:${line}:${column}: ${message}`)
@@ -207,13 +215,13 @@ function routeWarnings(value: RouteValue, options: RouteOptions, reader: Reader)
 
     if (written.routes.length === 0) {
       const name = labelsKey([route.key, route.receiver])
-      const other = logEntries.get(name)
+      const other = leafRoutesByKey.get(name)
       if (other !== undefined) {
         warn(
           `this route and another have the same matchers ${route.key} and receiver ${quote(route.receiver)}: they share one entry in the notification log, and one of them may stay silent`,
         )
       }
-      logEntries.set(name, route)
+      leafRoutesByKey.set(name, route)
     }
     written.routes.forEach((child, i) => visit(child, route.routes[i]!))
   }

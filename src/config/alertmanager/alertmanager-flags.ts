@@ -1,5 +1,7 @@
 // The flags of `promhive alertmanager`: Alertmanager's own, with its defaults except for limits.
 // Source: alertmanager cmd/alertmanager/main.go.
+//
+// A flag is declared as `kind(default or options, help)`; the first argument is optional (flag-table.ts).
 import { parseFlags } from '../flag-parser.ts'
 import type { FlagValues } from '../flag-parser.ts'
 import { printFlagHelp } from '../help/flag-help.ts'
@@ -164,6 +166,7 @@ export type ParsedAlertmanagerFlags =
       /** Given flags that have no effect, and why. */
       needless: readonly (readonly [name: string, why: string])[]
     }>
+  /** The output of --help or --version. */
   | Readonly<{ kind: 'text'; text: string }>
   | Readonly<{ kind: 'problem'; message: string }>
 
@@ -193,10 +196,12 @@ export function parseAlertmanagerFlags(
   for (const name of ['data.retention', 'data.maintenance-interval', 'alerts.gc-interval'] as const) {
     if (flags[name] <= 0) return fail(`--${name} must be above 0`)
   }
-  const without = [...given].find((name) => name.startsWith('kubernetes.configs.') && !given.has('kubernetes.configs'))
-  if (without !== undefined) return fail(`cannot use --${without} without --kubernetes.configs`)
-  const origins = regexProblem(flags['web.cors.origin'], { anchored: true })
-  if (origins !== null) return fail(`error parsing --web.cors.origin: ${origins}`)
+  const orphanFlag = [...given].find(
+    (name) => name.startsWith('kubernetes.configs.') && !given.has('kubernetes.configs'),
+  )
+  if (orphanFlag !== undefined) return fail(`cannot use --${orphanFlag} without --kubernetes.configs`)
+  const corsProblem = regexProblem(flags['web.cors.origin'], { anchored: true })
+  if (corsProblem !== null) return fail(`error parsing --web.cors.origin: ${corsProblem}`)
 
   const needless = Object.entries(needlessFlags).filter(([name]) => given.has(name as keyof typeof needlessFlags))
   return { kind: 'flags', flags, features: chosen, needless }

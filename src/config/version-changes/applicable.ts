@@ -1,6 +1,9 @@
 // Finds out which changes between Prometheus versions (changes.ts) affect the flags, configuration and queries of an
 // older Prometheus, for `promhive try` and `promhive migrate`. The configuration is read as plain YAML, because some of
 // the changes make a file invalid for Promhive.
+//
+// The `of…` generators find every use of a behaviour that has changed in some release. Only the changes that are newer
+// than the old server are returned. changes.ts describes each `id`.
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatcher } from '../../model/matching.ts'
 import { openMetricsFloat } from '../../model/number-text.ts'
@@ -115,7 +118,10 @@ function* ofScraping(config: Section, features: readonly string[]): Generator<Fi
     yield { id: 'contentType', effect: 'possible', name: 'scrape_configs' }
 }
 
-/** Whether the instance of a static target is an address without a port. */
+/**
+ * Whether the `instance` of a static target is its address, and has no port. Prometheus 2 added the default port, so
+ * the label changes. Jobs that relabel the address or instance are not judged.
+ */
 function lacksPort(job: Section): boolean {
   if (
     itemsOf(job, 'relabel_configs').some((rule) => ['instance', '__address__'].includes(setting(rule, 'target_label')))
@@ -126,6 +132,7 @@ function lacksPort(job: Section): boolean {
     .some((group) => itemsOf(group, 'targets').some((target) => !/:\d+$/.test(textOf(target))))
 }
 
+/** Their values are called bounds here. Prometheus 3 normalizes them to floats when it scrapes: "1" becomes "1.0". */
 const boundLabels = ['le', 'quantile']
 
 /**
@@ -159,6 +166,7 @@ export function callsHoltWinters(query: string): boolean {
 /** Whether a matcher names a bound, such as 1 or 1000000, but not the float that is now stored for it: 1.0 or 1e+06. */
 function dependsOnSpelling(matcher: Matcher): boolean {
   if (!boundLabels.includes(matcher.name)) return false
+  // A negated matcher names the same values, so test it without the negation
   const positive = compileMatcher({ ...matcher, kind: matcher.kind.endsWith('~') ? '=~' : '=' })
   const numbers = matcher.value.replaceAll('\\', '').match(/-?\d+(\.\d+)?(e[+-]?\d+)?/gi) ?? []
   return numbers.some((text) => positive.matches(text) && !positive.matches(openMetricsFloat(Number(text))))

@@ -9,7 +9,8 @@
 //
 // The grid functions lay out the panels of one row, from y = 0: `compacted` removes vertical gaps and overlaps,
 // `rearranged` also moves one panel, and `inserted` adds one. `allPanels` lists panels and rows in the order of the
-// page.
+// page, and `pathOf` gives the path of each. These are copies, so edits look up the original by its path.
+// `objectAt` and `listAt` create a missing value; `recordOf` and `listOf` only read.
 import type { RepeatChange, VariableType } from '../../../protocols/http/dashboard-edits.ts'
 import {
   bottomOf,
@@ -59,7 +60,7 @@ function shiftTo(top: number, panels: readonly Mutable[]): void {
 type Located = Readonly<{ path: string; list: unknown[]; panel: Mutable }>
 type Placed = Readonly<{ panel: Mutable; place: Place }>
 /**
- * A row with its panels; `row` is null above the first row. `list` is the list of the JSON that contains the panels:
+ * A row with its panels; `row` is null if they have no title. `list` is the list of the JSON that contains the panels:
  * that of a collapsed row, or the top-level one. It is null if the section has no panels.
  */
 type Section = { readonly row: Mutable | null; list: unknown[] | null; panels: readonly Placed[] }
@@ -98,23 +99,26 @@ export class ClassicFormat implements Format {
 
   panel(path: string): EditablePanel {
     const { panel } = this.#locate(path)
+    // For a reference to a library panel, edit the definition that the file includes
     return new ClassicPanel(libraryModelOf(panel, this.#root) ?? panel)
   }
 
   add(): string {
-    this.#convertRows()
+    this.#convertOldRows()
     const panel = { id: nextId(allPanels(this.#root)), type: 'timeseries', title: '', datasource: this.#datasource() }
     const list = listAt(this.#root, 'panels')
+    // A row takes the full width, whatever its `gridPos` says
     setPlace(panel, freePlace(recordsOf(list).map((one) => (isRow(one) ? [0, topOf(one), 24, 1] : placeOf(one)))))
     return `panels/${list.push(panel) - 1}`
   }
 
   duplicate(givenPath: string): string {
-    const { path, list, panel } = this.#locate(this.#convertRows(givenPath))
+    const { path, list, panel } = this.#locate(this.#convertOldRows(givenPath))
     const at = list.indexOf(panel) + 1
     const copy = { ...structuredClone(panel), id: nextId(allPanels(this.#root)) }
     list.splice(at, 0, copy)
-    this.#arrange(path, compacted)
+    // The copy has the place of the original, so resolve the overlap
+    this.#arrangeRowOf(path, compacted)
     return path.replace(/\d+$/, String(at))
   }
 
@@ -124,13 +128,13 @@ export class ClassicFormat implements Format {
   }
 
   place(givenPath: string, place: Place): string {
-    const { path, panel } = this.#locate(this.#convertRows(givenPath))
-    this.#arrange(path, (panels) => rearranged(panels, (one) => one.panel === panel, place))
+    const { path, panel } = this.#locate(this.#convertOldRows(givenPath))
+    this.#arrangeRowOf(path, (panels) => rearranged(panels, (one) => one.panel === panel, place))
     return path
   }
 
   move(givenPath: string, row: number, place: Place): string {
-    const { list, panel } = this.#locate(this.#convertRows(givenPath))
+    const { list, panel } = this.#locate(this.#convertOldRows(givenPath))
     const topLevel = listAt(this.#root, 'panels')
     const sections = this.#sections()
     const target = sections[row]
@@ -149,6 +153,7 @@ export class ClassicFormat implements Format {
     return target.list === topLevel ? `panels/${at}` : `panels/${topLevel.indexOf(target.row)}/panels/${at}`
   }
 
+  /** Repeats a panel for each value of a variable; '' ends that. Undefined settings stay as they are. */
   repeat(path: string, { variable, direction, maxPerRow }: RepeatChange): void {
     const { panel } = this.#locate(path)
     if (variable === '')
@@ -159,7 +164,7 @@ export class ClassicFormat implements Format {
   }
 
   addRow(title: string): void {
-    this.#convertRows()
+    this.#convertOldRows()
     const list = listAt(this.#root, 'panels')
     const gridPos = { h: 1, w: 24, x: 0, y: bottomOf(recordsOf(list).map(placeOf)) }
     list.push({ id: nextId(allPanels(this.#root)), type: 'row', title, collapsed: false, gridPos, panels: [] })
@@ -172,12 +177,13 @@ export class ClassicFormat implements Format {
 
   collapseRow(row: number, isCollapsed: boolean): void {
     const old = this.#oldRow(row)
-    // Old rows have no titles unless one of them is collapsed or shows its title
+    // The oldest variant shows titles only if a row is collapsed or has `showTitle`. Set that, or opening the row could
+    // hide its title
     if (old !== null) return void Object.assign(old, { collapse: isCollapsed, showTitle: true })
     const { sections, section, json } = this.#requireRow(row)
     json['collapsed'] = isCollapsed
     json['panels'] = isCollapsed ? section.panels.map(({ panel }) => panel) : []
-    this.#stack(sections)
+    this.#stackSections(sections)
   }
 
   repeatRow(row: number, variable: string): void {
@@ -188,13 +194,14 @@ export class ClassicFormat implements Format {
   moveRow(row: number, to: number): void {
     this.#requireRow(to)
     const { sections, section } = this.#requireRow(row)
-    this.#stack(sections.toSpliced(row, 1).toSpliced(to, 0, section))
+    this.#stackSections(sections.toSpliced(row, 1).toSpliced(to, 0, section))
   }
 
   removeRow(row: number, keepsPanels: boolean): void {
     const { sections, section } = this.#requireRow(row)
     const above = sections[row - 1]!
     if (keepsPanels) {
+      // Append the panels to the section above
       const top =
         above.panels.length === 0 ? topOf(above.row ?? {}) + 1 : bottomOf(above.panels.map(({ place }) => place))
       const kept = section.panels.map(({ panel }) => panel)
@@ -202,7 +209,7 @@ export class ClassicFormat implements Format {
       above.panels = [...above.panels, ...section.panels]
       if (above.row?.['collapsed'] === true) above.row['panels'] = above.panels.map(({ panel }) => panel)
     }
-    this.#stack(sections.toSpliced(row, 1))
+    this.#stackSections(sections.toSpliced(row, 1))
   }
 
   setVariable(name: string, type: VariableType, query: string): Mutable {
@@ -213,6 +220,7 @@ export class ClassicFormat implements Format {
     if (variable === undefined) list.push((variable = { name, type, ...ofQuery }))
 
     variable['type'] = type === 'text' ? 'textbox' : type
+    // Depending on Grafana's version, the query is a string or an object, and is repeated in `definition`
     if (type === 'query' && typeof variable['query'] === 'object') objectAt(variable, 'query')['query'] = query
     else variable['query'] = query
     if ('definition' in variable) variable['definition'] = query
@@ -242,15 +250,18 @@ export class ClassicFormat implements Format {
 
   /** The section and the JSON of a row, together with all sections. Throws if there is no such row. */
   #requireRow(row: number): Readonly<{ sections: readonly Section[]; section: Section; json: Mutable }> {
-    this.#convertRows()
+    this.#convertOldRows()
     const sections = this.#sections()
     const section = sections[row]
     if (section === undefined || section.row === null) throw noRow(row)
     return { sections, section, json: section.row }
   }
 
-  /** Makes these the sections of the dashboard, one below the other. Panels inside a row's own list take no room. */
-  #stack(sections: readonly Section[]): void {
+  /**
+   * Rebuilds the top-level list from these sections after an edit of rows, one below the other. Unlike
+   * `layOutAfterMove`, it only shifts a section's panels together. Panels in a collapsed row's own list take no room.
+   */
+  #stackSections(sections: readonly Section[]): void {
     const before = listOf(this.#root['panels'])
     let top = 0
     this.#root['panels'] = sections.flatMap(({ row, panels }) => {
@@ -260,7 +271,7 @@ export class ClassicFormat implements Format {
       shiftTo(top, open)
       top = Math.max(top, bottomOf(open.map(placeOf)))
 
-      // The order of the file stays where it can
+      // Keep the order of the file, for a small diff, unless panels have just come out of a collapsed row
       const ordered = open.every((one) => before.includes(one))
         ? open.toSorted((a, b) => before.indexOf(a) - before.indexOf(b))
         : open
@@ -273,6 +284,7 @@ export class ClassicFormat implements Format {
     const topLevel = listOf(this.#root['panels'])
     const groups: { row: Mutable | null; members: Located[] }[] = [{ row: null, members: [] }]
     for (const one of allPanels(this.#root)) {
+      // `allPanels` invents a row without a path for top-level panels that follow a collapsed row. Its `row` is null
       const index = /^panels\/(\d+)$/.exec(pathOf(one))?.[1]
       if (isRow(one)) groups.push({ row: index === undefined ? null : mutable(topLevel[Number(index)]), members: [] })
       else groups.at(-1)!.members.push(this.#locate(pathOf(one)))
@@ -285,7 +297,7 @@ export class ClassicFormat implements Format {
   }
 
   /** Gives new places to the panels of the row that has this panel. If the row has grown, later rows move down. */
-  #arrange(
+  #arrangeRowOf(
     path: string,
     arrange: <T extends Located & Readonly<{ place: Place }>>(panels: readonly T[]) => readonly T[],
   ): void {
@@ -329,7 +341,7 @@ export class ClassicFormat implements Format {
    * Replaces `rows` by `panels`, as Grafana does when it opens such a file. Returns the path that the panel at `path`
    * has afterwards.
    */
-  #convertRows(path = ''): string {
+  #convertOldRows(path = ''): string {
     const root = this.#root
     if (recordsOf(root['panels']).length > 0 || !('rows' in root)) return path
 

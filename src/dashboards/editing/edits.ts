@@ -44,7 +44,9 @@ export function dashboardIn(text: string): Json {
   return documentsOf(text, 'the text')[0]!.dashboard
 }
 
-/** @throws PromhiveError BAD_REQUEST, DECODE or TOO_LARGE. */
+/**
+ * Applies the edits in order. An empty `request.text` starts a new dashboard. Throws BAD_REQUEST, DECODE or TOO_LARGE.
+ */
 export function edited(request: DraftRequest): Readonly<{ text: string; panel: EditedPanel | null }> {
   const text = request.text || `${JSON.stringify(emptyDashboard, null, 2)}\n`
   // Throws if the text is too large or no dashboard
@@ -63,7 +65,9 @@ export function edited(request: DraftRequest): Readonly<{ text: string; panel: E
 /** `root` is the dashboard itself. `metadata` is that of a resource around it, which then has the uid. */
 type File = Readonly<{ root: Mutable; format: Format; metadata: Mutable | null }>
 
-/** Unwraps a file in the same way as documents.ts. */
+/**
+ * Unwraps a response of Grafana's API (`dashboard`) or a resource (`spec`), like documents.ts, and detects the format.
+ */
 function fileOf(json: Mutable, resource: Mutable = {}): File {
   if (Object.keys(recordOf(json['dashboard'])).length > 0) return fileOf(mutable(json['dashboard']))
   if (Object.keys(recordOf(json['spec'])).length > 0) return fileOf(mutable(json['spec']), json)
@@ -121,6 +125,7 @@ function apply(file: File, edit: DashboardEdit): string | undefined {
       return undefined
     case 'place': {
       const path = format.place(edit.path, edit.place)
+      // The path changes only if the edit had to convert a file from the oldest format
       return path === edit.path ? undefined : path
     }
     case 'move':
@@ -159,11 +164,13 @@ function changeDashboard(
 ): void {
   if (title !== undefined) root['title'] = title
   if (tags !== undefined) root['tags'] = tags
+  // A resource has the uid as its name. If its dashboard repeats the uid, both are set
   if (uid !== undefined && metadata !== null) metadata['name'] = uid
   if (uid !== undefined && (metadata === null || 'uid' in root)) format.setUid(uid)
   if (time !== undefined) Object.assign(format.time(), time)
   if (folder === undefined) return
-  // The file is not moved, so the folder is undone, restored and shared between nodes like any other setting
+  // The folder is a value in the JSON, and the file is not moved. So undo, restore and the exchange between nodes treat
+  // it like any other setting
   if (metadata === null) root['folderTitle'] = folder.trim() || undefined
   else objectAt(metadata, 'annotations')['grafana_folder'] = folder.trim() || undefined
 }
@@ -175,6 +182,7 @@ function setVariable(
   if (!/^[a-zA-Z]\w*$/.test(name))
     throw cannotEdit('the name of a variable must begin with a letter, and have only letters, digits and "_"')
   const variable = format.setVariable(name, type, query)
+  // `includeAll` follows `multi`, but keeps its value while `multi` is unchanged
   if ((variable['multi'] === true) !== isMulti) Object.assign(variable, { multi: isMulti, includeAll: isMulti })
   if (type === 'query') return
 
@@ -187,7 +195,10 @@ function setVariable(
     variable['current'] = { text: values[0], value: values[0] }
 }
 
-/** The query at this index. Past the end, adds one with a free ref and the format that the panel's type needs. */
+/**
+ * The query at this index. Past the end, adds one with an unused ref (Grafana's letter for a query) and the result
+ * format that the panel's type needs.
+ */
 function queryAt(panel: EditablePanel, index: number): Mutable {
   const { queries } = panel
   if (index < queries.length) return queries[index]!.spec

@@ -12,7 +12,7 @@
 // own items in `spec.elements`.
 //
 // The grid functions lay out the panels of one grid: `compacted` removes vertical gaps and overlaps, `rearranged` also
-// moves one panel, and `inserted` adds one.
+// moves one panel, and `inserted` adds one. `objectAt` and `listAt` create a missing value; `recordOf` only reads.
 import type { RepeatChange, VariableType } from '../../../protocols/http/dashboard-edits.ts'
 import {
   bottomOf,
@@ -54,11 +54,13 @@ function placeOf(item: unknown): Place {
 }
 const positionOf = ([x, y, width, height]: Place): Json => ({ x, y, width, height })
 
-/** The items of one layout. Unless they have places, they get equal sizes. */
+/**
+ * The list of items in the JSON of a layout. `hasPlaces` is false for an AutoGridLayout, whose items get equal sizes.
+ */
 type Grid = Readonly<{ items: unknown[]; hasPlaces: boolean }>
 
-/** In the first versions of the format, a grid could have rows among its items. */
-const rowsAmong = (items: unknown): readonly Json[] =>
+/** The GridLayoutRows among these items, from top to bottom. Empty except in early versions of the format. */
+const gridRowsAmong = (items: unknown): readonly Json[] =>
   recordsOf(items)
     .filter(({ kind }) => kind === 'GridLayoutRow')
     .toSorted((a, b) => placeOf(a)[1] - placeOf(b)[1])
@@ -84,11 +86,13 @@ function partsOf(layout: Json): readonly (Grid | Title)[] {
       ...(specOf(row)['hideHeader'] === true ? [] : [{ row, layout }]),
       ...partsOf(recordOf(specOf(row)['layout'])),
     ])
+
+  // A grid: first its own items, then the title and items of each GridLayoutRow
   const grid = (items: unknown): readonly Grid[] =>
     Array.isArray(items) ? [{ items, hasPlaces: layout['kind'] !== 'AutoGridLayout' }] : []
   return [
     ...grid(children),
-    ...rowsAmong(children).flatMap((row) => [{ row, layout }, ...grid(specOf(row)['elements'])]),
+    ...gridRowsAmong(children).flatMap((row) => [{ row, layout }, ...grid(specOf(row)['elements'])]),
   ]
 }
 
@@ -127,7 +131,7 @@ export class ResourceFormat implements Format {
       version: '',
       spec: { options: {}, fieldConfig: { defaults: {}, overrides: [] } },
     }
-    const element = this.#insert({
+    const element = this.#addElement({
       kind: 'Panel',
       spec: { id: 0, title: '', description: '', links: [], data, vizConfig },
     })
@@ -142,7 +146,7 @@ export class ResourceFormat implements Format {
 
   duplicate(path: string): string {
     const { element: original, grid, item } = this.#locate(path)
-    const element = this.#insert(structuredClone(original))
+    const element = this.#addElement(structuredClone(original))
     const spec = { ...structuredClone(specOf(item)), element }
     grid.items.splice(grid.items.indexOf(item) + 1, 0, { ...item, spec })
     if (grid.hasPlaces) this.#arrange(grid, compacted)
@@ -178,6 +182,7 @@ export class ResourceFormat implements Format {
     return path
   }
 
+  /** Repeats a panel for each value of a variable; '' ends that. Undefined settings stay as they are. */
   repeat(path: string, { variable, direction, maxPerRow }: RepeatChange): void {
     const { grid, item } = this.#locate(path)
     if (variable === '') return void delete specOf(item)['repeat']
@@ -191,6 +196,7 @@ export class ResourceFormat implements Format {
     repeat['maxPerRow'] = maxPerRow ?? repeat['maxPerRow']
   }
 
+  /** Adds a row of the kind that the layout already has. A plain grid becomes a RowsLayout. */
   addRow(title: string): void {
     const layout = objectAt(this.#root, 'layout')
     const children = childrenOf(layout)
@@ -198,12 +204,12 @@ export class ResourceFormat implements Format {
     const row = { kind: 'RowsLayoutRow', spec: { ...spec, collapse: false } }
     if (layout['kind'] === 'TabsLayout') children.push({ kind: 'TabsLayoutTab', spec })
     else if (layout['kind'] === 'RowsLayout') children.push(row)
-    else if (rowsAmong(children).length > 0) {
+    else if (gridRowsAmong(children).length > 0) {
       children.push({
         kind: 'GridLayoutRow',
         spec: { y: bottomOf(children.map(placeOf)), collapsed: false, title, elements: [] },
       })
-      this.#stackRows()
+      this.#stackGridRows()
     } else {
       // As in Grafana, the panels above the first row get a row without a title
       const above = { kind: 'RowsLayoutRow', spec: { title: '', collapse: false, hideHeader: true, layout } }
@@ -218,6 +224,7 @@ export class ResourceFormat implements Format {
   collapseRow(index: number, isCollapsed: boolean): void {
     const { row, layout } = this.#title(index)
     if (layout['kind'] === 'TabsLayout') throw cannotEdit('this row is a tab in Grafana, which cannot be collapsed')
+    // The key is spelled differently in a GridLayoutRow
     specOf(row)[layout['kind'] === 'RowsLayout' ? 'collapse' : 'collapsed'] = isCollapsed
   }
 
@@ -231,15 +238,15 @@ export class ResourceFormat implements Format {
     if (other.layout !== layout) throw cannotEdit('rows within other rows or tabs can only move among each other')
     const children = childrenOf(layout)
     const at = children.indexOf(other.row)
-    const order = rowsAmong(children)
+    const gridRows = gridRowsAmong(children)
     children.splice(children.indexOf(row), 1)
     children.splice(at, 0, row)
-    if (order.length === 0) return
+    if (gridRows.length === 0) return
 
-    // Rows among the items of a grid are ordered by y. Number them in the new order, and let #stackRows space them out
-    const reordered = order.toSpliced(order.indexOf(row), 1).toSpliced(order.indexOf(other.row), 0, row)
+    // GridLayoutRows are ordered by y, not by the list. Number them in the new order, and then space them out
+    const reordered = gridRows.toSpliced(gridRows.indexOf(row), 1).toSpliced(gridRows.indexOf(other.row), 0, row)
     for (const [y, one] of reordered.entries()) specOf(one)['y'] = y
-    this.#stackRows()
+    this.#stackGridRows()
   }
 
   removeRow(index: number, keepsPanels: boolean): void {
@@ -256,6 +263,7 @@ export class ResourceFormat implements Format {
       return void Object.assign(specOf(row), { hideHeader: true, collapse: false })
     }
 
+    // Move the panels below those of the row above, or delete them
     const top = bottomOf(panelsAmong(above?.items).map(({ place }) => place))
     for (const { item, place } of panels) {
       if (keepsPanels) this.move(`elements/${nameIn(item)}`, index - 1, [place[0], top + place[1], place[2], place[3]])
@@ -300,6 +308,7 @@ export class ResourceFormat implements Format {
     return part !== undefined && isGrid(part) ? part : null
   }
 
+  /** A panel's definition in `elements`, the item that refers to it, and the grid with that item. */
   #locate(path: string): Readonly<{ element: Mutable; grid: Grid; item: Mutable }> {
     const elements = mutable(this.#root['elements'])
     for (const grid of gridsOf(recordOf(this.#root['layout']))) {
@@ -313,15 +322,15 @@ export class ResourceFormat implements Format {
   /** Gives new places to the panels of a grid. */
   #arrange(grid: Grid, arranged: (panels: readonly Placed[]) => readonly Placed[]): void {
     for (const { item, place } of arranged(panelsAmong(grid.items))) Object.assign(specOf(item), positionOf(place))
-    this.#stackRows()
+    this.#stackGridRows()
   }
 
-  /** Rows among the items of a grid move down if the panels above them need the room. */
-  #stackRows(): void {
+  /** Moves GridLayoutRows down if the panels above them need the room. A title is one grid line high. */
+  #stackGridRows(): void {
     const heightOf = (items: unknown): number => bottomOf(panelsAmong(items).map(({ place }) => place))
     for (const { items } of gridsOf(recordOf(this.#root['layout']))) {
       let top = heightOf(items)
-      for (const row of rowsAmong(items)) {
+      for (const row of gridRowsAmong(items)) {
         top = Math.max(top, placeOf(row)[1])
         specOf(row)['y'] = top
         top += 1 + heightOf(specOf(row)['elements'])
@@ -330,7 +339,7 @@ export class ResourceFormat implements Format {
   }
 
   /** Adds an element with a new id, and returns a reference to it. */
-  #insert(element: Mutable): Readonly<{ kind: string; name: string }> {
+  #addElement(element: Mutable): Readonly<{ kind: string; name: string }> {
     const elements = objectAt(this.#root, 'elements')
     const id = nextId(Object.values(elements).map(specOf))
     let name = `panel-${id}`

@@ -1,4 +1,7 @@
 // Reads dashboards, folders, library panels and the names of alert rules from Grafana's HTTP API, one GET at a time.
+//
+// For `promhive try` and `promhive tool dashboards import`. A library panel is stored apart from the dashboards, which
+// refer to it by uid.
 import type { Remark } from '../../../protocols/http/trial.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
@@ -30,7 +33,8 @@ export class GrafanaApi {
   }
 
   /**
-   * Throws if they cannot be listed. A dashboard that cannot be read completely is left out, and added to `problems`.
+   * Yields all dashboards, and throws if they cannot be listed. One that cannot be read completely is left out, and
+   * added to `problems`.
    */
   async *dashboards(onProgress: (text: string) => void): AsyncGenerator<FetchedDashboard> {
     const hits = await this.#search('dash-db')
@@ -78,7 +82,8 @@ export class GrafanaApi {
   }
 
   /**
-   * Grafana 12 refuses a dashboard of schema v2 with status 406, and names the path that has its version and namespace.
+   * Fetches one dashboard. Grafana 12 refuses one of schema v2 with status 406, and names the path of its newer API in
+   * the message. That path is then used.
    */
   async #dashboard(uid: string): Promise<Json> {
     const name = encodeURIComponent(uid)
@@ -92,7 +97,10 @@ export class GrafanaApi {
     }
   }
 
-  /** Goes on until a page has nothing new, because permissions may shorten a page, and old versions ignore `page`. */
+  /**
+   * All dashboards or folders, by uid. Requests pages until one has nothing new: a short page need not be the last,
+   * because permissions filter it, and old versions ignore `page`.
+   */
   async #search(type: string): Promise<Map<string, Json>> {
     const hits = new Map<string, Json>()
     for (let page = 1, known = -1; hits.size > known; page++) {

@@ -42,7 +42,7 @@ export function checkConfig(files: readonly string[], options: CheckConfigOption
   const checksInterval = !none && (lints.includes('all') || lints.includes('too-long-scrape-interval'))
   const rulesLint = readRulesLint(none ? '' : lints.filter((name) => name !== 'too-long-scrape-interval').join(','), io)
 
-  // An error sets both flags, and a lint finding only `failed`
+  // An error sets both flags. A lint finding sets only `failed`, and changes the exit code only with --lint-fatal
   let failed = false
   let broken = false
 
@@ -85,6 +85,7 @@ export function checkConfig(files: readonly string[], options: CheckConfigOption
   return exitCodeOf({ failed, broken }, options.lintFatal)
 }
 
+/** `config` is null if the file cannot be loaded. `ruleFiles` are only listed: the caller checks their content. */
 type Checked = Readonly<{ config: PrometheusConfig | null; ruleFiles: readonly string[]; problems: readonly string[] }>
 
 function checkOne(file: string, options: CheckConfigOptions, io: CheckIo): Checked {
@@ -119,6 +120,8 @@ function checkOne(file: string, options: CheckConfigOptions, io: CheckIo): Check
     }
   }
 
+  // `config.alertmanagers` has the discovery of each section, and `config.alerting` its other options, at the same
+  // index
   config.alertmanagers.forEach(({ discovery }, i) => {
     const check = (group: TargetGroup): string[] => alertmanagerProblems(config.alerting.alertmanagers[i]!, group)
     for (const section of discovery) appendAll(problems, targetFileProblems(section, 'alertmanager config', check, io))
@@ -175,7 +178,7 @@ function* staticProblems(config: PrometheusConfig): Generator<string> {
   }
 }
 
-/** Checks that the addresses are valid URLs after relabelling. */
+/** Reports addresses that have a slash after relabelling, and so are more than host and port. */
 function alertmanagerProblems(
   options: PrometheusConfig['alerting']['alertmanagers'][number],
   group: TargetGroup,
@@ -194,12 +197,14 @@ function alertmanagerProblems(
 
 type JobOptions = PrometheusConfig['scrapeJobs'][number]['options']
 
+/** Builds the targets of a group as a server would, and returns why any of them is invalid. */
 function jobProblems(options: JobOptions, group: TargetGroup): readonly string[] {
   return populateGroup(options, compileRelabel(options.relabelRules), group).flatMap((found) =>
     'problem' in found ? [found.problem] : [],
   )
 }
 
+/** The missing files that are errors, as in promtool. Other missing files are only warnings (`likelyMistakes`). */
 function credentialProblems(http: HttpClientOptions, of: string, io: CheckIo): string[] {
   const named: (readonly [string, string | undefined])[] = [
     ['authorization credentials or bearer token', http.authorization?.credentialsFile],

@@ -1,4 +1,7 @@
 // The commands and flags of `promhive tool tsdb`.
+//
+// `verb` adds a command whose action gets the arguments and flags, and returns the exit code. `group` adds a command
+// that only has subcommands. Actions import their modules when they run, to keep the start quick.
 import { type Command, Option } from 'commander'
 import { decodeText } from '../../../base/text-file.ts'
 import type { PromqlFeatures } from '../../../promql/ast.ts'
@@ -147,6 +150,7 @@ function createCommands(create: Command, verb: Verb, features: () => PromqlFeatu
     .option('-q, --quiet', 'do not print the blocks', false)
     .addOption(new Option('--max-block-duration <duration>').argParser(readDuration).default(0).hideHelp())
     .addOption(new Option('--allow-incompatible-block-duration').default(false).hideHelp())
+  // The flags of `create-blocks-from` itself, which apply to both subcommands
   const shared = (): CreateFlags => {
     type Given = {
       humanReadable: boolean
@@ -201,10 +205,12 @@ function createCommands(create: Command, verb: Verb, features: () => PromqlFeatu
     .option('--eval-interval <duration>', 'interval of groups without one', readDuration, 60_000)
 }
 
+/** promtool's default, a path in Prometheus' source tree. */
 const benchSeriesFile = '../../tsdb/testdata/20kseries.json'
 type BenchFlags = { out: string; metrics: number; scrapes: number }
 type AnalyzeFlags = { limit: number; extended: boolean; match: string }
 type DumpFlags = { minTime: number; maxTime: number; match: string[]; format: 'prom' | 'seriesjson' }
+/** `asGiven`: `maxBlockMs` is not rounded to one of the block lengths that Prometheus uses. */
 type CreateFlags = { humanReadable: boolean; quiet: boolean; maxBlockMs: number; asGiven: boolean }
 type CreateRulesFlags = {
   url: string

@@ -1,4 +1,7 @@
 // Opens a data directory for the tools: its blocks, and the heads of Promhive and Prometheus. Changes nothing in it.
+//
+// A directory can have both heads, because Promhive can start on Prometheus' directory. It then imports Prometheus'
+// head once, which is called the takeover.
 import { PromhiveError } from '../../../base/errors.ts'
 import { compareLabels, labelsEqual, type Labels } from '../../../model/labels.ts'
 import type { Matcher } from '../../../model/matcher.ts'
@@ -41,6 +44,7 @@ export function openAllBlocks(disk: Disk, path: string, onDamaged?: OnDamagedBlo
   if (broken.length === 0 || onDamaged !== undefined) return blocks
 
   for (const block of blocks) block.close()
+  // A running server may just have removed the block. NOT_FOUND lets `ToolDatabase.open` try again
   const isGone = broken.some(({ error }) => error.code === 'NOT_FOUND')
   throw new PromhiveError(isGone ? 'NOT_FOUND' : 'STORAGE_CORRUPT', messages.join('\n'), {
     blocks: broken.map(({ ulid }) => ulid),
@@ -67,7 +71,10 @@ export function readSelector(text: string): readonly Matcher[] {
   return matchers
 }
 
-/** A series for the tools. `read` replaces the content of `into` by its samples in the range. */
+/**
+ * A selected series. `read` replaces the content of `into` by its samples in the selected range, and must be called
+ * before the iteration moves on.
+ */
 export type ToolSeries = Readonly<{ labels: Labels; read(into: SampleColumns): void }>
 
 /**
@@ -145,6 +152,7 @@ export class ToolDatabase {
           throw new PromhiveError('NOT_FOUND', `block ${block.meta.ulid} is not there any more`)
       }
 
+      // `load` has read only snapshots. The log is applied now, because its deletions also affect the blocks
       await promhiveHead?.replay(blocks)
       const { series, damages } = isTakenOver(disk, path)
         ? { series: [], damages: [] }
@@ -214,8 +222,10 @@ export class ToolDatabase {
     if (promhiveHead !== undefined)
       cursors.push(new SeriesCursor(promhiveHead.length, promhiveHead.labels, promhiveHead.append))
 
+    // Samples with the same time are resolved as by the server that uses the directory
+    const readAll = promhiveHead === undefined ? mergeKeepingFirst : mergeKeepingLast
+
     // Merge the sorted cursors: each round yields the smallest labels, from all cursors that have them
-    const readAll = promhiveHead === undefined ? readFirst : readNewest
     for (;;) {
       let labels: Labels | null = null
       for (const { current } of cursors)
@@ -232,7 +242,7 @@ export class ToolDatabase {
   }
 }
 
-/** Reads the samples that are newer than the newest block, and returns the problems. */
+/** Reads Prometheus' head into memory, from the end of the newest block on. `damages` are the problems in its files. */
 function prometheusHead(
   disk: Disk,
   path: string,
@@ -287,7 +297,7 @@ class SeriesCursor {
 }
 
 /** Among samples with the same time, the first one counts, as in Prometheus. */
-function readFirst(sources: readonly SeriesCursor[], into: SampleColumns): void {
+function mergeKeepingFirst(sources: readonly SeriesCursor[], into: SampleColumns): void {
   into.clear()
   if (sources.length === 1) return sources[0]!.append(into)
   const all = new SampleColumns()
@@ -297,7 +307,7 @@ function readFirst(sources: readonly SeriesCursor[], into: SampleColumns): void 
 }
 
 /** Among samples with the same time, the last one counts, as in Promhive's queries. */
-function readNewest(sources: readonly SeriesCursor[], into: SampleColumns): void {
+function mergeKeepingLast(sources: readonly SeriesCursor[], into: SampleColumns): void {
   into.clear()
   if (sources.length === 1) return sources[0]!.append(into)
   const part = new SampleColumns()

@@ -8,6 +8,8 @@
 //
 // As at the start of a server, damaged files are reported and skipped.
 // The head is not cut into blocks, so it may have samples that are also in blocks.
+//
+// The records are applied by the server's own `Shard` class, whose hooks are set here so that they change only memory.
 import { messageOf } from '../../../base/errors.ts'
 import { silentLogger, type Logger } from '../../../base/logger.ts'
 import { compareText, type Labels } from '../../../model/labels.ts'
@@ -62,10 +64,12 @@ export class OwnHead {
   readonly #report: ReportProblem
   readonly #head: Head
   readonly #shards = new Map<number, Shard>()
+  /** By shard. Only needed to know which deletions the shard has applied before. */
   readonly #manifests = new Map<number, Manifest>()
-  readonly #log: Logger
+  readonly #logger: Logger
+  /** The caller's blocks, from `replay` on. */
   #blocks: readonly BlockReader[] = []
-  /** The result of `pairRanks`, from the first `select` on. */
+  /** For sorting series: the rank of each label pair, by its id. Computed by the first `select`. */
   #ranks: Uint32Array | null = null
 
   /**
@@ -82,7 +86,7 @@ export class OwnHead {
     this.#disk = disk
     this.#path = path
     this.#report = report
-    this.#log = problemLogger(report)
+    this.#logger = problemLogger(report)
     // All chunks are read into memory, because their files may be replaced or removed at any time
     const chunks = new ChunkStore(
       disk,
@@ -94,19 +98,20 @@ export class OwnHead {
     this.#head = new Head(chunks, { samplesPerChunk, chunkRangeMs: chunkRange(disk, path) })
 
     const buffer = new FileBuffer()
-    for (const id of shardsIn(disk, path)) this.#load(id, buffer)
+    for (const id of shardsIn(disk, path)) this.#loadShard(id, buffer)
 
-    // `isLost` is called for its side effect: it loads the chunk. None has been released, so their ids have no gaps
+    // Load all chunks now, which is a side effect of `isLost`. No chunk has been freed, so the ids are 0 to `live` - 1
     for (let chunk = 0; chunk < chunks.live; chunk++) chunks.isLost(chunk)
     this.#head.index()
   }
 
-  #load(id: number, buffer: FileBuffer): void {
+  /** Reads a shard's newest valid snapshot into the head, and its manifest. */
+  #loadShard(id: number, buffer: FileBuffer): void {
     const found = readSnapshot(this.#disk, this.#path, {
       shard: id,
       head: this.#head,
       buffer,
-      // Offset 0 means that there is no snapshot. An older release may have renamed those that it could not read
+      // If there is no snapshot (offset 0), try those that an older release has renamed because it could not read them
       ...(newestSnapshotOffset(this.#disk, this.#path, id) === 0 && {
         names: setAsideNames(this.#disk, this.#path, id),
       }),
@@ -135,14 +140,14 @@ export class OwnHead {
     const log = await viewLog(this.#disk, `${this.#path}/promhive/log`, () => Promise.resolve())
     try {
       for (const damage of log.damage) this.#report(`the log is damaged: ${damage}`, false)
-      for (const id of new Set([...this.#shards.keys(), ...log.shards.keys()])) this.#replay(log, this.#shard(id))
+      for (const id of new Set([...this.#shards.keys(), ...log.shards.keys()])) this.#replayShard(log, this.#shard(id))
     } finally {
       for (const { file } of log.segments) file.close()
     }
   }
 
   /** Applies the records after `shard.applied`, the offset of the last applied one. Skips those that are unreadable. */
-  #replay(log: OpenedLog, shard: Shard): void {
+  #replayShard(log: OpenedLog, shard: Shard): void {
     const reader = new LogReader(log.shards)
     const end = log.shards.get(shard.id)?.last ?? 0
     if (end < shard.applied) {
@@ -189,12 +194,13 @@ export class OwnHead {
     if (before !== undefined && before.until === next - 1 && before.why === why) before.until = until
     else lost.push({ from: next, until, why })
 
-    // A shard ignores samples before `cutUntil`, the end of its newest block. Without a snapshot or the first records,
-    // that time has to come from the blocks, as at the start of a server
+    // A shard ignores samples before `cutUntil`, the end of its newest block. It usually learns that time from its
+    // snapshot or from the records. If it has read neither, take the time from the blocks, as a starting server does
     if (shard.applied === 0) shard.cutUntil = Math.max(shard.cutUntil, cutUntil(this.#blocks, shard.id))
     shard.skip(until)
 
-    // A running server may just have removed these records, so they are reported as gone, which allows a retry
+    // A running server may just have truncated the log. Take the range out of `lost`, and report it with `isGone`, on
+    // which `ToolDatabase.open` can try again
     if (failure.kind === 'truncated') this.#report(lostText(this.#path, shard.id, lost.pop()!), true)
   }
 
@@ -203,7 +209,8 @@ export class OwnHead {
     const known = this.#shards.get(id)
     if (known !== undefined) return known
 
-    const shard = new Shard(id, this.#head, new ExemplarRing(0), this.#log)
+    const shard = new Shard(id, this.#head, new ExemplarRing(0), this.#logger)
+    // The ledger lists earlier deletions, so that the shard skips their repeats
     shard.ledger = () => this.#manifests.get(id)?.ledger ?? []
     shard.onDeletions = (offset, deletions) => {
       // The blocks already have the deletions before this offset
@@ -273,6 +280,7 @@ function chunkRange(disk: Disk, path: string): number {
   for (const ulid of blockNames(disk, path)) {
     try {
       const meta = readMeta(disk, `${path}/${ulid}`)
+      // Only a block that a shard has cut from a whole window, and not yet merged, has the length of a window
       if (meta.shard !== null && meta.compaction.level === 1 && !isPartOfWindow(meta))
         shortest = Math.min(shortest, meta.maxTime - meta.minTime)
     } catch {
