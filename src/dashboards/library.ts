@@ -21,7 +21,7 @@ import type { JobMetrics } from './own/job-metrics.ts'
 import { jobDashboard, jobUid } from './own/job.ts'
 
 /** A file as its source lists it. */
-type Found = Readonly<{
+type SourceFile = Readonly<{
   /** Relative to the directory. */
   path: string
   /** By default it comes from the path. */
@@ -42,7 +42,7 @@ export interface DashboardFiles {
   /** The flag that names them. */
   readonly name: string
   /** Throws if the directory cannot be read. */
-  list(): readonly Found[]
+  list(): readonly SourceFile[]
   /** Null if the file has gone, or is a link to a place outside of the directory. */
   read(path: string): string | null
   /**
@@ -54,7 +54,10 @@ export interface DashboardFiles {
   readonly prefix?: string
 }
 
-/** The text of a dashboard, and where it comes from. `files` is null for a built-in one. */
+/**
+ * The text of a dashboard, and where it comes from. `files` is null for a built-in one. `readOnly` says why the
+ * dashboard cannot be saved in place; '' if it can.
+ */
 export type DashboardOrigin = Readonly<{ text: string; files: DashboardFiles | null; path: string; readOnly: string }>
 type Clock = Readonly<{ monotonicMs(): number; sleep(delayMs: number): Promise<void> }>
 
@@ -71,7 +74,10 @@ export interface Jobs {
   metrics(job: string): Promise<JobMetrics>
 }
 
-/** What a caller may see. `hasTenant` is absent if that is everything. */
+/**
+ * The jobs and tenants that a caller may see. A Kubernetes namespace counts as the tenant of the same name. Without
+ * `hasTenant`, the caller sees all tenants.
+ */
 export type Viewer = Jobs & Readonly<{ hasTenant?: ((tenant: string) => boolean) | undefined }>
 
 const checkEveryMs = 5_000
@@ -81,6 +87,7 @@ const jobsMax = 200
 
 type Entry = Readonly<{
   listed: ListedDashboard
+  /** The metric names in the dashboard's queries. */
   metrics: ReadonlySet<string>
   /** Index among the documents of its file, or among the built-in dashboards. */
   at: number
@@ -88,7 +95,7 @@ type Entry = Readonly<{
   needs: readonly string[]
 }>
 /** A file as of the last check. It is read again when its `stamp` (size and version) changes. `problem` may be ''. */
-type FileEntry = Pick<Found, 'namespace' | 'owned'> &
+type FileEntry = Pick<SourceFile, 'namespace' | 'owned'> &
   Readonly<{ path: string; stamp: string; entries: readonly Entry[]; problem: string; source: DashboardFiles }>
 type Located = Readonly<{ document: Document; listed: ListedDashboard; file: FileEntry | null }>
 
@@ -102,7 +109,7 @@ export class DashboardLibrary {
   #files = new Map<string, FileEntry>()
   #runningCheck: Promise<void> | null = null
   #checkedMs = -Infinity
-  #isOutdated = false
+  #isCheckForced = false
   /** Documents of the last opened file, because users often open several dashboards of one file. */
   #opened: Readonly<{ file: FileEntry; documents: readonly Document[] }> | null = null
 
@@ -186,12 +193,14 @@ export class DashboardLibrary {
     if (own !== undefined)
       return { document: builtInDocument(this.#builtIns[own.at]!.dashboard), listed: own.listed, file: null }
 
-    // The links between a tenant's imported dashboards do not name the tenant
+    // A tenant's dashboard is listed under a uid that includes the tenant. Links in imported dashboards use the plain
+    // uid, so a tenant may open its dashboards by that too.
     const linked = viewer.hasTenant === undefined ? null : this.#find(files, (_, { owned }) => owned?.uid === uid)
     if (linked === null) throw new PromhiveError('NOT_FOUND', `there is no dashboard ${JSON.stringify(uid)}`)
     return linked
   }
 
+  /** Reads the first wanted dashboard from its file. */
   #find(files: readonly FileEntry[], isWanted: (entry: Entry, file: FileEntry) => boolean): Located | null {
     for (const file of files) {
       const entry = file.entries.find((one) => isWanted(one, file))
@@ -258,14 +267,14 @@ export class DashboardLibrary {
 
   /** Makes the next request check the files, even if the last check was a moment ago. */
   invalidate(): void {
-    this.#isOutdated = true
+    this.#isCheckForced = true
   }
 
   /** Reads files that have changed since the last check, unless that was a moment ago. */
   async refresh(): Promise<void> {
     while (this.#runningCheck !== null) await this.#runningCheck
-    if (!this.#isOutdated && this.#clock.monotonicMs() - this.#checkedMs < checkEveryMs) return
-    this.#isOutdated = false
+    if (!this.#isCheckForced && this.#clock.monotonicMs() - this.#checkedMs < checkEveryMs) return
+    this.#isCheckForced = false
     this.#runningCheck = this.#readChanged().finally(() => {
       this.#runningCheck = null
       this.#checkedMs = this.#clock.monotonicMs()
@@ -276,9 +285,10 @@ export class DashboardLibrary {
   async #readChanged(): Promise<void> {
     const next = new Map<string, FileEntry>()
     for (const source of this.#sources) {
+      // A problem of the whole source is listed like a file without dashboards
       const report = (path: string, problem: string): void =>
         void next.set(path, { path, stamp: '', entries: [], problem, source })
-      let found: readonly Found[] = []
+      let found: readonly SourceFile[] = []
       try {
         found = source.list()
       } catch (thrown) {
@@ -299,7 +309,7 @@ export class DashboardLibrary {
     this.#files = next
   }
 
-  async #readFile(source: DashboardFiles, file: Found, stamp: string): Promise<FileEntry> {
+  async #readFile(source: DashboardFiles, file: SourceFile, stamp: string): Promise<FileEntry> {
     const { path, folder, sizeBytes, problem, owned } = file
     const failed = (problem: string): FileEntry => ({ ...file, stamp, entries: [], problem, source })
     if (problem !== undefined) return failed(problem)

@@ -42,7 +42,7 @@ type Context = Readonly<{ elements: Json; variables: SectionVariables; renames: 
 export function classicForm(spec: Json): Json {
   const times = recordOf(spec['timeSettings'])
   const variables = new SectionVariables(spec)
-  const { panels } = arranged(
+  const { panels } = fromLayout(
     recordOf(spec['layout']),
     { elements: recordOf(spec['elements']), variables, renames: new Map(), depth: 0 },
     0,
@@ -61,12 +61,14 @@ export function classicForm(spec: Json): Json {
   }
 }
 
+/** Converts a variable. Like most objects of the new format, it has its type in `kind` and its settings in `spec`. */
 function variable(whole: Json): Json {
   const { kind, spec: given } = whole
   const spec = recordOf(given)
   const query = recordOf(spec['query'])
   return {
     ...spec,
+    // `SectionVariables` sets this flag on the variables of a row or tab
     isOfSection: whole['isOfSection'],
     type: variableTypes[textOf(kind)] ?? '',
     query: variableQuery(kind, spec),
@@ -93,7 +95,10 @@ function variableQuery(kind: unknown, spec: Json): unknown {
 
 const queryText = (spec: Json): unknown => ('query' in spec ? spec['query'] : spec['__legacyStringValue'])
 
-/** The first versions of the format have the type of the data source in `kind`. */
+/**
+ * The data source of a query. Its type is in `group`, or in the first versions of the format in `kind`. Later, `kind`
+ * is just `DataQuery`, which names no type.
+ */
 function sourceOf(query: Json): Json {
   const type = textOf(query['group']) || textOf(query['kind'])
   const named = recordOf(query['datasource'])
@@ -122,7 +127,7 @@ function repeatAndCondition(owner: Json, renames: Renames): Json {
   }
 }
 
-/** @param item of a layout, which names the panel among the elements. */
+/** Converts the panel that an item of a layout names. The result carries the panel's path in the file, for edits. */
 function panel(item: Json, { elements, renames }: Context, gridPos: Json): Json {
   const name = textOf(recordOf(item['element'])['name'])
   const element = withRenames(recordOf(elements[name]), renames)
@@ -170,22 +175,23 @@ function classicPanel(element: Json): Json {
   }
 }
 
-type Arranged = Readonly<{ panels: readonly Json[]; height: number }>
+type Flattened = Readonly<{ panels: readonly Json[]; height: number }>
 
 /** Flattens a layout to classic panels and rows. @param top the grid line at which the layout begins. */
-function arranged(layout: Json, context: Context, top: number): Arranged {
+function fromLayout(layout: Json, context: Context, top: number): Flattened {
   const spec = recordOf(layout['spec'])
-  if (layout['kind'] === 'RowsLayout') return inRows(recordsOf(spec['rows']), context, top)
+  if (layout['kind'] === 'RowsLayout') return fromRows(recordsOf(spec['rows']), context, top)
   // tabs are shown one below the other
-  if (layout['kind'] === 'TabsLayout') return inRows(recordsOf(spec['tabs']), context, top)
+  if (layout['kind'] === 'TabsLayout') return fromRows(recordsOf(spec['tabs']), context, top)
   const items = recordsOf(spec['items'])
-  if (layout['kind'] === 'AutoGridLayout') return evenly(items, spec, context, top)
-  if ((layout['kind'] ?? 'GridLayout') === 'GridLayout') return asPlaced(items, context, top)
+  if (layout['kind'] === 'AutoGridLayout') return fromAutoGrid(items, spec, context, top)
+  if ((layout['kind'] ?? 'GridLayout') === 'GridLayout') return fromGrid(items, context, top)
   // An unknown layout becomes a panel of an unknown type, which the page reports by name
   return { panels: [{ type: layout['kind'], gridPos: { x: 0, y: top, w: columns, h: 3 } }], height: 3 }
 }
 
-function inRows(rows: readonly Json[], context: Context, top: number): Arranged {
+/** Converts each row or tab to a classic row, followed by the panels of its own layout. */
+function fromRows(rows: readonly Json[], context: Context, top: number): Flattened {
   let y = top
   const panels: Json[] = []
   for (const { spec: given } of rows) {
@@ -203,7 +209,7 @@ function inRows(rows: readonly Json[], context: Context, top: number): Arranged 
       ...repeatAndCondition(spec, renames),
       gridPos: { x: 0, y: y++, w: columns, h: 1 },
     })
-    const inside = arranged(recordOf(spec['layout']), { ...context, renames, depth: depth + 1 }, y)
+    const inside = fromLayout(recordOf(spec['layout']), { ...context, renames, depth: depth + 1 }, y)
     appendAll(panels, inside.panels)
     y += inside.height
   }
@@ -211,13 +217,13 @@ function inRows(rows: readonly Json[], context: Context, top: number): Arranged 
 }
 
 /** Converts the items of a grid, which have their own positions. */
-function asPlaced(items: readonly Json[], context: Context, top: number): Arranged {
+function fromGrid(items: readonly Json[], context: Context, top: number): Flattened {
   let height = 0
   const panels = items.flatMap(({ kind, spec: given }): readonly Json[] => {
     const spec = recordOf(given)
     const y = numberOf(spec['y']) ?? 0
     if (kind === 'GridLayoutRow') {
-      const inside = asPlaced(recordsOf(spec['elements']), context, top + y + 1)
+      const inside = fromGrid(recordsOf(spec['elements']), context, top + y + 1)
       height = Math.max(height, y + 1 + inside.height)
       const gridPos = { x: 0, y: top + y, w: columns, h: 1 }
       return [
@@ -239,7 +245,7 @@ function asPlaced(items: readonly Json[], context: Context, top: number): Arrang
 }
 
 /** Places panels of equal size, as many side by side as the layout allows. */
-function evenly(items: readonly Json[], spec: Json, context: Context, top: number): Arranged {
+function fromAutoGrid(items: readonly Json[], spec: Json, context: Context, top: number): Flattened {
   const perRow = Math.max(1, Math.min(items.length, numberOf(spec['maxColumnCount']) ?? 3, columns))
   const w = Math.floor(columns / perRow)
   // The height in grid lines. A custom height is in pixels, of which a line has 38

@@ -13,13 +13,15 @@ export function migratedPanel(panel: Json): Json {
   if (type === 'singlestat' || type === 'grafana-singlestat-panel') return singleStat(panel)
 
   const options = recordOf(panel['options'])
-  // Grafana 7 added an empty `fieldConfig` to old tables
+  // Old and new tables share the type `table`. An old one has `styles`, and neither new options nor overrides. It may
+  // have an empty `fieldConfig`, which Grafana 7 added.
   const hasOnlyStyles =
     !hasFieldConfig ||
     (!('showHeader' in options) && recordsOf(recordOf(panel['fieldConfig'])['overrides']).length === 0)
   if ((type === 'table' || type === 'table-old') && 'styles' in panel && hasOnlyStyles) return table(panel)
 
   if ('fieldOptions' in options && !('reduceOptions' in options)) return withFieldConfig(panel, options)
+  // Heat maps share their type too: the old one has `dataFormat`, and the new one the option `calculate`
   if (type === 'heatmap' && (!hasFieldConfig || 'dataFormat' in panel) && !('calculate' in recordOf(panel['options'])))
     return heatMap(panel)
   if (type === 'grafana-piechart-panel') return pie(panel)
@@ -83,16 +85,18 @@ function polygons(panel: Json): Json {
   }
 }
 
+/** An old legend names its sort column by the reducer, and a new one by the column's heading. */
 const legendHeadings = new Map(
   Object.entries({ min: 'Min', max: 'Max', avg: 'Mean', current: 'Last *', total: 'Total' }),
 )
 
 /** Grafana 6 kept the reducer, unit and thresholds of stats and gauges in `fieldOptions`. */
 function withFieldConfig(panel: Json, options: Json): Json {
-  const { calcs, values, limit, defaults, overrides, ...oldest } = recordOf(options['fieldOptions'])
+  const { calcs, values, limit, defaults, overrides, ...topLevel } = recordOf(options['fieldOptions'])
+  // The oldest files have thresholds and mappings beside `defaults`, and thresholds as a plain list of steps
   const { thresholds, title, ...rest }: Json = {
-    thresholds: oldest['thresholds'],
-    mappings: oldest['mappings'],
+    thresholds: topLevel['thresholds'],
+    mappings: topLevel['mappings'],
     ...recordOf(defaults),
   }
   const steps = Array.isArray(thresholds) ? { mode: 'absolute', steps: thresholds } : thresholds
@@ -144,7 +148,7 @@ function graph(panel: Json): Json {
   const mode = textOf(recordOf(panel['xaxis'])['mode'])
   const thresholds = recordsOf(panel['thresholds']).filter((one) => numberOf(one['value']) !== null)
   const custom = {
-    ...drawn(panel),
+    ...lineOptions(panel),
     stacking: { mode: stackingMode(panel) },
     ...axis(left),
     spanNulls: panel['nullPointMode'] === 'connected',
@@ -181,6 +185,7 @@ function graph(panel: Json): Json {
         calcs: legend['values'] === true ? calcs : [],
         ...(sortBy !== undefined && { sortBy, sortDesc: legend['sortDesc'] === true }),
       },
+      // Promhive's own option, which panels.ts reads: one bar for each series
       ...(mode === 'series' && { oldSeriesAxis: true }),
       reduceOptions: { calcs: [reducerOf(textsOf(recordOf(panel['xaxis'])['values'])[0], 'lastNotNull')] },
     },
@@ -204,6 +209,7 @@ function thresholdSteps(thresholds: readonly Json[]): readonly Json[] {
     return above?.['op'] === 'lt' ? colorOf(above) : 'transparent'
   }
 
+  // The first step has no threshold below it, and so covers the lowest values
   return [undefined, ...sorted].map((below, i) => ({
     value: numberOf(below?.['value']),
     color: colorBetween(below, sorted[i]),
@@ -217,7 +223,7 @@ function drawStyleOf({ bars, lines, points }: Json): string | undefined {
 }
 
 /** Options for drawing lines. `fill` is the opacity in tenths. */
-const drawn = (from: Json): Json => ({
+const lineOptions = (from: Json): Json => ({
   drawStyle: drawStyleOf(from) ?? 'line',
   lineWidth: from['lines'] === false && from['bars'] !== true && from['points'] !== true ? 0 : (from['linewidth'] ?? 1),
   fillOpacity: from['bars'] === true ? 100 : (numberOf(from['fill']) ?? 1) * 10,
@@ -231,6 +237,10 @@ const axis = (from: Json): Json => ({
   scaleDistribution: (numberOf(from['logBase']) ?? 1) > 1 ? { type: 'log', log: from['logBase'] } : { type: 'linear' },
 })
 
+/**
+ * Converts one of a graph's `seriesOverrides`. Undefined keeps the panel's default.
+ * @param right the settings of the right axis, which a new panel stores with each series on that axis.
+ */
 function seriesProperties(series: Json, right: Json): Json {
   const ifGiven = <T>(name: string, value: T): T | undefined => (name in series ? value : undefined)
   const isRight = numberOf(series['yaxis']) === 2
@@ -362,6 +372,7 @@ function table(panel: Json): Json {
       ...(transformations[transform] ?? [{ id: 'merge', options: {} }]),
     ],
     fieldConfig: { defaults: {}, overrides: styles.map(style) },
+    // `oldSort` is Promhive's own option, which panels.ts reads: the sort column by its number
     options: { showHeader: panel['showHeader'] !== false, oldSort: sort },
   }
 }
@@ -426,7 +437,7 @@ function pie(panel: Json): Json {
   }
 }
 
-/** Before Grafana 8, the options were beside the title. */
+/** Before Grafana 8, the options were at the top level of the panel. */
 function alertList(panel: Json): Json {
   const chosenStates = Object.fromEntries(textsOf(panel['stateFilter']).map((state) => [state, true]))
   return {

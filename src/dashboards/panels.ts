@@ -45,12 +45,15 @@ const withoutQueries: readonly PanelKind[] = ['row', 'text', 'alerts', 'dashboar
 
 /** What a panel needs to know of its dashboard. */
 export type PanelContext = Readonly<{
+  /** Classifies a reference to a data source. The kind `own` is a Prometheus source, for which this server responds. */
   sourceOf: SourceOf
   /** The dashboard's panels, because one may reuse the results of another. */
   byId: ReadonlyMap<number, Json>
+  /** The version of Grafana's format in which the file was saved. */
   schemaVersion: number
   /** Prometheus data sources that the dashboard tells apart, although this server responds for all of them. */
   distinctSources: ReadonlySet<string>
+  /** Returns remarks on the unsupported uses of variables in a text. */
   variableRemarks: VariableRemarks
 }>
 
@@ -73,6 +76,7 @@ export function panelOf(
     others: otherSources,
     transformations: listed,
   } = queriesOf(withoutQueries.includes(kind) ? {} : panel, sourceOf, byId)
+  // Split each enabled transformation into what can be applied, and remarks on the rest
   const checked = listed
     .filter(({ disabled }) => disabled !== true)
     // Before Grafana 8.2, `labelsToFields` also merged its results
@@ -117,6 +121,7 @@ export function panelOf(
   const place = recordOf(panel['gridPos'])
   return {
     id: numberOf(panel['id']) ?? 0,
+    // Where the panel is in the file, for edits
     path: pathOf(given),
     kind: isUnsupported ? 'none' : kind,
     title: textOf(panel['title']),
@@ -132,6 +137,7 @@ export function panelOf(
     maxPerRow: maxPerRowOf(panel),
     isCollapsed: panel['collapsed'] === true,
     isTransparent: panel['transparent'] === true,
+    // These three come from the nested rows and tabs of Grafana's new format (new-format.ts)
     ...(kind === 'row' && typeof panel['depth'] === 'number' && { depth: Math.max(0, panel['depth']) }),
     ...(condition !== null && { condition }),
     ...('sectionVariables' in panel && { sectionVariables: textsOf(panel['sectionVariables']) }),
@@ -165,6 +171,10 @@ const unsupportedCells: Readonly<Record<string, string>> = {
   image: 'images in cells',
 }
 
+/**
+ * Remarks on data links, colour schemes and kinds of table cells that cannot be drawn. remarks/settings.ts checks the
+ * other field settings (`unappliedSettings`) and panel options (`unappliedOptions`).
+ */
 function unsupportedOptions(kind: PanelKind, options: Json, fields: readonly FieldData[]): readonly string[] {
   const color = recordOf(options['color'])
   const hasUnknownScheme =
@@ -217,7 +227,7 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
     ...('legend' in options && legendOptions(legend)),
     ...(kind === 'table' && tableOptions(options)),
     ...(kind === 'text' && {
-      // old files have these options beside the title
+      // old files have these options at the top level of the panel
       content: textOf(options['content']) || textOf(panel['content']),
       mode: textOf(options['mode']) || textOf(panel['mode'], 'markdown'),
     }),

@@ -45,10 +45,14 @@ export type Takeover = Readonly<{
   samples: number
   /** Samples that were read but, as far as is known, not stored. */
   refused: number
+  /** Number of parts of the head, or of the takeover's record, that could not be read. */
   damages: number
 }>
 
-/** Shorter slices would cost too much, because all files are read again for each slice. */
+/**
+ * The head is imported in slices of time, oldest first, so that no series gets so far ahead that the storage refuses
+ * the others as too old. All files are read again for each slice, so shorter ones would cost too much.
+ */
 const sliceMsMin = 60_000
 
 /**
@@ -144,18 +148,20 @@ function recordPath(dataDirectory: string): string {
  */
 class GatheredBatch implements HeadSink {
   firstRefusal = ''
+  /** Number of refused samples, apart from those in `#lateRefused`. */
   #refused = 0
   /** Number of samples from the WAL that were refused as late. */
-  #outOfOrder = 0
+  #lateRefused = 0
   /** Number of samples from the WBL that were accepted. */
-  #takenLate = 0
-  #late = false
+  #lateAccepted = 0
+  #acceptsLate = false
   readonly #appender: TakeoverAppender
+  /** Labels and handles are indexed by the import's number of the series. */
   readonly #labels: Labels[] = []
   readonly #handles: (SeriesHandle | undefined)[] = []
   readonly #columns = new SampleColumns(1 << 16)
   /** For each sample in `#columns`, the handle of its series. */
-  #owners = new Uint32Array(1 << 16)
+  #sampleHandles = new Uint32Array(1 << 16)
   #histograms: HistogramSample[] = []
   #exemplars: ExemplarSample[] = []
 
@@ -165,13 +171,13 @@ class GatheredBatch implements HeadSink {
 
   /** Samples that are stored nowhere. A late sample of the WAL does not count if the WBL or a block has it too. */
   refused(lateInBlocks: number): number {
-    const lateStored = this.#takenLate + lateInBlocks
-    return this.#refused + Math.max(0, this.#outOfOrder - lateStored)
+    const lateStored = this.#lateAccepted + lateInBlocks
+    return this.#refused + Math.max(0, this.#lateRefused - lateStored)
   }
 
   /** The import calls this before it passes on the late samples that Prometheus has accepted. */
   late(): void {
-    this.#late = true
+    this.#acceptsLate = true
     this.#appender.outOfOrderWindowMs = Infinity
   }
 
@@ -183,10 +189,10 @@ class GatheredBatch implements HeadSink {
     const handle = this.#handle(series)
     const into = this.#columns
     into.reserve(columns.length)
-    if (this.#owners.length < into.times.length) {
+    if (this.#sampleHandles.length < into.times.length) {
       const owners = new Uint32Array(into.times.length)
-      owners.set(this.#owners.subarray(0, into.length))
-      this.#owners = owners
+      owners.set(this.#sampleHandles.subarray(0, into.length))
+      this.#sampleHandles = owners
     }
 
     for (let i = 0; i < columns.length; i++) {
@@ -209,7 +215,7 @@ class GatheredBatch implements HeadSink {
         into.startTimes ??= new Float64Array(into.times.length)
         into.startTimes[at] = columns.startTimes[i]!
       }
-      this.#owners[at] = handle
+      this.#sampleHandles[at] = handle
     }
   }
 
@@ -222,7 +228,7 @@ class GatheredBatch implements HeadSink {
     if (length + this.#histograms.length + this.#exemplars.length === 0) return
     const result = await this.#appender.append({
       length,
-      handles: this.#owners,
+      handles: this.#sampleHandles,
       values,
       times,
       timeMs: 0,
@@ -233,10 +239,10 @@ class GatheredBatch implements HeadSink {
 
     if (this.firstRefusal === '') this.firstRefusal = result.firstError
     this.#refused += result.outOfBounds + result.tooOld
-    if (this.#late) {
+    if (this.#acceptsLate) {
       this.#refused += result.outOfOrder + result.duplicate
-      this.#takenLate += result.appended
-    } else this.#outOfOrder += result.outOfOrder + result.duplicate
+      this.#lateAccepted += result.appended
+    } else this.#lateRefused += result.outOfOrder + result.duplicate
 
     this.#columns.clear()
     this.#histograms = []
@@ -264,13 +270,14 @@ function newestBlockEnd(
 ): { fromMs: number; blocks: number; lateSamples: number } {
   const { blocks } = openBlocks(disk, new PageCache(1 << 20), dataDirectory)
   try {
-    const theirs = blocks.filter(({ meta }) => meta.shard === null)
-    const whole = wholeBlocks(disk, dataDirectory, decompress, theirs)
+    const ofPrometheus = blocks.filter(({ meta }) => meta.shard === null)
+    const whole = wholeBlocks(disk, dataDirectory, decompress, ofPrometheus)
     const fromMs = whole.at(-1)?.meta.maxTime ?? -Infinity
-    const late = theirs.filter(({ meta }) => meta.maxTime > fromMs && !isOfSomeSeries(meta))
+    // Other blocks that reach beyond `fromMs` were made of late samples
+    const late = ofPrometheus.filter(({ meta }) => meta.maxTime > fromMs && !isOfSomeSeries(meta))
     return {
       fromMs,
-      blocks: theirs.length,
+      blocks: ofPrometheus.length,
       lateSamples: late.reduce((sum, { meta }) => sum + meta.stats.numSamples, 0),
     }
   } finally {
@@ -278,6 +285,7 @@ function newestBlockEnd(
   }
 }
 
+/** Whether Prometheus wrote the block for a subset of its series, while the others stayed in the head. */
 function isOfSomeSeries({ compaction: { hints } }: BlockMeta): boolean {
   return hints.includes(blockHints.staleSeries) || hints.includes(blockHints.selectedSeries)
 }

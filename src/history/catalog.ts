@@ -5,7 +5,7 @@
 //
 // A block's description is its meta.json. Marks are small files beside it, such as the deletion mark. Records are
 // Promhive's own objects in the bucket: deletions of series, changes of external labels (renames), and claims on
-// labels.
+// labels. A duplicate is a block that compaction has merged into a larger one.
 import type { Cancellation } from '../base/cancel.ts'
 import { messageOf } from '../base/errors.ts'
 import { utf8Text } from '../base/bytes.ts'
@@ -47,7 +47,7 @@ export type CatalogEntry = Readonly<{
   markedForDeletionMs: number | null
 }>
 export type Catalog = Readonly<{
-  /** All whole blocks, by start and name. */
+  /** All undamaged blocks with a description, by start and name. Includes duplicates and blocks marked for deletion. */
   entries: readonly CatalogEntry[]
   /** The blocks that queries read. */
   blocks: readonly HistoryBlock[]
@@ -59,7 +59,7 @@ export type Catalog = Readonly<{
   halfRemoved: readonly string[]
   /** Blocks with missing or truncated files or a damage mark, unless they are marked for deletion. */
   damaged: readonly DamagedBlock[]
-  /** Those of all servers. */
+  /** The records of all servers that use the bucket. */
   deletions: readonly Deletion[]
   renames: readonly Rename[]
   claims: readonly Claim[]
@@ -99,6 +99,7 @@ export class CatalogReader {
   readonly #claimsBucket: Bucket
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #readAfterMarkMs: number
+  /** By ULID: the descriptions of undamaged blocks, so that the next listing need not read them again. */
   #known = new Map<string, KnownBlock>()
   /** Number of descriptions read since the start. */
   fetched = 0
@@ -108,8 +109,9 @@ export class CatalogReader {
   #records = new Map<string, BucketRecord>()
 
   /**
-   * @param claims the same bucket without its guard (buckets/guarded.ts), so that a missing right to read claims does
-   * not make all requests fail.
+   * @param deleteDelayMs how long a block stays in the bucket after it was marked for deletion.
+   * @param claims the same bucket without its guard (buckets/guarded.ts), which fails all requests for a while after
+   * one has failed. A missing right to read claims must not have that effect.
    */
   constructor(bucket: Bucket, clock: Pick<Clock, 'nowMs'>, deleteDelayMs = Infinity, claims = bucket) {
     this.#claimsBucket = claims
@@ -160,6 +162,7 @@ export class CatalogReader {
           `${this.#bucket.name}/${path}`,
           files,
         )
+        // `damage` says that files are missing or truncated. A block with only a damage mark can still be opened.
         if (damage !== null || files.marks.has(marks.damage)) {
           if (files.marks.has(marks.deletion)) return
           const why = damage ?? `block ${ulid} is damaged: its ${marks.damage} says how`
@@ -224,6 +227,8 @@ export class CatalogReader {
         const bytes = await (isClaim ? this.#claimsBucket : this.#bucket).get(key, undefined, signal)
         found.set(key, decoderOf(key)!(bytes, `${this.#bucket.name}/${key}`))
       } catch (thrown) {
+        // A corrupt record, or a claim to which access is denied, is only reported. Such a claim keeps its last
+        // version.
         if (!isCode(thrown, 'STORAGE_CORRUPT') && !(isClaim && isRefusal(thrown))) throw thrown
         if (known !== undefined && isRefusal(thrown)) found.set(key, known)
         problems.push(messageOf(thrown))

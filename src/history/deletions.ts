@@ -8,7 +8,7 @@
 // block is merged with its neighbours.
 //
 // A deletion's id is a ULID, so ids sort by time. Its `owner` is the external labels of the server that got the
-// request.
+// request. It applies to the blocks with these labels, or with `ofAllServers` to all blocks.
 import { flag, integer, list, object, text, textOf, type Shape } from '../base/shape.ts'
 import { labelsEqual, labelValue, type Labels } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'
@@ -68,8 +68,9 @@ export function seriesTest(
 }
 
 /**
- * What is deleted in a block; null if nothing can be. A downsampled point is deleted if any time of its window is.
- * @param shownAs the labels of other servers that show the block's series as their own.
+ * What is deleted in a block; null if no deletion applies to it. A block with a `resolutionMs` above 0 has downsampled
+ * points, each of which is deleted if any time of its window is.
+ * @param shownAs the labels of other servers that show the block's series as their own, so that their deletions apply.
  */
 export function deletedIn(
   block: HistoryBlock,
@@ -97,6 +98,7 @@ export function deletedIn(
     const ranges = difference([range], resolutionMs === 0 ? exempt : withoutSeams(exempt))
     return [
       {
+        // A server sees its own series without external labels, and those of others with them. So do its matchers.
         matches: seriesTest(deletion, isOwn ? [] : block.labels),
         ranges: resolutionMs === 0 ? ranges : ranges.map(widened),
       },
@@ -109,8 +111,9 @@ export function deletedIn(
 }
 
 /**
- * Further exemptions of a block from a partner's deletion. Each server of an HA pair gets the request, so there are two
- * deletions with equal matchers. Samples that are exempt from the later one are also newer than the earlier one.
+ * Further exemptions of a block from a partner's deletion. Each server of an HA pair gets the request: say the partner
+ * stores deletion A, and then the block's server stores B, with equal matchers. Samples that were written again are
+ * marked as exempt from B. They are newer than A too, so A must spare them as well.
  */
 function rewrittenAfter(
   { id, matchers }: Deletion,
@@ -128,9 +131,11 @@ function rewrittenAfter(
 }
 
 /**
- * Whether a deletion counts as one of the block's own server. If a copy shares the block with its original
- * (`sharedBy`), the original's deletions count if the copy has inherited them, or if they are from before the two
- * parted.
+ * Whether a deletion counts as one of the block's own server.
+ *
+ * A server that began as a copy of another reads the older blocks of that original as its own. `sharedBy` then names
+ * the original, whose deletions count if they were made by `untilMs`, or came with the copied data (`isInherited`). In
+ * other blocks, inherited deletions do not count, because they may be another server's.
  */
 function isOwnerOf(
   { labels, sharedBy }: HistoryBlock,
@@ -157,8 +162,8 @@ export function haveSameExemptions(blocks: readonly HistoryBlock[]): boolean {
 }
 
 /**
- * The exemptions of a merged block. They include the gaps between its parents, or points that reach into a gap would
- * count as deleted.
+ * The exemptions of a block that is merged from `parents`: its whole range, except where a parent was not exempt. So
+ * gaps between parents are exempt too, or downsampled points that reach into a gap would count as deleted.
  */
 export function mergedExemptions(parents: readonly HistoryBlock[], range: TimeRange): Exemption[] {
   const ids = new Set(parents.flatMap(({ exemptions = [] }) => exemptions.map(({ id }) => id)))

@@ -91,14 +91,18 @@ export class History {
   readonly #options: HistoryOptions
   readonly #deps: HistoryDependencies
   readonly #bucket: GuardedBucket
-  readonly #catalogs: CatalogReader
-  readonly #files: FetchedFiles
+  readonly #catalogReader: CatalogReader
+  readonly #fileCache: FetchedFiles
   readonly #reader: HistoryReader
   readonly #uploader: Uploader
+  /** Counters for the status, which everything that marks or removes blocks updates. */
   readonly #removals = noRemovals()
   #identity: HistoryIdentity
   #standing: Standing
-  /** For data of older releases, whose former labels may be unknown (identity/older-labels.ts). */
+  /**
+   * When this data directory began a new history in the bucket without a known origin; 0 if it did not. It may be a
+   * backup of a server that had stopped by then, which is reported in `#duplicates`.
+   */
   #unnamedMs = 0
   /**
    * The last list in three forms: `listed` as the bucket has it, `catalog` with all changes of labels applied, for
@@ -106,15 +110,17 @@ export class History {
    */
   #view = emptyView()
   /** Deletions, renames and claims that were read or written during the running listing, which may have missed them. */
-  #noted: Records[] = []
+  #notedDuringListing: Records[] = []
   /** Messages about changes of labels that the operator has to confirm. */
   #questions: readonly string[] = []
   /** Servers whose blocks may repeat this one's samples. These are guesses, so they raise no alert. */
   #duplicates: readonly Duplicate[] = []
+  /** When the last listing succeeded; null before the first one of this process. */
   #listedMs: number | null = null
+  /** The last list on disk. After a restart, it shows which servers had blocks even if the bucket is down. */
   readonly #saved: SavedCatalog
   /** The storage's deletions, which the last list may lack. */
-  #deletions: readonly Deletion[] = []
+  #storageDeletions: readonly Deletion[] = []
   readonly #maintenance: Maintenance
   /** Why the last upload failed; '': it did not. */
   #uploadTrouble = ''
@@ -130,9 +136,9 @@ export class History {
     // A directory that had blocks and is empty now counts as not mounted
     const hadBlocks = (): boolean => this.#saved.servers?.bucket === deps.bucket.name
     this.#bucket = new GuardedBucket(withMountCheck(withPatches(deps.bucket), hadBlocks), clock)
-    this.#catalogs = new CatalogReader(this.#bucket, clock, options.maintenance?.deleteDelayMs, deps.bucket)
-    this.#saved = new SavedCatalog(options.directory, this.#catalogs, deps)
-    this.#files = new FetchedFiles(disk, `${options.directory}/fetched`, options.cacheBytes)
+    this.#catalogReader = new CatalogReader(this.#bucket, clock, options.maintenance?.deleteDelayMs, deps.bucket)
+    this.#saved = new SavedCatalog(options.directory, this.#catalogReader, deps)
+    this.#fileCache = new FetchedFiles(disk, `${options.directory}/fetched`, options.cacheBytes)
 
     this.#identity = options.identity
     this.#standing = holding(options.identity.externalLabels)
@@ -143,7 +149,11 @@ export class History {
       directory: `${options.directory}/compacting`,
       ...(options.node !== undefined && { node: options.node }),
     })
-    this.#reader = new HistoryReader(new Fetcher(this.#bucket, this.#files), options.identity, options.pageCacheBytes)
+    this.#reader = new HistoryReader(
+      new Fetcher(this.#bucket, this.#fileCache),
+      options.identity,
+      options.pageCacheBytes,
+    )
     this.#uploader = new Uploader({
       disk,
       clock,
@@ -158,6 +168,7 @@ export class History {
         )
         return isPatch(meta.ulid) && patched !== undefined ? storedLabelsOf(patched) : this.#identity.externalLabels
       },
+      // Tells the uploader which blocks the bucket already has, by name or as sources of merged blocks
       list: async () => {
         await this.listAgain()
         const raw = ownBlocksOf(this.#view, this.#identity).filter(
@@ -184,7 +195,10 @@ export class History {
     }
   }
 
-  /** Uploads the samples of a window that the last list of the bucket lacks. Throws as the bucket and the disk do. */
+  /**
+   * Compares the storage's samples of one block range (a window) with the bucket's listed blocks, and uploads those
+   * that are missing. Throws as the bucket and the disk do.
+   */
   async ship(window: CollectedWindow): Promise<Comparison> {
     const { directory, node = '' } = this.#options
     const comparison = await prepareUpload(
@@ -202,7 +216,7 @@ export class History {
     return comparison
   }
 
-  /** Marks a damaged block whose samples were all uploaded again. Throws as the bucket does. */
+  /** Marks a damaged block for deletion after its samples were uploaded again. Throws as the bucket does. */
   async discard(ulid: string): Promise<void> {
     const damage = this.#view.confirmed.damaged.find(({ block }) => block.ulid === ulid && this.#isOwn(block))?.why
     if (damage === undefined) return
@@ -230,11 +244,12 @@ export class History {
   }
 
   /**
-   * Writes a shard's samples as a block, without those that this server has deleted. Throws as the bucket and the disk
-   * do.
+   * Writes a shard's samples from the bucket as a local block, to replace a damaged one. Leaves out those that this
+   * server has deleted. Throws as the bucket and the disk do.
    */
   extract(request: BucketExtraction): Promise<void> {
     const labels = this.#identity.externalLabels
+    // Deletions of other servers do not apply to the storage, so they must not apply to this block either
     const deletions = this.#reader.deletions.map((one) => ({ ...one, ofAllServers: false }))
     return extractShard(request, {
       ...this.#deps,
@@ -247,27 +262,28 @@ export class History {
 
   /** Applies the storage's deletions to all further reads. */
   hide(deletions: readonly Deletion[]): void {
-    this.#deletions = deletions
+    this.#storageDeletions = deletions
     this.#hideDeleted()
   }
 
   /** Gives the reader the bucket's deletions, and those of the storage that the bucket lacks. */
   #hideDeleted(): void {
     const own = this.#identity.externalLabels
-    // The bucket may have a deletion under other labels: those of the original, or of another node of the hive
+    // A deletion counts as stored only under this server's labels. Under those of the original, or of another node of
+    // the hive, it may not apply to this server's blocks.
     const stored = new Set(
       this.#view.catalog.deletions.flatMap(({ id, owner }) => (labelsEqual(owner, own) ? [id] : [])),
     )
     this.#reader.deletions = [
       ...this.#view.catalog.deletions,
-      ...this.#withPresentOwners(this.#deletions.filter(({ id }) => !stored.has(id))),
+      ...this.#withPresentOwners(this.#storageDeletions.filter(({ id }) => !stored.has(id))),
     ]
   }
 
   /** The storage's deletions that have yet to be written to the bucket. Inherited ones are never written. */
   unlistedDeletions(): Deletion[] {
     const listed = new Set(this.#view.catalog.deletions.map(({ id }) => id))
-    return this.#withPresentOwners(this.#deletions).filter(
+    return this.#withPresentOwners(this.#storageDeletions).filter(
       ({ id, isInherited }) => !listed.has(id) && isInherited !== true,
     )
   }
@@ -276,9 +292,9 @@ export class History {
   unappliedDeletions(servers: readonly Labels[]): Deletion[] {
     const { presentOf } = lineageOf(this.#view.listed, this.#deps.clock.nowMs())
     const owners = new Set(servers.map(presentOf))
-    // The ledger drops a deletion when a later one covers it
+    // Comparing ids is not enough: the storage forgets a deletion when a later one (with a higher id) covers it
     const isApplied = ({ id, matchers, startMs, endMs }: Deletion): boolean =>
-      this.#deletions.some(
+      this.#storageDeletions.some(
         (one) =>
           one.id >= id &&
           one.startMs <= startMs &&
@@ -307,9 +323,10 @@ export class History {
 
   /** Adds to the last list what was read or written since. */
   note(records: Records): void {
-    if (this.#listing !== null) this.#noted.push(records)
+    if (this.#listing !== null) this.#notedDuringListing.push(records)
     const listed = withRecords(this.#view.listed, records)
-    // Most calls only bring renewed claims, which change nothing else
+    // Most calls only bring renewed claims. Claims decide the effect of renames, so only without renames can the rest
+    // of the view stay as it is.
     const hasOnlyClaims =
       this.#view.listed.renames.length === 0 && records.renames === undefined && records.deletions === undefined
     if (hasOnlyClaims) this.#view = { ...this.#view, listed }
@@ -318,7 +335,7 @@ export class History {
 
   /** Gives the disk space of the cache to uploads. */
   emptyCache(): void {
-    this.#files.emptyUnused()
+    this.#fileCache.emptyUnused()
   }
 
   /** Removes the blocks that wait: another node uploads now. */
@@ -326,7 +343,7 @@ export class History {
     return this.#uploader.drop()
   }
 
-  /** Sets the labels and rights that this server has in the bucket. */
+  /** Sets the labels and rights that this server has in the bucket. The `Claimant` calls this after each check. */
   stand(standing: Standing, unnamedMs: number): void {
     if (unnamedMs === this.#unnamedMs && JSON.stringify(standing) === JSON.stringify(this.#standing)) return
     this.#standing = standing
@@ -413,7 +430,7 @@ export class History {
    * @returns whether there may be more to do at once.
    */
   async compact(): Promise<boolean> {
-    // Uploads report why the claim is not held
+    // In these states the labels may be another server's. The standing's `problem` is reported elsewhere.
     if (['unchecked', 'waiting', 'refused'].includes(this.#standing.state)) return false
     if (this.#listedMs === null) return false
 
@@ -445,7 +462,7 @@ export class History {
       lastSources: this.#saved.servers?.extents ?? null,
       sources: this.#reader.extents(),
       identity: this.#identity,
-      cachedBytes: this.#files.bytes,
+      cachedBytes: this.#fileCache.bytes,
       uploads: { done: this.#uploader.uploaded, failed: this.#uploader.failed },
       compactions: {
         done: this.#maintenance.done,
@@ -499,7 +516,7 @@ export class History {
     this.#timer?.cancel()
     await this.#listing?.catch(() => {})
     this.#reader.close()
-    this.#files.close()
+    this.#fileCache.close()
     await this.#bucket.close()
   }
 
@@ -528,13 +545,13 @@ export class History {
     const { clock, logger } = this.#deps
     const earlierTrouble = this.#bucket.trouble
     try {
-      this.#noted = []
-      const catalog = await this.#catalogs.read()
+      this.#notedDuringListing = []
+      const catalog = await this.#catalogReader.read()
       for (const problem of catalog.problems)
         if (!this.#view.catalog.problems.includes(problem))
           logger.error({ problem }, 'a block in the bucket is left out')
 
-      this.#applyList(this.#noted.reduce(withRecords, catalog))
+      this.#applyList(this.#notedDuringListing.reduce(withRecords, catalog))
       if (this.#listedMs === null || earlierTrouble !== null)
         logger.info({ bucket: this.#bucket.name, blocks: catalog.blocks.length }, 'the bucket is listed')
       this.#listedMs = clock.nowMs()
@@ -553,6 +570,7 @@ export class History {
     const hasBlocks = this.#view.catalog.entries.some(({ markedForDeletionMs }) => markedForDeletionMs === null)
     this.#saved.save({
       listedMs: Math.round(this.#listedMs!),
+      // For `hadBlocks` in the constructor. A bucket whose blocks are all marked may become empty without a fault.
       bucket: hasBlocks ? this.#bucket.name : '',
       extents: this.#reader.extents(),
     })

@@ -1,12 +1,13 @@
 // Maintains this server's part of the bucket, or all of it, one job at a time: merges blocks, downsamples them, and
-// removes those that are covered or too old. Samples of other servers are deleted only with a setting of its own.
+// removes those that are covered or too old. Samples of other servers are deleted only with `deletesOthers`.
 //
 // A job that fails because of its blocks is tried three times, an hour apart, while other jobs continue. Then the
 // responsible blocks are marked, so that neither this compactor nor that of Thanos tries them again. A failure of the
 // bucket or of the disk pauses all jobs. Removals need more rights than the rest, so they pause separately.
 //
 // Blocks are maintained in groups with the same external labels. A group has `all` its blocks, and those that queries
-// `read`. A job's `parents` are its input blocks.
+// `read`. A job's `parents` are its input blocks. A block is removed in two steps: it gets a deletion mark, and its
+// files are removed after the delete delay, when all readers have seen the mark.
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import { labelsEqual, labelsKey, printLabels, type Labels } from '../model/labels.ts'
 import { readDeletionMark, stayingBlocks, type Catalog, type CatalogEntry } from './catalog.ts'
@@ -78,6 +79,7 @@ export class Maintenance {
   trouble = ''
   /** Why blocks could not be marked or removed, and when that is tried again; null if they could. */
   cleanupFailure: Readonly<{ why: string; untilMs: number }> | null = null
+  /** For the status: the numbers of finished jobs, and of failures of all kinds. */
   done = 0
   failed = 0
 
@@ -87,8 +89,9 @@ export class Maintenance {
   }
 
   /**
-   * @returns whether blocks were added or marked, so that the bucket has to be listed again. Throws as the bucket and
-   * the disk do.
+   * Removes what is due, and runs at most one job. Throws as the bucket and the disk do.
+   * @param labels this server's external labels, as in the other public methods.
+   * @returns whether the bucket has changed, so that the caller has to list it again.
    */
   async run(catalog: Catalog, labels: Labels): Promise<boolean> {
     if (this.#options.compacts === 'off') return false
@@ -146,6 +149,7 @@ export class Maintenance {
       const staying = group.read.filter(({ markedForDeletionMs }) => markedForDeletionMs === null)
       // Another server's ranges that ended by this time count as complete
       const endedMs = labelsEqual(group.labels, labels) ? -Infinity : nowMs - retiredAfterMs
+      // Decides which blocks have expired, and which are due for downsampling
       const resolutions = new Resolutions(staying, mayDelete ? retention : keepAll, nowMs, endedMs)
       const expired = resolutions.expired().map(({ block: { ulid, resolutionMs, maxTime } }): BucketRemoval => ({
         ulid,
@@ -202,7 +206,7 @@ export class Maintenance {
     const nowMs = clock.nowMs()
     const isDue = (markedMs: number | null): markedMs is number => markedMs !== null && nowMs - markedMs > deleteDelayMs
     for (const { block } of entries.filter(({ markedForDeletionMs }) => isDue(markedForDeletionMs))) {
-      // it may be the last intact copy of a part of the block into which it was merged
+      // Keep a block that was merged into one that is now damaged: it may have the last intact copy of its samples
       if (damaged.some((one) => labelsEqual(one.block.labels, block.labels) && replaces(one.block, block))) continue
       // the mark is read again, because a user may have removed or renewed it since the bucket was listed
       const markedMs = await readDeletionMark(bucket, block.ulid)
@@ -226,7 +230,8 @@ export class Maintenance {
     own: Labels,
     { damaged }: Catalog,
   ): Promise<boolean> {
-    // another server may be merging its blocks at the same time, and two writers must never use one name
+    // The new block's ULID is derived from its parents and `node`. The group's own server may be running the same job,
+    // so this server's labels are added, or both would write to the same ULID.
     const deps = isOwn ? this.#deps : { ...this.#deps, node: `${printLabels(own)} ${this.#deps.node ?? ''}` }
     const result = await compactHistory(job, labels, deps)
     if (result.kind === 'written') {
@@ -234,7 +239,8 @@ export class Maintenance {
       // A damaged block that was made of the same blocks has the same name, so its files have just been replaced
       if (damaged.some(({ block }) => block.ulid === result.ulid))
         await removeMark(deps.bucket, result.ulid, marks.damage)
-      // The name follows from the old blocks. If it has a deletion mark, the job stays due until that block is removed.
+      // An earlier result of this job has the same ULID, and its deletion mark also hides the new block. The job would
+      // be repeated until that block is removed.
       if (all.some(({ block }) => block.ulid === result.ulid))
         this.#pauseJob(job, `${result.ulid} is needed, but marked for deletion`)
       return true
@@ -287,7 +293,10 @@ export class Maintenance {
     for (const { block } of parents) this.#pausedBlocks.set(block.ulid, { untilMs, why })
   }
 
-  /** Maintained blocks that are not merged or downsampled until a user has handled their marks. */
+  /**
+   * Counts the maintained blocks that overlap or have a halting mark. Patches, which add late samples to another block,
+   * overlap on purpose and do not count.
+   */
   halted(catalog: Catalog, labels: Labels): HaltedBlocks {
     if (this.#options.compacts === 'off') return { overlapping: 0, marked: 0 }
     const own = this.#queriedEntries(catalog, labels)
@@ -327,6 +336,7 @@ export class Maintenance {
     ]
   }
 
+  /** A recent block that another compactor has made of this server's samples. With `auto`, it suspends all work. */
   #otherCompactor(catalog: Catalog, labels: Labels): CatalogEntry | null {
     return this.#options.compacts === 'auto' ? blockOfOtherCompactor(catalog, labels, this.#deps.clock.nowMs()) : null
   }

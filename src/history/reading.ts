@@ -3,7 +3,7 @@
 //
 // A source is a server with blocks in the bucket: this one (`own`), a replica that scrapes the same targets
 // (`partner`), or any `other`. A part is the time range that a selector reads from one block. "The storage" is the
-// local data.
+// local data. Resolutions are the distances of downsampled points; 0 stands for raw samples.
 import type { Cancellation } from '../base/cancel.ts'
 import { messageOf } from '../base/errors.ts'
 import { labelPairs, labelsEqual, labelValue, withoutLabels, type Labels } from '../model/labels.ts'
@@ -35,7 +35,10 @@ export type ReadScope = Readonly<{
   ownUntilMs: number
   /** Earlier times for which the storage is proven to have all samples of this server's blocks (coverage.ts). */
   covered?: readonly TimeRange[]
-  /** Set if nothing is known about the bucket. Results from `localFromMs` on are then kept, with a warning. */
+  /**
+   * Set if there is neither a list of the bucket nor a record of uploads. The bucket might then have any samples, but
+   * steps from `localFromMs` on only get a warning instead of being left out.
+   */
   isUnrecorded?: boolean
   /**
    * Times at which this server has probably no blocks. If the bucket cannot be listed, their results are kept, with a
@@ -52,7 +55,10 @@ export type ReadScope = Readonly<{
   isRule?: boolean
 }>
 
-/** The times at which a server's blocks are read even if the storage shows no gap. */
+/**
+ * The parts of `range` for which a source's blocks are always needed. At other times, a partner's blocks only fill gaps
+ * in the storage's series.
+ */
 export function timesRead(kind: SourceKind, range: TimeRange, { ownUntilMs, covered = [] }: ReadScope): TimeRange[] {
   if (kind === 'other') return [{ startMs: range.startMs, endMs: range.endMs }]
   const older = intersection([range], before(ownUntilMs))
@@ -71,7 +77,7 @@ export type BucketView = Readonly<{
   blocks: readonly SourceBlocks[]
   deletions: readonly Deletion[]
   unlisted: readonly Unlisted[]
-  /** Returns a block that is marked as in use. */
+  /** Opens a block, whose index stays in the cache until `block.use(-1)`. */
   open: (block: HistoryBlock) => Promise<RemoteBlock>
 }>
 
@@ -87,10 +93,13 @@ export type HistorySelector = TimeRange &
     readsAround: boolean
   }>
 
-/** Samples that cannot be read. `uncovered`: the parts of the range that no other replica has either. */
+/**
+ * Samples that cannot be read. The query warns of the whole range. It also leaves out the steps that need the
+ * `uncovered` parts, for which no other replica makes up.
+ */
 export type MissingPart = TimeRange & Readonly<{ why: string; uncovered: readonly TimeRange[] }>
 
-/** `name` null: the names themselves. `matchers` []: of all series. */
+/** Requests the values of the label `name`, or with null the label names. Without `matchers`, all series count. */
 export type LabelRequest = TimeRange & Readonly<{ name: string | null; matchers: readonly (readonly Matcher[])[] }>
 export type LabelResponse = Readonly<{ texts: readonly string[]; missing: readonly MissingPart[] }>
 
@@ -118,8 +127,8 @@ export class Reading {
   }
 
   /**
-   * Lists the series of these sources. Throws BAD_REQUEST for a bad pattern, QUERY_CANCELED, and what `expect` throws
-   * (Selection.list).
+   * Lists the series of these sources. Throws BAD_REQUEST for a bad pattern, and QUERY_CANCELED.
+   * @param expect is told how much memory the list needs, and may throw to end the query.
    */
   async select(
     selector: HistorySelector,
@@ -151,6 +160,7 @@ export class Reading {
     )
 
     return needed.map(({ source, range, why }) => {
+      // Sources with the same `group` are replicas of each other
       const replicas = parts.filter(
         (part) => part.failure === null && part.source !== source && labelsEqual(part.source.group, source.group),
       )
@@ -164,6 +174,7 @@ export class Reading {
   /** The times for which a selector may need blocks that are not known, because the bucket could not be listed. */
   unlisted(selector: HistorySelector): MissingPart[] {
     return this.#view.unlisted.flatMap(({ why, isLikely, ...extent }) => {
+      // A source without blocks is enough to test whether the selector matches the server's labels
       const [source] = this.#matchingSources(
         selector,
         sourcesOf([{ ...extent, blocks: [], damaged: [] }], this.#view.identity),
@@ -258,7 +269,7 @@ export class Reading {
   async #open(description: HistoryBlock): Promise<RemoteBlock> {
     const block = await this.#view.open(description)
     this.#openBlocks.push(block)
-    // A query that has failed does not wait for the blocks that it has begun to open
+    // The query may have failed and closed meanwhile, so that nothing else would release this block
     if (this.#isClosed) this.close()
     return block
   }
@@ -274,7 +285,7 @@ export class Reading {
     return isRead ? matchersFor(source, matchers) : null
   }
 
-  /** A partner's blocks may fill gaps at any time. */
+  /** The times at which a source may be read. Unlike `timesRead`, it includes those at which a partner fills gaps. */
   #rangesOf({ kind }: Source, range: TimeRange): TimeRange[] {
     return kind === 'own' ? timesRead(kind, range, this.scope) : [range]
   }
@@ -310,6 +321,7 @@ export class Reading {
 
       // The order of preference among replicas, with this server first
       const replica = source.kind === 'own' ? 0 : rank + 1
+      // The servers whose deletions apply to this source's blocks
       const shownAs = source.kind === 'partner' ? (replicas ??= this.#deletingReplicas()) : [source.labels]
       return found.map((part): SelectedPart => {
         const deleted = deletedIn(part.block, this.#view.deletions, shownAs)
@@ -322,7 +334,7 @@ export class Reading {
   }
 }
 
-/** A selector for labels alone, which the smallest blocks have as well. */
+/** A selector for reading only labels. It prefers the coarsest blocks, which have the same series and are smallest. */
 export function labelSelector(matchers: readonly Matcher[], { startMs, endMs }: TimeRange): HistorySelector {
   return { matchers, startMs, endMs, resolutionMaxMs: Infinity, resolutionLimitMs: Infinity, readsAround: false }
 }

@@ -1,5 +1,5 @@
-// Gives every node of a hive the same incidents. Changes are pushed like the states of the embedded Alertmanager. But
-// where those are exchanged as a whole, nodes send only a digest of two or three KiB, and then pull the incidents of
+// Gives every node of a hive the same incidents. Each change is pushed to the other nodes at once. To make up for lost
+// pushes, nodes also regularly send each other a digest of two or three KiB, and then pull the incidents of
 // the buckets that differ.
 //
 //   digest ─▶ for each bucket with another sum: pull with the known checksums ─▶ up to 1 MiB of other incidents ─▶ merge ─▶ again
@@ -32,11 +32,14 @@ const pullBytesMax = 1 << 20
 const pullTimeoutMs = 10_000
 /** A node that falls further behind drops pushed changes, and pulls them after the next digest. */
 const receivedBytesMax = 16 << 20
+/** The response that is assumed for a node of an older release. `peer` lists such nodes as 'absent'. */
 const absent: GossipResponse = { name: '', parts: [] }
 
 export class IncidentExchange implements GossipedState {
   readonly key = 'inc'
+  /** Pushes a frame to the other nodes. `HivePeer` replaces this function when it is constructed. */
   broadcast: (data: Uint8Array) => void = () => {}
+  /** The transport, which calls `encode` and `merge`. Its `isMember` is false once this node has left the hive. */
   readonly peer: HivePeer
   readonly #store: IncidentStore
   readonly #hive: GossipHive
@@ -138,17 +141,19 @@ export class IncidentExchange implements GossipedState {
     await Promise.resolve()
     for (const [node, { sinceMs, sums }] of this.#digests) {
       this.#digests.delete(node)
+      // Use the sender's retention limit, so that both sums leave out the same expired incidents
       const own = this.#store.index.sums(sinceMs)
       try {
         for (const [bucket, sum] of sums.entries()) if (sum !== own[bucket]) await this.#pull(node, bucket)
       } catch (thrown) {
-        // The next digest repeats it
+        // The node's next digest causes another attempt
         this.#store.options.logger.debug({ node, err: messageOf(thrown) }, 'Cannot fetch the incidents of another node')
       }
     }
     this.#pulling = null
   }
 
+  /** Fetches and merges a node's incidents in a bucket, except those whose checksums are known here. */
   async #pull(node: NodeId, bucket: number): Promise<void> {
     const known = this.#store.index.inBucket(bucket).map(({ checksum }) => checksum)
     for (let hasMore = true; hasMore && !this.#isClosed;) {
@@ -160,6 +165,7 @@ export class IncidentExchange implements GossipedState {
         from: this.#hive.membership.number,
         name: this.key,
         parts,
+        // This field is the transport's own pull, which would request the node's digest
         pull: 'none',
       }
       const response = (await this.#hive.request(node, request, pullTimeoutMs)) as GossipResponse

@@ -24,7 +24,10 @@ export type SampleSource = Readonly<{
   isLive?: boolean
 }>
 
-/** `lastMs` is the time of the last sample; −Infinity if there is none. `endMs` is that of the staleness marker. */
+/**
+ * `firedMs` is the time of the first firing sample, and `endMs` that of the staleness marker; null if there is none.
+ * `lastMs` is the time of the last sample; −Infinity in a run that has only a marker.
+ */
 type Run = { startMs: number; firedMs: number | null; lastMs: number; endMs: number | null }
 type AlertRuns = { readonly labels: Labels; readonly runs: Run[] }
 
@@ -32,7 +35,7 @@ type AlertRuns = { readonly labels: Labels; readonly runs: Run[] }
 const pieceMs = 86_400_000
 /** Few samples can make many runs, and each takes about 1.5 KiB outside of the memory for queries. */
 const runsMax = 20_000
-const notOfAlert = new Set([...metadataLabels, metricNameLabel, 'alertstate'])
+const nonAlertLabels = new Set([...metadataLabels, metricNameLabel, 'alertstate'])
 
 /**
  * The incidents that were active in the range, and whose labels pass `accepts`. `matchers` only narrow the reads. May
@@ -57,7 +60,7 @@ export async function incidentsFromSamples(
     ]
     const found = await source.select(selector, startMs, endMs)
     for (const series of found) {
-      const labels = withoutLabels(series.labels, notOfAlert)
+      const labels = withoutLabels(series.labels, nonAlertLabels)
       if (!accepts(labels)) continue
 
       const key = labelsKey(labels)
@@ -80,7 +83,7 @@ export async function incidentsFromSamples(
     joined(runs, gapMs).filter(
       (run) => run.startMs <= range.endMs && (isActive(run) || (run.endMs ?? run.lastMs) >= range.startMs),
     )
-  const namesWith = (isCut: (run: Run) => boolean): string[] => [
+  const alertNamesWith = (isCut: (run: Run) => boolean): string[] => [
     ...new Set(
       [...alerts.values()]
         .filter((alert) => inRange(alert).some(isCut))
@@ -92,7 +95,7 @@ export async function incidentsFromSamples(
   let toMs = Math.min(newestMs, range.endMs + gapMs)
   if (fromMs > toMs) return []
 
-  // Samples are usually kept for a much shorter time than incidents, so the pieces grow where there are none
+  // Read the range backwards. Its older part is often beyond the retention of samples, so pieces grow while empty.
   for (let atMs = toMs, lengthMs = pieceMs; atMs >= fromMs;) {
     const count = await read(Math.max(fromMs, atMs - lengthMs + 1), atMs, null)
     atMs -= lengthMs
@@ -101,14 +104,14 @@ export async function incidentsFromSamples(
 
   // Follow the runs that may have begun before the range
   for (; fromMs > oldestMs; fromMs -= pieceMs) {
-    const names = namesWith((run) => run.startMs - gapMs < fromMs)
+    const names = alertNamesWith((run) => run.startMs - gapMs < fromMs)
     if (names.length === 0) break
     await read(Math.max(oldestMs, fromMs - pieceMs), fromMs - 1, names)
   }
 
   // Follow the runs that may continue after it
   for (; toMs < newestMs; toMs += pieceMs) {
-    const names = namesWith((run) => run.endMs === null && run.lastMs + gapMs > toMs)
+    const names = alertNamesWith((run) => run.endMs === null && run.lastMs + gapMs > toMs)
     if (names.length === 0) break
     await read(toMs + 1, Math.min(newestMs, toMs + pieceMs), names)
   }
@@ -118,7 +121,10 @@ export async function incidentsFromSamples(
   )
 }
 
-/** A marker whose samples are in the previous piece becomes a run without samples. */
+/**
+ * Splits one piece of a series into runs. A staleness marker whose samples are in the previous piece becomes a run
+ * without samples, which `joined` attaches to them.
+ */
 function addRuns({ labels, times, values }: RawSeries, gapMs: number, runs: Run[]): void {
   const bits = new Uint32Array(values.buffer, values.byteOffset, values.length * 2)
   const isFiring = labelValue(labels, 'alertstate') === 'firing'
@@ -142,6 +148,7 @@ function joined(runs: readonly Run[], gapMs: number): Run[] {
   for (const run of runs.toSorted((a, b) => a.startMs - b.startMs || a.lastMs - b.lastMs)) {
     const last = all.at(-1)
     if (last !== undefined && run.startMs <= (last.endMs ?? last.lastMs + gapMs)) {
+      // The run that reaches further decides the end, so the marker of the pending series does not end a firing alert
       const isLater = Math.max(run.lastMs, run.endMs ?? -Infinity) >= Math.max(last.lastMs, last.endMs ?? -Infinity)
       last.firedMs ??= run.firedMs
       last.lastMs = Math.max(last.lastMs, run.lastMs)
@@ -154,6 +161,7 @@ function joined(runs: readonly Run[], gapMs: number): Run[] {
 function recordOf(labels: Labels, { startMs, firedMs, lastMs, endMs }: Run, isActive: boolean): IncidentRecord {
   const end =
     endMs === null ? ({ reason: 'unknown', atMs: lastMs } as const) : ({ reason: 'resolved', atMs: endMs } as const)
+  // Samples have neither annotations nor a rule, so the details are empty and have the lowest rank
   const details = { rank: detailRanks.ofAlertmanager, annotations: [], generatorUrl: '', rule: null }
   return {
     labels,

@@ -1,7 +1,8 @@
 // Finds incidents for the API. Recorded ones are in the store, whose index is in memory, so that a list reads only one
 // page from the file. Sampled ones are from before recording began, and are rebuilt from the samples of ALERTS.
 //
-// An index entry's `series` has all incidents with its labels, and its `traits` are the fields for filtering.
+// An index entry's `series` has all incidents with its labels, and its `traits` are the fields for filtering. Its
+// `addedLabels` come from external labels and alert relabelling. "The record" in messages means the store.
 import type { IncidentRecord } from '../../protocols/bus/incident-records.ts'
 import type {
   Incident,
@@ -41,7 +42,7 @@ export type ReaderDependencies = Readonly<{
   store: IncidentStore
   /** The series that the request's tenant may see; null for all. */
   scope: Scope | null
-  /** Already restricted to the scope. */
+  /** Already restricted to the scope. With `isLive`, nothing is recorded, so samples are read up to the present. */
   samples: Pick<SampleSource, 'select' | 'gapMs' | 'isLive'>
   /** Leaves out what only the embedded Alertmanager knows: posted alerts, notifications and silences. */
   hidesAlertmanager?: boolean
@@ -50,6 +51,7 @@ export type ReaderDependencies = Readonly<{
   warnings: readonly string[]
 }>
 
+/** Shaped like an index entry, so that both are sorted and counted alike. Only a sampled one has `record`. */
 type Sampled = CountedIncident & Readonly<{ record: IncidentRecord }>
 type Position = Readonly<{ startMs: number; series: Readonly<{ hash: string }> }>
 
@@ -107,7 +109,8 @@ export class IncidentReader {
     const position = last && { startMs: last.startMs, series: { hash: last.labelsHash } }
     const rest = all.filter((one) => position === null || latestFirst(position, one) < 0)
 
-    // Sorting numbers is many times quicker than sorting all incidents
+    // Find the start time at which the page ends, and sort only the incidents from then on. Sorting plain numbers is
+    // many times quicker than sorting all incidents.
     const oldestMs =
       Float64Array.from(rest, ({ startMs }) => startMs)
         .sort()
@@ -163,6 +166,7 @@ export class IncidentReader {
     for (const entry of paged.sort(latestFirst).slice(0, countedIncidentsMax)) {
       yield
       const { events = [], isShortened = false } = this.#read(entry) ?? {}
+      // A shortened incident has dropped events to limit its size
       isComplete &&= !isShortened
       for (const event of events) {
         if (
@@ -196,7 +200,8 @@ export class IncidentReader {
   #getRecorded(hash: string, startMs: number): Incident | null {
     const { store, scope } = this.#deps
     let entry = store.index.find(hash, startMs)
-    // A duplicate leads to the incident that it repeats: its `endMs` is the start of that incident
+    // An alert may have been recorded twice. The duplicate's `endMs` is then the start of the original incident, which
+    // is shown instead. Only references to earlier times are followed, so that the loop ends.
     while (entry?.traits.endReason === 'duplicate')
       entry = entry.endMs! < entry.startMs ? store.index.find(hash, entry.endMs!) : undefined
 
@@ -258,6 +263,7 @@ export class IncidentReader {
 
   async #find(filter: IncidentFilter): Promise<(IndexEntry | Sampled)[]> {
     const matches = labelTest(filter)
+    // Samples do not say who was notified, so they never match a receiver
     const sampled = filter.receiver === '' ? await this.#findSampled(filter, matches) : []
     const recorded = await this.#inSlices(this.#findRecorded(filter, matches))
     this.#warnOfEvictions(filter)
@@ -275,7 +281,7 @@ export class IncidentReader {
     for (const series of store.index.allSeries()) {
       if (++count % 512 === 0) yield
       let labels: Labels | undefined
-      // The incidents of a series nearly always share their added labels
+      // Caches the last test of labels, because the incidents of a series nearly always share their added labels
       let tested: Readonly<{ added: Labels; isMatch: boolean }> | undefined
       for (const entry of series.entries) {
         const { addedLabels: added, endReason } = entry.traits
@@ -296,13 +302,14 @@ export class IncidentReader {
     return found
   }
 
-  /** The record is still useful if samples cannot be read. */
+  /** Only warns if samples cannot be read, because the recorded incidents are still useful. */
   async #findSampled(filter: IncidentFilter, matches: (labels: Labels) => boolean): Promise<Sampled[]> {
     let records: IncidentRecord[]
     try {
       records = await incidentsFromSamples(
         this.#sampleSource(),
         filter,
+        // A read takes one selector. With several, all alerts are read, and `matches` filters them.
         filter.selectors.length === 1 ? filter.selectors[0]! : [],
         matches,
       )
@@ -327,7 +334,8 @@ export class IncidentReader {
   #warnOfEvictions({ startMs, states }: IncidentFilter): void {
     const { store } = this.#deps
     const names = new Set<string>()
-    // To save space, the store has removed a group's incidents that ended until its floor
+    // To save space, the store has removed the incidents of each group that ended by `endMs`. A group is a whole
+    // tenant, or the incidents of one rule that have fired (`resolved`) or have only been pending (`cleared`).
     for (const [group, endMs] of store.floors) {
       const [tenant, name, hasFired] = parseFloorGroup(group)
       if (endMs < startMs || (hasFired !== undefined && !states.includes(hasFired ? 'resolved' : 'cleared'))) continue

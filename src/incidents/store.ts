@@ -33,13 +33,14 @@ export type IncidentStoreOptions = Readonly<{
   logger: Logger
   path: string
   retentionMs: number
+  /** Limit of `index.size`, the bytes of all incidents. */
   sizeMax: number
 }>
 
 const incompleteTenantsMax = 1_000
 const retryMs = 5_000
 const unwrittenBytesMax = 8 << 20
-/** An active incident gets this many events even if its rule has no room. */
+/** An active incident may grow to this many events even if `#hasRoomFor` fails. */
 const eventsMin = 3
 /** Eviction visits all incidents, so it frees this part of the limit at once. */
 const evictedShare = 0.05
@@ -53,22 +54,25 @@ export class IncidentStore {
   readonly floors = new Map<string, number>()
   /** The earliest start of a process that has recorded incidents here or on another node. */
   beganMs: number
-  /** Until then, nothing but `load` and `close` may be called. */
+  /** While this is false, nothing but `load` and `close` may be called. */
   isLoaded = false
   /** Why the file cannot be read or written; null if it can. */
   problem: string | null = null
+  /** Old incidents that were removed for space, updates that were refused, and findings of damage. */
   readonly counts = { evicted: 0, dropped: 0, damaged: 0 }
   /** The tenants whose updates this process has dropped; null stands for all. */
   readonly incompleteTenants = new Set<string | null>()
-  /** Gets the frames of the changes that this node makes. */
+  /** Gets the frames of the changes that this node makes. In a hive, exchange.ts sends them to the other nodes. */
   onChange: (frame: Uint8Array) => void = () => {}
   readonly options: IncidentStoreOptions
   readonly #file: IncidentFile
+  /** The newest frames that the file lacks. Reads prefer them to the frame at an entry's `offset`. */
   readonly #unwritten = new Map<IndexEntry, Uint8Array>()
   #unwrittenBytes = 0
   #areBoundsWritten = false
+  /** Whether the file has damaged frames, which the next rewrite removes. */
   #hasDamage = false
-  /** On the monotonic clock. */
+  /** The earliest time of the next rewrite, on the monotonic clock. */
   #rewriteAfterMs = -Infinity
   #writing: Promise<void> | null = null
   #retry: Timer | null = null
@@ -127,6 +131,7 @@ export class IncidentStore {
 
     const entry = this.index.set(record, merged, hash)
     entry.offset = offset
+    // If merging has added facts to this frame, the result has yet to be written
     this.#setUnwritten(entry, checksumOf(merged) === checksumOf(frame) ? null : merged)
   }
 
@@ -149,7 +154,10 @@ export class IncidentStore {
     return message?.kind === 'incident' ? message.record : null
   }
 
-  /** Merges facts into their incident. Returns its entry, or undefined if it is not kept. */
+  /**
+   * Merges a partial record into the incident with the same labels and start. Returns its entry, or undefined if it is
+   * not kept.
+   */
   put(facts: IncidentRecord, origin: 'own' | 'peer'): IndexEntry | undefined {
     const hash = hashOfTexts(facts.labels)
     const known = this.index.find(hash, facts.startMs)
@@ -176,6 +184,7 @@ export class IncidentStore {
     const entry = this.index.set(record, frame, hash)
     this.#setUnwritten(entry, frame)
     if (origin === 'own') this.onChange(frame)
+    // The update may have ended a known incident at a time below its floor
     if (this.#isEvicted(entry)) this.#remove((one) => one === entry, [entry])
     this.#evictAndWrite()
     return entry
@@ -239,13 +248,14 @@ export class IncidentStore {
     this.counts.evicted += before - this.index.count
   }
 
+  /** Checks twice, so that all floors are searched for invalid ones only in the rare case that one applies. */
   #isEvicted(incident: Evictable): boolean {
     if (!isBelowFloor(incident, this.floors)) return false
     this.#forgetFutureFloors()
     return isBelowFloor(incident, this.floors)
   }
 
-  /** Such a floor is from a clock that was ahead, and would remove every incident of its group until then. */
+  /** A floor in the future is from a clock that was ahead, and would remove every incident of its group until then. */
   #forgetFutureFloors(): void {
     const nowMs = this.options.clock.nowMs()
     for (const [group, endMs] of this.floors) if (endMs > nowMs) this.floors.delete(group)
@@ -318,6 +328,7 @@ export class IncidentStore {
     await Promise.resolve()
     try {
       for (;;) {
+        // The bounds alone are not written to an empty file
         if (this.#unwritten.size > 0 || (!this.#areBoundsWritten && this.#file.bytes > 0)) await this.#append()
         else if (!this.#needsRewrite()) break
         if (this.#needsRewrite()) await this.#rewrite()
@@ -350,6 +361,7 @@ export class IncidentStore {
     for (const [entry, frame] of batch) {
       entry.offset = offset
       offset += frame.length
+      // An incident that has changed during the write needs another one
       if (this.#unwritten.get(entry) === frame) this.#setUnwritten(entry, null)
     }
   }
@@ -360,7 +372,10 @@ export class IncidentStore {
     return this.#hasDamage || this.#file.bytes - frameBytes > Math.max(frameBytes / 2, outdatedBytesMin)
   }
 
-  /** Never rejects: without room for a second file, appending may still work. */
+  /**
+   * Replaces the file by one without outdated and damaged frames. Never rejects: without room for a second file,
+   * appending may still work.
+   */
   async #rewrite(): Promise<void> {
     const { clock, logger, path } = this.options
     const entries = this.index.entries()
@@ -378,7 +393,10 @@ export class IncidentStore {
     }
   }
 
-  /** An incident that changes meanwhile stays in `#unwritten`, and is appended to the new file. */
+  /**
+   * Yields the content of the new file, and fills `offsets` with each entry's position in it. An incident that changes
+   * meanwhile stays in `#unwritten`, and is appended later.
+   */
   *#currentFrames(entries: readonly IndexEntry[], offsets: Float64Array): Generator<Uint8Array> {
     let offset = 0
     for (const [i, entry] of entries.entries()) {

@@ -6,7 +6,8 @@
 // lo[k] and b = hi[k]. Its result goes to out[base + k], and present[base + k] = 1 says that there is one. A sample's
 // start time is when its counter began at zero; 0 if that is unknown.
 //
-// `frame.omitted` is the number of samples that the storage has only counted, and `frame.indexes` is scratch memory.
+// For a single window, the storage may skip samples that the result does not need. It then counts them in
+// `frame.omitted`, and their changes of value in `frame.omittedChanges`. `frame.indexes` is scratch memory.
 import type { WindowFrame } from './window.ts'
 import { firstAfter } from './window.ts'
 
@@ -57,10 +58,11 @@ export function extrapolatedGrowth(
 
 /** Whether the start time of a sample means that the counter was reset after the previous sample. */
 export function startedAnew(previousStart: number, previousTime: number, start: number, time: number): boolean {
+  // The start time is unchanged, unknown, invalid, or before the previous sample
   if (start === previousStart || start === 0 || start >= time || start < previousTime) return false
   if (start > previousTime) return true
-  // If the start is the time of the previous sample, the series has deltas, unless the previous sample had no known
-  // start either
+  // The start is exactly the time of the previous sample. In a series of deltas, each sample counts from 0 since the
+  // previous one, which is a reset. But that is assumed only if the previous sample had a valid start time too.
   if (previousStart > previousTime) return false
   return previousStart !== 0 && previousStart !== previousTime
 }
@@ -73,7 +75,7 @@ export function startOverlaps(previousStart: number, previousTime: number, start
 /**
  * Like extrapolatedGrowth for counters, but also uses start times. One sample is enough if the counter started within
  * the window.
- * @returns number of windows in which a start time was before the previous sample.
+ * @returns number of windows in which a start time was before the previous sample, for a warning.
  */
 export function growthWithStarts(frame: WindowFrame, from: number, to: number, perSecond: boolean): number {
   const { times, values, lo, hi, out, present, base, firstEndMs, stepMs, rangeMs } = frame
@@ -121,11 +123,11 @@ export function growthFactorFromStart(
   rangeMs: number,
 ): number {
   const gap = gaps > 0 ? (lastMs - firstMs) / 1000 / gaps : 0
-  let toEnd = (endMs - lastMs) / 1000
+  let toEndSeconds = (endMs - lastMs) / 1000
   // As in `growthFactor`, a series that ends within the window is extended by only half an interval
-  if (toEnd >= gap * 1.1) toEnd = gap / 2
-  const sampled = (lastMs - beganMs) / 1000
-  let factor = sampled === 0 ? 1 : (sampled + toEnd) / sampled
+  if (toEndSeconds >= gap * 1.1) toEndSeconds = gap / 2
+  const sampledSeconds = (lastMs - beganMs) / 1000
+  let factor = sampledSeconds === 0 ? 1 : (sampledSeconds + toEndSeconds) / sampledSeconds
   if (perSecond) factor /= rangeMs / 1000
   return factor
 }
@@ -140,11 +142,11 @@ export function instantGrowth(frame: WindowFrame, from: number, to: number, isRa
     if (elapsed === 0) continue
     const last = values[b - 1]!
     const before = values[b - 2]!
-    const anew =
+    const wasReset =
       isRate &&
       (last < before ||
         (startTimes !== null && startedAnew(startTimes[b - 2]!, times[b - 2]!, startTimes[b - 1]!, times[b - 1]!)))
-    const growth = anew ? last : last - before
+    const growth = wasReset ? last : last - before
     out[base + k] = isRate ? growth / (elapsed / 1000) : growth
     present[base + k] = 1
   }
@@ -192,21 +194,21 @@ export function growthFactor(
   perSecond: boolean,
 ): number {
   const startMs = endMs - rangeMs
-  let toStart = (firstMs - startMs) / 1000
-  let toEnd = (endMs - lastMs) / 1000
-  const sampled = (lastMs - firstMs) / 1000
-  const gap = sampled / gaps
+  let toStartSeconds = (firstMs - startMs) / 1000
+  let toEndSeconds = (endMs - lastMs) / 1000
+  const sampledSeconds = (lastMs - firstMs) / 1000
+  const gap = sampledSeconds / gaps
 
   // If a bound is further away than about one interval, the series begins or ends within the window, and is extended by
   // only half an interval
-  const near = gap * 1.1
-  if (toStart >= near) toStart = gap / 2
+  const extrapolationLimit = gap * 1.1
+  if (toStartSeconds >= extrapolationLimit) toStartSeconds = gap / 2
   if (isCounter && growth > 0 && first >= 0) {
-    const toZero = sampled * (first / growth) // a counter cannot have been below zero
-    if (toZero < toStart) toStart = toZero
+    const toZero = sampledSeconds * (first / growth) // a counter cannot have been below zero
+    if (toZero < toStartSeconds) toStartSeconds = toZero
   }
-  if (toEnd >= near) toEnd = gap / 2
-  let factor = sampled === 0 ? 1 : (sampled + toStart + toEnd) / sampled
+  if (toEndSeconds >= extrapolationLimit) toEndSeconds = gap / 2
+  let factor = sampledSeconds === 0 ? 1 : (sampledSeconds + toStartSeconds + toEndSeconds) / sampledSeconds
   if (perSecond) factor /= rangeMs / 1000
   return factor
 }
@@ -217,10 +219,13 @@ function startedAfter(limit: number, start: number, time: number): boolean {
 }
 
 /**
- * The growth between the bounds of the range. Values at the bounds are those of samples outside of it (anchored), or
- * interpolated (smoothed). With start times, a counter has the value 0 at its start.
- * Here, windows also have the samples of `lookbackMs` before the range and, if smoothed,
- * after it. start and end are the bounds of the range in the query.
+ * rate, increase and delta with the modifier `anchored` or `smoothed`. Instead of extrapolating, they subtract the
+ * value at the range's start (`left`) from that at its end (`right`). The value at a bound is that of the last sample
+ * up to it (anchored), or is interpolated between the samples around it (smoothed). A counter's start time counts as a
+ * further point with the value 0.
+ *
+ * So windows here are wider than the range: they include `lookbackMs` before it and, if smoothed, after it.
+ * @param rangeEndMs the end of the range itself at step 0.
  */
 export function extendedGrowth(
   frame: WindowFrame,
@@ -241,8 +246,8 @@ export function extendedGrowth(
     const end = rangeEndMs + k * stepMs
     const start = end - rangeMs
 
-    // `first` is the last sample at or before the start, if there is one. If smoothed, `last` is its counterpart at the
-    // end.
+    // `first` is the last sample at or before the start, or else the window's first. If smoothed, `last` is the first
+    // sample at or after the end, or else the window's last.
     let last = b - 1
     // Like Prometheus, does not search in the last sample
     let first = Math.max(a, firstAfter(times, a, last, start) - 1)
@@ -254,7 +259,8 @@ export function extendedGrowth(
     // All samples are after the range, and no start time shows that the counter existed within it
     if (smoothed && firstMs > end && (!beganInLookback || startedAfter(end, firstStart, firstMs))) continue
 
-    // The value and start time at the range's start, which lies between the points (t1, v1) and (t2, v2)
+    // Find the value at the range's start, between the points (t1, v1) and (t2, v2). `leftStart` is the counter's start
+    // time as of that bound, for detecting resets below.
     let left = values[first]!
     let leftStart = firstStart > start && firstMs !== start ? 0 : firstStart
     if (firstMs > start) {

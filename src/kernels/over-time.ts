@@ -6,6 +6,9 @@
 // A kernel handles the windows k in [from, to) of one series (window.ts). Window k has the samples [a, b), with a =
 // lo[k] and b = hi[k]. Its result goes to out[base + k], and present[base + k] = 1 says that there is one. `x !== x`
 // tests for NaN. `rest` is the compensation of a Kahan–Neumaier sum: the rounding error so far.
+//
+// `frame.indexes` and `frame.numbers` are scratch memory. `frame.omitted` is the number of samples that the storage has
+// counted instead of returning them.
 import { firstAtOrBeyond } from './counter.ts'
 import { selectNth, smallestFirst } from './select.ts'
 import type { WindowFrame } from './window.ts'
@@ -65,6 +68,7 @@ export function extremeOverTime(frame: WindowFrame, from: number, to: number, si
     const a = lo[k]!
     const b = hi[k]!
     if (added < a) added = a
+    // Enqueue the new samples. Each displaces the worse ones before it, which cannot be the extreme of a later window.
     for (; added < b; added++) {
       const value = values[added]! * sign
       if (value !== value) continue
@@ -72,6 +76,7 @@ export function extremeOverTime(frame: WindowFrame, from: number, to: number, si
       queue[tail++] = added
     }
 
+    // Drop the candidates that have left the window. If none remains, the window is empty or has only NaN.
     while (head < tail && queue[head]! < a) head++
     if (head === tail) head = tail = 0
     if (a === b) continue
@@ -81,7 +86,10 @@ export function extremeOverTime(frame: WindowFrame, from: number, to: number, si
   }
 }
 
-/** Of equal values, the time of the last one counts, but the value of the first one. That matters for 0 and −0. */
+/**
+ * Whether a newer value displaces an older one as the maximum. In a tie, the newer sample gives the time, but the older
+ * one gives the value, which matters for 0 and −0.
+ */
 function replaces(newer: number, older: number, asTime: boolean): boolean {
   return asTime ? newer >= older : newer > older
 }
@@ -124,6 +132,7 @@ function wholePrefixSums(values: Float64Array, length: number, into: Float64Arra
   return size < 9007199254740992 // 2⁵³
 }
 
+/** A block here is this many consecutive samples, whose sum is computed once for all windows. */
 const blockLength = 32
 /** If each sample belongs to at least this many windows on average, windows are summed by blocks. */
 const overlapMax = 64
@@ -146,9 +155,10 @@ export function sumOverTime(frame: WindowFrame, from: number, to: number, mean: 
     return
   }
 
-  let touched = 0
-  for (let k = from; k < to; k++) touched += hi[k]! - lo[k]!
-  const blocks = touched > overlapMax * length && allFinite(values, length) ? blockSums(values, length) : null
+  let samplesInWindows = 0
+  for (let k = from; k < to; k++) samplesInWindows += hi[k]! - lo[k]!
+  const blocks =
+    samplesInWindows > overlapMax * length && hasFiniteSums(values, length) ? blockSums(values, length) : null
   for (let k = from; k < to; k++) {
     const a = lo[k]!
     const b = hi[k]!
@@ -189,6 +199,7 @@ function meanOf(values: Float64Array, a: number, b: number): number {
         sum = next
         continue
       }
+      // The sum would overflow, so continue with a running mean
       incremental = true
       mean = sum / (count - 1)
       rest /= count - 1
@@ -206,7 +217,7 @@ function meanOf(values: Float64Array, a: number, b: number): number {
   return incremental ? mean + rest : sum / (b - a) + rest / (b - a)
 }
 
-function allFinite(values: Float64Array, length: number): boolean {
+function hasFiniteSums(values: Float64Array, length: number): boolean {
   let size = 0
   for (let i = 0; i < length; i++) size += Math.abs(values[i]!)
   return size < Infinity // false for NaN too, and if sums could overflow
@@ -231,6 +242,7 @@ function blockSums(values: Float64Array, length: number): Float64Array {
   return out
 }
 
+/** The sum or mean of values[a, b), from the sums of the whole blocks within it and the single values at its ends. */
 function blockedSum(values: Float64Array, blocks: Float64Array, a: number, b: number, mean: boolean): number {
   let sum = 0
   let rest = 0
@@ -357,13 +369,13 @@ export function madOverTime(frame: WindowFrame, from: number, to: number): void 
     }
     sortRange(numbers, count)
     const median = quantileOf(0.5, numbers, count, 0)
-    let stillNumbers = 0
+    let distanceCount = 0
     for (let i = 0; i < count; i++) {
       const distance = Math.abs(numbers[i]! - median)
-      if (distance === distance) numbers[stillNumbers++] = distance // Inf − Inf is NaN
+      if (distance === distance) numbers[distanceCount++] = distance // Inf − Inf is NaN
     }
-    sortRange(numbers, stillNumbers)
-    out[base + k] = quantileOf(0.5, numbers, stillNumbers, count - stillNumbers)
+    sortRange(numbers, distanceCount)
+    out[base + k] = quantileOf(0.5, numbers, distanceCount, count - distanceCount)
   }
 }
 
@@ -371,6 +383,7 @@ export function madOverTime(frame: WindowFrame, from: number, to: number): void 
  * The φ-quantile of numbers[from, to) and `nans` further NaN values. The numbers may be in any order, which is changed.
  */
 export function quantileOfAny(phi: number, numbers: Float64Array, from: number, to: number, nans: number): number {
+  // `quantileOf` reads only the two values around the rank, so only these are moved to their sorted positions
   const lower = Math.floor(phi * (to - from + nans - 1)) - nans
   if (phi >= 0 && phi <= 1 && lower >= 0) {
     selectNth(numbers, from, to, from + lower)
@@ -401,7 +414,7 @@ export function quantileOf(phi: number, sorted: Float64Array, size: number, nans
   return low * (1 - weight) + high * weight
 }
 
-/** Sorts numbers[0, size), none of them NaN. */
+/** Sorts numbers[0, size), none of them NaN. Few numbers are sorted by insertion, which avoids a native call. */
 function sortRange(numbers: Float64Array, size: number): void {
   if (size > 40) {
     numbers.subarray(0, size).sort()

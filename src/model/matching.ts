@@ -50,10 +50,11 @@ export function compileMatcher(matcher: Matcher): CompiledMatcher {
   const key = kind + keyPart(name) + '\xff' + value
   const known = compiledCache.get(key)
   if (known !== undefined) return known
+  // `keep` returns the value, and stores it in the map within a memory limit that the thread's caches share
   return threadCaches.compiled.keep(compiledCache, key, compilePattern(matcher), keptPatternBytes(matcher))
 }
 
-/** About the memory that compiling the pattern of a matcher takes; 0 if it has none. The pattern need not be valid. */
+/** Estimates the bytes for compiling a matcher's pattern; 0 if it has none. The pattern need not be valid. */
 export function patternBytes({ kind, value }: Matcher): number {
   if (kind === '=' || kind === '!=') return 0
   return patternSizes.get(value) ?? threadCaches.compiled.keep(patternSizes, value, measurePattern(value))
@@ -139,6 +140,8 @@ class ReadyMatcher implements CompiledMatcher {
 function compilePattern(matcher: Matcher): CompiledMatcher {
   const source = matcher.value
   const negative = matcher.kind === '!~'
+  // The arguments describe the pattern itself: its test, its finite set of values, their prefix, and whether it matches
+  // everything. `!~` is applied here.
   const ready = (test: Test, set: readonly string[] | null, prefix: string, all = false): CompiledMatcher =>
     new ReadyMatcher(matcher, negative ? (text) => !test(text) : test, set, prefix, all && !negative)
 
@@ -146,17 +149,18 @@ function compilePattern(matcher: Matcher): CompiledMatcher {
   if (shape === null) {
     compileRegex(source) // first without anchors, which must not be in the error message
     const prefix = regexPrefix(source)
-    return ready(slowTest(compileRegex(source, { anchored: true }), prefix), null, prefix)
+    return ready(regexTest(compileRegex(source, { anchored: true }), prefix), null, prefix)
   }
 
+  // The pattern ignores case, and the shape's literals are in lower case
   if (shape.foldCase) {
-    const folded = anyOf(shape.literals, shape.globs)
+    const folded = alternativesTest(shape.literals, shape.globs)
     let exact: Test | null = null
     // Some non-ASCII letters are equal to ASCII letters if case is ignored, such as the Kelvin sign. RE2 handles them
     return ready(
       (text) => {
         if (isAscii(text)) return folded(text.toLowerCase())
-        exact ??= slowTest(compileRegex(source, { anchored: true }), '')
+        exact ??= regexTest(compileRegex(source, { anchored: true }), '')
         return exact(text)
       },
       null,
@@ -167,17 +171,18 @@ function compilePattern(matcher: Matcher): CompiledMatcher {
   const literals = [...new Set(shape.literals)]
   if (hasManyGlobs(shape)) {
     const prefix = regexPrefix(source)
-    return ready(slowTest(compileRegex(source, { anchored: true }), prefix), null, prefix)
+    return ready(regexTest(compileRegex(source, { anchored: true }), prefix), null, prefix)
   }
-  if (shape.globs.length === 0) return ready(anyOf(literals, []), literals, commonPrefix(literals))
+  if (shape.globs.length === 0) return ready(alternativesTest(literals, []), literals, commonPrefix(literals))
 
+  // The text with which each alternative begins; '' if it begins with a wildcard
   const starts = [...literals, ...shape.globs.map((glob) => (glob.gaps[0] === 'none' ? (glob.literals[0] ?? '') : ''))]
   const all = shape.globs.some((glob) => glob.literals.length === 0 && glob.gaps[0] === 'any')
-  return ready(all ? () => true : anyOf(literals, shape.globs), null, all ? '' : commonPrefix(starts), all)
+  return ready(all ? () => true : alternativesTest(literals, shape.globs), null, all ? '' : commonPrefix(starts), all)
 }
 
-function anyOf(literals: readonly string[], globs: readonly Glob[]): Test {
-  const inSet = oneOf(literals)
+function alternativesTest(literals: readonly string[], globs: readonly Glob[]): Test {
+  const inSet = literalsTest(literals)
   if (globs.length === 0) return inSet
 
   const prefixes = globs.length > fewGlobs ? globs.filter(isPrefix) : []
@@ -194,7 +199,7 @@ function anyOf(literals: readonly string[], globs: readonly Glob[]): Test {
 /** With more globs than this, those that are plain prefixes are tested together. */
 const fewGlobs = 8
 /**
- * If there are more alternatives, RE2 is used, because it reads a value only once and not once for each alternative.
+ * With more globs than this, apart from prefixes, RE2 is used: it reads a value once, and not once for each glob.
  */
 const manyGlobs = 64
 const hasManyGlobs = ({ globs }: Shape): boolean => globs.filter((glob) => !isPrefix(glob)).length > manyGlobs
@@ -221,7 +226,7 @@ function prefixTest(globs: readonly Glob[]): Test {
   }
 }
 
-function oneOf(literals: readonly string[]): Test {
+function literalsTest(literals: readonly string[]): Test {
   if (literals.length === 0) return () => false
   if (literals.length === 1) {
     const only = literals[0]!
@@ -265,7 +270,7 @@ function globTest({ literals, gaps }: Glob): Test {
 }
 
 /** Tests with RE2, after a test of the prefix. Caches a limited number of results, because label values repeat. */
-function slowTest(regex: Regex, prefix: string): Test {
+function regexTest(regex: Regex, prefix: string): Test {
   const results = new Map<string, boolean>()
   return (text) => {
     if (prefix !== '' && !text.startsWith(prefix)) return false

@@ -9,7 +9,7 @@ import { appendAll } from '../base/append-all.ts'
  */
 export type Glob = Readonly<{
   literals: readonly string[]
-  /** literals.length + 1 entries: `none` matches nothing, `any` is `.*`, `some` is `.+`. */
+  /** literals.length + 1 entries: `none` is no wildcard, `any` is `.*`, `some` is `.+`. */
   gaps: readonly Gap[]
 }>
 export type Gap = 'none' | 'any' | 'some'
@@ -28,10 +28,13 @@ export type Shape = Readonly<{
 
 /** The most globs in a shape. Prefixes do not count, because they are tested together. */
 const globsMax = 4096
-/** Limits: written alternatives, alternatives that result from combining groups, and parts of one alternative. */
+/** Beyond these limits, a pattern is left to RE2. This one is for the alternatives of one `a|b|…`, once expanded. */
 const alternativesMax = 100_000
+/** Combinations of consecutive groups: `(a|b)(c|d|e)` has six. */
 const productMax = 1024
+/** Texts and wildcards in one alternative. */
 const partsMax = 64
+/** Nesting of groups. */
 const depthMax = 20
 /** The text of all alternatives together. Combining groups repeats the text around them. */
 const charactersMax = 2 << 20
@@ -168,7 +171,7 @@ class ShapeReader {
   }
 
   #concatenation(depth: number): Sequence[] | null {
-    // The whole pattern is anchored anyway, so these have no effect at the ends of an alternative
+    // The whole pattern is anchored anyway, so `^` and `$` have no effect at the ends of an alternative
     if (depth === 0 && this.source[this.at] === '^') this.at++
     let sequences: Sequence[] = [[]]
     for (;;) {
@@ -203,6 +206,7 @@ class ShapeReader {
     const atom = c === '(' ? this.#group(depth) : c === '[' ? this.#class() : this.#literal()
     if (atom === null) return null
     const repeat = this.source[this.at]
+    // An optional atom adds the empty alternative. Other repetitions are not expanded.
     if (repeat === '?') {
       this.at++
       if (this.source[this.at] === '?') this.at++
@@ -232,6 +236,7 @@ class ShapeReader {
     if (text === undefined) return null
     const chars = new Set<string>()
     for (let i = 0; i < text.length; i++) {
+      // A hyphen that is neither at an end nor part of a range, as in `[a-c-e]`
       if (text[i] === '-' && i > 0 && i < text.length - 1) return null
       if (text[i + 1] === '-' && i + 2 < text.length) {
         const from = text.charCodeAt(i)
@@ -271,8 +276,8 @@ function isRepeat(c: string | undefined): boolean {
 }
 
 /**
- * Joins neighbouring texts and wildcards. Null if two `.+` are next to each other, because string search cannot require
- * two characters.
+ * Joins neighbouring texts, and neighbouring wildcards: `.*.+` is `.+`. Null for `.+.+`, because no `Gap` stands for at
+ * least two characters.
  */
 function toGlob(sequence: Sequence, foldCase: boolean): Glob | null {
   const literals: string[] = []

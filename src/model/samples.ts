@@ -21,21 +21,20 @@ export class SampleColumns {
   bits: Uint32Array
   histograms: (Histogram | null)[] | null = null
   startTimes: Float64Array | null = null
-  /** For each sample that is a mean of several, their number; null if all samples stand for themselves. */
+  /** For downsampled points, the number of raw samples of which each is the mean; null if all samples are raw. */
   weights: Float64Array | null = null
   /**
-   * The number of samples in the storage that are missing here, because others stand for them (`countsOnly`,
-   * `summary`).
+   * The number of samples that the source has counted but not returned, as the hints `countsOnly` and `summary` allow.
    */
   omitted = 0
   /** How many more changes of the value there would be with the omitted samples. */
   omittedChanges = 0
-  /** Where decoders may put the buckets of histograms. Set by a reader that copies the histograms that it keeps. */
-  reusedBuckets: ReusedBuckets | null = null
   /**
-   * The memory of earlier weights. A query reads all its series into the same columns, and would leave an array behind
-   * for each.
+   * Memory that decoders may reuse for the buckets of histograms. A reader that sets it must copy each histogram that
+   * it wants to keep.
    */
+  reusedBuckets: ReusedBuckets | null = null
+  /** Keeps the array of `weights` across `clear`, so that it is not allocated again for each series. */
   #spareWeights: Float64Array | null = null
 
   constructor(capacity = 256) {
@@ -91,7 +90,7 @@ export class SampleColumns {
   }
 }
 
-/** Columns that wait for `takeColumns`. A selector needs one, and merging the parts of its series another. */
+/** How many unused `SampleColumns` are pooled. A selector needs one, and merging the parts of its series another. */
 const sparesMax = 2
 /** Longer columns are left to the garbage collector. These take 512 KiB. */
 const spareCapacityMax = 1 << 15
@@ -131,7 +130,10 @@ export type SelectHints = Readonly<{
    * others as omitted.
    */
   countsOnly?: boolean
-  /** The whole range is one window, of which `read` may omit and count the samples that are not of this kind. */
+  /**
+   * Set if a function reads the whole range as one window. `read` may then return only the first and last samples and
+   * those of this kind, and count the others as omitted.
+   */
   summary?: SummaryKind | null
   /** Only samples within these windows are needed, so that `read` may omit those between them. */
   windows?: StepWindows | null

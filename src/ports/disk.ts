@@ -9,6 +9,7 @@ import type { Steps } from '../base/steps.ts'
  * left) or INTERNAL, with the path. test/conformance/disk.ts is the contract.
  */
 export interface Disk {
+  /** `create` empties an existing file, and `append` keeps its content. Both create a missing file. */
   open(path: string, mode: 'read' | 'create' | 'append'): DiskFile
   /** The whole file. */
   read(path: string): Uint8Array
@@ -17,7 +18,7 @@ export interface Disk {
   /** Throws if the system cannot tell, for example without permission for the directory. */
   exists(path: string): boolean
   stat(path: string): FileStat
-  /** Sorted names of the entries, without those of foreign-files.ts; [] if the directory is missing. */
+  /** Sorted names of the entries, without system files such as lost+found; [] if the directory is missing. */
   list(path: string): string[]
   /** Creates a directory, and its missing parents. They are not durable yet. */
   makeDirectory(path: string): void
@@ -89,8 +90,8 @@ export function makeDurableDirectory(disk: Disk, path: string): void {
 }
 
 /**
- * Replaces or creates a file. After a crash, it has either its old or its new content. A failure leaves no draft
- * behind.
+ * Replaces or creates a file by writing a temporary one, the draft, and renaming it. After a crash, the file has either
+ * its old or its new content. A failure leaves no draft behind.
  */
 export function replaceFile(disk: Disk, path: string, bytes: Uint8Array, draft = `${path}.tmp`): void {
   const file = disk.open(draft, 'create')
@@ -107,7 +108,8 @@ export function replaceFile(disk: Disk, path: string, bytes: Uint8Array, draft =
 }
 
 /**
- * Yields an asynchronous sync of a directory. Unless the caller runs it and resumes with true, a blocking sync follows.
+ * Syncs a directory from within a generator. A caller that can wait runs the yielded function, and resumes with true.
+ * For other callers, the sync blocks the thread.
  */
 export function* syncDirectorySteps(disk: Disk, path: string): Steps {
   if ((yield () => disk.syncNames(path)) !== true) disk.syncDirectory(path)
@@ -146,7 +148,9 @@ function discardDraft(disk: Disk, draft: string, file: DiskFile): void {
   }
 }
 
-/** For a file at a default place, such as the home directory. Services often may not look there, which is no error. */
+/**
+ * Like `exists`, but false without permission. Services often may not read default places, such as the home directory.
+ */
 export const hasOptionalFile = (disk: Pick<Disk, 'exists'>, path: string): boolean =>
   ifUsable(() => disk.exists(path)) === true
 

@@ -20,7 +20,7 @@ import { floatSample, histogramSample, isMetadataLabel, type HistogramRow } from
 export type AccumulatedOp = 'sum' | 'avg' | 'count' | 'group' | 'min' | 'max' | 'stddev' | 'stdvar'
 
 /** Beyond this, few series share their labels, and remembering them would keep a label set of each series alive. */
-const seenMax = 4_096
+const cachedLabelSetsMax = 4_096
 
 /** Finds the group of a series. Groups are numbered in the order in which they appear. */
 export class Grouping {
@@ -30,13 +30,13 @@ export class Grouping {
   readonly #without: boolean
   readonly #budget: Budget
   readonly #groups = new Map<string, number>()
-  /** Groups by the label sets that were seen; null if these are different objects for each series. */
-  readonly #seen: Map<Labels, number> | null
+  /** A cache by object identity, which saves building the key for `#groups`; null unless series share label objects. */
+  readonly #groupsByObject: Map<Labels, number> | null
 
   /** @param isShared whether series often have the same object as labels. */
   constructor(names: readonly string[], without: boolean, budget: Budget, isShared = false) {
     this.#budget = budget
-    this.#seen = isShared && names.length > 0 ? new Map() : null
+    this.#groupsByObject = isShared && names.length > 0 ? new Map() : null
     this.#names = names
     this.#nameSet = new Set(names)
     this.#without = without
@@ -47,16 +47,17 @@ export class Grouping {
    * names them.
    */
   groupOf(labels: Labels): number {
-    if (this.#seen === null) return this.#find(labels)
-    let group = this.#seen.get(labels)
+    if (this.#groupsByObject === null) return this.#find(labels)
+    let group = this.#groupsByObject.get(labels)
     if (group !== undefined) return group
     group = this.#find(labels)
-    if (this.#seen.size < seenMax) this.#seen.set(labels, group)
+    if (this.#groupsByObject.size < cachedLabelSetsMax) this.#groupsByObject.set(labels, group)
     return group
   }
 
   /**
-   * The group with exactly these labels, which come from a partial result. A grouping uses either this or `groupOf`.
+   * The group with exactly these labels, which come from a partial result. A grouping uses either this or `groupOf`,
+   * because their keys differ.
    */
   groupWith(labels: Labels): number {
     return this.#findOrAdd(labelsKey(labels), labels)
@@ -95,7 +96,10 @@ export class Grouping {
   }
 }
 
-/** Whether a grouping mentions metadata labels. If so, pending removals of names must be carried out first. */
+/**
+ * Whether `by` names a metadata label such as `__name__`. Functions like `rate` remove these labels lazily, so the
+ * caller must then complete that removal before grouping.
+ */
 export function groupsByMetadata(names: readonly string[], without: boolean): boolean {
   return !without && names.some(isMetadataLabel)
 }
@@ -120,7 +124,7 @@ type HistogramCell = {
   sum: HistogramSum
   /** The running mean of an `avg` whose sum would overflow; otherwise null. */
   mean: HistogramSum | null
-  /** Which counter reset hints the histograms had. */
+  /** Which counter reset hints the histograms had. Having both causes a warning. */
   resetSeen: boolean
   notResetSeen: boolean
   /** Name of the metric of its first histogram, for warnings. */
@@ -140,11 +144,14 @@ export type PartialAggregate = {
   histograms: Readonly<Record<number, HistogramCell>> | null
   /** 1 for each group whose metric name is removed at the end of the query. */
   dropNames: Uint8Array
-  /** When the oldest series of each group was created, in µs; null if unknown. */
+  /** When the oldest series of each group was created, in µs, which orders the result's groups; null if unknown. */
   createdUs: readonly number[] | null
 }
 
-/** Aggregates rows into cells. A shard calls `add` for each series and then `part`; `merge` combines such parts. */
+/**
+ * Aggregates rows into cells. A shard calls `add` for each series and then `part`; `merge` combines such parts.
+ * `finishPart` (aggregate-result.ts) computes the final values, and drops cells that mix floats and histograms.
+ */
 export class Accumulator {
   readonly #op: AccumulatedOp
   readonly #steps: number
@@ -184,6 +191,7 @@ export class Accumulator {
     return { length: this.#grouping.labels.length, steps: this.#steps, presence: this.#state }
   }
 
+  /** Grows the columns that the operation uses, so that they hold this many groups. */
   #reserve(groups: number): void {
     if (groups <= this.#capacity) return
     const capacity = Math.max(groups, this.#capacity * 2, 4)
@@ -232,7 +240,7 @@ export class Accumulator {
     else if (this.#op === 'group') this.#addGroup(base, presence, from)
     else if (this.#op === 'min') this.#addMinima(base, values, presence, from)
     else if (this.#op === 'max') this.#addMaxima(base, values, presence, from)
-    else this.#addSpread(base, values, presence, from, 0, this.#steps)
+    else this.#addVariances(base, values, presence, from, 0, this.#steps)
   }
 
   #addSums(base: number, values: Float64Array, presence: Uint8Array, from: number): void {
@@ -260,6 +268,7 @@ export class Accumulator {
     }
   }
 
+  /** For avg, at the steps [first, end). Keeps a sum and a count, unless the sum overflows. */
   #addMeans(base: number, values: Float64Array, presence: Uint8Array, from: number, first: number, end: number): void {
     const state = this.#state
     const sums = this.#sum
@@ -346,7 +355,14 @@ export class Accumulator {
   }
 
   /** For stddev and stdvar, by Welford's algorithm. */
-  #addSpread(base: number, values: Float64Array, presence: Uint8Array, from: number, first: number, end: number): void {
+  #addVariances(
+    base: number,
+    values: Float64Array,
+    presence: Uint8Array,
+    from: number,
+    first: number,
+    end: number,
+  ): void {
     for (let k = first; k < end; k++) {
       if (presence[from + k] === 0) continue
       const cell = base + k
@@ -391,7 +407,7 @@ export class Accumulator {
     else if (op === 'avg') this.#addMeans(base, row, floatPresence, 0, 0, this.#steps)
     else if (op === 'min') this.#addMinima(base, row, floatPresence, 0)
     else if (op === 'max') this.#addMaxima(base, row, floatPresence, 0)
-    else this.#addSpread(base, row, floatPresence, 0, 0, this.#steps)
+    else this.#addVariances(base, row, floatPresence, 0, 0, this.#steps)
   }
 
   #addHistogram(cell: number, labels: Labels, histogram: Histogram): void {
@@ -421,6 +437,7 @@ export class Accumulator {
     if (histogram.counterReset === counterReset.reset) known.resetSeen = true
     if (histogram.counterReset === counterReset.notReset) known.notResetSeen = true
 
+    // Fast path without a new histogram. If it does not apply, `addToSum` aligns the buckets.
     if (this.#op === 'sum' && addInPlace(known.sum, histogram)) return
     if (known.mean === null) {
       const added = addToSum(known.sum, histogram)
@@ -497,16 +514,16 @@ export class Accumulator {
   #mergeCell(cell: number, part: PartialAggregate, from: number): void {
     const state = this.#state
     const op = this.#op
-    const fresh = state[cell] === 0
+    const wasEmpty = state[cell] === 0
     if (op === 'count') this.#count[cell]! += part.count[from]!
     else if (op === 'group') this.#sum[cell] = 1
     else if (op === 'min') {
       const least = this.#sum[cell]!
-      if (fresh || least > part.sum[from]! || least !== least) this.#sum[cell] = part.sum[from]!
+      if (wasEmpty || least > part.sum[from]! || least !== least) this.#sum[cell] = part.sum[from]!
     } else if (op === 'max') {
       const most = this.#sum[cell]!
-      if (fresh || most < part.sum[from]! || most !== most) this.#sum[cell] = part.sum[from]!
-    } else if (fresh) {
+      if (wasEmpty || most < part.sum[from]! || most !== most) this.#sum[cell] = part.sum[from]!
+    } else if (wasEmpty) {
       this.#sum[cell] = part.sum[from]!
       this.#rest[cell] = part.rest[from]!
       if (op === 'avg') {
@@ -516,10 +533,11 @@ export class Accumulator {
     } else this.#mergeSums(cell, part, from)
 
     const theirs = part.histograms?.[from]
-    if (theirs !== undefined) this.#mergeHistograms(cell, theirs, fresh, op === 'avg' ? part.count[from]! : 0)
+    if (theirs !== undefined) this.#mergeHistograms(cell, theirs, wasEmpty, op === 'avg' ? part.count[from]! : 0)
     state[cell]! |= part.state[from]!
   }
 
+  /** Merges the floats of two non-empty cells of a sum or avg. For avg, `own` and `other` are their counts. */
   #mergeSums(cell: number, part: PartialAggregate, from: number): void {
     const avg = this.#op === 'avg'
     const own = avg ? this.#count[cell]! : 0
@@ -543,8 +561,8 @@ export class Accumulator {
       }
     }
 
-    // The sum overflows, so it is calculated at a smaller scale. Unlike weights for the two means, a power of two adds
-    // no rounding error
+    // The sum of an avg overflows. Turn both sides into sums (a mean times its count) that are scaled down by a power
+    // of two, which adds no rounding error, and keep their mean.
     const ownScale = this.#state[cell]! & incremental ? own * sumScale : sumScale
     const otherScale = part.state[from]! & incremental ? other * sumScale : sumScale
     const ownValue = this.#state[cell]! & incremental ? this.#mean[cell]! : this.#sum[cell]!
@@ -554,10 +572,10 @@ export class Accumulator {
     this.#state[cell]! |= incremental
   }
 
-  #mergeHistograms(cell: number, theirs: HistogramCell, fresh: boolean, otherCount: number): void {
+  #mergeHistograms(cell: number, theirs: HistogramCell, wasEmpty: boolean, otherCount: number): void {
     this.#histograms ??= new Map()
     const known = this.#histograms.get(cell)
-    if (fresh) {
+    if (wasEmpty) {
       this.#histograms.set(cell, theirs)
       return
     }
@@ -591,7 +609,7 @@ function resetsOf(histogram: Histogram): { resetSeen: boolean; notResetSeen: boo
   }
 }
 
-/** A sum multiplied by a factor or, if a divisor is given, divided by it, which is rounded differently. */
+/** A sum multiplied by a factor or, unless `divisor` is 0, divided by that instead, which is rounded differently. */
 function scaled(sum: HistogramSum, factor: number, divisor: number): HistogramSum {
   const each = (histogram: Histogram): Histogram =>
     divisor === 0 ? multiply(histogram, factor) : divide(histogram, divisor)

@@ -1,4 +1,8 @@
 // Limits the samples, the memory and the time of a query, and notices when it is cancelled.
+//
+//   samples   `take` and `give` count those that the query holds
+//   memory    `reserve` and `release` count estimated bytes; `settle` replaces the estimates by a measurement
+//   time      `tick` counts work, and now and then calls `poll`, which checks the deadline and cancellation
 import { PromhiveError, type QueryFailure } from '../base/errors.ts'
 import type { MemoryAccount } from '../base/query-memory/account.ts'
 
@@ -37,8 +41,8 @@ const responseBytesMin = 16 << 20
 /** `settle` does not measure a query that has reserved less than this. */
 const settledBytesMin = 256 << 10
 /**
- * Measuring takes time for each intermediate result. A query with more of them is measured again only after it has
- * reserved another `unsettledBytesPerValue` for each.
+ * Measuring visits each intermediate result (value) of a query. With more values than this, `settle` measures again
+ * only after the query has reserved another `unsettledBytesPerValue` for each.
  */
 const settledValuesMax = 64
 const unsettledBytesPerValue = 4 << 10
@@ -53,6 +57,7 @@ export class Budget {
   #current = 0
   #peak = 0
   #isPauseDue = false
+  /** The reservation after the last measurement. */
   #settledBytes = 0
 
   constructor(options: BudgetOptions) {
@@ -81,8 +86,8 @@ export class Budget {
   }
 
   /**
-   * Limits the cells of a column, because series with few samples may take far more memory in dense columns than their
-   * samples count for.
+   * The most cells (series × steps) in a column. Empty cells take memory but do not count as samples, so the limit of
+   * samples alone would not bound the columns of short-lived series.
    */
   get cellsMax(): number {
     return Math.max(this.#options.samplesMax * 4, 1 << 20)
@@ -101,8 +106,8 @@ export class Budget {
   }
 
   /**
-   * To be called before memory is allocated that grows with the data. Throws if the query has to wait for it, or cannot
-   * get it.
+   * To be called before memory is allocated that grows with the data. Throws if the pool of all queries lacks it. The
+   * query then fails, and may be run again when memory is free.
    */
   reserve(bytes: number): void {
     this.#options.memory?.reserve(bytes)
@@ -114,7 +119,7 @@ export class Budget {
     return new Float64Array(steps)
   }
 
-  /** Like `reserve`, for an estimate of what the following calls of `reserve` add up to. */
+  /** Makes sure that later calls of `reserve` can get this much in all, so that a query fails before doing the work. */
   expect(bytes: number): void {
     this.#options.memory?.expect(bytes)
   }
@@ -126,7 +131,7 @@ export class Budget {
 
   /**
    * Corrects the reservation to the memory that the query still refers to. Small queries are not worth measuring.
-   * @param values the number of values that `measure` visits, if measuring may be put off.
+   * @param values the number of intermediate results that `measure` visits; 0 if measuring must not be put off.
    */
   settle(measure: () => number, values = 0): void {
     const { memory } = this.#options
@@ -141,7 +146,7 @@ export class Budget {
     if (count > Math.max(this.#options.samplesMax * responseBytesPerSample, responseBytesMin)) throw tooManySamples()
   }
 
-  /** Records the largest number of samples that other threads held together, in addition to those held here. */
+  /** Records and checks the peak of a leaf: the samples that its shards held together. `current` does not change. */
   notePeak(samples: number): void {
     if (samples > this.#peak) this.#peak = samples
     if (samples > this.#options.samplesMax) throw tooManySamples()
@@ -160,7 +165,7 @@ export class Budget {
 
   /**
    * To be called in every long loop, with about the number of samples read since the last call.
-   * If it may pause, records and other queries can run within this call.
+   * With `mayPause`, the thread may apply new samples and run other queries within this call.
    */
   tick(work: number, mayPause = true): void {
     this.#work += work

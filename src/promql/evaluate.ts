@@ -5,6 +5,9 @@
 // A node is an operation in the plan, and its grid is its evaluation times. A leaf is a selector with the work that
 // shards do for each series (engine.ts). Shards may also evaluate a chain of nodes above a leaf, which are then
 // "pushed". Short-lived series are evaluated in slices of the grid. Methods named `…Steps` yield to let other work run.
+//
+// Annotations are the warnings and infos of a result. They point to `spans`, positions in the query: first that of the
+// node itself, and then those of its arguments.
 import { PromhiveError } from '../base/errors.ts'
 import { compareLabels } from '../model/labels.ts'
 import { formatFloatG } from '../model/number-text.ts'
@@ -53,6 +56,10 @@ import {
 } from './vector.ts'
 import { LiveMemory } from './memory.ts'
 
+/**
+ * A scalar has a number for each step. `sliced` is a vector in pieces of the grid; `raw` has samples at their own
+ * times.
+ */
 type Value =
   | Readonly<{ kind: 'scalar'; values: Float64Array }>
   | Readonly<{ kind: 'string'; value: string }>
@@ -60,7 +67,10 @@ type Value =
   | Readonly<{ kind: 'sliced'; slices: readonly Slice[] }>
   | Readonly<{ kind: 'raw'; series: RawSeries[] }>
 
-/** For each step: the samples that it uses, and those that were read for it. */
+/**
+ * For the query's statistics, by step. `samples` counts a sample at each step that uses it, and `read` only at the
+ * first. A node's counts include those of its children.
+ */
 type StepStats = { samples: Float64Array; read: Float64Array }
 
 /** `samples`: how many the budget holds for the value. `uses`: how often the value is still needed. */
@@ -87,19 +97,20 @@ export class Evaluation {
   readonly #budget: Budget
   #annotations = new Annotations()
   /**
-   * Annotations of operands that `operandSteps` has evaluated early. They are added when the normal order reaches the
-   * operand, because of annotations with equal texts, the position of the last one is shown.
+   * Annotations of operands that `operandSteps` has evaluated early. They are held back until the operand's normal
+   * turn. The order matters: if several annotations have the same text, the last one's position is shown.
    */
   readonly #earlyAnnotations = new Map<Node, Annotations>()
   readonly #leafResults = new Map<number, Readonly<{ leaf: Leaf; result: LeafResult }>>()
   readonly #pushed = new Map<Node, Pushed>()
   readonly #evaluated = new Map<Node, Evaluated>()
   /**
-   * A failed node is not computed again: it may have removed the names of its operand, which then passes the check for
-   * duplicates.
+   * The errors of nodes, so that one that has failed early fails again in its turn. Computing it again might wrongly
+   * succeed: the first attempt may have removed its operand's names, and duplicates are checked only at that removal.
    */
   readonly #failures = new Map<Node, unknown>()
-  readonly #uses = new Map<Node, number>()
+  /** How often each node is referred to. Equal subexpressions share one node. */
+  readonly #plannedUses = new Map<Node, number>()
   #seriesTouched = 0
   #samplesRead = 0
 
@@ -111,8 +122,8 @@ export class Evaluation {
   }
 
   #countUses(node: Node): void {
-    const uses = this.#uses.get(node)
-    this.#uses.set(node, (uses ?? 0) + 1)
+    const uses = this.#plannedUses.get(node)
+    this.#plannedUses.set(node, (uses ?? 0) + 1)
     if (uses === undefined) for (const child of childrenOf(node)) this.#countUses(child)
   }
 
@@ -163,9 +174,8 @@ export class Evaluation {
   }
 
   /**
-   * Corrects the query's reservation to the values that are still needed.
-   * @param isReserved whether the newest value was reserved when it was made. A query with many values may then be
-   * measured later.
+   * Measures the values that are still needed, and corrects the query's memory reservation to their size.
+   * @param isReserved whether the reservation already includes the newest value, so that measuring may be put off.
    */
   settleMemory(isReserved = false): void {
     const values = isReserved ? this.#leafResults.size + this.#evaluated.size : 0
@@ -190,6 +200,7 @@ export class Evaluation {
   count(index: number, results: readonly LeafResult[]): void {
     const { selectors } = this.#plan.leaves[index]!.leaf
     for (const { stats } of results) {
+      // Equal selectors share a leaf, but its series count for each of them
       this.#seriesTouched += stats.series * selectors
       this.#samplesRead += sum(stats.read)
     }
@@ -217,8 +228,8 @@ export class Evaluation {
   }
 
   /**
-   * Evaluates the nodes that a node needs, one after the other, with pauses, so that their values are ready.
-   * The budget counts as without pauses.
+   * Evaluates a node's descendants from the bottom up, with pauses between them. `#evaluate` cannot pause, but then
+   * finds the values of all children ready.
    */
   *#childrenFirst(node: Node): Steps<void> {
     for (const child of childrenOf(node)) {
@@ -236,7 +247,7 @@ export class Evaluation {
       evaluated.samples = 0
     }
     const { value } = evaluated
-    // Computed histograms are reserved only by being measured
+    // Floats are reserved before they are allocated. Histograms are not, so they must be measured at once.
     this.settleMemory(value.kind === 'scalar' || (value.kind === 'vector' && value.vector.histograms === null))
     if (this.#budget.takePause()) yield
     return value
@@ -258,13 +269,14 @@ export class Evaluation {
       shown = { kind: 'samples', series: value.series.toSorted((a, b) => compareLabels(a.labels, b.labels)) }
     else if (value.kind === 'sliced') {
       const series = samplesOfSlices(value.slices, this.#budget)
+      // Frees the slices, and lets `settleMemory` measure the result instead
       evaluated.value = { kind: 'raw', series }
       shown = { kind: 'samples', series, grid }
     } else if (isInstant && value.kind === 'scalar')
       shown = { kind: 'scalar', timeMs: grid.startMs, value: value.values[0]! }
     else {
       let vector = value.kind === 'scalar' ? toVector(value.values, this.#context()) : settleNames(value.vector)
-      if (features.delayedNameRemoval) vector = this.#dropDelayed(vector)
+      if (features.delayedNameRemoval) vector = this.#removeFlaggedNames(vector)
       if (isInstant && type === 'vector') shown = { kind: 'vector', timeMs: grid.startMs, vector }
       else shown = { kind: 'matrix', grid, vector, order: sortedRows(vector, this.#budget) }
     }
@@ -286,7 +298,7 @@ export class Evaluation {
   }
 
   /** With `delayedNameRemoval`, operations only flag metric names in `dropNames`. This removes them at the end. */
-  #dropDelayed(vector: Vector): Vector {
+  #removeFlaggedNames(vector: Vector): Vector {
     const { dropNames } = vector
     if (dropNames === null) return mergeDuplicates(vector, this.#budget)
     const labels = vector.labels.map((own, i) => (dropNames[i] === 1 ? withoutMetadata(own) : own))
@@ -297,6 +309,7 @@ export class Evaluation {
     return { delayed: this.#plan.features.delayedNameRemoval, budget: this.#budget }
   }
 
+  /** Computes a node or returns its cached value. Unlike `#use`, this does not count as one of its uses. */
   #evaluate(node: Node): Evaluated {
     const known = this.#evaluated.get(node)
     if (known !== undefined) return known
@@ -308,7 +321,7 @@ export class Evaluation {
     const value = this.#computeOnce(node, stats)
     const samples = samplesOf(value)
     this.#budget.take(samples)
-    const evaluated = { value, samples, stats, uses: this.#uses.get(node)! }
+    const evaluated = { value, samples, stats, uses: this.#plannedUses.get(node)! }
     this.#evaluated.set(node, evaluated)
     return evaluated
   }
@@ -323,7 +336,10 @@ export class Evaluation {
     }
   }
 
-  /** The value of a child. After its last use, its samples are no longer counted and its memory can be freed. */
+  /**
+   * The value of a child. After its last use, its samples are no longer counted and its memory can be freed.
+   * @param stats the parent's, to which the child's are added; null if the caller accounts for them.
+   */
   #use(node: Node, stats: StepStats | null): Value {
     this.#addEarlyAnnotations(node)
     const evaluated = this.#evaluate(node)
@@ -334,7 +350,7 @@ export class Evaluation {
     if (--evaluated.uses === 0) {
       this.#budget.give(evaluated.samples)
       this.#evaluated.delete(node)
-      this.#uses.set(node, 1) // another use would evaluate it again
+      this.#plannedUses.set(node, 1) // another use would evaluate it again
     }
     return evaluated.value
   }
@@ -355,8 +371,9 @@ export class Evaluation {
     const { grid } = node
     const pushed = this.#pushed.get(node)
     if (pushed !== undefined) return this.#pushedValue(node, pushed, stats)
+    // Operators and per-series functions on vectors. So 'negate' and 'binary' below are left with only scalars.
     const operation = seriesOperationOf(node)
-    if (operation !== null) return { kind: 'vector', vector: this.#applied(node, operation, stats) }
+    if (operation !== null) return { kind: 'vector', vector: this.#applySeriesOperation(node, operation, stats) }
 
     switch (node.kind) {
       case 'number':
@@ -395,6 +412,10 @@ export class Evaluation {
     }
   }
 
+  /**
+   * The value of a node that the shards have evaluated. Its children are used only to collect their annotations and
+   * statistics. Below the top of a chain, the value is an empty placeholder that no parent reads.
+   */
   #pushedValue(node: Node, pushed: Pushed, stats: StepStats): Value {
     for (const child of childrenOf(node)) this.#use(child, stats)
     if ('leaf' in pushed) return this.#leafValue(pushed, stats)
@@ -413,6 +434,8 @@ export class Evaluation {
     if (result.raw !== null) return { kind: 'raw', series: result.raw }
     if (node.part < 0) return { kind: 'vector', vector: result.vector! }
     const aggregate = leaf.aggregates[node.part]!
+    // topk and bottomk give the series that they keep. Other aggregations give a partial result, which is finished
+    // here.
     const kept = result.kept[node.part]!
     if (kept !== null) return { kind: 'vector', vector: kept }
     const part = result.parts[node.part]!
@@ -435,6 +458,7 @@ export class Evaluation {
     return { kind: 'vector', vector: repeated(value.vector, steps, this.#budget) }
   }
 
+  /** Collects the results of an expression that the plan has once for each slice of the grid. */
   #sliced(node: Node & { kind: 'sliced' }, stats: StepStats): Value {
     const slices = node.slices.map((one) => ({
       grid: one.grid,
@@ -443,6 +467,7 @@ export class Evaluation {
     return { kind: 'sliced', slices }
   }
 
+  /** Picks one slice from the sliced result of a `subqueryCall`. */
   #slice(node: Node & { kind: 'slice' }, stats: StepStats): Value {
     const { samples, read } = statsOfSlice(this.#evaluate(node.of).stats, node, node.of)
     stats.samples.set(samples)
@@ -450,7 +475,7 @@ export class Evaluation {
     return { kind: 'vector', vector: this.#slices(node.of)[node.index]!.vector }
   }
 
-  /** A value that is not sliced counts as one slice. */
+  /** Uses a child's value as a list of slices. A value that is not sliced counts as one slice. */
   #slices(node: Node): readonly Slice[] {
     const value = this.#use(node, null)
     if (value.kind === 'sliced') return value.slices
@@ -458,6 +483,7 @@ export class Evaluation {
     return [{ grid: node.grid, vector: operand instanceof Float64Array ? toVector(operand, this.#context()) : operand }]
   }
 
+  /** A range function over a subquery, such as `max_over_time(x[1h:1m])`. */
   #subqueryCall(node: Node & { kind: 'subqueryCall' }, stats: StepStats): Value {
     const params = node.params.map((param) => this.#scalar(param, stats))
     const inner = this.#evaluate(node.of)
@@ -474,6 +500,7 @@ export class Evaluation {
     return node.slices === null ? { kind: 'vector', vector: slices[0]!.vector } : { kind: 'sliced', slices }
   }
 
+  /** A bare subquery, such as `x[1h:1m]`, as the result of an instant query. */
   #subquery(node: Node & { kind: 'subquery' }, stats: StepStats): Value {
     const inner = this.#evaluate(node.of)
     let total = 0
@@ -482,11 +509,11 @@ export class Evaluation {
     mergeSubqueryRead(stats.read, node.grid, inner.stats.read, node.of.grid, 0, 0)
     let slices = this.#slices(node.of)
     if (this.#plan.features.delayedNameRemoval)
-      slices = slices.map((one) => ({ ...one, vector: this.#dropDelayed(settleNames(one.vector)) }))
+      slices = slices.map((one) => ({ ...one, vector: this.#removeFlaggedNames(settleNames(one.vector)) }))
     return { kind: 'raw', series: samplesOfSlices(slices, this.#budget) }
   }
 
-  #applied(node: Node, operation: SeriesOperation, stats: StepStats): Vector {
+  #applySeriesOperation(node: Node, operation: SeriesOperation, stats: StepStats): Vector {
     const operands = childrenOf(node).map((child) => operandOf(this.#use(child, stats)))
     return applyOperation(operation, operands, { ...this.#context(), annotations: this.#annotations })
   }
@@ -534,6 +561,7 @@ export class Evaluation {
       return keepRatio(input, values, budget)
     }
 
+    // Only `quantile` remains
     if (hasNaN) this.#annotations.invalidQuantile(NaN, paramSpan)
     if (max > 1) this.#annotations.invalidQuantile(max, paramSpan)
     if (min < 0) this.#annotations.invalidQuantile(min, paramSpan)
@@ -591,6 +619,7 @@ export class Evaluation {
       case 'timestamp':
         return evaluationTimes(input, own.startMs, own.stepMs, context)
       case 'start_timestamp':
+        // Only a selector has start times, and its leaf handles that case
         return emptyVector(own.steps)
       case 'info':
         return addInfo(input, this.#vector(args[1]!, stats), matchers, context)

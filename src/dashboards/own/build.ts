@@ -6,6 +6,7 @@ import type { Json } from '../json.ts'
 type Panel = Readonly<{
   title: string
   description?: string
+  /** In units of Grafana's grid, which is 24 columns wide. */
   width?: number
   height?: number
   kind?: 'timeseries' | 'stat' | 'gauge' | 'bargauge' | 'table'
@@ -21,9 +22,9 @@ type Panel = Readonly<{
   colors?: Readonly<Record<string, string>>
   min?: number
   max?: number
-  /** Thresholds for a warning and for a bad value. */
+  /** The values from which the panel turns orange and red. */
   worse?: readonly [number, number]
-  /** In place of `worse`: colours, and the values from which they apply. */
+  /** In place of `worse`: colours, and the values from which they apply. The first has the value null. */
   steps?: readonly Readonly<{ color: string; value: number | null }>[]
   /** Text for an empty result, which is good news in this panel. */
   nothing?: string
@@ -47,7 +48,7 @@ type Description = Readonly<{
 }>
 
 type Queries = Panel['queries']
-type More = Partial<Omit<Panel, 'title' | 'queries'>>
+type PanelSettings = Partial<Omit<Panel, 'title' | 'queries'>>
 
 /** Lines that begin at zero. */
 export const graph = (title: string, unit: string, queries: Queries): Panel => ({ title, unit, min: 0, queries })
@@ -64,7 +65,7 @@ export const opposite = (title: string, unit: string, negative: string, queries:
   queries,
 })
 /** The newest value as a number. */
-export const stat = (title: string, queries: Queries, more: More = {}): Panel => ({
+export const stat = (title: string, queries: Queries, more: PanelSettings = {}): Panel => ({
   title,
   kind: 'stat',
   width: 4,
@@ -73,8 +74,12 @@ export const stat = (title: string, queries: Queries, more: More = {}): Panel =>
   ...more,
 })
 /** The used share of something that can run out. */
-export const gauge = (title: string, queries: Queries, worse: readonly [number, number], more: More = {}): Panel =>
-  stat(title, queries, { kind: 'gauge', unit: 'percentunit', min: 0, max: 1, worse, ...more })
+export const gauge = (
+  title: string,
+  queries: Queries,
+  worse: readonly [number, number],
+  more: PanelSettings = {},
+): Panel => stat(title, queries, { kind: 'gauge', unit: 'percentunit', min: 0, max: 1, worse, ...more })
 
 const source = { type: 'prometheus', uid: '${datasource}' }
 const columns = 24
@@ -117,6 +122,7 @@ export function dashboard({
       bottom = Math.max(bottom, top + h)
     }
     top = bottom
+    // In Grafana's format, a collapsed row contains its panels, while an open row is followed by them
     appendAll(
       panels,
       row.isCollapsed === true ? [{ ...header, panels: rowPanels }] : [{ ...header, panels: [] }, ...rowPanels],
@@ -203,7 +209,7 @@ function panelOf(panel: Panel): Json {
     title,
     description,
     datasource: source,
-    // Keeps $__rate_interval short in long time ranges, so that a rate is the present one
+    // $__rate_interval grows with the time range divided by this number. Keeping it short shows the present rate.
     ...(!isGraph && { maxDataPoints: 1_000_000 }),
     targets: Object.entries(queries).map(([legend, expr], i) => ({
       refId: 'ABCDEFGHIJ'[i],

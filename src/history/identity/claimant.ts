@@ -15,7 +15,14 @@
 // A claim is an object in the bucket. Each renewal gives it a new random token, which the data directory stores first.
 // Storages are related if one was copied or restored from the other; an empty disk has the id ''. A probe asks the
 // holder to renew its claim, which expires if the holder does not. Each check ends in a standing, which says what this
-// server may write (standing.ts).
+// server may write:
+//
+//   held         everything
+//   recovering   all but deletions of series: it has the last token, but may be a copy of a running server
+//   unclaimed    only samples: no rival is visible, but the claim cannot be read or written
+//   unchecked, waiting, refused     nothing
+//
+// The standing's `deletionsUntilMs` says up to when the bucket's deletions apply to the local samples (standing.ts).
 //
 // In the stored identity, `renewedMs` is the last renewal and `startedMs` the first start since; 0 if there was none.
 // `rivalRenewals` counts how often a rival renewed while this server waited, which shows that both ran at once. A
@@ -42,14 +49,15 @@ import { holding, refusal, waiting, type Standing } from './standing.ts'
 export type ClaimOptions = Readonly<{
   /** Random, and new for each process. Ids and tokens are made of it. */
   seed: string
-  /** As in a claim. */
+  /** The hive's id and this node's number; '' and 0 for a single server. */
   hive: string
   node: number
   renewEveryMs: number
+  /** What the backup from which this directory was restored says of its storage; null if there was none. */
   origin: Origin | null
 }>
 export type ClaimantDependencies = Readonly<{
-  /** Without the history's guard, so that a server which may only read can still answer queries. */
+  /** Without the guard that fails all requests after one failure, so that a denied claim does not stop queries. */
   bucket: Bucket
   disk: Disk
   clock: Clock
@@ -58,10 +66,13 @@ export type ClaimantDependencies = Readonly<{
   history: Pick<History, 'list' | 'listed' | 'note' | 'stand' | 'unappliedDeletions'>
 }>
 
-/** The holders of some labels, and those of them that are neither this data directory nor another node of its hive. */
+/**
+ * The current claims on some labels, one for each node. `rivals` are those that were written neither by this data
+ * directory nor by another node of its hive.
+ */
 type Holders = Readonly<{ all: readonly Claim[]; rivals: readonly Claim[] }>
-/** A change of labels. `isOwner`: this directory, or its hive, holds the claim on the old ones. */
-type Move = Readonly<{ from: Labels; old: Holders; isOwner: boolean }>
+/** `old`: the holders of the former labels `from`. `isOwner`: these are this directory, or its hive. */
+type LabelChange = Readonly<{ from: Labels; old: Holders; isOwner: boolean }>
 /** Why the claim is checked. `write` and `stop` always renew a held claim, `timer` only if a renewal is due. */
 type Occasion = 'timer' | 'write' | 'stop'
 
@@ -81,6 +92,7 @@ export class Claimant {
   readonly #startedMs: number
   /** The bucket that a release without claims has used last; '' if that is unknown. */
   readonly #olderBucket: string
+  /** The stored identity. It `hasLabels` if this directory, or the one that it was restored from, has used a bucket. */
   readonly #identity: DirectoryIdentity
   #configuredLabels: Labels
   /** The labels whose claim this process holds. */
@@ -89,11 +101,11 @@ export class Claimant {
   /**
    * The last attempt at a renewal: its time on the monotonic clock, and the number of claims and renames in the bucket.
    */
-  #renewal = { atMs: -Infinity, records: 0 }
+  #lastRenewal = { atMs: -Infinity, records: 0 }
   /** Why the last check could not read or write the claim; '' if it could. */
   #failure = ''
   /** By labels: the claims whose expiry is awaited, and since when they are unchanged. */
-  readonly #watched = new Map<string, { versions: string; sinceMs: number; isProbed?: true }>()
+  readonly #awaitedClaims = new Map<string, { versions: string; sinceMs: number; isProbed?: true }>()
   #timer: Timer | null = null
 
   constructor(options: ClaimOptions, labels: Labels, deps: ClaimantDependencies) {
@@ -128,7 +140,7 @@ export class Claimant {
    * deletions.
    */
   async require(write: 'samples' | 'removals' | 'deletions'): Promise<void> {
-    const isRecent = this.#deps.clock.monotonicMs() - this.#renewal.atMs < 2 * this.#options.renewEveryMs
+    const isRecent = this.#deps.clock.monotonicMs() - this.#lastRenewal.atMs < 2 * this.#options.renewEveryMs
     if (write === 'deletions' || !isRecent) {
       await this.#check('write').catch((thrown: unknown) => {
         // An upload destroys nothing, so it may rely on the last known standing
@@ -146,7 +158,7 @@ export class Claimant {
     )
   }
 
-  /** Lets the next server with these samples continue at once. */
+  /** Marks the claim as stopped, so that the next server with these samples need not wait for its expiry. */
   async close(): Promise<void> {
     this.#timer?.cancel()
     this.#timer = null
@@ -180,7 +192,10 @@ export class Claimant {
     })
   }
 
-  /** A backup from a time without the bucket has no labels, but its original may have claimed some since. */
+  /**
+   * The labels under which this storage was last known; the configured ones if there are none. A backup from a time
+   * without the bucket has no labels, but its original may have claimed some since.
+   */
   #previousLabels(): Labels {
     const { labels, id, renewedMs } = this.#identity.stored
     if (this.#identity.hasLabels) return labels
@@ -211,18 +226,20 @@ export class Claimant {
   }
 
   /** Takes or renews the claim on some labels, if this server may. */
-  async #take(labels: Labels, occasion: Occasion, move?: Move): Promise<Standing> {
+  async #take(labels: Labels, occasion: Occasion, move?: LabelChange): Promise<Standing> {
     const holders = await this.#readHolders(labels)
     const isRenewal = this.#heldLabels !== null && labelsEqual(this.#heldLabels, labels) && holders.rivals.length === 0
     if (isRenewal && occasion === 'timer' && !(await this.#isRenewalDue(holders))) {
+      // Only the disk is updated, so that a copy of this directory knows about when it was made
       this.#identity.update({ renewedMs: Math.ceil(this.#deps.clock.nowMs()) })
       return holding(labels)
     }
 
-    const successors = isRenewal ? [] : await this.#successorsOf(labels, holders)
+    const successors = isRenewal ? [] : await this.#claimsAfterRename(labels, holders)
     const rivals = [...holders.rivals, ...successors]
     const obstacle = isRenewal ? null : await this.#obstacle(labels, holders, rivals, move)
     if (obstacle !== null) {
+      // An owner whose new labels are not free still holds its old ones
       if (move?.isOwner !== true) this.#heldLabels = null
       return obstacle
     }
@@ -252,7 +269,7 @@ export class Claimant {
     const ofOtherLabels = claims.filter(
       ({ hive, labels }) => hive !== '' && hive === own.hive && !labelsEqual(labels, own.labels),
     )
-    const hasNewRecords = claims.length + renames.length !== this.#renewal.records
+    const hasNewRecords = claims.length + renames.length !== this.#lastRenewal.records
     return hasNewRecords || runningAmong(ofOtherLabels, own.renewedMs) !== undefined || isProbed(this.#deps.bucket, own)
   }
 
@@ -264,19 +281,20 @@ export class Claimant {
     { labels, isStopped }: Pick<Claim, 'labels' | 'isStopped'>,
     holders: Holders,
     rivals: readonly Claim[],
-    move?: Move,
+    move?: LabelChange,
   ): Promise<void> {
     const { seed, hive, node } = this.#options
     const { bucket, clock, history } = this.#deps
     const { id: storedId, renewedMs: storedRenewalMs } = this.#identity.stored
     const isFork = move !== undefined && !move.isOwner
 
-    const { id, term, replaced, renewedMs } = this.#succession(holders, rivals, isFork)
+    const { id, term, replaced, renewedMs } = this.#continuedFields(holders, rivals, isFork)
 
     const rename = move && this.#renameOf(move, labels, rivals)
     if (!this.#identity.hasLabels)
       this.#identity.update({
         labels: move?.from ?? labels,
+        // Notes when a directory of unknown origin began a new history, for warnings about duplicate samples
         unnamedMs: storedRenewalMs === 0 && !hasBlocks(labels, history.listed!) ? renewedMs : 0,
       })
 
@@ -294,7 +312,7 @@ export class Claimant {
     for (const old of move?.old.all ?? [])
       if (this.#identity.hasWritten(old)) await putClaim(bucket, { ...old, isStopped: true }).catch(() => {})
 
-    this.#renewal = {
+    this.#lastRenewal = {
       atMs: clock.monotonicMs(),
       records: history.listed!.claims.length + history.listed!.renames.length,
     }
@@ -308,7 +326,7 @@ export class Claimant {
   }
 
   /** The fields of a new claim that follow from the earlier claims on its labels. */
-  #succession(
+  #continuedFields(
     holders: Holders,
     rivals: readonly Claim[],
     isFork: boolean,
@@ -337,7 +355,7 @@ export class Claimant {
    * If the last holder of `labels` has changed to other labels, returns its claims on the new ones. That server still
    * holds the old labels too, unless the operator has released only the old ones.
    */
-  async #successorsOf(labels: Labels, { all }: Holders): Promise<readonly Claim[]> {
+  async #claimsAfterRename(labels: Labels, { all }: Holders): Promise<readonly Claim[]> {
     const { history, clock } = this.#deps
     // Until the change is final, a directory that had the labels before may take them back: the other one was then only
     // a copy
@@ -352,7 +370,7 @@ export class Claimant {
     labels: Labels,
     { all }: Holders,
     rivals: readonly Claim[],
-    move: Move | undefined,
+    move: LabelChange | undefined,
   ): Promise<Standing | null> {
     const listed = this.#deps.history.listed!
     const refused = (): Standing =>
@@ -360,14 +378,15 @@ export class Claimant {
     const renames = move === undefined ? [] : renamesBetween(move.from, labels, listed)
 
     if (all.length + rivals.length === 0) {
-      // Thanos' sidecar and releases before 0.5 make no claims
+      // Nobody claims the labels. But Thanos' sidecar and releases before 0.5 make no claims, so a change to labels
+      // that have blocks is refused, unless a rename already links the old and the new labels.
       const isKnown = move === undefined || renames.length + renamesBetween(labels, move.from, listed).length > 0
       return isKnown || !hasBlocks(labels, listed) ? null : refused()
     }
 
     if (rivals.length === 0) {
-      // After a crash, the last token is here. It also is in a copy of a running server's directory, until that server
-      // renews its claim.
+      // This directory has the token of a claim that was not stopped. Either the server has crashed, or this is a fresh
+      // copy of a running server's directory. Only the claim's expiry rules out the copy.
       const mayBeRunning =
         this.#options.hive === '' && this.#heldLabels === null && move === undefined && !all[0]!.isStopped
       return mayBeRunning && !(await this.#haveExpired(labels, all))
@@ -382,19 +401,27 @@ export class Claimant {
 
     const { id, tokens, startedMs } = this.#identity.stored
     const haveStopped = rivals.every(({ isStopped }) => isStopped)
-    // An empty disk may also be a new server that has these labels by mistake, and starts while their owner restarts
+    // Stopped rivals are replaced at once, except by an empty disk. That may be a new server that has these labels by
+    // mistake, and starts while their owner restarts.
     if (haveExpired || (haveStopped && (id !== '' || this.#identity.hasLabels))) return null
 
-    // A directory with tokens may be the original, whose samples its copy's deletions would destroy. A backup is not.
+    // While waiting, a restored backup applies the deletions from before its start. Other directories apply none: one
+    // with tokens may be the original, whose samples the deletions of its copy would destroy.
     const isRestored = tokens.length === 0 && (id !== '' || this.#identity.hasLabels)
     return waiting(labels, isRestored ? startedMs || this.#startedMs : -Infinity)
   }
 
   /**
-   * Whether this server replaces the holders by itself once they have stopped.
-   * @param renames those that `move` repeats.
+   * Whether this server may replace the rivals without `bucket release`, once they have stopped. It must continue their
+   * storage, or have the operator's confirmation of a rename, and must not have run at the same time.
+   * @param renames the bucket's earlier records of the same change of labels.
    */
-  #mayReplace(labels: Labels, rivals: readonly Claim[], renames: readonly Rename[], move: Move | undefined): boolean {
+  #mayReplace(
+    labels: Labels,
+    rivals: readonly Claim[],
+    renames: readonly Rename[],
+    move: LabelChange | undefined,
+  ): boolean {
     const { history } = this.#deps
     const { id, rivalRenewals } = this.#identity.stored
     const isConfirmed = renames.some(({ kind }) => kind === 'same' || kind === 'copy')
@@ -408,8 +435,8 @@ export class Claimant {
     const hasRunBeside = rivalRenewals > (isEmpty ? overlappingRenewalsMax : 0)
     if (!rivals.some((rival) => this.#identity.wasReplacedBy(rival))) return !hasRunBeside
 
-    // This server is the original, and a rival has replaced it. The rival may have used these labels by mistake, and
-    // have changed to its own since.
+    // This server is the original, and a rival has replaced it. Running at the same time is forgiven if the rival has
+    // since changed to other labels. But if the rival has deleted samples, the operator must decide.
     const hasMoved = !labelsEqual(lineageOf(history.listed!, Infinity).presentOf(labels), labels)
     const haveLeft = hasMoved && rivals.every((rival) => labelsEqual(rival.labels, labels))
     return (haveLeft || !hasRunBeside) && history.unappliedDeletions(rivals.map((rival) => rival.labels)).length === 0
@@ -422,17 +449,19 @@ export class Claimant {
   async #haveExpired(labels: Labels, claims: readonly Claim[]): Promise<boolean> {
     const { clock, bucket } = this.#deps
     const versions = JSON.stringify(claims.map(({ token, renewedMs }) => [token, renewedMs]))
-    const before = this.#watched.get(labelsKey(labels))
+    const before = this.#awaitedClaims.get(labelsKey(labels))
     let watched = before?.versions === versions ? before : { versions, sinceMs: clock.monotonicMs() }
 
     const { rivalRenewals } = this.#identity.stored
+    // The claims have changed since the last check, so their holder is running
     if (before && before !== watched && rivalRenewals <= overlappingRenewalsMax)
       this.#identity.update({ rivalRenewals: rivalRenewals + 1 })
 
-    // A server that cannot write a probe cannot take the claim either, so the expiry only lets it upload
+    // The wait restarts once the probe is written. If that fails, the claims expire anyway. This is safe: a server that
+    // cannot write a probe cannot write the claim either, and so only uploads.
     if (!watched.isProbed && (await probe(bucket, claims).catch(() => false)))
       watched = { versions, sinceMs: clock.monotonicMs(), isProbed: true }
-    this.#watched.set(labelsKey(labels), watched)
+    this.#awaitedClaims.set(labelsKey(labels), watched)
     return clock.monotonicMs() - watched.sinceMs >= missedRenewalsMax * this.#options.renewEveryMs
   }
 
@@ -440,11 +469,12 @@ export class Claimant {
    * The record of a change of labels. Null if the blocks with the old labels have nothing to do with this storage, as
    * in another bucket.
    */
-  #renameOf({ from, old, isOwner }: Move, to: Labels, rivals: readonly Claim[]): Rename | null {
+  #renameOf({ from, old, isOwner }: LabelChange, to: Labels, rivals: readonly Claim[]): Rename | null {
     const { id, renewedMs, startedMs, tokens } = this.#identity.stored
     const rename = this.#newRename(from, to)
 
-    // A data directory was copied before its original's next renewal, and a backup says when it was made
+    // In case this is a copy, record until when it shares the samples of its original, and since when it runs by
+    // itself. A backup was made at `renewedMs`, and a data directory was copied at most one interval later.
     const copiedMs = renewedMs === 0 ? Infinity : renewedMs + (tokens.length === 0 ? 0 : this.#options.renewEveryMs)
     const forkedMs = startedMs || rename.atMs
     const shared = {
@@ -491,7 +521,7 @@ export class Claimant {
   async #putClaim(claim: Claim): Promise<void> {
     await putClaim(this.#deps.bucket, claim)
     this.#heldLabels = claim.labels
-    this.#watched.delete(labelsKey(claim.labels))
+    this.#awaitedClaims.delete(labelsKey(claim.labels))
     this.#deps.history.note({ claims: [claim] })
   }
 

@@ -3,7 +3,7 @@
 //   delete_series ─▶ ledger ─▶ this node's state ─▶ other nodes ─▶ bucket          after a restore: bucket ─▶ restored blocks
 //
 // A deletion that the storage has missed enters its ledger, but deletes only in the blocks that `restore-backup` has
-// recorded.
+// recorded. Other local samples may have been written after the deletion, so they are kept and reported.
 //
 // The ledger is the local storage's list of applied deletions. `state` has the deletions that this node applies to
 // reads of the bucket and to uploads. The standing says whether this server holds the claim on its external labels,
@@ -27,8 +27,8 @@ import type { KeptSamples } from './kept-samples.ts'
 import { olderDeletions, recordOlderDeletions } from './older-deletions.ts'
 
 /**
- * Nothing shows that the storage's samples come from the server that had its labels before, as in the directory of a
- * Prometheus.
+ * Given for a storage whose origin is unknown, such as the directory of a Prometheus. The bucket's earlier deletions
+ * under its labels may then be meant for another server's samples.
  */
 export type UnknownOrigin = Readonly<{
   isInHive: boolean
@@ -53,15 +53,16 @@ export type DeletingDependencies = Readonly<{
   /** Writes the state's deletions to the bucket. */
   upload: () => Promise<unknown>
   ledger: () => Promise<readonly BatchDeletion[]>
-  /** Resolves when all shards have applied it. */
+  /** Appends a deletion to the storage's log, and so to the ledger. Resolves when all shards have applied it. */
   append: (deletion: BatchDeletion) => Promise<unknown>
   /**
-   * Null unless the storage was restored. A node of a hive does this before it starts
-   * (src/server/hive/missed-deletions.ts).
+   * Applies deletions to the blocks of a backup. Null unless the storage was restored. A node of a hive does this
+   * before it starts (src/server/hive/missed-deletions.ts).
    */
   deleteInRestored: ((deletions: readonly Deletion[]) => Promise<unknown>) | null
   /** Returns the deletions that match local samples. */
   matchingSamples: (deletions: readonly Deletion[]) => Promise<readonly Deletion[]>
+  /** Warns the operator of local samples that match a deletion, but were not deleted. */
   kept: Pick<KeptSamples, 'report'>
 }>
 
@@ -73,31 +74,31 @@ export class Deleting {
   #lastCompleteStatus: HistoryStatus | null = null
   #unknownOrigin: UnknownOrigin | null
   /** Whether `skipUnrelated` has run before, so that the list of the bucket may be outdated. */
-  #hasWaited = false
+  #hasSkippedBefore = false
 
   constructor(deps: DeletingDependencies) {
     this.#deps = deps
     this.#unknownOrigin = deps.unknownOrigin
   }
 
-  /** How far a deletion reaches in the bucket. */
+  /** What a new deletion covers in the bucket: the time of the newest uploaded sample, and whose blocks. */
   scope(): Readonly<{ newestMs: number; ofAllServers: boolean; owner: Labels }> {
     const { uploadedUntilMs, identity } = this.#deps.status()
     return { newestMs: uploadedUntilMs - 1, ofAllServers: this.#deps.ofAllServers, owner: identity.externalLabels }
   }
 
   /**
-   * To be called once, before any query.
-   * @param inherited those of the storage's origin, which the ledger may not have yet.
+   * Fills the state from the ledger, and from the file of release 0.3. To be called once, before any query.
+   * @param inherited deletions that came with the storage's data, as in a backup. The ledger may not have them yet.
    */
   async load(ledger: readonly BatchDeletion[], inherited: readonly RequestedDeletion[] = []): Promise<void> {
-    await this.#adopt(requestsOf(ledger))
-    await this.#adopt(inherited)
+    await this.#addToState(requestsOf(ledger))
+    await this.#addToState(inherited)
     await this.#deps.state.noteApplied(olderDeletions(this.#deps.state))
   }
 
   /** Applies deletions of the ledger to reads of the bucket, and to the next upload. */
-  async #adopt(requests: readonly RequestedDeletion[]): Promise<void> {
+  async #addToState(requests: readonly RequestedDeletion[]): Promise<void> {
     const own = this.scope().owner
     const deletions = requests.map(({ owner = own, isInherited = false, ...request }) => ({
       ...request,
@@ -108,11 +109,12 @@ export class Deleting {
   }
 
   /**
-   * Extends new deletions to the bucket at once. Throws UNAVAILABLE if they would not survive the loss of the storage.
+   * Passes new deletions, which the storage has applied, to the other nodes and the bucket. Throws UNAVAILABLE if the
+   * bucket cannot store them now; the upload loop then retries.
    */
   async publish(deletions: readonly BatchDeletion[]): Promise<void> {
     const { announce, upload, clock, renewEveryMs, status } = this.#deps
-    await this.#adopt(requestsOf(deletions))
+    await this.#addToState(requestsOf(deletions))
     await announce()
 
     // After a crash or a restore, it takes some minutes to rule out that this is a copy of a running server
@@ -150,10 +152,11 @@ export class Deleting {
     const { status, list, state } = this.#deps
     const { isInHive, settle } = this.#unknownOrigin
 
-    // Until the labels are this server's, the earlier one may store more deletions
+    // Until the labels are this server's, the earlier one may store more deletions, so this method must run again.
+    // `unclaimed` counts as final too: the claim cannot be written, but no other holder is visible.
     const isFinal = ['held', 'unclaimed'].includes(status().standing.state)
-    if (isFinal && this.#hasWaited) await list()
-    this.#hasWaited = true
+    if (isFinal && this.#hasSkippedBefore) await list()
+    this.#hasSkippedBefore = true
 
     const { deletions, unprovenDeletions, unrelatedDeletions, partnerDeletions } = status()
     // In a hive, unrelated deletions are recorded too. While this node is refused, an empty node may take the claim for
@@ -176,7 +179,7 @@ export class Deleting {
   async #recordWithoutApplying(deletions: readonly Deletion[]): Promise<void> {
     const skipped = deletions.map((one) => ({ ...one, isInherited: true }))
     for (const deletion of skipped) await this.#deps.append(recordOnly(deletion))
-    await this.#adopt(skipped)
+    await this.#addToState(skipped)
   }
 
   /** To be called before the deletions enter the ledger, so that a crash cannot lose the warning. */
@@ -190,11 +193,12 @@ export class Deleting {
   }
 
   /**
-   * Makes up for the deletions that either side has missed. Those of the ledger may be from a time without the bucket.
+   * Runs before each upload. Adds the ledger's deletions to the state, from which they reach the bucket, and then the
+   * bucket's deletions to the ledger.
    */
   async repeatMissed(): Promise<void> {
     const { state, announce, ledger, append, status, deleteInRestored } = this.#deps
-    await this.#adopt(requestsOf(await ledger()))
+    await this.#addToState(requestsOf(await ledger()))
     await recordOlderDeletions(state, append)
     await this.skipUnrelated()
 
@@ -205,19 +209,20 @@ export class Deleting {
     await this.#recordWithoutApplying(unrelated)
 
     const missed = this.#missed(deletions)
-    // The ledger drops deletions that later ones cover, but uploads need exemptions from them too
-    await this.#adopt(deletions.filter((deletion) => !missed.includes(deletion)))
+    // A deletion that a later one covers is neither missed nor in the ledger. The state still needs it, so that
+    // uploaded blocks are marked as exempt from it.
+    await this.#addToState(deletions.filter((deletion) => !missed.includes(deletion)))
     if (missed.length === 0 || this.#unknownOrigin !== null) return
 
     if (deleteInRestored !== null) {
-      // The bucket may have equal samples that were written again after the deletion, so these times must be compared
-      // with the bucket again
+      // The coverage records where the storage has all samples of the bucket. The bucket may have samples that were
+      // written again after the deletion, and that the storage loses now, so these times must be compared again.
       state.record(state.target, doubted(state.coverage, missed))
       await deleteInRestored(missed)
     }
     await this.#reportKeptSamples(missed)
     for (const deletion of missed) await append(recordOnly(deletion))
-    await this.#adopt(missed)
+    await this.#addToState(missed)
     await announce()
   }
 }

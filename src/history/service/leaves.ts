@@ -37,6 +37,7 @@ import { localBytes, localLabels, localSeries } from './local-series.ts'
 import type { HistoryLeaf, LeafResponse, LocalStorage } from './protocol.ts'
 
 export type LeafDependencies = Readonly<{
+  /** The query's access to the bucket. */
   reading: Reading
   storage: LocalStorage
   budget: Budget
@@ -53,10 +54,11 @@ export type LeafDependencies = Readonly<{
 type Pass = Readonly<{
   selector: HistorySelector & SampleUse
   sources: readonly Source[]
+  /** The series that the selector has found in the bucket. */
   selection: Selection
   /** Whether it reads downsampled points because the raw samples are too many. */
   isForCost: boolean
-  /** Null for series of other servers. */
+  /** The storage's series, which are merged with those of the bucket. Null in a pass over other servers' series. */
   local: LocalSeries | null
   /** 1 for each step that is not evaluated in this pass. */
   omitted: Uint8Array
@@ -70,10 +72,13 @@ const rangesMax = 4
 /** Partial aggregates of this many batches are merged into one. */
 const batchesToMerge = 8
 
-/** Throws the errors of the budget, and PROMQL_EXECUTION. Samples that cannot be read are listed in `missing`. */
+/**
+ * The response's `results` replace those of the storage at its marked `steps`. querying.ts turns the other fields into
+ * warnings, including the samples that cannot be read. Throws the errors of the budget, and PROMQL_EXECUTION.
+ */
 export async function runHistoryLeaf(request: HistoryLeaf, deps: LeafDependencies): Promise<LeafResponse> {
-  // In the storage, a leaf may stop early at sparse series, so that the query restarts in slices. Results from the
-  // bucket cause no restart, so that option is dropped.
+  // The option `sparse` lets a leaf stop early at short-lived series, so that the query restarts in slices of time.
+  // Only results from the storage can cause that restart, so the option is dropped.
   const { sparse: _, isSurvey = false, ...plain } = request.leaf
   // A survey only estimates the size of a result, so it needs neither series nor aggregates
   const leaf = isSurvey ? { ...plain, wantsVector: false, aggregates: [] } : plain
@@ -136,6 +141,7 @@ function separatePasses(
   const { sources } = deps.reading
   const own = sources.filter(({ kind }) => kind !== 'other')
   const others = sources.filter(({ kind }) => kind === 'other')
+  // A pass reads only the samples for its range of steps, but computes all steps. `runPass` clears the omitted ones.
   const ownPass = ([from, to]: readonly [number, number]): Promise<Pass> => {
     const omitted = steps.map((isOwn, k) => Number(isOwn === 0 || k < from || k >= to))
     return passOf({ ...selector, ...rangeOfSteps(leaf, from, to) }, own, omitted, deps)
@@ -218,7 +224,7 @@ async function runPass(
   { reading, storage, budget, kept, pause }: LeafDependencies,
 ): Promise<LeafResult[]> {
   const { selector, selection, local, omitted } = pass
-  const isMerged = !leaf.wantsVector && leaf.work.kind !== 'raw'
+  const hasOnlyAggregates = !leaf.wantsVector && leaf.work.kind !== 'raw'
   const samplesBefore = budget.current
   let results: LeafResult[] = []
 
@@ -226,7 +232,7 @@ async function runPass(
   const inputBytes = selection.sizeBytes + (local === null ? 0 : localBytes(local))
   budget.reserve(inputBytes)
 
-  // Decide which replica's samples are preferred, which may need the local series of `up`
+  // Decide which replica's samples are preferred. The series of `up` show when each failed to scrape a target.
   const order = await replicaOrder(selection, selector, {
     reading,
     sources: pass.sources,
@@ -236,7 +242,7 @@ async function runPass(
   })
 
   for await (const batch of selection.batches(new SeriesSamples(selector, order), local)) {
-    const work = leafSteps(leaf, sourceOf(leaf, batch, selector.matchers !== leaf.matchers), budget)
+    const work = leafSteps(leaf, batchAsSeriesSource(leaf, batch, selector.matchers !== leaf.matchers), budget)
     let step = work.next()
     for (; step.done !== true; step = work.next()) await pause()
 
@@ -246,7 +252,7 @@ async function runPass(
     result.stats.peak = samplesIn(result)
     budget.take(result.stats.peak)
     results.push(result)
-    if (!isMerged || results.length < batchesToMerge) continue
+    if (!hasOnlyAggregates || results.length < batchesToMerge) continue
 
     // Merge the partial aggregates, and give the freed samples and memory back to the budget
     results = [mergeLeafResults(leaf, results, budget)]
@@ -264,6 +270,7 @@ async function runPass(
   return results
 }
 
+/** Counts all forms of a result: series, those that topk keeps, non-empty cells of aggregates, and raw samples. */
 function samplesIn({ vector, kept, parts, raw }: LeafResult): number {
   let samples = 0
   for (const one of [vector, ...kept]) if (one !== null) samples += vectorSamples(one)
@@ -279,7 +286,7 @@ const noSeries: SeriesSet = { length: 0, labels: () => [], read: () => {} }
  * @param isNative whether the batch has the native histograms that the leaf shows as classic ones, for which it selects
  * a second time.
  */
-function sourceOf({ matchers, work }: Leaf, batch: SeriesSet, isNative: boolean): SeriesSource {
+function batchAsSeriesSource({ matchers, work }: Leaf, batch: SeriesSet, isNative: boolean): SeriesSource {
   const func = work.kind === 'range' ? work.call.func : ''
   const read = (index: number, into: SampleColumns): void => {
     batch.read(index, into)
@@ -289,7 +296,10 @@ function sourceOf({ matchers, work }: Leaf, batch: SeriesSet, isNative: boolean)
   return { select: (query) => ((query.matchers !== matchers) === isNative ? { ...batch, read } : noSeries) }
 }
 
-/** A downsampled histogram is the mean of many samples. The engine takes this into account only for floats. */
+/**
+ * A downsampled point is the mean of `weights[i]` samples, but the engine applies weights only to floats. So histograms
+ * are counted as floats, and multiplied by their weights for a sum.
+ */
 function weighHistograms(columns: SampleColumns, func: string): void {
   const { histograms, weights } = columns
   if (func === 'count_over_time') columns.histograms = null

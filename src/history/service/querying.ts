@@ -8,7 +8,7 @@
 // this server's series. A stage is a set of leaves that run together.
 //
 // The scope says at which times this server's own blocks are read (read-scope.ts). A rule reads other servers' blocks
-// only for selectors that ask for them. Rules request their results in the form `vector`.
+// only for selectors that ask for them. Rule evaluations are recognized by the result form `vector`.
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { largest, smallest } from '../../base/extremes.ts'
@@ -32,6 +32,7 @@ import { before, difference, intersection, rangeOf, touches, union } from '../ra
 import type { HistoryStatus } from '../status.ts'
 
 export type HistoryQueriesDependencies = Readonly<{
+  /** Calls the history thread. `status` is that thread's last report on the bucket. */
   client: Pick<HistoryClient, 'call' | 'status'>
   clock: Clock
   /** For which times this server's blocks are read. */
@@ -48,7 +49,7 @@ export type HistoryQueriesDependencies = Readonly<{
   timeoutMs: number
   /** Whether queries with large steps use downsampled points, unless the client chooses a resolution. */
   downsampling: boolean
-  /** They do so only for selectors with more samples than this. */
+  /** `downsampling` applies only to selectors with more raw samples than this. */
   rawSamplesMax: number
 }>
 
@@ -56,7 +57,11 @@ export type HistoryQueriesDependencies = Readonly<{
 export type HistoryStage = Readonly<{
   /** What the storage runs in place of the stage's leaves. */
   localLeaves: readonly Leaf[]
-  /** Throws the errors of a query. @param local the storage's results, for each holder of series. */
+  /**
+   * To be called after the storage has run `localLeaves`. Null if the bucket is not needed. Throws the errors of a
+   * query.
+   * @param local the storage's results, by worker or node, and then by leaf.
+   */
   read(
     local: readonly (readonly PackedLeafResult[])[],
     storage: LocalStorage,
@@ -64,7 +69,7 @@ export type HistoryStage = Readonly<{
   ): Promise<FromHistory | null>
 }>
 export type FromHistory = Readonly<{
-  /** For each leaf. */
+  /** For each leaf: results from the bucket, and the steps at which they replace those of the storage. */
   overlays: readonly LeafOverlay[]
   /** Steps in these closed ranges must be omitted, because they need samples that cannot be read. */
   hidden: readonly TimeRange[]
@@ -101,6 +106,7 @@ export class HistoryQueries {
   /** Divides the work of a stage between the storage and the history thread. */
   async stage(leaves: readonly Leaf[], query: QueryRequest): Promise<HistoryStage> {
     const scope = await this.#scope(query.bucket, query.form)
+    // Whether the restriction for rules applies: other servers are read only for selectors that ask for them
     const isRule = query.bucket?.isRule === true && !this.#deps.rulesReadOthers
     const { own, always, fillable } = this.#times(scope, query.form)
     const readsBucket = (leaf: Leaf): boolean =>
@@ -117,6 +123,7 @@ export class HistoryQueries {
       return touches(fillable, leaf) ? { ...leaf, notesCoverage: true } : leaf
     })
 
+    // A leaf also needs the bucket if a partner has blocks at a step where local samples have a gap (`incomplete`)
     const isNeeded = ({ leaf, incomplete }: HistoryLeaf): boolean =>
       readsBucket(leaf) ||
       (incomplete !== null && stepsWithin(leaf, fillable).some((isFillable, k) => isFillable & incomplete[k]!))
@@ -124,7 +131,8 @@ export class HistoryQueries {
       localLeaves,
       read: async (local, storage, signal) => {
         const wanted = leaves.map((leaf, i): HistoryLeaf => {
-          // Nodes of earlier releases report no coverage
+          // A coverage says at which steps series had samples. It is missing without `notesCoverage`, and from older
+          // nodes.
           const coverages = local.flatMap((results) => results[i]!.result.coverage ?? [])
           const incomplete = coverages.length === 0 ? null : incompleteSteps(coverages, leaf.grid.steps)
           return { leaf, isSkippedLocally: isSkipped[i]!, incomplete }
@@ -138,7 +146,8 @@ export class HistoryQueries {
   }
 
   /**
-   * The hive's samples that a rule lacks, because only the bucket has them, and they count as another server's there.
+   * Nodes of a hive may upload with different external labels. A rule skips those blocks as another server's, although
+   * they have the hive's samples. Returns their times as missing, where neither the storage nor own blocks have them.
    */
   #unreadByRule(leaf: Leaf, scope: ReadScope): MissingPart[] {
     const { identity, ownBlocks } = this.#deps.client.status!
@@ -223,6 +232,7 @@ export class HistoryQueries {
 
     const missing = responses.map((response, i) => [...response.missing, ...unread[i]!])
     const tooCoarse = responses.flatMap((response) => response.tooCoarse)
+    // Downsampling gets a warning if it was chosen because the raw samples were too many, and otherwise only an info
     const { costly, coarse } = Object.groupBy(
       responses.flatMap(({ downsampled }) => downsampled),
       ({ isForCost }) => (isForCost ? 'costly' : 'coarse'),
@@ -252,7 +262,7 @@ export class HistoryQueries {
     }
   }
 
-  /** Null if the storage has all series of that time. Throws QUERY_TIMEOUT. */
+  /** Lists series or labels in the history thread. Null if the range does not need the bucket. Throws QUERY_TIMEOUT. */
   async #list<Name extends 'series' | 'labelTexts'>(
     name: Name,
     { matchers, startMs, endMs, bucket }: ListRequest,
@@ -286,6 +296,7 @@ export class HistoryQueries {
 
   async #scope(options: BucketOptions | undefined, form?: QueryRequest['form']): Promise<ReadScope> {
     const scope = await this.#deps.scope()
+    // Before the first listing, a rule assumes less about what the bucket may have, so that it does not fail
     if (options?.isRule === true && form === 'vector') return scopeOfRule(scope, this.#deps.client.status!)
     return options?.replicaLabels === undefined ? scope : { ...scope, replicaLabels: options.replicaLabels }
   }
@@ -311,6 +322,7 @@ function timesOf({ identity, sources, unlisted }: HistoryStatus, scope: ReadScop
   }
 }
 
+/** Like `BucketTimes.always`, but only for the servers that a rule reads for this leaf. */
 function timesOfRule(leaf: Leaf, status: HistoryStatus, scope: ReadScope): readonly TimeRange[] {
   const matchers = compileMatchers(leaf.matchers)
   const isRead = ({ labels }: SourceExtent): boolean => isReadByRule(labels, matchers, status.identity)

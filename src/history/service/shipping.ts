@@ -29,7 +29,7 @@ export type Window = Readonly<{ startMs: number; endMs: number }>
 export interface ShippedStorage {
   /** Windows that end by this time are complete, except for late samples; −∞ if that is unknown. */
   dueUntilMs(): number
-  /** Describes the replicas from which `collect` reads. */
+  /** Lists the local blocks and the times of the heads, for the replicas from which `collect` reads. */
   survey(): Promise<Pick<Observation, 'local' | 'heads' | 'uncut' | 'headLosses' | 'leavingUntilMs'>>
   /** Replaces the directory's content by blocks with all samples of a window, and returns their relative paths. */
   collect(window: Window, directory: string): Promise<readonly string[]>
@@ -41,13 +41,19 @@ export type ShippingDependencies = Readonly<{
   rangeMs: number
   /** For the blocks of a window. */
   directory: string
+  /**
+   * Stores the coverage. Its `target` names the bucket and the external labels. It is read before each wait, so that
+   * `record` can ignore a result if the target has changed meanwhile.
+   */
   state: HistoryState
   storage: ShippedStorage
   checks: Pick<BlockChecks, 'isIntact'>
   status: () => HistoryStatus
   /** Lists the bucket. */
   list: () => Promise<unknown>
+  /** Uploads the samples of a window that the bucket lacks. The result's `source` is null if there were none. */
   ship: (window: CollectedWindow) => Promise<Comparison>
+  /** Marks a damaged block in the bucket for deletion. */
   discard: (ulid: string) => Promise<unknown>
 }>
 
@@ -66,7 +72,7 @@ export class Shipping {
   readonly #deps: ShippingDependencies
   /** The pending windows that have failed although the bucket worked, in the order of their last attempts. */
   #failed: (TimeRange & Readonly<{ atMs: number }>)[] = []
-  /** Since when all attempts at new windows have failed in this way. */
+  /** Since when `#failed` has had a new window, on the monotonic clock; Infinity if it has none. */
   #stalledSinceMs = Infinity
   /** The end of the bucket's samples after this node's last upload. */
   shippedUntilMs = -Infinity
@@ -88,8 +94,8 @@ export class Shipping {
   }
 
   /**
-   * Checks newly marked blocks first. This cannot be left to the background, because compaction may remove them right
-   * after this run.
+   * Like `observe`, but first verifies the expected blocks that have got a deletion mark, to tell intended removals
+   * from losses. This cannot be left to the background, because compaction may remove them right after this run.
    */
   async #checkAndObserve(): Promise<Coverage> {
     const { state, status, checks } = this.#deps
@@ -113,7 +119,7 @@ export class Shipping {
 
     // Another node may have uploaded since the bucket was listed
     await list()
-    // Restored samples must not be uploaded before their deletions have been repeated
+    // A restored storage must first apply the bucket's deletions, which the upload loop does before the next run
     if (state.unapplied(status().deletions).length > 0) return true
     const { target } = state
     coverage = await this.#checkAndObserve()
@@ -135,12 +141,14 @@ export class Shipping {
         if (comparison.source !== null) this.shippedUntilMs = status().uploadedUntilMs
         state.record(target, (coverage = compared(coverage, range, comparison)))
       } catch (thrown) {
+        // If the bucket works, the fault lies with this window, which must not block the others for ever
         if (status().trouble === null) this.#noteFailure(range)
         throw thrown
       }
       if (clock.monotonicMs() - startedMs > runMs) return true
     }
 
+    // Observe again before discarding, because either side may have changed during the uploads
     if (this.#replacedBlocks(coverage).length > 0)
       for (const ulid of this.#replacedBlocks(await this.#checkAndObserve())) await discard(ulid)
     return false
@@ -225,8 +233,9 @@ export class Shipping {
   }
 
   /**
-   * The parts of these ranges that are due. After `bucket upload`, the bucket may end inside the present window. That
-   * part is due at once, because rules depend on the bucket until it is compared.
+   * The parts of these ranges that are due: complete windows, and all times before the end of the bucket's blocks.
+   * After `bucket upload`, that end may be inside the present window. Rules have to read the bucket for that time until
+   * it is compared with the storage, so it is due at once.
    */
   #dueParts(ranges: readonly TimeRange[]): TimeRange[] {
     const { storage, status } = this.#deps

@@ -13,7 +13,7 @@ import type { Shipping } from './shipping.ts'
 /** How often new blocks are looked for, to upload them. */
 const uploadEveryMsUsual = 30_000
 /** The wait after the start, during a backlog, and when uploads become the work of this node of a hive. */
-const firstUploadMs = 3_000
+const shortWaitMs = 3_000
 /** The wait after a failure in a hive. It is short, because often a node has only just joined or left. */
 const hiveRetryMs = 10_000
 
@@ -31,17 +31,26 @@ export type UploadLoop = Readonly<{
 /** What uploads need from a hive, in which one node uploads for all. */
 export type UploadingHive = Readonly<{
   membership: Readonly<{
+    /** Whether a comparison with the other nodes suggests that this node's clock is wrong. */
     clocks: Readonly<{ isDoubted: boolean }>
     work: Readonly<{ onChange(listener: () => void): () => void }>
   }>
+  /** Whether this node should upload now: it is assigned to, or the assigned node has uploaded nothing for too long. */
   turns: Readonly<{ isAtWork(): Promise<boolean> }>
+  /**
+   * Shares the deletions and the record of uploads: `pull` fetches them from other nodes, `announce` passes them on.
+   */
   exchange: Readonly<{ pull(): Promise<void>; announce(): Promise<void> }>
 }>
 
 export type UploadLoopDependencies = Readonly<{
+  /** Calls the history thread, which makes all requests to the bucket. */
   client: HistoryClient
+  /** Uploads what the bucket lacks, one window (the time range of a block) after the other. */
   shipping: Shipping
+  /** Keeps the deletions of the local storage and of the bucket equal. */
   deleting: Deleting
+  /** Replaces damaged local blocks from the bucket. Unless `isUrgent`, it makes only the attempts that are due. */
   repair: Readonly<{ run(isUrgent: boolean): Promise<void>; stop(): void }>
   /** Null on a single server. */
   hive: UploadingHive | null
@@ -75,6 +84,7 @@ export function startUploadLoop({
 
   // Uploads and retention depend on the wall clock, so they pause while this node's may be wrong
   const isClockDoubted = (): boolean => hive?.membership.clocks.isDoubted ?? false
+  // In these two states, another server holds the claim
   const mayWrite = (): boolean => !['waiting', 'refused'].includes(client.status!.standing.state)
 
   /** Returns whether more windows are due at once. */
@@ -82,8 +92,8 @@ export function startUploadLoop({
     try {
       await hive?.exchange.pull()
       isAtWork = hive === null || (await hive.turns.isAtWork())
-      // The uploading node reconciles the deletions of storage and bucket. Others only protect samples of unknown
-      // origin.
+      // The uploading node reconciles the deletions of storage and bucket. Another node only ensures that data which it
+      // has brought along, as from a Prometheus, is not hit by the deletions of an earlier server.
       await (isAtWork ? deleting.repeatMissed() : deleting.skipUnrelated())
 
       if (!mayWrite()) {
@@ -95,7 +105,7 @@ export function startUploadLoop({
         return false
       }
 
-      // A recovering server may be a copy of a running one, so it stores no deletions yet
+      // After a crash, a server is `recovering` until it is sure not to be a copy of a running one. Deletions wait.
       if (client.status!.standing.state !== 'recovering')
         setTrouble('deletion', await client.call('uploadDeletions', null).then(() => '', messageOf))
 
@@ -106,6 +116,7 @@ export function startUploadLoop({
       setTrouble('upload')
       return hasMore
     } catch (thrown) {
+      // Uploads need local disk space, which the cache of downloaded blocks can give up
       if (thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL')
         await client.call('emptyCache', null).catch(() => {})
       setTrouble('upload', messageOf(thrown))
@@ -146,17 +157,17 @@ export function startUploadLoop({
     if (!retentionJump.check() && !hasMore) await compact()
     isRunning = false
 
-    if (hasMore) uploadAfter(firstUploadMs)
+    if (hasMore) uploadAfter(shortWaitMs)
     else if (hive !== null && troubles.upload !== '') uploadAfter(hiveRetryMs)
     else uploadAfter(uploadEveryMs)
   }
 
-  uploadAfter(firstUploadMs)
+  uploadAfter(shortWaitMs)
   // When the hive reassigns work, uploads may have passed to this node, so the next run is brought forward
   const unwatch = hive?.membership.work.onChange(() => {
-    if (isRunning || isAtWork || dueMs <= clock.monotonicMs() + firstUploadMs) return
+    if (isRunning || isAtWork || dueMs <= clock.monotonicMs() + shortWaitMs) return
     timer.cancel()
-    uploadAfter(firstUploadMs)
+    uploadAfter(shortWaitMs)
   })
 
   return {

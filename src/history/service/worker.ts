@@ -47,6 +47,7 @@ export function startHistory(
     requireClaim,
     listed: (status) => post({ kind: 'status', status }),
   })
+  // From the first read on, leave out the samples that the local storage has deleted
   history.hide(setup.deletions ?? [])
 
   // Holds the claim on this server's external labels, which writes to the bucket require
@@ -60,11 +61,13 @@ export function startHistory(
   const waitBriefly = (work: Promise<void>): Promise<void> => Promise.race([work, ports.clock.sleep(claimWaitMs)])
 
   const memory = new ThreadMemory(new MemoryPool(setup.queryPool), collectGarbage)
-  // Calls without a result respond with null
+  // protocol.ts declares the calls. Those without a result respond with null, hence `(work, null)`. A call that writes
+  // first requires the claim, which throws if another server has the labels.
   const handlers: Handlers = {
     list: async () => (await history.listAgain(), await claimant.start(), null),
     leaves: (request, cancel, storage) => readLeaves(history, request, { storage, clock: ports.clock, memory }, cancel),
     series: (request, cancel) => {
+      // Charges the request's slot in the query memory that all threads share
       const account = memory.open(request.reservation)
       return history
         .read(request, cancel, (reading) => readSeries(reading, request, account))
@@ -94,6 +97,7 @@ export function startHistory(
     close: async () => (await waitBriefly(claimant.close()), await history.close(), null),
   }
 
+  // The unfinished calls in both directions: from the main thread, by id, and to it
   const running = new Map<number, Cancel>()
   const localCalls = new PendingCalls()
   // A call that needs local samples requests them from the main thread
@@ -109,6 +113,7 @@ export function startHistory(
   port.onMessage((received) => {
     const message = received as ToHistory
     if (message.kind === 'cancel') return running.get(message.id)?.cancel()
+    // The main thread's response to a request of `storageFor`
     if (message.kind !== 'call') return localCalls.settle(message)
 
     const { id, name, body } = message
@@ -138,14 +143,15 @@ export function startHistory(
         // Stops what a failed call may still be fetching
         cancel.cancel()
         running.delete(id)
-        // Other calls, such as uploads, come at regular intervals, so even an idle server gets here and frees the
-        // memory of past queries
+        // After a query, collect garbage only if there is too much. When idle, collect smaller amounts too. That needs
+        // no timer, because calls for uploads come at regular intervals.
         if (name === 'leaves') memory.limitGarbage()
         else if (running.size === 0) memory.trim()
       })
   })
 }
 
+/** The memory of a query's results, which is transferred to the main thread instead of copied. */
 function buffersOf(response: unknown): ArrayBuffer[] {
   return columnBuffers((response as HistoryCalls['leaves'][1]).flatMap(({ results }) => results))
 }

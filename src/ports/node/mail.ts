@@ -47,7 +47,7 @@ export function nodeMail({ connectMs, greetingMs, replyMs } = smtpTimeouts): Mai
       // Reads certificate files and reports their errors before connecting
       const { options: tls } = new TlsSource(server.tls, files, rootsOf(process.env)).current()
       const address = { host: fromLegacyIpv4(server.host || 'localhost'), port: server.port }
-      // The library would ask DNS before /etc/hosts, and cache the address
+      // The socket is opened here, because the library would ask DNS before /etc/hosts, and cache the address
       const socket = await openSocket(address, connectMs, signal).catch((thrown: unknown) =>
         Promise.reject(failure(thrown, server, signal)),
       )
@@ -112,13 +112,16 @@ const wordLengthMax = 900
 
 /** The value of a header as it is sent; null if the library's own encoding is right. */
 function preparedHeader(name: string, value: string, { encodeWord }: Library): string | null {
+  // Structured headers, such as addresses, have their own rules of encoding
   if (/^(from|sender|to|cc|bcc|reply-to|date|references|content-.*)$/i.test(name)) return null
   // Encoded text can be folded anywhere
   if (value.split(' ').some((word) => word.length > wordLengthMax)) return encodeWord(value, 'Q', 52)
-  // The library would encode a text with a quotation mark, which is not necessary, and filters for `[FIRING` would fail
+  // Printable ASCII is sent unchanged, unless it looks like encoded text (`=?`). The library would encode a subject
+  // with a quotation mark, and mail filters for `[FIRING` would then miss it.
   return /^[\x20-\x7e]+$/.test(value) && !value.includes('=?') ? value : null
 }
 
+/** Runs the SMTP conversation. Resolves to the recipients that the server has not accepted, if it accepted others. */
 async function deliver(
   connection: Connection,
   server: MailServer,
@@ -129,6 +132,7 @@ async function deliver(
   const abort = (): void => connection.close()
   const broken = once(connection, 'error').then(([error]) => Promise.reject(error as Error))
   const ended = once(connection, 'end').then(() => Promise.reject(new Error('the server closed the connection')))
+  // Prevents unhandled rejections while no step is waiting
   broken.catch(() => {})
   ended.catch(() => {})
 
@@ -180,6 +184,7 @@ function failure(thrown: unknown, server: MailServer, signal: Cancellation): Pro
   if (thrown instanceof PromhiveError) return thrown
   const error = thrown as SmtpError
   const detail: MailFailure = {
+    // The server has read the mail and refused it for good, so sending the same content again is pointless
     isContent: error.code === 'EMESSAGE' && isPermanent(error),
     ...(error.rejectedErrors !== undefined && { recipients: unreached(error.rejectedErrors) }),
   }
@@ -207,7 +212,10 @@ function loginFor(connection: Connection, { login }: MailServer): Parameters<Con
   throw new Error(`no password or secret for what the server offers: ${offered[1]!.trim()}`)
 }
 
-/** PLAIN with an identity. The library omits the identity if it differs from the user. */
+/**
+ * AUTH PLAIN with an authorization identity: the account for which the user acts. The library cannot send one that
+ * differs from the user.
+ */
 async function plainLogin(
   { sendCommand, resolve, reject }: Pick<SMTPConnectionCustomAuthContext, 'sendCommand' | 'resolve' | 'reject'>,
   { user = '', pass = '' }: Readonly<{ user?: string; pass?: string }>,

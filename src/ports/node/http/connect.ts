@@ -48,8 +48,8 @@ type Timeouts = Readonly<{ dueMs: number; handshakeMs: number }>
 const transports = new WeakMap<net.Socket, net.Socket>()
 
 /**
- * Discards the bytes that the peer has not received. After an ordinary close, the kernel keeps sending them for
- * minutes.
+ * Aborts a connection with a TCP reset, which discards the bytes that the peer has not received. After an ordinary
+ * close, the kernel keeps sending them for minutes.
  */
 export function reset(socket: net.Socket): void {
   const transport = transports.get(socket) ?? socket
@@ -58,7 +58,9 @@ export function reset(socket: net.Socket): void {
 }
 
 /**
- * @param onread for plain sockets. Others are read with `data` events, and are paused.
+ * @param dial opens the TCP or Unix socket, and returns a function that cancels the attempt.
+ * @param onread receives the data of a route without layers. With layers, the socket is handed over paused, and the
+ * caller reads its `data` events.
  * @param done called once, never before this function returns, with a socket that is ready for HTTP.
  * @returns a function that cancels the connection. `done` is then not called.
  */
@@ -83,7 +85,7 @@ export function connect(
       cancelled = true
     }
 
-    // `setTimeout` would fire at once for a longer delay
+    // No timer for Infinity or other delays beyond 31 bits, for which `setTimeout` would fire at once
     const timer =
       handshakeMs < 2 ** 31
         ? setTimeout(() => fail(new Error('net/http: TLS handshake timeout')), handshakeMs)

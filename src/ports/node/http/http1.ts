@@ -5,7 +5,8 @@
 // provides.
 //
 // An exchange is a request with its deadline and the callbacks for its result. `deadline.over` is the error that has
-// ended the wait, or null. A reader is `touched` once any byte of the response has arrived.
+// ended the wait, or null. A reader is `touched` once any byte of the response has arrived, and `hasHead` once it
+// has the status and headers. It reads a compressed body into the pooled buffer `packed`, which must be freed.
 import type * as net from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import type { ConnectionLimits } from '../../../model/http-options.ts'
@@ -37,8 +38,8 @@ export interface ConnectionOwner {
   /** Sends a request again on a new connection. */
   retry(exchange: Exchange): void
   /**
-   * Called if the other side speaks HTTP/2. `socket` can handle many requests at once, and is closed if there is
-   * already such a connection.
+   * Hands a socket that speaks HTTP/2 and its unsent request over to the pool, in place of the connection `first`. One
+   * such socket serves many requests at once, so the pool closes it if it already has one.
    */
   share(first: Connection, socket: TLSSocket, exchange: Exchange): void
 }
@@ -50,12 +51,13 @@ export class Connection {
   readonly #pool: ConnectionOwner
   #socket: net.Socket | null = null
   /** Cancels the connecting. */
-  #cancel: (() => void) | null
+  #cancelConnecting: (() => void) | null
   #exchange: Exchange | null = null
   #reader: ResponseReader | null = null
   /** Whether the connection has delivered a response before. */
-  #used = false
+  #hasResponded = false
 
+  /** Only begins to connect. The pool must call `start` with the same exchange at once. */
   constructor(pool: ConnectionOwner, exchange: Exchange) {
     this.#pool = pool
     this.route = exchange.route
@@ -65,13 +67,13 @@ export class Connection {
       exchange.deadline.dueMs,
       performance.now() + Math.min(connectTimeoutMs, pool.limits.connectTimeoutMs),
     )
-    this.#cancel = connect(
+    this.#cancelConnecting = connect(
       this.route,
       pool.dial,
       onread,
       { dueMs, handshakeMs: pool.limits.handshakeTimeoutMs },
       (failed, socket) => {
-        this.#cancel = null
+        this.#cancelConnecting = null
         if (failed === null) this.#connected(socket!)
         else this.fail(failed)
       },
@@ -93,8 +95,8 @@ export class Connection {
   }
 
   destroy(): void {
-    this.#cancel?.()
-    this.#cancel = null
+    this.#cancelConnecting?.()
+    this.#cancelConnecting = null
     this.#socket?.destroy()
   }
 
@@ -114,7 +116,13 @@ export class Connection {
     const reader = this.#reader!
 
     // The server may have closed the idle connection just as it was reused
-    if (this.#used && !reader.touched && deadline.over === null && exchange.repeatable && isConnectionClosed(why)) {
+    if (
+      this.#hasResponded &&
+      !reader.touched &&
+      deadline.over === null &&
+      exchange.repeatable &&
+      isConnectionClosed(why)
+    ) {
       this.#pool.release(this, false)
       return this.#pool.retry(exchange)
     }
@@ -123,6 +131,7 @@ export class Connection {
     reader.body.clear()
     if (reader.hasHead) reader.packed.free()
     this.#pool.release(this, false)
+    // A timeout or cancellation before the headers is passed on as it is. Other errors carry the status, or 0.
     exchange.reject(
       deadline.over === why && !reader.hasHead ? why : new ExchangeError(why, reader.hasHead ? reader.status : 0),
     )
@@ -131,6 +140,7 @@ export class Connection {
   #connected(socket: net.Socket): void {
     const exchange = this.#exchange!
     const { layers } = this.route
+    // HTTP/2 is negotiated in the TLS handshake. Without TLS, it is used if the route asks for it.
     if ((socket as TLSSocket).alpnProtocol === 'h2' || (layers?.http2 === true && layers.tls === null)) {
       this.#exchange = null
       return this.#pool.share(this, socket as TLSSocket, exchange)
@@ -140,6 +150,7 @@ export class Connection {
     socket.on('error', (error) => this.fail(error))
     socket.on('end', () => this.#ended())
     socket.on('close', () => this.#ended())
+    // A socket with layers (TLS or a proxy) does not read into the shared buffer
     if (this.route.layers !== null) socket.on('data', (bytes: Buffer) => this.#read(bytes, bytes.length)).resume()
     this.#send(socket, exchange)
   }
@@ -152,6 +163,7 @@ export class Connection {
     socket.uncork()
   }
 
+  /** The server has closed the connection. That completes a body without a declared length, and fails any other. */
   #ended(): void {
     if (this.#exchange === null) return this.fail(eof)
     try {
@@ -162,6 +174,7 @@ export class Connection {
     this.#complete(this.#exchange, this.#reader!, false)
   }
 
+  /** Returns false to stop the socket's reading. */
   #read(bytes: Buffer, length: number): boolean {
     const exchange = this.#exchange
     if (exchange === null) {
@@ -187,12 +200,13 @@ export class Connection {
   #complete(exchange: Exchange, { status, headers, body, packed }: ResponseReader, usable: boolean): void {
     this.#exchange = null
     this.#reader = null
-    this.#used = true
+    this.#hasResponded = true
     exchange.connection = null
     exchange.deadline.onOver = null
     if (usable) this.idleUntilMs = performance.now() + Math.min(idleMs(headers['keep-alive']), this.#pool.limits.idleMs)
     this.#pool.release(this, usable)
     const response: RawResponse = { status, headers, body: body.view() }
+    // The receiver decompresses the body, and then frees the buffer
     if (body === packed) response.packed = packed
     exchange.resolve(response)
   }
