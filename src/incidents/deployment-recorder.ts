@@ -5,6 +5,7 @@
 // downtimes and incidents of older releases.
 //
 // An incident is the record of one alert from its start to its end. A deployment is a change of a target's version.
+// "Around" an incident are its first hour with some time before it, and some time before and after its end.
 import type { RecordedDeployment } from '../../protocols/bus/incident-records.ts'
 import { isRelated, isSameEvent, rangesAround } from '../../protocols/http/target-events.ts'
 import { messageOf } from '../base/errors.ts'
@@ -19,6 +20,8 @@ import type { IncidentStore } from './store.ts'
 const hourMs = 3_600_000
 /** A deployment shows only with samples from before and after it: the old pod may stay for some minutes. */
 const marginMs = 15 * 60_000
+/** No range around an incident begins earlier than this before its start, or ends later after its end. */
+const reachMsMax = hourMs
 const hoursPerRound = 4
 /** Of each hour, this many incidents decide which targets of a large job are examined. */
 const preferredMax = 100
@@ -60,6 +63,7 @@ export class DeploymentRecorder {
         this.#dueHours.delete(hour)
       } catch (thrown) {
         this.#dueHours.set(hour, failures + 1)
+        // A single failure may pass, and a lasting one is logged only once
         if (failures === 1)
           logger.warn({ err: messageOf(thrown) }, 'Cannot read the deployments around incidents. Retrying')
       }
@@ -68,10 +72,13 @@ export class DeploymentRecorder {
 
   /** Adds the hours around incidents, as far as they may have new samples since the last round at `sinceMs`. */
   *#addDueHours(sinceMs: number, nowMs: number): Steps {
-    for (const [i, entry] of this.#firedSince(sinceMs - hourMs).entries()) {
+    for (const [i, entry] of this.#firedSince(sinceMs - reachMsMax).entries()) {
       if (i % 1_024 === 0) yield
       for (const { startMs, endMs } of rangesAround(entry)) {
-        if (Math.max(endMs, entry.firedMs!) + marginMs < sinceMs) continue
+        // An alert with a long `for` may fire after this range has ended, and earlier rounds have skipped it
+        const wasComplete = Math.max(endMs, entry.firedMs!) + marginMs < sinceMs
+        if (wasComplete) continue
+
         const first = Math.floor(Math.max(startMs, this.#store.keptSinceMs) / hourMs)
         for (let hour = first; hour * hourMs <= Math.min(endMs, nowMs); hour++)
           this.#dueHours.set(hour, this.#dueHours.get(hour) ?? 0)
@@ -91,7 +98,7 @@ export class DeploymentRecorder {
     if (this.#isClosed || startMs > nowMs) return
 
     const endMs = startMs + hourMs
-    const entries = this.#firedSince(startMs - marginMs).filter((entry) => entry.startMs < endMs + hourMs)
+    const entries = this.#firedSince(startMs - marginMs).filter((entry) => entry.startMs < endMs + reachMsMax)
     const alerts = entries.slice(0, preferredMax).map(({ series }) => labelsToObject(labelsOf(series)))
     // An alert without an instance, such as a watchdog, would prefer all targets
     const isPreferred = (labels: Labels): boolean => {

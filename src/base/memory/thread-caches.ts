@@ -1,6 +1,8 @@
 // Limits the memory of a thread's many small caches, which belong to modules or to compiled rules. They are plain Maps.
 // Caches of one kind share an allowance of bytes, and all are emptied when it is used up. Unlike LRU, this needs no
 // bookkeeping for a hit, and a working set that does not fit costs about what it would without a cache.
+//
+// The thread's other small limits are set here too: for label values, pools of buffers, and compiling a query.
 import { clientBytes, compileLimit } from './client-memory.ts'
 import { cacheBytes, type MemoryBudget } from './memory-budget.ts'
 
@@ -40,7 +42,7 @@ export class CacheAllowance {
 
 /** The allowances if memory is plentiful. */
 const usualBytes = { compiled: 16 << 20, results: 16 << 20, selections: 8 << 20, spare: 64 << 20 }
-/** The minimum, which a small server's rules and dashboards need. The memory budget counts it for the runtime. */
+/** The minimum, which a small server's rules and dashboards need. It is part of the budget's fixed overhead. */
 const leastBytes = { compiled: 3 << 20, results: 1 << 20, selections: 512 << 10, spare: 1 << 20 }
 
 export const threadCaches = {
@@ -59,12 +61,17 @@ export const threadCaches = {
 /** Sets this thread's limits from the memory budget. To be called by the main thread and by each storage worker. */
 export function limitThreadCaches(budget: MemoryBudget, workers: number): void {
   const kinds = ['compiled', 'results', 'selections'] as const
-  // The budget's part for patterns is divided evenly among the threads (the workers and the main one), and the kinds
-  const patternBytes = cacheBytes(budget, 'patterns', Infinity) / (workers + 1) / kinds.length
+  const wholeShare = (cache: 'patterns' | 'labelValues'): number => cacheBytes(budget, cache, Infinity)
+
+  // The share named `patterns` pays for all three kinds, in each worker and in the main thread
+  const patternBytes = wholeShare('patterns') / (workers + 1) / kinds.length
   for (const kind of kinds) threadCaches[kind].bytesMax = Math.min(usualBytes[kind], leastBytes[kind] + patternBytes)
+
+  // Clients send the queries and patterns, so compiling one may take as much memory as their requests
   compileLimit.bytesMax = clientBytes(budget.limitBytes, 'requests')
 
   // Only storage workers have a head
-  threadCaches.labelValueBytesMax = cacheBytes(budget, 'labelValues', Infinity) / workers
+  threadCaches.labelValueBytesMax = wholeShare('labelValues') / workers
+  // Unused buffers may keep only a small part of the memory that running scrapes need
   threadCaches.spareBytesMax = Math.min(usualBytes.spare, leastBytes.spare + budget.scrapeBytes / 8)
 }

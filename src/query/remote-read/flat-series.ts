@@ -4,6 +4,7 @@
 //
 // Series i has the labels labelIds[labelStarts[i] … labelStarts[i + 1]), which are indexes into `texts`, and the chunks
 // [chunkStarts[i], chunkStarts[i + 1]). Chunk k has the bytes [byteStarts[k], byteStarts[k + 1]).
+// nameIds[i] is the index of the metric name, or 0 without a name. hashes[i] decides the series' shard.
 import type { ChunkedSeries, ReadChunk } from '../../../protocols/remote/read-chunks.ts'
 import { IdList, LabelIds } from '../../model/label-ids.ts'
 import { labelsKey, labelValue, metricNameLabel, type Labels } from '../../model/labels.ts'
@@ -81,7 +82,9 @@ export function flatPart(series: FlatSeries, shardsTotal: number, servesShard: (
   const { texts, labelIds, nameIds, hashes, labelStarts, chunkStarts } = series
   const { encodings, minTimes, maxTimes, byteStarts, bytes } = series.chunks
   return {
+    // A query's lower bound for local samples does not apply
     isElsewhere: true,
+    // `select` applies the range of the series
     minTime: -Infinity,
     maxTime: Infinity,
     select(matchers, wantedStartMs, wantedEndMs) {
@@ -93,7 +96,8 @@ export function flatPart(series: FlatSeries, shardsTotal: number, servesShard: (
         return false
       }
 
-      // The other server has applied the matchers, but classic and native histograms must still be told apart by name
+      // The other server has applied the matchers. But to show native histograms as classic ones, a query selects both
+      // `x_bucket` and `x`, and each of the two selections also meets the series that were fetched for the other
       const ofName = matchers.filter(({ name }) => name === metricNameLabel)
       const found = [...hashes.keys()].filter(
         (i) =>
