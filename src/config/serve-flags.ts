@@ -411,9 +411,12 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
     return fail('--storage.agent.checkpoint-batch-size must be greater than 0.', 1)
   }
 
+  if (flags['storage.tsdb.path'] === '') return fail('--storage.tsdb.path must not be empty.', 1)
+
   // Removes a leading `./` and a trailing `/` or `/.`
   const normalizedPath = (path: string): string => path.replace(/^(?:\.\/+)+|(?<=.)(?:\/+\.?)+$/g, '')
-  if (normalizedPath(flags['storage.whole-blocks.path']) === normalizedPath(flags['storage.tsdb.path'])) {
+  const wholeBlocksPath = flags['storage.whole-blocks.path']
+  if (wholeBlocksPath !== '' && normalizedPath(wholeBlocksPath) === normalizedPath(flags['storage.tsdb.path'])) {
     return fail(
       '--storage.whole-blocks.path must be another directory than --storage.tsdb.path: that one has the blocks of shards.',
       1,

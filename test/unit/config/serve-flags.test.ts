@@ -223,3 +223,12 @@ it('begins the help with a valid example and the usual flags, and lists each fla
   expect(section('History in a bucket')).toContain('--query.replica-label=<name>')
   expect(listed.sort()).toEqual([...visible, 'version'].sort())
 })
+
+it('takes the working directory for its data, but not for whole blocks too', () => {
+  expect(good('--storage.tsdb.path=./').flags['storage.tsdb.path']).toBe('./')
+  expect(parse('--storage.tsdb.path=./', '--storage.whole-blocks.path=./').kind).not.toBe('flags')
+})
+
+it('refuses an empty path for its data, as an unset variable gives', () => {
+  expect(JSON.stringify(parse('--storage.tsdb.path='))).toContain('must not be empty')
+})
