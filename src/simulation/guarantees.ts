@@ -1,5 +1,6 @@
 // Checks the promises from outside, once all faults have ended: by requests to the nodes, by the records of hosts,
 // clients and the pager, and by the files on the disks.
+import { fullRecoveryMs } from '../../actors/membership/full-nodes.ts'
 import { operations, type SeriesColumns } from '../storage/shared/operations.ts'
 import { messageOf } from '../base/errors.ts'
 import { printHistogram } from '../model/histogram-text.ts'
@@ -194,6 +195,10 @@ function judgeScrapes(
   const clockStepMs = plan.faults.some(({ kind }) => kind === 'clock of a node is set') ? 3_000 : 0
   // A move waits for nodes that are down, so that it may end after the other faults
   const movingMs = plan.faults.find(({ kind }) => kind === 'nodes move to other NATS servers')?.forMs ?? 0
+  // A node whose disk was full takes its targets back only when the room has lasted
+  const lastMoveMs = plan.faults
+    .filter(({ kind }) => kind === 'disk is full')
+    .reduce((latest, { atMs, forMs }) => Math.max(latest, atMs + forMs + fullRecoveryMs), plan.healedMs + movingMs)
   for (const host of hosts) {
     const ofHost = (name: string): SeriesColumns | undefined =>
       series.find((one) => nameOf(one) === name && labelValue(one.labels, 'instance') === `${host}:80`)
@@ -225,7 +230,7 @@ function judgeScrapes(
     })
     // In the end, one node scrapes a host. When a host moves to another node, both nodes may scrape it once for the
     // same slot
-    const late = workload.scrapes.get(host)!.filter(({ atMs }) => atMs > plan.healedMs + movingMs + 2 * takeoverMs)
+    const late = workload.scrapes.get(host)!.filter(({ atMs }) => atMs > lastMoveMs + 2 * takeoverMs)
     const twice = late.filter(
       ({ atMs, by }, i) => i > 0 && by !== late[i - 1]!.by && atMs - late[i - 1]!.atMs < intervalMs / 2,
     )
