@@ -196,9 +196,10 @@ function judgeScrapes(
   // A move waits for nodes that are down, so that it may end after the other faults
   const movingMs = plan.faults.find(({ kind }) => kind === 'nodes move to other NATS servers')?.forMs ?? 0
   // A node whose disk was full takes its targets back only when the room has lasted
-  const lastMoveMs = plan.faults
+  const returnsMs = plan.faults
     .filter(({ kind }) => kind === 'disk is full')
-    .reduce((latest, { atMs, forMs }) => Math.max(latest, atMs + forMs + fullRecoveryMs), plan.healedMs + movingMs)
+    .map(({ atMs, forMs }) => atMs + forMs + fullRecoveryMs)
+  const isHandover = (atMs: number): boolean => returnsMs.some((fromMs) => atMs > fromMs && atMs < fromMs + takeoverMs)
   for (const host of hosts) {
     const ofHost = (name: string): SeriesColumns | undefined =>
       series.find((one) => nameOf(one) === name && labelValue(one.labels, 'instance') === `${host}:80`)
@@ -230,11 +231,11 @@ function judgeScrapes(
     })
     // In the end, one node scrapes a host. When a host moves to another node, both nodes may scrape it once for the
     // same slot
-    const late = workload.scrapes.get(host)!.filter(({ atMs }) => atMs > lastMoveMs + 2 * takeoverMs)
+    const late = workload.scrapes.get(host)!.filter(({ atMs }) => atMs > plan.healedMs + movingMs + 2 * takeoverMs)
     const twice = late.filter(
       ({ atMs, by }, i) => i > 0 && by !== late[i - 1]!.by && atMs - late[i - 1]!.atMs < intervalMs / 2,
     )
-    if (late.length === 0 || twice.length > 1)
+    if (late.length === 0 || twice.filter(({ atMs }) => !isHandover(atMs)).length > 1)
       report(
         `${host} is scraped by ${[...new Set(late.map(({ by }) => by))].join(' and ') || 'nobody'} after everything has healed`,
       )
