@@ -8,7 +8,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 /** Room for the largest record, and for the announcements of its series. */
 const freeBytesMin = 2 << 20
 /** Whatever has filled a disk often takes the space that is freed, so work returns only when the room has lasted. */
-export const fullRecoveryMs = 30_000
+const recoveryMs = 30_000
 
 export class FullNodes {
   /** Set when the storage is open. */
@@ -51,7 +51,7 @@ export class FullNodes {
         { free_bytes: freeBytes },
         'The disk is full and NATS accepts no records: this node offers its work to others',
       )
-    } else if (this.has(this.#own) && nowMs - this.#lastFullMs >= fullRecoveryMs) {
+    } else if (this.has(this.#own) && nowMs - this.#lastFullMs >= recoveryMs) {
       this.#nodes.delete(this.#own)
       this.#logger.info({}, 'The disk has room, and this node takes work again')
     }

@@ -1,6 +1,5 @@
 // Checks the promises from outside, once all faults have ended: by requests to the nodes, by the records of hosts,
 // clients and the pager, and by the files on the disks.
-import { fullRecoveryMs } from '../../actors/membership/full-nodes.ts'
 import { operations, type SeriesColumns } from '../storage/shared/operations.ts'
 import { messageOf } from '../base/errors.ts'
 import { printHistogram } from '../model/histogram-text.ts'
@@ -195,11 +194,6 @@ function judgeScrapes(
   const clockStepMs = plan.faults.some(({ kind }) => kind === 'clock of a node is set') ? 3_000 : 0
   // A move waits for nodes that are down, so that it may end after the other faults
   const movingMs = plan.faults.find(({ kind }) => kind === 'nodes move to other NATS servers')?.forMs ?? 0
-  // A node whose disk was full takes its targets back only when the room has lasted
-  const returnsMs = plan.faults
-    .filter(({ kind }) => kind === 'disk is full')
-    .map(({ atMs, forMs }) => atMs + forMs + fullRecoveryMs)
-  const isHandover = (atMs: number): boolean => returnsMs.some((fromMs) => atMs > fromMs && atMs < fromMs + takeoverMs)
   for (const host of hosts) {
     const ofHost = (name: string): SeriesColumns | undefined =>
       series.find((one) => nameOf(one) === name && labelValue(one.labels, 'instance') === `${host}:80`)
@@ -229,13 +223,14 @@ function judgeScrapes(
       } else if (Math.abs(value - atMs) > intervalMs + timeoutMs + clockStepMs)
         report(`${host} gave ${value}, and it was stored for ${atMs}`, atMs - wallMs)
     })
-    // In the end, one node scrapes a host. When a host moves to another node, both nodes may scrape it once for the
-    // same slot
+    // In the end, one node scrapes a host. It may still move once, because a node that was full or could not reach its
+    // targets takes them back late. The old owner then continues for some seconds, and ends with one more scrape
     const late = workload.scrapes.get(host)!.filter(({ atMs }) => atMs > plan.healedMs + movingMs + 2 * takeoverMs)
     const twice = late.filter(
       ({ atMs, by }, i) => i > 0 && by !== late[i - 1]!.by && atMs - late[i - 1]!.atMs < intervalMs / 2,
     )
-    if (late.length === 0 || twice.filter(({ atMs }) => !isHandover(atMs)).length > 1)
+    const isOneHandover = twice.every(({ atMs }) => atMs - twice[0]!.atMs < 1.5 * intervalMs)
+    if (late.length === 0 || !isOneHandover)
       report(
         `${host} is scraped by ${[...new Set(late.map(({ by }) => by))].join(' and ') || 'nobody'} after everything has healed`,
       )
