@@ -3,10 +3,7 @@ import { printVerification } from '../../../src/cli/tool/verify.ts'
 import { StorageVerification } from '../../../src/replication/repair/verification.ts'
 
 const span = 'from 1970-01-01T00:00:00.000Z to 1970-01-01T00:00:01.000Z'
-const texts = [
-  `shard 0 may lack samples ${span}: cannot read A`,
-  `shard 1 may lack samples ${span}: cannot read B`,
-]
+const texts = [`shard 0 may lack samples ${span}: cannot read A`, `shard 1 may lack samples ${span}: cannot read B`]
 const lossOf = (shard, block) => ({ shard, id: block, startMs: 0, endMs: 1_000, cause: `cannot read ${block}` })
 
 /** Verifies a node with two damaged blocks. */
