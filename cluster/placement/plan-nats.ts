@@ -15,8 +15,8 @@ export function needsNewServers(nodes: readonly ClusterNode[], current: Generati
 }
 
 /**
- * The servers of the next generation: in different zones if possible, and otherwise the current ones. Null if the hive
- * has to wait.
+ * The NATS servers of the next generation: in different zones if possible, and otherwise the current ones. Null if the
+ * hive has to wait.
  * @param isAble whether a node responds, and can run a server.
  */
 export function chooseServers(

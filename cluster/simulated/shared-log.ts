@@ -16,7 +16,7 @@ const recordBytesMax = (1 << 20) - 1024
 const readRecordsMax = 64
 
 /**
- * The servers of a cluster: the time that each needs to store a record as a leader, and whether clients may change
+ * The NATS servers of a cluster: the time that each needs to store a record as a leader, and whether clients may change
  * leaders.
  */
 export type SimulatedServers = { readonly syncMs: number[]; allowsStepDown: boolean }
