@@ -154,16 +154,18 @@ async function metricOf({ servers }, name) {
   )
 }
 
-/** Adds to each system the CPU seconds of its processes, and their mean anonymous memory. */
+/** Adds to each system the CPU seconds of its processes, and their mean anonymous and resident memory. */
 async function measure(systems) {
   const before = systems.map(({ pids }) => pids.map(cpuOf))
   const samples = []
+  const totalOf = (pids, field) => sum(pids.map((pid) => mebibytesOf(pid, field)))
   for (const endMs = Date.now() + MEASURED * 1_000; Date.now() < endMs; await sleep(1_000))
-    samples.push(systems.map(({ pids }) => sum(pids.map((pid) => mebibytesOf(pid, 'RssAnon')))))
+    samples.push(systems.map(({ pids }) => ({ anonymous: totalOf(pids, 'RssAnon'), resident: totalOf(pids, 'VmRSS') })))
   return systems.map((system, i) => ({
     ...system,
     seconds: system.pids.map((pid, k) => cpuOf(pid) - before[i][k]),
-    mebibytes: sum(samples.map((sample) => sample[i])) / samples.length,
+    anonymous: sum(samples.map((sample) => sample[i].anonymous)) / samples.length,
+    resident: sum(samples.map((sample) => sample[i].resident)) / samples.length,
   }))
 }
 
@@ -178,7 +180,7 @@ it.skipIf(BENCH !== '1')(
     const systems = await measure(started)
     const lines = []
     for (const system of systems) {
-      const { row, name, servers, seconds, mebibytes, isOwn } = system
+      const { row, name, servers, seconds, anonymous, resident, isOwn } = system
       const isBase = (other) =>
         row === 'hive' ? other.row === '80 machines' && other.name === system.programName : other.row === row
       const base = systems.find(isBase)
@@ -188,7 +190,8 @@ it.skipIf(BENCH !== '1')(
         name,
         series: await valueOf(servers[0], 'sum(scrape_samples_scraped)'),
         'CPU, s': cell(sum(seconds), sum(base.seconds), 2),
-        'anonymous MiB': cell(mebibytes, base.mebibytes, 0),
+        'anonymous MiB': cell(anonymous, base.anonymous, 0),
+        'resident MiB': cell(resident, base.resident, 0),
         workers: await metricOf(system, 'promhive_storage_workers'),
         ...(row === 'hive' && { processes: seconds.map((one) => (one / sum(base.seconds)).toFixed(2)).join(' ') }),
       })

@@ -174,7 +174,10 @@ it.skipIf(BENCH !== '1' || peers.length === 0)(
       )
       lines.push([what, ...cells].join(' | '))
     }
-    const reportMemory = (when) => report(`memory ${when}, MiB`, ({ pid }) => mebibytesOf(pid, 'RssAnon'))
+    const reportMemory = (when) => {
+      report(`anonymous memory ${when}, MiB`, ({ pid }) => mebibytesOf(pid, 'RssAnon'))
+      report(`resident memory ${when}, MiB`, ({ pid }) => mebibytesOf(pid, 'VmRSS'))
+    }
     reportMemory('at the start')
     for (const [name, { connections, pathsOf }] of Object.entries(workloadsOf(description))) {
       if (!new RegExp(WORKLOADS).test(name)) continue
