@@ -24,11 +24,11 @@ import {
   everydayJobs,
   isCounter,
   newestEndMs,
-  nodeExporterText,
   writeBlocks,
   writeHead,
   writeToVictoria,
 } from '../support/bench/everyday-data.ts'
+import { scrapeNodeExporter } from '../support/bench/node-exporter.ts'
 import { temporaryDirectory } from '../support/processes.ts'
 import { difference } from '../support/query-responses.ts'
 import { root } from '../support/server.ts'
@@ -75,7 +75,7 @@ async function describeData(directory) {
   if (!existsSync(file))
     writeFileSync(
       file,
-      JSON.stringify({ scale: Number(SCALE), endMs: newestEndMs(), exporterText: await nodeExporterText() }),
+      JSON.stringify({ scale: Number(SCALE), endMs: newestEndMs(), exporterText: (await scrapeNodeExporter())[0] }),
     )
   return JSON.parse(readFileSync(file, 'utf8'))
 }

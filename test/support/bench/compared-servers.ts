@@ -100,3 +100,14 @@ export async function startCompared(
     },
   }
 }
+
+/** Makes VictoriaMetrics write and merge all samples. Its imports and merges go on after their responses. */
+export async function mergeVictoria(server): Promise<void> {
+  const isIdle = async () => !/^vm_active_\w*merges\S* [1-9]/m.test(String((await server.send('/metrics')).body))
+  for (const route of ['force_flush', 'force_merge', 'force_flush']) {
+    await sleep(2_000)
+    await until('merges have ended', isIdle, 600_000, 500)
+    const { status, body } = await server.send(`/internal/${route}`)
+    if (status >= 300) throw new Error(`${route}: ${status} ${body}`)
+  }
+}

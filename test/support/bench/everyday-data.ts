@@ -1,7 +1,6 @@
 // The data directories of servers that are four days old: machines with the series of a real node exporter, and API
 // servers that have restarted once. Values are made up, and equal for all instances of a job. So chunks are encoded
 // once and written as blocks, where remote write would take many minutes. Only the last two hours are sent to the head.
-import { setTimeout as sleep } from 'node:timers/promises'
 import { seededRng } from '../../../src/base/rng.ts'
 import { compareLabels, labelsFromObject, labelsToObject } from '../../../src/model/labels.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
@@ -12,8 +11,9 @@ import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
 import { BlockWriter } from '../../../src/tsdb/block/writer.ts'
 import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
 import { joinChunks } from '../../../src/tsdb/chunks/join.ts'
-import { freePort, Process, until } from '../processes.ts'
 import { compressed, encodeV1 } from '../remote-write.ts'
+import { mergeVictoria } from './compared-servers.ts'
+import { samplesIn } from './node-exporter.ts'
 
 const hourMs = 3_600_000
 const samplesPerHour = 120
@@ -27,24 +27,12 @@ const shards = 8
 export const newestEndMs = () =>
   (Math.floor((Date.now() / hourMs - hours) / blockHours[0]) * blockHours[0] + hours) * hourMs
 
-export async function nodeExporterText() {
-  const address = `127.0.0.1:${await freePort()}`
-  const exporter = new Process('prometheus-node-exporter', [`--web.listen-address=${address}`])
-  try {
-    return await until('the node exporter responds', async () => (await fetch(`http://${address}/metrics`)).text())
-  } finally {
-    await exporter.stop()
-  }
-}
-
 export const isCounter = (name) => /_(total|count|bucket)$|^node_(netstat|vmstat)/.test(name)
 
 function* machineSeries(exporterText, rng) {
-  for (const [, name, pairs = '', text] of exporterText.matchAll(/^(\w+)(?:\{(.*)\})? (\S+)$/gm)) {
-    const labels = Object.fromEntries(Array.from(pairs.matchAll(/(\w+)="([^"]+)"/g), (match) => match.slice(1)))
-    const value = Number(text) || 0
-    const changes = value > 1 && (isCounter(name) || rng.chance(0.5))
-    yield { labels: { ...labels, __name__: name }, value, step: changes ? Math.min(1e6, 2 + value / 1_000) : 0 }
+  for (const { labels, value } of samplesIn(exporterText)) {
+    const changes = value > 1 && (isCounter(labels.__name__) || rng.chance(0.5))
+    yield { labels, value, step: changes ? Math.min(1e6, 2 + value / 1_000) : 0 }
   }
 }
 
@@ -152,30 +140,17 @@ export async function writeToVictoria(server, encoder, jobs) {
     if (response.status >= 300) throw new Error(`${route}: ${response.status} ${response.body}`)
     return response.body
   }
-  // Imports and merges go on after their responses
-  const settle = async (one) => {
-    for (const route of ['force_flush', 'force_merge', 'force_flush']) {
-      await sleep(2_000)
-      await until(
-        'merges have ended',
-        async () => !/^vm_active_\w*merges\S* [1-9]/m.test(String(await send(one, '/metrics'))),
-        600_000,
-        500,
-      )
-      await send(one, `/internal/${route}`)
-    }
-  }
   for (const { job, series } of jobs) {
     for (const { labels, samples } of series) {
       const line = { metric: { ...labels, job }, values: [...samples.values], timestamps: [...samples.times] }
       await send(encoder, '/api/v1/import', JSON.stringify(line))
     }
   }
-  await settle(encoder)
+  await mergeVictoria(encoder)
   for (const { job, instances } of jobs) {
     const native = await send(encoder, `/api/v1/export/native?${new URLSearchParams({ 'match[]': `{job="${job}"}` })}`)
     for (const instance of instances)
       await send(server, `/api/v1/import/native?extra_label=instance=${instance}`, native)
   }
-  await settle(server)
+  await mergeVictoria(server)
 }
