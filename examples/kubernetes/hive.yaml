@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   maxUnavailable: 1
   selector:
@@ -30,9 +30,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   maxUnavailable: 1
   selector:
@@ -51,9 +51,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: nats
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   maxUnavailable: 1
   selector:
@@ -73,9 +73,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 ---
 # Source: promhive/templates/kube-state-metrics.yaml
 apiVersion: v1
@@ -87,9 +87,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 ---
 # Source: promhive/templates/serviceaccount.yaml
 apiVersion: v1
@@ -101,9 +101,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 
 ---
 # Source: promhive/templates/alertmanager.yaml
@@ -116,9 +116,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 stringData:
   alertmanager.yml: |
     inhibit_rules:
@@ -165,9 +165,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
   annotations:
     promhive.io/resource-files: restricted
     promhive.io/resource-rules: restricted
@@ -398,9 +398,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: dashboards
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
     grafana_datasource: "1"
 data:
   promhive.yaml: |
@@ -431,9 +431,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: nats
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 data:
   nats.conf: |
     listen: "0.0.0.0:4222"
@@ -461,9 +461,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 data:
   default_alertmanager.yml: |
     groups:
@@ -3537,9 +3537,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 rules:
   - apiGroups: [monitoring.coreos.com]
     resources: [alertmanagerconfigs]
@@ -3562,9 +3562,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 rules:
   - apiGroups: [""]
     resources: ["configmaps","endpoints","limitranges","namespaces","nodes","persistentvolumeclaims","persistentvolumes","pods","replicationcontrollers","resourcequotas","secrets","serviceaccounts","services"]
@@ -3612,9 +3612,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 rules:
   - apiGroups: ['']
     resources: [nodes, services, endpoints, pods, namespaces]
@@ -3665,9 +3665,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-alertmanager }
 subjects: [{ kind: ServiceAccount, name: promhive-alertmanager, namespace: monitoring }]
 
@@ -3681,9 +3681,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-kube-state-metrics }
 subjects: [{ kind: ServiceAccount, name: promhive-kube-state-metrics, namespace: monitoring }]
 
@@ -3697,9 +3697,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive }
 subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 ---
@@ -3713,9 +3713,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 rules:
   - { apiGroups: [apps], resources: [statefulsets], resourceNames: [promhive], verbs: [get] }
 ---
@@ -3729,9 +3729,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: promhive }
 subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 
@@ -3746,9 +3746,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   type: ClusterIP
   selector: 
@@ -3770,9 +3770,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3795,9 +3795,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: nats
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3819,9 +3819,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   type: ClusterIP
   selector: 
@@ -3844,9 +3844,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3868,9 +3868,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: node-exporter
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   selector:
     matchLabels: 
@@ -3885,9 +3885,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: node-exporter
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/version: "0.7.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.6.0
+        helm.sh/chart: promhive-0.7.0
     spec:
       automountServiceAccountToken: false
       
@@ -3948,9 +3948,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   replicas: 1
   selector:
@@ -3964,9 +3964,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: kube-state-metrics
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/version: "0.7.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.6.0
+        helm.sh/chart: promhive-0.7.0
     spec:
       serviceAccountName: promhive-kube-state-metrics
       
@@ -4017,9 +4017,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   replicas: 2
   serviceName: promhive-alertmanager-peers
@@ -4035,9 +4035,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: alertmanager
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/version: "0.7.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.6.0
+        helm.sh/chart: promhive-0.7.0
       annotations:
         # a change of the configuration starts the peers anew, one after the other
         checksum/config: 496f93a0549b0719c46a15117fcbef1738e6d24f1b9588c3c1158e740fac7c4a
@@ -4065,7 +4065,7 @@ spec:
                     app.kubernetes.io/component: alertmanager
       containers:
         - name: alertmanager
-          image: promhive:0.6.0
+          image: promhive:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false
@@ -4136,9 +4136,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: nats
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   replicas: 3
   serviceName: promhive-nats
@@ -4154,9 +4154,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: nats
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/version: "0.7.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.6.0
+        helm.sh/chart: promhive-0.7.0
       annotations:
         # NATS reads its configuration only at the start, so a new limit must restart the pods
         promhive.io/max-file: "8589934592"
@@ -4251,9 +4251,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   replicas: 3
   serviceName: promhive-nodes
@@ -4269,9 +4269,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: server
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/version: "0.7.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.6.0
+        helm.sh/chart: promhive-0.7.0
     spec:
       serviceAccountName: promhive
       terminationGracePeriodSeconds: 3600
@@ -4307,7 +4307,7 @@ spec:
               app.kubernetes.io/component: server
       containers:
         - name: promhive
-          image: promhive:0.6.0
+          image: promhive:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false

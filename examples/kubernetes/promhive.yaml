@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 ---
 # Source: promhive/templates/kube-state-metrics.yaml
 apiVersion: v1
@@ -23,9 +23,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 ---
 # Source: promhive/templates/serviceaccount.yaml
 apiVersion: v1
@@ -37,9 +37,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 
 ---
 # Source: promhive/templates/alertmanager.yaml
@@ -52,9 +52,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 stringData:
   alertmanager.yml: |
     inhibit_rules:
@@ -101,9 +101,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
   annotations:
     promhive.io/resource-files: restricted
     promhive.io/resource-rules: restricted
@@ -333,9 +333,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: dashboards
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
     grafana_datasource: "1"
 data:
   promhive.yaml: |
@@ -366,9 +366,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 data:
   default_alertmanager.yml: |
     groups:
@@ -3442,9 +3442,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 rules:
   - apiGroups: [monitoring.coreos.com]
     resources: [alertmanagerconfigs]
@@ -3467,9 +3467,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 rules:
   - apiGroups: [""]
     resources: ["configmaps","endpoints","limitranges","namespaces","nodes","persistentvolumeclaims","persistentvolumes","pods","replicationcontrollers","resourcequotas","secrets","serviceaccounts","services"]
@@ -3517,9 +3517,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 rules:
   - apiGroups: ['']
     resources: [nodes, services, endpoints, pods, namespaces]
@@ -3570,9 +3570,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-alertmanager }
 subjects: [{ kind: ServiceAccount, name: promhive-alertmanager, namespace: monitoring }]
 
@@ -3586,9 +3586,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-kube-state-metrics }
 subjects: [{ kind: ServiceAccount, name: promhive-kube-state-metrics, namespace: monitoring }]
 
@@ -3602,9 +3602,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive }
 subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 
@@ -3619,9 +3619,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   type: ClusterIP
   selector: 
@@ -3643,9 +3643,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3668,9 +3668,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   type: ClusterIP
   selector: 
@@ -3693,9 +3693,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3717,9 +3717,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: node-exporter
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   selector:
     matchLabels: 
@@ -3734,9 +3734,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: node-exporter
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/version: "0.7.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.6.0
+        helm.sh/chart: promhive-0.7.0
     spec:
       automountServiceAccountToken: false
       
@@ -3797,9 +3797,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   replicas: 1
   selector:
@@ -3813,9 +3813,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: kube-state-metrics
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/version: "0.7.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.6.0
+        helm.sh/chart: promhive-0.7.0
     spec:
       serviceAccountName: promhive-kube-state-metrics
       
@@ -3866,9 +3866,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   replicas: 1
   serviceName: promhive-alertmanager-peers
@@ -3884,9 +3884,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: alertmanager
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/version: "0.7.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.6.0
+        helm.sh/chart: promhive-0.7.0
       annotations:
         # a change of the configuration starts the peers anew, one after the other
         checksum/config: 496f93a0549b0719c46a15117fcbef1738e6d24f1b9588c3c1158e740fac7c4a
@@ -3914,7 +3914,7 @@ spec:
                     app.kubernetes.io/component: alertmanager
       containers:
         - name: alertmanager
-          image: promhive:0.6.0
+          image: promhive:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false
@@ -3982,9 +3982,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.6.0"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.6.0
+    helm.sh/chart: promhive-0.7.0
 spec:
   replicas: 1
   serviceName: promhive-nodes
@@ -4000,9 +4000,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: server
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/version: "0.7.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.6.0
+        helm.sh/chart: promhive-0.7.0
     spec:
       serviceAccountName: promhive
       terminationGracePeriodSeconds: 120
@@ -4028,7 +4028,7 @@ spec:
                     app.kubernetes.io/component: server
       containers:
         - name: promhive
-          image: promhive:0.6.0
+          image: promhive:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false
