@@ -62,6 +62,11 @@ function memoryOfSilence({ matcherSets, annotations }: Silence, encodedBytes: nu
   return matcherSets.flat().reduce((sum, matcher) => sum + 400 + 2 * keptPatternBytes(matcher), ownBytes)
 }
 
+function versionOf(mesh: MeshSilence, bytes: Uint8Array): Version {
+  const memoryBytes = memoryOfSilence(mesh.silence, bytes.length)
+  return { mesh, bytes, expiresAtMs: nsToMs(mesh.expiresAtNs), memoryBytes }
+}
+
 /** The longest time for which an ended silence is remembered. No peer is expected to be down for longer. */
 const rememberMs = 366 * 86_400_000
 
@@ -85,8 +90,8 @@ export class SilenceStore implements Silences, GossipedState {
   readonly #file: StateFile | null
   readonly #maintenance: Maintenance
   #closed = false
-  /** New silences that are being written to the disk, by id. They already count against `silencesMax`. */
-  readonly #creating = new Map<string, Silence>()
+  /** Versions that are being written to the disk, by id. Readers do not see them yet. */
+  readonly #writing = new Map<string, Version>()
   /** The last unfinished change of each existing silence, by id. */
   readonly #changing = new Map<string, Promise<unknown>>()
 
@@ -237,13 +242,8 @@ export class SilenceStore implements Silences, GossipedState {
 
     const id = randomId(this.#options.random)
     const next = this.#versionFromDraft(draft, id, msToNs(Math.max(startsAtMs, nowMs)), new Uint8Array(0))
-    this.#creating.set(id, next.silence)
-    try {
-      // the new silence begins before the old one ends, so that no alert gets through in between
-      await Promise.all([this.#change(next), before === null ? null : this.#expire(draft.id)])
-    } finally {
-      this.#creating.delete(id)
-    }
+    // the new silence begins before the old one ends, so that no alert gets through in between
+    await Promise.all([this.#change(next), before === null ? null : this.#expire(draft.id)])
     return id
   }
 
@@ -321,7 +321,10 @@ export class SilenceStore implements Silences, GossipedState {
   /** Writes a version that this peer has made, and then makes it visible and broadcasts it. */
   async #change(mesh: MeshSilence): Promise<void> {
     const bytes = encodeSilence(mesh)
+    this.#writing.set(mesh.silence.id, versionOf(mesh, bytes))
+
     const apply = (): void => {
+      this.#writing.delete(mesh.silence.id)
       const kept = this.#storeIfNewer(mesh, bytes, 'index')
       if (kept !== null) this.broadcast(kept)
     }
@@ -396,12 +399,7 @@ export class SilenceStore implements Silences, GossipedState {
     const kept = mustRememberLonger ? { ...mesh, rememberNs } : mesh
     const bytes = mustRememberLonger ? encodeSilence(kept) : new Uint8Array(encoded)
 
-    this.#versions.set(silence.id, {
-      mesh: kept,
-      bytes,
-      expiresAtMs: nsToMs(mesh.expiresAtNs),
-      memoryBytes: memoryOfSilence(silence, bytes.length),
-    })
+    this.#versions.set(silence.id, versionOf(kept, bytes))
     try {
       this.#index.put(silence)
     } catch (thrown) {
@@ -449,7 +447,7 @@ export class SilenceStore implements Silences, GossipedState {
     const growth = size - (before === undefined ? 0 : sizeOf(before))
     const totalOf = (versions: readonly Version[]): number =>
       versions.reduce((sum, version) => sum + sizeOf(version), growth)
-    const held = [...this.#versions.values()].filter((version) => !this.#isPastRetention(version))
+    const held = this.#heldVersions()
     const total = totalOf(held)
     // `limitForTenant` is lower for a tenant that holds much, which leaves a reserve for the others. If the silence
     // would fit even if its tenant held everything, the tenant's real size need not be computed.
@@ -463,9 +461,13 @@ export class SilenceStore implements Silences, GossipedState {
   }
 
   #countSilencesOf(tenants: string): number {
-    const held = new Map(this.#creating)
-    for (const [id, version] of this.#versions) if (!this.#isPastRetention(version)) held.set(id, version.mesh.silence)
-    return [...held.values()].filter((silence) => this.#tenantsOf(silence) === tenants).length
+    return this.#heldVersions().filter(({ mesh }) => this.#tenantsOf(mesh.silence) === tenants).length
+  }
+
+  /** The versions that count against limits. Without those being written, concurrent requests would all fit. */
+  #heldVersions(): Version[] {
+    const unchanged = [...this.#versions.values()].filter(({ mesh }) => !this.#writing.has(mesh.silence.id))
+    return [...unchanged, ...this.#writing.values()].filter((version) => !this.#isPastRetention(version))
   }
 
   /** A key for the tenants to which a silence is restricted; '' if it is not restricted. */

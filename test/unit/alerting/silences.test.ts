@@ -273,3 +273,21 @@ it('a matcher for an empty value silences alerts that lack the label', async () 
   await silences.set(draft(clock, { matcherSets: [[equals('team', ''), equals('alertname', 'Down')]] }))
   expect(silences.matching(down)).toHaveLength(1)
 })
+
+it.each([
+  { name: 'creations', isEdit: false },
+  { name: 'edits', isEdit: true },
+])('concurrent $name share the limit of the total size', async ({ isEdit }) => {
+  const clock = simulatedClock(startMs)
+  const silences = openSilences(clock, { disk: simulatedDisk(seededRng(1)), memoryBytesMax: 130_000 })
+  const ids: string[] = []
+  for (let i = 0; i < 3; i++) ids.push(isEdit ? await silences.set(draft(clock)) : '')
+
+  // Each takes a little over 50,000 bytes of memory
+  const large = ids.map((id) => draft(clock, { id, comment: 'x'.repeat(10_000) }))
+  const results = await Promise.allSettled(large.map((one) => silences.set(one)))
+  expect(results).toMatchObject([{ status: 'fulfilled' }, { status: 'fulfilled' }, { reason: { code: 'BAD_REQUEST' } }])
+
+  await silences.set(draft(clock))
+  expect(silences.count().active).toBe(isEdit ? 4 : 3)
+})
