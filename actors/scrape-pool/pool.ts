@@ -338,6 +338,8 @@ export class ScrapePool {
           ({ actor }) =>
             new Promise<void>((done) => {
               if (!actor.send({ type: 'scrape', done })) done()
+              // While a failed actor waits for its restart, the request stays in its mailbox, which a stop discards
+              else if (actor.waitingMessages > 0) void actor.ended.then(done)
             }),
         ),
       )

@@ -1,5 +1,5 @@
 // A whole pool under a virtual clock: slots, staleness, reloads, limits, leaving and returning targets.
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { targetItem } from '../../../cluster/placement/work-owner.ts'
 import { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
 import { targetsPerStep } from '../../../actors/scrape-pool/pool.ts'
@@ -10,6 +10,7 @@ import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import type { TargetGroup } from '../../../src/model/target-group.ts'
 import type { HttpResponse, HttpRequest } from '../../../src/ports/http.ts'
 import { type ScrapeOptions } from '../../../src/scrape/options.ts'
+import { TargetScrape } from '../../../src/scrape/target-scrape.ts'
 import { defaultScrapeFeatures, defaultScrapeOptions, relabelRule } from '../../support/default-options.ts'
 import { appended, MemoryAppender } from '../../support/memory-appender.ts'
 import { testRuntime } from '../../support/runtime.ts'
@@ -658,6 +659,24 @@ it.each([
   rig.shared()
   await rig.clock.advance(5 * intervalMs)
   expect([rig.appends(true), rig.requests.length, rig.actorFailures]).toEqual([expected, 3, []])
+})
+
+it('responds to a request for a scrape if the target is stopped while it waits for a restart', async () => {
+  const rig = new Rig()
+  const address = { scrapePool: 'j', scrapeUrl: '' }
+  await rig.manager.applyConfig([rig.job()])
+  rig.manager.updateTargets('j', [group('h:1')])
+  await rig.clock.advance(intervalMs)
+
+  const scrape = vi.spyOn(TargetScrape.prototype, 'scrape').mockRejectedValueOnce(new Error('BUG: injected'))
+  await rig.manager.scrapeNow(address)
+  scrape.mockRestore()
+  expect(rig.actorFailures).toHaveLength(1)
+
+  const responded = vi.fn()
+  void rig.manager.scrapeNow(address).then(responded)
+  await Promise.all([rig.manager.stop(), rig.clock.advance(1)])
+  expect(responded).toHaveBeenCalledOnce()
 })
 
 describe('many jobs', () => {
