@@ -380,7 +380,7 @@ export class RangeRunner {
       const b = histogramHi[k]!
       if (a === b) continue
       const floats = hi[k]! - lo[k]!
-      this.#budget.tick((b - a) * 16)
+      this.#budget.tick((b - a) * 16 + floats)
       if (ignoresHistograms) {
         if (floats > 0) this.#annotations.ignoredInMixedRange(noting.name, span)
         continue
@@ -435,7 +435,10 @@ export class RangeRunner {
       present[base + k] = histogramSample
       out[base + k] = 0
     }
-    this.#runKernels(0, labels)
+
+    let touched = 0
+    for (let k = 0; k < steps; k++) touched += hi[k]! - lo[k]!
+    this.#runKernels(touched, labels)
     return row
   }
 

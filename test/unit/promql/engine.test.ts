@@ -173,6 +173,21 @@ it('looks at cancellation while it works, not only between series', () => {
   expect(() => runQuery(planned('stddev_over_time(x[1h])', wide), long, budget)).toThrow('query was canceled')
 })
 
+it.each([
+  { name: 'that the function ignores', query: 'stddev_over_time(x[2h])', histogramAt: 0 },
+  { name: 'in every window', query: 'changes(x[2h])', histogramAt: 0 },
+  { name: 'in the last window only', query: 'sum_over_time(x[2h])', histogramAt: 4_000 },
+])('checks the deadline among floats with one histogram $name', ({ query, histogramAt }) => {
+  const mixed = new MemoryStorage()
+  const { histogram } = parseTestHistogram('{{count:1 sum:1 buckets:[1]}}')
+  for (let i = 0; i <= 4_000; i++) mixed.append(['__name__', 'x'], i * 1_000, i, i === histogramAt ? histogram : null)
+
+  let polls = 0
+  const budget = new Budget({ samplesMax: 5e7, deadlineMs: 10, nowMs: () => polls++ })
+  const wide = { ...times, startMs: 0, endMs: 4_000_000, stepMs: 1_000 }
+  expect(() => runQuery(planned(query, wide), mixed, budget)).toThrow('query timed out')
+})
+
 it('looks at cancellation while it makes classic series of native histograms', () => {
   const long = new MemoryStorage()
   const { histogram } = parseTestHistogram('{{schema:-53 custom_values:[1 5] count:6 sum:20 buckets:[1 2 3]}}')
