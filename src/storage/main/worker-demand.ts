@@ -64,8 +64,9 @@ export class WorkerDemand {
   readonly #bursts: Need
   /** The number of windows so far in which records had a backlog. */
   #backlogs = 0
-  /** The time of the first backlog that was not ignored; Infinity until then. */
+  /** The time of the first backlog after the ignored ones, or after a long time without any; Infinity until then. */
   #firstBacklogMs = Infinity
+  #lastBacklogMs = -Infinity
 
   constructor(workers: number, nowMs: number) {
     this.#ingestion = new Need(workers, idleMs.ingestion, nowMs)
@@ -98,7 +99,11 @@ export class WorkerDemand {
     // Records are the cause only if they were slower than all queries. Otherwise they may just have waited behind one
     const isBacklog = isOverloaded && slowestMs.records > slowestMs.query
     if (isBacklog && ++this.#backlogs <= coldBacklogsMax) return
-    if (isBacklog) this.#firstBacklogMs = Math.min(this.#firstBacklogMs, nowMs)
+    if (isBacklog) {
+      // No idle time would keep the workers between backlogs that are this far apart, so each is a burst of its own
+      if (nowMs - this.#lastBacklogMs > idleMs.ingestion.max) this.#firstBacklogMs = nowMs
+      this.#lastBacklogMs = nowMs
+    }
 
     // Overload raises one need to the maximum: `ingestion` if backlogs recur, and otherwise `bursts`
     const cause = isBacklog && nowMs - this.#firstBacklogMs > burstMs ? this.#ingestion : this.#bursts

@@ -140,6 +140,16 @@ it.each([[60_000, 1], [61_000, 8]])('the next start after a second backlog %i ms
   expect(demand.wantedAtStart).toBe(expected)
 }) // prettier-ignore
 
+it.each([
+  { name: 'every eight hours is recurring', minutes: 480, keptMinutes: 30 },
+  { name: 'at longer intervals is a burst each time', minutes: 481, keptMinutes: 3 },
+])('a backlog $name', ({ minutes, keptMinutes }) => {
+  expect(changes(() => 1_000, every(minutes, backlog)).slice(2, 4)).toEqual([
+    [minutes, 8],
+    [minutes + keptMinutes, 1],
+  ])
+})
+
 it('a steady load keeps the workers that it needs, with a reserve', () => {
   const loadAt = (minute) =>
     minute === 0 ? heavyQuery : { busy: 0.9, cores: 1.2, slowestMs: { query: 50, records: 5 } }
