@@ -10,6 +10,8 @@
 // On the wire, a request with hints has the kind `early`. Its response lists the shards whose hints were refused.
 //
 // A request without records only checks `after`, and so asks whether the node has certain records.
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { HintRequest, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { SendToPeer } from '../../../protocols/bus/peer-responses.ts'
@@ -29,12 +31,14 @@ export type HintSenderDependencies = Readonly<{
   peers: Readonly<{ request: SendToPeer }>
   membership: Membership
   clock: Clock
+  logger: Logger
 }>
 
 const triesMax = 4
 const retryMs = 100
 const slowRequestMs = 250
 const requestBytesMax = 4 << 20
+const warnEveryMs = 60_000
 
 /** The last record of a shard that a node has received, with its offset in the spool. */
 type Delivered = SpooledId & Readonly<{ offset: Offset }>
@@ -50,6 +54,10 @@ type Recipient = {
   isSending: boolean
   /** `send` waits only for a `current` node: not after a failed attempt, nor while the node gets a backlog. */
   state: 'current' | 'unresponsive' | 'catchingUp'
+  /** The monotonic time of the last warning. A recovery does not reset it, or a flapping node would flood the log. */
+  warnedMs: number
+  /** Whether a failure was logged, and no delivery has succeeded since. */
+  isFailureLogged: boolean
 }
 
 export class HintSender {
@@ -119,8 +127,18 @@ export class HintSender {
   /** Resolves when the node has all records that are spooled now, or has failed to take them. */
   #deliverTo(node: NodeId): Promise<void> {
     let recipient = this.#recipients.get(node)
-    if (recipient === undefined)
-      this.#recipients.set(node, (recipient = { delivered: new Map(), next: null, isSending: false, state: 'current' }))
+    if (recipient === undefined) {
+      recipient = {
+        delivered: new Map(),
+        next: null,
+        isSending: false,
+        state: 'current',
+        warnedMs: -Infinity,
+        isFailureLogged: false,
+      }
+      this.#recipients.set(node, recipient)
+    }
+
     const { promise } = (recipient.next ??= Promise.withResolvers())
     if (!recipient.isSending) void this.#deliver(node, recipient)
     return promise
@@ -140,9 +158,11 @@ export class HintSender {
           while (!this.#stopped && (await this.#sendSome(node, recipient.delivered, skipped, behind)))
             recipient.state = 'catchingUp'
           recipient.state = 'current'
+          this.#logRecovery(node, recipient)
           break
-        } catch {
+        } catch (thrown) {
           recipient.state = 'unresponsive'
+          this.#logFailure(node, recipient, thrown)
           if (!membership.isAlive(node)) break
           await clock.sleep(retryMs)
         }
@@ -150,6 +170,25 @@ export class HintSender {
       resolve()
     }
     recipient.isSending = false
+  }
+
+  #logFailure(node: NodeId, recipient: Recipient, thrown: unknown): void {
+    const { clock, logger } = this.#deps
+    if (this.#stopped || clock.monotonicMs() - recipient.warnedMs < warnEveryMs) return
+
+    recipient.warnedMs = clock.monotonicMs()
+    recipient.isFailureLogged = true
+    logger.warn(
+      { node, err: messageOf(thrown) },
+      'Cannot send spooled samples to a node: its replicas lack them until a retry succeeds or NATS delivers them',
+    )
+  }
+
+  #logRecovery(node: NodeId, recipient: Recipient): void {
+    if (this.#stopped || !recipient.isFailureLogged) return
+
+    recipient.isFailureLogged = false
+    this.#deps.logger.info({ node }, 'Spooled samples reach a node again')
   }
 
   /**

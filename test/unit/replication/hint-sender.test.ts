@@ -1,6 +1,7 @@
 // While the log is down, a writer hears that its record is kept when readers see it, and waits for no node that is
 // unresponsive.
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
+import { silentLogger } from '../../../src/base/logger.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { HintSender, addHints } from '../../../src/replication/spooling/hint-sender.ts'
 import { afterPromises } from '../../../src/ports/node/turn.ts'
@@ -20,6 +21,7 @@ function hive(recordBytes = 10) {
   })
   const sender = new HintSender({
     clock,
+    logger: silentLogger,
     spool: {
       isSettled: () => world.isApplied || kept.length === 0,
       unapplied: (_, after) => kept.slice(after),
@@ -97,6 +99,7 @@ it('sends the records of other shards although a node has no replica yet of one 
   const seen = []
   const sender = new HintSender({
     clock,
+    logger: silentLogger,
     spool: {
       isSettled: () => false,
       unapplied: (_, after) => spooled.slice(after),
@@ -135,7 +138,8 @@ function spooler(rows, sizes) {
     unappliedRange: (shard) => ({ first: 1, last: sizes[shard].length }),
   }
   const membership = { number: 1, table: { rows }, isAlive: () => world.isAlive }
-  return { clock, world, sender: new HintSender({ clock, spool, peers: { request }, membership }) }
+  const logger = { ...silentLogger, warn: vi.fn(), info: vi.fn() }
+  return { clock, world, logger, sender: new HintSender({ clock, logger, spool, peers: { request }, membership }) }
 }
 
 it('sends what an earlier run has spooled to the in-sync and partial replicas of its shard, and then checks once a second', async () => {
@@ -187,6 +191,34 @@ it.each([false, true])('sends nothing and leaves no timer once it has stopped (f
   sender.stop()
   await Promise.all([sender.send(0), clock.advance(200)])
   expect([world.requests, clock.pending]).toEqual([['0 2: 0.1'], 0])
+})
+
+it('logs a failure at once and then every minute, and logs the recovery', async () => {
+  const { clock, world, logger } = spooler([{ ready: [2] }], [[1]])
+  world.isFailing = true
+  await clock.advance(50)
+  expect(logger.warn.mock.calls).toEqual([[{ node: 2, err: 'no response' }, expect.stringContaining('Cannot send')]])
+
+  await clock.advance(59_000)
+  expect(logger.warn).toHaveBeenCalledTimes(1)
+  await clock.advance(2_000)
+  expect(logger.warn).toHaveBeenCalledTimes(2)
+  expect(logger.info).not.toHaveBeenCalled()
+
+  world.isFailing = false
+  await clock.advance(5_000)
+  expect(logger.info.mock.calls).toEqual([[{ node: 2 }, 'Spooled samples reach a node again']])
+})
+
+it('logs a flapping node only once in a minute', async () => {
+  const { clock, world, logger } = spooler([{ ready: [2] }], [[1]])
+  for (let i = 0; i < 10; i++) {
+    world.isFailing = !world.isFailing
+    await clock.advance(2_000)
+  }
+
+  expect(logger.warn).toHaveBeenCalledTimes(1)
+  expect(logger.info).toHaveBeenCalledTimes(1)
 })
 
 it('starts over at once if a node has lost its hints', async () => {
