@@ -51,9 +51,11 @@ export const steps: readonly Step[] = [
   { name: 'install', command: `INSTALL=1 ${vitest('install/packages.test.ts')}`, partOf: ci.name, peers: [nats] },
   {
     name: 'upgrades',
-    command: `LONG=1 ${vitest('e2e/upgrade', 'e2e/hive-upgrade', 'compatibility/mixed-')}`,
+    command: `LONG=1 ${vitest('e2e/upgrade', 'compatibility/mixed-')}`,
     peers: [lastRelease, nats],
   },
+  // It bounds the gaps in scrapes, so it must not run beside the other upgrades
+  { name: 'hive-upgrade', command: vitest('e2e/hive-upgrade'), peers: [lastRelease, nats] },
   {
     name: 'control',
     command: vitest('compatibility/previous-release'),
