@@ -4,7 +4,7 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import type { Browser, Page, Request } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import { panelsSettled, startBrowser } from '../support/browser.ts'
+import { boxInView, panelsSettled, startBrowser } from '../support/browser.ts'
 import { buildUiIfStale } from '../support/build.ts'
 import { Exporter } from '../support/exporter.ts'
 import { missingPrograms, until } from '../support/processes.ts'
@@ -88,7 +88,7 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
     await settled()
     expect(page.url()).toContain('/dashboard?uid=shop&from=now-1h&to=now&var-job=shop')
     const graph = tile('Duration').locator('.u-over')
-    const { x, y, width } = (await graph.boundingBox())!
+    const { x, y, width } = await boxInView(graph)
     await page.mouse.move(x + width / 4, y + 30)
     await page
       .getByRole('tooltip')
@@ -180,6 +180,8 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
       }
       expect([path, await page.evaluate('document.documentElement.scrollWidth')]).toEqual([path, 320])
     }
+    // In the larger window, the panel with the invalid query could come into view and cause another complaint
+    await page.goto('about:blank')
     complaints.splice(0)
     await page.setViewportSize({ width: 1280, height: 900 })
   })

@@ -63,6 +63,9 @@ it('scrapes and pages with a token from the environment, and shows it nowhere', 
   }
   expect(server.log).not.toContain('hunter2')
   expect(server.log).not.toContain('is not replaced')
+
+  // grep fails if the server renames a file meanwhile
+  await server.stop('SIGKILL')
   expect(spawnSync('grep', ['-r', 'hunter2', home.path]).status).toBe(1)
 })
 

@@ -6,6 +6,7 @@ import { pagesOfAlertmanager, pagesOfPrometheus } from '../../protocols/http/pag
 import { bearer, startGuarded, tokenLine } from '../support/access/guarded.ts'
 import { eventually, panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
 import { isLong, variants } from '../support/long-tests.ts'
+import { until } from '../support/processes.ts'
 import { ServerHome } from '../support/server.ts'
 import { siteMissing, startSmallSite } from '../support/dashboards/small-site.ts'
 
@@ -69,6 +70,8 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     for (const event of ['requestfinished', 'requestfailed']) page.on(event, (request) => pending.delete(request))
   })
   afterEach(async () => {
+    // A handler that still waits in `route.fetch` throws when its page closes
+    await page.unrouteAll({ behavior: 'ignoreErrors' })
     await page.close()
     expect(errors).toEqual([])
   })
@@ -174,7 +177,8 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     await eventually(text).toMatch(/Outdated: data of .*The disk has failed/)
     await pictures(`outdated-${path.split('?')[0]}`)
     await page.unroute(api)
-    await eventually(async () => (await settled(), later())).not.toContain('Outdated')
+    // The slowest refresh is due after a minute, which takes twelve steps
+    await expect.poll(() => settled().then(later), { timeout: 90_000 }).not.toContain('Outdated')
   })
 
   it.each(['hang', 500, 401])('shows in the header that its requests fail: %s', async (fault) => {
@@ -194,7 +198,8 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     )
     await open('overview')
     await page.getByText('Nothing is firing').waitFor()
-    await page.getByRole('heading', { name: 'Machines' }).selectText()
+    // Until the machines have been loaded, a placeholder has the same heading. It is no region
+    await page.getByRole('region', { name: 'Machines' }).getByRole('heading').selectText()
     isFailing = true
     await page.clock.fastForward(10_000)
     await page.getByText('Nothing is firing').waitFor({ state: 'detached' })
@@ -271,7 +276,9 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     const query = queries
       .map(({ expr }) => expr.replace('$instance', '.*').replace('$__rate_interval', '1m'))
       .join(' or ')
-    const value = Number((await site.server.api('query', { query })).result[0].value[1])
+    // A scrape that times out leaves no value until the next one
+    const sample = await until(query, async () => (await site.server.api('query', { query })).result[0])
+    const value = Number(sample.value[1])
     expect(value).toBeGreaterThanOrEqual(least)
     expect(value).toBeLessThan(most)
     if (!isLong) return

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { pagesOfAlertmanager, pagesOfPrometheus } from '../../protocols/http/pages.ts'
-import { expectAccessible, panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
+import { boxInView, expectAccessible, panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
 import { textFaults } from '../support/dashboards/legibility.ts'
 import { siteMissing, startSmallSite } from '../support/dashboards/small-site.ts'
 import { isLong } from '../support/long-tests.ts'
@@ -135,7 +135,7 @@ describe.skipIf(siteMissing !== '')(`the layout of all pages ${siteMissing}`, { 
     if ((await graph.count()) === 0) return
     await graph.evaluate((element) => element.scrollIntoView({ block: 'center' }))
     await settled()
-    const { x, y, width, height } = await graph.boundingBox()
+    const { x, y, width, height } = await boxInView(graph)
     await page.evaluate(() => (window.known = new WeakSet(document.querySelectorAll('*'))))
     const findTooltip = () =>
       [...document.querySelectorAll('body *')].find(

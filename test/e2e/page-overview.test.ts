@@ -56,6 +56,12 @@ async function write(server, series) {
   ).toBe(204)
 }
 
+/** Runs in the page, which restores its scroll position for only three seconds. A busy machine loads for longer. */
+function prolongScrollRestoration() {
+  const original = window.setTimeout.bind(window)
+  window.setTimeout = (act, ms) => original(act, ms === 3_000 ? 30_000 : ms)
+}
+
 describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
   let home, server, browser, page
   const region = (name) => page.getByRole('region', { name, exact: true })
@@ -68,7 +74,8 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
   }
   async function valueAt(locator, share) {
     await pointAt(sparklineIn(locator), share)
-    return sparklineIn(locator).locator('+ span b').innerText()
+    // Does not wait for the value: if a late section has moved the sparkline, the caller must point again
+    return (await texts(sparklineIn(locator).locator('+ span b'))).join()
   }
 
   beforeAll(async () => {
@@ -153,11 +160,14 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     await page.goto(`${server.url}/overview`)
     await region('Services').locator('tbody tr').waitFor()
     const link = region('Machines').getByRole('link', { name: 'web-1:9100' })
+    // A section that arrived later would move the link away from the saved position
+    await eventually(() => page.locator('main .late').count()).toBe(0)
     await link.focus()
     expect(await page.evaluate('scrollY')).toBeGreaterThan(300)
     await link.press('Enter')
     await page.getByRole('heading', { name: 'Machine', exact: true }).waitFor()
     expect(await page.evaluate('[document.activeElement.tagName, scrollY]')).toEqual(['MAIN', 0])
+    await page.evaluate(prolongScrollRestoration)
     await page.goBack()
     await eventually(async () => (await link.boundingBox()).y).toSatisfy((y) => y >= 0 && y < 300)
     await page.setViewportSize(size)
@@ -185,7 +195,8 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     )
     await page.getByRole('link', { name: 'Overview' }).click()
     await page.getByText('No changes in this time range').waitFor()
-    expect([await picker.innerText(), await headline()]).toEqual([chosen, '1 alert firing, 1 target down'])
+    expect(await picker.innerText()).toBe(chosen)
+    await eventually(headline).toBe('1 alert firing, 1 target down')
   })
 
   it('does not count sites and targets without a result as up', async () => {

@@ -1,7 +1,7 @@
 // A real browser signs in at a real OpenID provider, for a lone node and with LONG=1 for a hive.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { bearer, shapes, startGuarded } from '../support/access/guarded.ts'
-import { startBrowser } from '../support/browser.ts'
+import { eventually, startBrowser } from '../support/browser.ts'
 import { buildUiIfStale } from '../support/build.ts'
 import { clientSecret, startProvider } from '../support/access/oidc-provider.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'
@@ -80,8 +80,9 @@ describe.skipIf(missingPrograms('chromium') !== '').each(shapes)('%s', { timeout
     expect(await page.locator('body').innerText()).not.toContain('bank')
     const linksOf = (name) =>
       page.getByRole('navigation').getByRole('group', { name }).getByRole('link').allInnerTexts()
-    const pages = await Promise.all(['Alerting', 'Scraping', 'Server'].map(linksOf))
-    expect(pages.map((names) => names.map((name) => name.trim()))).toEqual([
+    // Some links appear only when the server's flags have been loaded
+    const pages = () => Promise.all(['Alerting', 'Scraping', 'Server'].map(linksOf))
+    await eventually(async () => (await pages()).map((names) => names.map((name) => name.trim()))).toEqual([
       ['Alerts', 'Incidents', 'Notifications', 'Silences', 'Rules', 'Backtest'],
       ['Targets', 'Discovery'],
       ['Storage', 'Alertmanagers', 'Manual'],

@@ -105,12 +105,14 @@ describe.skipIf(missing !== '')(
       )
 
       it.each([
-        { typed: 'queue_b', keys: ['Enter'], completed: 'queue_bytes' },
-        { typed: 'up{job="sh', keys: ['Tab'], completed: 'up{job="shop"}' },
-        { typed: 'up', keys: ['ArrowDown', 'ArrowDown', 'Enter'], completed: 'up_total' },
-      ])('completes $typed by $keys', async ({ typed, keys, completed }) => {
+        { typed: 'queue_b', offered: 'queue_bytes', keys: ['Enter'], completed: 'queue_bytes' },
+        { typed: 'up{job="sh', offered: 'shop', keys: ['Tab'], completed: 'up{job="shop"}' },
+        { typed: 'up', offered: 'up_total', keys: ['ArrowDown', 'ArrowDown', 'Enter'], completed: 'up_total' },
+      ])('completes $typed by $keys', async ({ typed, offered, keys, completed }) => {
         await retype(editor(), typed)
-        await page.getByRole('option').first().waitFor()
+        // The list for earlier letters stays, disabled, until the server has responded
+        const list = page.locator('.cm-tooltip-autocomplete:not(.cm-tooltip-autocomplete-disabled)')
+        await list.getByRole('option').filter({ hasText: offered }).first().waitFor()
         await pause()
         for (const key of keys) await press(key)
 
@@ -299,7 +301,10 @@ describe.skipIf(missing !== '')(
       await type('up\n')
       await eventually(() => editor().textContent()).toMatch(/\bup\b/)
 
-      await retype(page.getByRole('textbox', { name: 'Title', exact: true }), 'Shops ')
+      // The metric's title comes with the server's response, and would end the selection of the old one
+      const title = page.getByRole('textbox', { name: 'Title', exact: true })
+      await eventually(() => title.inputValue()).not.toBe('New panel')
+      await retype(title, 'Shops ')
       await pause()
       await type('online\n')
       await button('Save').click()

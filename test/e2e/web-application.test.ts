@@ -5,7 +5,7 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import { startBrowser } from '../support/browser.ts'
+import { eventually, startBrowser } from '../support/browser.ts'
 import { buildUiIfStale } from '../support/build.ts'
 import { Exporter } from '../support/exporter.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'
@@ -122,10 +122,14 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     ] as const) {
       await page.emulateMedia({ colorScheme })
       const options = JSON.stringify({ runOnly: rules, resultTypes: ['violations'] })
-      const { violations } = (await page.evaluate(`axe.run(document, ${options})`)) as {
-        violations: { id: string; nodes: { html: string }[] }[]
+      const violations = async (): Promise<unknown> => {
+        const found = (await page.evaluate(`axe.run(document, ${options})`)) as {
+          violations: { id: string; nodes: { html: string }[] }[]
+        }
+        return found.violations.map(({ id, nodes }) => [id, nodes[0]!.html])
       }
-      expect(violations.map(({ id, nodes }) => [path, colorScheme, id, nodes[0]!.html])).toEqual([])
+      // Colours of values follow the theme a moment later, and previous data is dimmed while the next is loading
+      await expect.poll(violations, { timeout: 60_000, message: `${path} ${colorScheme}` }).toEqual([])
     }
     const widths = (await page.evaluate('[document.documentElement.scrollWidth, innerWidth]')) as number[]
     expect([path, ...widths]).toEqual([path, 320, 320])
@@ -232,12 +236,16 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await type('vector(41) + 1')
     await page.getByRole('cell', { name: '42', exact: true }).waitFor()
     expect(page.url()).toContain('g0.expr=vector')
+    // The result may arrive before the editor's code
+    await page.locator('.cm-content').waitFor()
     expect(await page.evaluate('document.activeElement.shadowRoot.activeElement.ariaLabel')).toBe('Expression')
     await choose('button', 'Saved queries')
     await page.getByLabel('Name for this query').fill('The answer')
     await page.keyboard.press('Enter')
     await page.getByText('is saved in this browser').waitFor()
     await page.keyboard.press('Escape')
+    // The dialog gives the focus back when it is removed, which is a moment after it has closed
+    await page.locator('dialog').waitFor({ state: 'detached' })
     await type('hostile{b="none"}')
     await page.getByText('excludes every series of').waitFor()
     await type('hostle')
@@ -318,7 +326,8 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       else if (hash !== '') await page.evaluate(`location.hash = ${JSON.stringify(hash)}`)
       else await show(from)
       await page.locator('main').getByText(shows).first().waitFor()
-      expect(new URL(page.url()).pathname + new URL(page.url()).search).toContain(to)
+      // The previous page may have the same text
+      await eventually(() => new URL(page.url()).pathname + new URL(page.url()).search).toContain(to)
     }
   })
 
@@ -331,6 +340,8 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await page.getByRole('button', { name: 'Expire', exact: true }).click()
     await page.getByText('The silence has expired').waitFor()
     await page.getByRole('button', { name: 'Undo' }).click()
+    // Until then, the list may still show the first silence
+    await page.getByText('The silence has expired').waitFor({ state: 'detached' })
     await page.getByText('Silences 2 alerts').waitFor()
     await page.goto(`${alertmanager}/notifications?silenced=true`)
     await page.getByRole('link', { name: 'by kim: migration' }).first().waitFor()
@@ -353,16 +364,14 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       const first = () => own.locator('main li').first().innerText()
       const before = await first()
       isReversed = !isReversed
-      await until(
-        'the refresh',
-        async () => (
-          await own.clock.fastForward(10_000),
-          (await first()).includes('b=other') !== before.includes('b=other')
-        ),
-      )
+      // Only once, because further jumps would make the page give up its request. The clock keeps running
+      await own.clock.fastForward(10_000)
+      await until('the refresh', async () => (await first()).includes('b=other') !== before.includes('b=other'))
       expect(await own.locator('dialog:modal').count()).toBe(1)
       await own.getByRole('button', { name: 'Cancel' }).click()
     }
+    // A handler that still waits in `route.fetch` throws when its page closes
+    await own.unrouteAll({ behavior: 'ignoreErrors' })
     await own.close()
   })
 
@@ -581,7 +590,8 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await page.keyboard.press('Control+k')
     await page.getByRole('combobox', { name: 'Page, query' }).waitFor()
     await page.keyboard.type('alert hostile')
-    await page.getByRole('option', { name: 'Hostile' }).first().waitFor()
+    // The alert's silence matches too, and may be listed before the alerts have arrived
+    await page.getByRole('option', { name: /^Hostile/, selected: true }).waitFor()
     await page.keyboard.press('Enter')
     await page.waitForURL(/alert\?/)
     // a page that comes late does not take the place of the one that was asked for after it

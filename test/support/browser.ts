@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { chromium } from 'playwright-core'
 import { expect } from 'vitest'
 import { buildUiIfStale } from './build.ts'
+import { until } from './processes.ts'
 
 /** Without these, Chromium emulates a GPU. */
 const lightFlags = ['--disable-gpu', '--disable-gpu-rasterization', '--disable-software-rasterizer']
@@ -22,6 +23,16 @@ export async function startBrowser(...flags: readonly string[]) {
 
 /** Like `expect.poll`, with enough time for a busy machine. */
 export const eventually = (read) => expect.poll(read, { timeout: 20_000 })
+
+/**
+ * Scrolls to an element, and returns its box. A graph is replaced whenever it is drawn anew, and Playwright's own
+ * `scrollIntoViewIfNeeded` and `boundingBox` fail if that happens during the call.
+ */
+export const boxInView = (locator) =>
+  until('the element is in view', async () => {
+    await locator.scrollIntoViewIfNeeded()
+    return locator.boundingBox()
+  })
 
 /** Runs axe in both themes. */
 export async function expectAccessible(page) {

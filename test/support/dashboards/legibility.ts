@@ -1,5 +1,6 @@
 // Finds text that overlaps other text, is clipped or is covered, in a real browser.
 import { expect } from 'vitest'
+import { boxInView } from '../browser.ts'
 
 /**
  * The faults of the text inside an element, as sentences. Text may end in an ellipsis, and may be scrolled out of view.
@@ -12,9 +13,7 @@ export const textFaults = (locator) => locator.evaluate(findFaults)
  * text.
  */
 export async function expectLegibleTooltip(graph, tooltip, xShare = 0.5) {
-  const area = graph.locator('.u-over')
-  await area.scrollIntoViewIfNeeded()
-  const { x, y, width, height } = await area.boundingBox()
+  const { x, y, width, height } = await boxInView(graph.locator('.u-over'))
   const page = graph.page()
   // The tooltip's code may arrive after the graph
   await page.mouse.move(x + width * xShare, y + height / 2)
