@@ -2,6 +2,7 @@
 // Source: thanos pkg/block/block.go, Upload.
 import type { Cancellation } from '../../base/cancel.ts'
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
+import { PromhiveError } from '../../base/errors.ts'
 import { labelsToObject, type Labels } from '../../model/labels.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { listNumbered } from '../../ports/foreign-files.ts'
@@ -42,7 +43,8 @@ export async function uploadBlock(
       sizeBytes,
       read(offset, length) {
         const bytes = new Uint8Array(length)
-        file.read(bytes, offset)
+        if (file.read(bytes, offset) < length)
+          throw new PromhiveError('STORAGE_CORRUPT', `cannot upload ${file.path}: it no longer has ${sizeBytes} bytes`)
         return bytes
       },
     }
