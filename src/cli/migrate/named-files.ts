@@ -1,6 +1,6 @@
 // The files that a configuration names. Secrets are read only when a notification is sent, so neither a start nor the
 // final comparison would notice that Promhive cannot read one.
-import { closeSync, constants, openSync, readFileSync } from 'node:fs'
+import { closeSync, constants, existsSync, openSync, readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { ifUsable } from '../../base/file-errors.ts'
 import { decodeText } from '../../base/text-file.ts'
@@ -9,6 +9,10 @@ import { refusal, type Account } from './plan.ts'
 import { asUser } from './system.ts'
 
 export type NamedFile = Readonly<{ key: string; path: string }>
+type Service = Readonly<{ configFile: string; account: Account }>
+
+/** Other keys that end in `_file` may be labels, or logs that do not exist yet. */
+const secretKey = /(^|_)(username|password|credentials|token|secret|key|cert|ca|kubeconfig)_file$/
 
 /** The values of all keys that end in `_file`. */
 export function namedFiles(configFile: string): NamedFile[] {
@@ -21,16 +25,23 @@ export function namedFiles(configFile: string): NamedFile[] {
   return within(parseYaml(decodeText(readFileSync(configFile)), configFile).root, '')
 }
 
-/** Throws unless the new service can read every file that the old one can. */
-export function checkReadable(files: readonly NamedFile[], before: Account, after: Account): void {
+/**
+ * Throws unless the new service can read the files of its configuration: all that the old service can read, and all
+ * secrets that the old configuration does not name.
+ */
+export function checkNamedFiles(before: Service, after: Service): void {
   const canRead = (account: Account, path: string): boolean =>
     asUser(account, () => ifUsable(() => closeSync(openSync(path, constants.O_RDONLY | constants.O_NONBLOCK))) !== null)
 
-  for (const { key, path } of files) {
-    if (!canRead(before, path)) continue
+  const oldPaths = new Set(namedFiles(before.configFile).map(({ path }) => path))
+  for (const { key, path } of namedFiles(after.configFile)) {
+    const isNewSecret = secretKey.test(key) && !oldPaths.has(path)
+    if (!isNewSecret && !canRead(before.account, path)) continue
+
+    if (!existsSync(path)) throw refusal(`${after.configFile} names ${path} (${key}), which does not exist`)
     if (/^(\/var)?\/tmp\//.test(path))
       throw refusal(`Promhive's service has its own /tmp, and would not find ${path} (${key})`)
-    if (!canRead(after, path))
+    if (!canRead(after.account, path))
       throw refusal(
         `Promhive runs as Prometheus' user with the groups of both services, and cannot read ${path} (${key}). Let its group read it`,
       )

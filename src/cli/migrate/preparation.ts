@@ -22,7 +22,7 @@ import {
   type Flag,
   type Translation,
 } from './flags.ts'
-import { checkReadable, namedFiles } from './named-files.ts'
+import { checkNamedFiles, namedFiles } from './named-files.ts'
 import { getData, getJson, getText, observe } from './observation.ts'
 import { refusal, type MigrateFlags, type Observation, type OldService, type Plan } from './plan.ts'
 import { findService, type RunningService } from './running-services.ts'
@@ -76,8 +76,10 @@ export async function prepare(options: MigrateFlags): Promise<Readonly<{ plan: P
   const environment = sharedEnvironment(found)
 
   await checkPromhiveWouldStart(words, { account, environment, oldDirectory: prometheus.service.dataDirectory })
-  // Promhive must be able to read the files that the configurations refer to, if the old services can
-  for (const one of found) checkReadable(namedFiles(valueOf(one.flags, 'config.file')), one.account, account)
+  for (const one of found) {
+    const old = { configFile: valueOf(one.flags, 'config.file'), account: one.account }
+    checkNamedFiles(old, { configFile: one === prometheus ? configFile : old.configFile, account })
+  }
   say(await checkSpace(prometheus.service.dataDirectory, dataDirectory))
 
   printSettings(found, translations)
