@@ -1,9 +1,11 @@
 // Checks that there are samples for the time of a backtest. Otherwise a misspelt name, a short retention or a new
 // recording rule would make an alerting rule look merely quiet.
 import type { QueryDiagnosis } from '../../protocols/http/diagnosis.ts'
+import { messageOf } from '../base/errors.ts'
 import { printDuration } from '../model/duration.ts'
 import { labelPairs, labelsFrom, metricNameLabel, printLabels } from '../model/labels.ts'
 import type { Expr, PromqlFeatures } from '../promql/ast.ts'
+import { valueType } from '../promql/check.ts'
 import { printExpr } from '../promql/print.ts'
 import { readExpression, selectorsOf } from '../rules/expression.ts'
 import type { RuleGroup } from '../rules/options.ts'
@@ -33,6 +35,8 @@ export class Coverage {
   /** The cache of `#firstResultMs`, by query. */
   readonly #firstResults = new Map<string, number>()
   readonly #beginnings: Beginning[] = []
+  /** Failed queries that `check` has yet to report. */
+  readonly #failures: string[] = []
 
   constructor(subject: Subject, server: Server, allowance: Allowance) {
     this.#subject = subject
@@ -67,6 +71,7 @@ export class Coverage {
         )
       }
     }
+    for (const failure of this.#failures.splice(0)) warnings.push(`${rule}: ${failure}`)
     if (mayBeEmpty || warnings.length > 0) return warnings
 
     // The rule may still be unable to fire: its operands never match (`join`), or a range has too few samples (`range`)
@@ -123,6 +128,8 @@ export class Coverage {
       if ((await this.#firstResultMs(outputSelector)) !== Infinity) continue
 
       const { expr } = readExpression(rule.expr, this.#server.features)
+      // A scalar always has a result, and `group` does not accept it
+      if (valueType(expr) === 'scalar') return true
       if ((await this.#firstResultMs(printExpr(expr))) !== Infinity) return true
       for (const [selector, input] of plainSelectors(expr))
         if ((await this.#firstResultMs(selector)) === Infinity && (await this.#wouldBeRecorded(input, visited)))
@@ -140,8 +147,11 @@ export class Coverage {
     const firstIn = (grid: Grid): Promise<number | undefined> =>
       this.#server.source(`group(${query})`, grid, 1).then(
         ([series]) => series?.timesMs[0],
-        // `group` fails for a scalar, and for too many series. In both cases, the query has a result.
-        () => grid.startMs,
+        (thrown: unknown) => {
+          // The replay is valid without the answer, so this warning replaces those about missing or late samples
+          this.#failures.push(`cannot check whether ${query} has samples: ${messageOf(thrown)}`)
+          return grid.startMs
+        },
       )
     // Most selectors have samples from the start, which spares the query over the whole range
     const firstMs = (await firstIn(instantAt(this.#grid.startMs))) ?? (await firstIn(this.#grid)) ?? Infinity

@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest'
+import { Allowance } from '../../../src/backtest/allowance.ts'
+import { Coverage } from '../../../src/backtest/coverage.ts'
+import { Cancel } from '../../../src/base/cancel.ts'
+import { stableFeatures as features } from '../../../src/promql/parse/parse.ts'
+import { readExpression } from '../../../src/rules/expression.ts'
+
+it.each(['instant', 'range'])('warns if the %s query for the samples of a selector fails', async (failing) => {
+  const source = async (_, { stepMs }) => {
+    if (failing === (stepMs === 0 ? 'instant' : 'range')) throw new Error('timeout')
+    return []
+  }
+  const allowance = new Allowance(1, () => 0, new Cancel())
+  const coverage = new Coverage({ groups: [], startMs: 0, endMs: 3_600_000 }, { source, features }, allowance)
+
+  expect(await coverage.check('A', readExpression('up == 0', features).expr, false)).toEqual([
+    'A: cannot check whether up has samples: timeout',
+  ])
+})
