@@ -1,5 +1,5 @@
 // What a worker is sent of its shard's log, also if that log is damaged, lost or replaced, or splits the shard.
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { markModulus, WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import { nextTurn } from '../../../../src/ports/node/turn.ts'
@@ -189,6 +189,19 @@ describe('a gap in the log', () => {
     void world.catchUp()
     expect([await world.received(), [world.feeder.recordsLost, world.feeder.recordsCorrupt]]).toEqual([expected, losses])
     expect(world.held.cancelFollow === null).toBe(expected.includes('caughtUp'))
+  })
+
+  it('does not count the records that were delivered before it as lost', async () => {
+    const { log, feeder, owner, received } = await feeding({ records: 4 })
+    const follow = vi.spyOn(log, 'follow').mockReturnValueOnce(() => {})
+    await feeder.resume(owner, 0)
+
+    const [, , deliver, fail] = follow.mock.calls[0]
+    deliver({ offset: 1, publisher: 1, bytes: bodyOf(1) })
+    fail({ kind: 'truncated', first: 4 })
+
+    expect(await received()).toContain('skip 3 damage')
+    expect(feeder.recordsLost).toBe(2)
   })
 
   it('is skipped only after the deferred records before it', async () => {
