@@ -37,6 +37,8 @@ export const isTimeSeries = ({ fields }: Frame): boolean =>
 const numberOf = (text: number | string | null): number | null =>
   text === null ? null : typeof text === 'number' ? text : Number(text.replace('Inf', 'Infinity'))
 
+const histogramsOf = ({ histogram, histograms = [] }: WireSeries) => (histogram ? [histogram] : histograms)
+
 /**
  * @param hasSeveralTables true if several queries of the panel are shown as tables, so that their value columns need
  * different names.
@@ -55,10 +57,9 @@ export function framesOf(request: PanelRequest, answer: QueryData, hasSeveralTab
 
   if (query.format === 'table')
     return [tableOf(request, series, times, hasSeveralTables ? `Value #${query.ref}` : 'Value')]
-  const onlyLabel = singleLabel(series)
-  if (series.some(({ histograms }) => histograms !== undefined)) return bucketsOf(series, request, times)
 
-  return series.map((one) => {
+  const onlyLabel = singleLabel(series)
+  const frameOf = (one: WireSeries): Frame => {
     const legend = legendOf(request, one.metric, onlyLabel)
     const [sampleTimes, values] = pointsOf(one, times)
     return {
@@ -68,7 +69,15 @@ export function framesOf(request: PanelRequest, answer: QueryData, hasSeveralTab
         { name: one.metric['__name__'] ?? 'Value', kind: 'number', values, labels: one.metric, legend },
       ],
     }
-  })
+  }
+  if (!series.some((one) => histogramsOf(one).length > 0)) return series.map(frameOf)
+
+  const floats = series.filter((one) => one.column ?? one.values ?? one.value)
+  const buckets = bucketsOf(series, request, times)
+  if (query.format !== 'heatmap') return [...floats.map(frameOf), ...buckets]
+
+  // This format asks for buckets only. Classic ones are converted here, because native ones are not cumulative
+  return [...nonCumulative(floats.filter(({ metric }) => 'le' in metric).map(frameOf)), ...buckets]
 }
 
 /** Removes the steps at which a series has no sample. Grafana's transformations and single values never see them. */
@@ -125,12 +134,17 @@ export function nonCumulative(frames: readonly Frame[]): readonly Frame[] {
 }
 
 /** Converts native histograms of all series to a frame for each bucket, with the upper bound as its name. */
-function bucketsOf(series: readonly WireSeries[], { query }: PanelRequest, times: readonly number[]): readonly Frame[] {
+function bucketsOf(
+  series: readonly WireSeries[],
+  { query, kind, endMs }: PanelRequest,
+  steps: readonly number[],
+): readonly Frame[] {
+  const times = kind === 'range' ? steps : [endMs]
   const rowByTime = new Map(times.map((time, i) => [time, i]))
   const columns = new Map<string, number[]>()
-  for (const { histograms = [] } of series) {
-    for (const [seconds, { buckets = [] }] of histograms) {
-      const at = rowByTime.get(Math.round(seconds * 1000))
+  for (const one of series) {
+    for (const [seconds, { buckets = [] }] of histogramsOf(one)) {
+      const at = kind === 'instant' ? 0 : rowByTime.get(Math.round(seconds * 1000))
       for (const [, , upper, count] of at === undefined ? [] : buckets) {
         const column = columns.get(upper) ?? new Array<number>(times.length).fill(0)
         columns.set(upper, column)
@@ -171,13 +185,16 @@ function tableOf(
   const values: Cell[] = []
   const columns = labels.map((): Cell[] => [])
   for (const one of series) {
-    const [ownTimes, ownValues] = pointsOf(one, times)
-    for (const [i, value] of ownValues.entries()) {
-      if (value === null) continue
-      sampleTimes.push(ownTimes[i]!)
+    const addRow = (timeMs: number, value: Cell): void => {
+      sampleTimes.push(timeMs)
       values.push(value)
       for (const [at, label] of labels.entries()) columns[at]!.push(one.metric[label] ?? '')
     }
+
+    const [ownTimes, ownValues] = pointsOf(one, times)
+    for (const [i, value] of ownValues.entries()) if (value !== null) addRow(ownTimes[i]!, value)
+    for (const [seconds, { count, sum }] of histogramsOf(one))
+      addRow(Math.round(seconds * 1000), `count ${count}, sum ${sum}`)
   }
 
   const order = sampleTimes.map((_, i) => i).sort((a, b) => Number(sampleTimes[a]) - Number(sampleTimes[b]))

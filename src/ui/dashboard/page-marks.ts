@@ -5,6 +5,7 @@ import type { PanelKind } from '../../../protocols/http/dashboards.ts'
 import { useLoad } from '../server/load.ts'
 import type { FoundMarks, PageMarks } from './find-marks.ts'
 import type { Mark } from './marks.ts'
+import { compile, isQuick } from './patterns/patterns.ts'
 import type { PanelRequest, Shown } from './queries.ts'
 
 const marksMax = 20
@@ -49,23 +50,31 @@ export function marksFor(marks: PageMarks, requests: readonly PanelRequest[], ki
 
 function matchingMarks(marks: PageMarks, expressions: string): PanelMarks {
   const wanted = targetLabels
-    .map((label) => ({ label, values: selectedValues(label, expressions) }))
-    .filter(({ values }) => values.size > 0)
+    .map((label) => ({ label, values: selectedValues(label, expressions, marks) }))
+    .filter(({ values }) => values !== null)
   if (wanted.length === 0) return none
 
-  const found = marks.filter(({ labels }) => wanted.every(({ label, values }) => values.has(labels[label] ?? '')))
+  const found = marks.filter(({ labels }) => wanted.every(({ label, values }) => values!.has(labels[label] ?? '')))
   if (found.length === 0) return none
   return found.length > marksMax ? { marks: none.marks, count: found.length } : { marks: found, count: 0 }
 }
 
-/** The values in matchers such as `job="a"` and `job=~"(a|b)"`. Empty if the label is not restricted. */
-function selectedValues(label: string, expressions: string): ReadonlySet<string> {
-  const matcher = new RegExp(`\\b${label}\\s*=~?\\s*"([^"]+)"`, 'g')
-  const patterns = Array.from(expressions.matchAll(matcher), ([, pattern]) => pattern!)
-  if (patterns.includes('.*') || patterns.includes('.+')) return new Set()
+/** The values that matchers such as `job="a"` and `job=~"a|b.*"` select. Null if the label is not restricted. */
+function selectedValues(label: string, expressions: string, marks: PageMarks): ReadonlySet<string> | null {
+  const matchers = [...expressions.matchAll(new RegExp(`\\b${label}\\s*(=~?)\\s*"([^"]+)"`, 'g'))]
+  if (matchers.length === 0 || matchers.some(([, , text]) => text === '.*' || text === '.+')) return null
 
-  const unescaped = patterns.map((pattern) => pattern.replace(/^\(|\)$/g, '').replaceAll('\\\\', ''))
-  return new Set(unescaped.flatMap((pattern) => pattern.split('|')))
+  const values = marks.map(({ labels }) => labels[label] ?? '')
+  const lengthMax = values.reduce((most, { length }) => Math.max(most, length), 0)
+  const selected = matchers.flatMap(([, operator, escaped]) => {
+    const text = escaped!.replaceAll('\\\\', '\\')
+    if (operator === '=') return [text]
+
+    // A pattern that might block the page selects nothing
+    const regex = isQuick(text, lengthMax) ? compile(`(?:${text})`) : null
+    return values.filter((value) => regex?.test(value))
+  })
+  return new Set(selected)
 }
 
 const none: PanelMarks = { marks: [], count: 0 }

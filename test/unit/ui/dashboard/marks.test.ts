@@ -1,6 +1,7 @@
 // The restarts, new versions and alerts that graphs mark.
 import { expect, it } from 'vitest'
 import { alertMarks, targetMarks } from '../../../../src/ui/dashboard/find-marks.ts'
+import { marksFor } from '../../../../src/ui/dashboard/page-marks.ts'
 
 /** A step every 100 s from 100 s; `_` stands for no value. */
 const series = (values, labels = {}) => ({
@@ -32,4 +33,21 @@ it.each([
   const incident = { labels: { alertname: 'Down', job: 'shop' }, addedLabels: { cluster: 'here' }, firedMs: 250_000, endMs: 320_000 }
   const marks = alertMarks([incident], [series(values, { alertname: 'Down', ...labels })], 100_000)
   expect(marks.map(({ fromMs, toMs }) => `${fromMs / 1000}-${toMs / 1000}`)).toEqual(['250-320', ...sampled])
+})
+
+it.each([
+  { matchers: 'instance="web.1"', expected: ['web.1'] },
+  { matchers: 'instance="db|web.1"', expected: [] },
+  { matchers: String.raw`instance=~"(db|web\\.1)"`, expected: ['web.1', 'db'] },
+  { matchers: 'instance=~"web|b"', expected: [] },
+  { matchers: 'job="shop", instance=~"web.*"', expected: ['web.1', 'web-1'] },
+  { matchers: 'job="shop", instance=~"mail.*"', expected: [] },
+  { matchers: 'job="shop", instance=~".*"', expected: ['web.1', 'web-1', 'db'] },
+  { matchers: 'instance=~".+"', expected: [] },
+  { matchers: 'instance=~"(.+)+"', expected: [] },
+  { matchers: 'instance=~"("', expected: [] },
+])('gives a panel with $matchers the marks of $expected', ({ matchers, expected }) => {
+  const all = ['web.1', 'web-1', 'db'].map((instance) => ({ text: instance, labels: { job: 'shop', instance } }))
+  const { marks } = marksFor(all, [{ expr: `up{${matchers}}` }], 'graph')
+  expect(marks.map(({ text }) => text)).toEqual(expected)
 })
