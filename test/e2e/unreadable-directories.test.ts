@@ -41,8 +41,8 @@ async function start(): Promise<void> {
   )
 }
 
-function deny(directory: string): void {
-  chmodSync(join(home.path, directory), 0)
+function deny(directory: string, mode = 0): void {
+  chmodSync(join(home.path, directory), mode)
   onTestFinished(() => chmodSync(join(home.path, directory), 0o755))
 }
 
@@ -85,6 +85,13 @@ describe('a reload', () => {
     expect(await response.text()).toContain(join(home.path, directory))
     expect(await groups()).toEqual(allGroups)
     expect(await server.metric('prometheus_config_last_reload_successful')).toBe(0)
+  })
+
+  it('fails if a directory on the way can be listed, but not entered', async () => {
+    deny('teams', 0o644)
+
+    expect((await reload()).status).toBe(500)
+    expect(await groups()).toEqual(allGroups)
   })
 
   it('fails each time that it would lose templates', async () => {

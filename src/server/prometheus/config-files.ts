@@ -63,9 +63,14 @@ function asInShells(pattern: string, onError: OnError): string[] {
 
   const name = basename(pattern)
   for (const directory of asInShells(dirname(pattern), onError)) {
-    // A plain name can be found without the permission to list its directory
-    if (specialCharacter.test(name)) examine(directory, () => nodeDisk().list(directory))
-    else examine(directory, () => lstatSync(`${directory}/${name}`))
+    if (specialCharacter.test(name)) {
+      // After `chmod -R 644`, a directory can be listed, but not entered
+      const isListed = examine(directory, () => nodeDisk().list(directory))
+      if (isListed) examine(directory, () => lstatSync(`${directory}/.`))
+    } else {
+      // A plain name can be found without the permission to list its directory
+      examine(directory, () => lstatSync(`${directory}/${name}`))
+    }
   }
   return globSync(pattern).sort()
 }
