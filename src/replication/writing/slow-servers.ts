@@ -66,6 +66,8 @@ export class SlowServers {
   readonly #quickestMs = new Map<ShardId, number>()
   /** By shard: the last server that has responded as its leader. */
   readonly #leaders = new Map<ShardId, string>()
+  /** Shards that were slow, and so may have changed their leader, until a later lookup succeeds. */
+  readonly #unconfirmed = new Set<ShardId>()
   #lookedUpMs = -Infinity
   #suspect: Suspect | null = null
   #trial: Trial | null = null
@@ -120,11 +122,15 @@ export class SlowServers {
     const all = [...this.#quickestMs.keys()]
     const slow = all.filter((shard) => this.#quickestMs.get(shard)! > limitMs)
     const isDue = this.#deps.clock.monotonicMs() - this.#lookedUpMs > lookupEveryMs
-    if (slow.length > 0 || isDue || this.#trial !== null) await this.#lookUp(all)
+    const mayHaveMoved = all.some((shard) => this.#unconfirmed.has(shard))
+    if (slow.length > 0 || isDue || mayHaveMoved || this.#trial !== null) await this.#lookUp(all)
 
     // If the server was already slow when this node started, no lookup has returned its name. Wait longer for it
     const leaders = this.#leaders
     if (slow.length > 0 && !slow.some((shard) => leaders.has(shard))) await this.#lookUp(slow, true)
+
+    // An outdated leader would hide its successor if that became slow too, and then no lookup could correct it
+    for (const shard of slow) if (leaders.has(shard)) this.#unconfirmed.add(shard)
 
     // There is a suspect only if one server leads all slow streams, and leads no quick one
     const [server, ...others] = new Set(slow.flatMap((shard) => leaders.get(shard) ?? []))
@@ -140,7 +146,11 @@ export class SlowServers {
   async #lookUp(shards: readonly ShardId[], waitsForSync = false): Promise<(string | null)[]> {
     this.#lookedUpMs = this.#deps.clock.monotonicMs()
     const servers = await Promise.all(shards.map((shard) => this.#deps.log.leaderOf(shard, waitsForSync)))
-    for (const [i, server] of servers.entries()) if (server !== null) this.#leaders.set(shards[i]!, server)
+    for (const [i, server] of servers.entries()) {
+      if (server === null) continue
+      this.#leaders.set(shards[i]!, server)
+      this.#unconfirmed.delete(shards[i]!)
+    }
     return servers
   }
 
