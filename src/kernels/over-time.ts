@@ -297,31 +297,40 @@ export function varianceOverTime(frame: WindowFrame, from: number, to: number, r
 
 /** Each insertion or removal moves half of a sorted window. With more of them in one step, sorting anew is faster. */
 const sortedChangesMax = 512
+/** Each call begins with a sort. To make that worthwhile, it does the work of at least this many sorts. */
+const sortsPerCallMin = 16
 
-/** φ-quantile of each window with φ = params[0][k]. NaN counts as the smallest value. */
-export function quantileOverTime(frame: WindowFrame, from: number, to: number): void {
+/**
+ * φ-quantile of each window with φ = params[0][k]. NaN counts as the smallest value.
+ * @param workMax the call may end early after as much work as sorting this many samples.
+ * @returns the step at which to continue, or `to` if all are done.
+ */
+export function quantileOverTime(frame: WindowFrame, from: number, to: number, workMax = Infinity): number {
   const { values, lo, hi, out, present, base, params } = frame
   const sorted = frame.numbers // numbers[0, size): the window's values in order, NaN left out
   let size = 0
   let nans = 0
   let a = 0 // [a, b): the previous window
   let b = 0
+  let work = 0
 
   if (to - from === 1 && hi[from]! > lo[from]!) {
     // A single window needs no sorted values
     for (let i = lo[from]!; i < hi[from]!; i++) if (values[i]! === values[i]!) sorted[size++] = values[i]!
     out[base + from] = quantileOfAny(params[0]![from]!, sorted, 0, size, hi[from]! - lo[from]! - size)
     present[base + from] = 1
-    return
+    return to
   }
   for (let k = from; k < to; k++) {
     const start = lo[k]!
     const end = hi[k]!
     if (start === end) continue
+    if (work > workMax && work > sortsPerCallMin * size) return k
 
     // Sort anew if much has changed since the previous window. Otherwise, remove the old samples and insert the new.
     const kept = start < b ? b - start : 0
-    if (kept * 2 < end - start || start - a > kept || start - a + (end - b) > sortedChangesMax) {
+    const changes = start - a + (end - b)
+    if (kept * 2 < end - start || start - a > kept || changes > sortedChangesMax) {
       size = 0
       nans = 0
       for (let i = start; i < end; i++) {
@@ -330,6 +339,7 @@ export function quantileOverTime(frame: WindowFrame, from: number, to: number): 
         else nans++
       }
       sortRange(sorted, size)
+      work += end - start
     } else {
       for (let i = a; i < start; i++) {
         const value = values[i]!
@@ -341,12 +351,14 @@ export function quantileOverTime(frame: WindowFrame, from: number, to: number): 
         if (value === value) size = insertSorted(sorted, size, value)
         else nans++
       }
+      work += (size * changes) / sortedChangesMax
     }
     a = start
     b = end
     out[base + k] = quantileOf(params[0]![k]!, sorted, size, nans)
     present[base + k] = 1
   }
+  return to
 }
 
 /** Median absolute deviation of each window; NaN if any value is NaN. */

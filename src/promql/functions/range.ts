@@ -102,7 +102,6 @@ const kernels: Readonly<Record<string, Kernel>> = {
   min_over_time: (frame, from, to) => extremeOverTime(frame, from, to, -1, false),
   predict_linear: (frame, from, to) => regressionOverTime(frame, from, to, true),
   present_over_time: presentOverTime,
-  quantile_over_time: quantileOverTime,
   stddev_over_time: (frame, from, to) => varianceOverTime(frame, from, to, true),
   stdvar_over_time: (frame, from, to) => varianceOverTime(frame, from, to, false),
   sum_over_time: (frame, from, to) => sumOverTime(frame, from, to, false),
@@ -316,6 +315,13 @@ export class RangeRunner {
       case 'changes':
         if (anchored) this.#anchor(from, to)
         return countEvents(frame, from, to, func === 'resets')
+      case 'quantile_over_time':
+        // The cost depends on how much consecutive windows differ, so this kernel divides its work itself
+        for (let next = from; next < to;) {
+          next = quantileOverTime(frame, next, to, partWork)
+          if (next < to) this.#budget.poll()
+        }
+        return
       default: {
         const weighted = this.#weights === null ? undefined : weightedResults[func]
         if (weighted !== undefined) weightedOverTime(frame, this.#weights!, from, to, weighted)

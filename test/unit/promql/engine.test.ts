@@ -174,6 +174,28 @@ it('looks at cancellation while it works, not only between series', () => {
 })
 
 it.each([
+  { name: 'updates its sorted window', stepMs: 100_000 },
+  { name: 'sorts each window', stepMs: 300_000 },
+])('quantile_over_time lets other queries run within a series if it $name', ({ stepMs }) => {
+  const long = new MemoryStorage()
+  for (let i = 0; i <= 80_000; i++) long.append(['__name__', 'x'], i * 1_000, (i * 7_919) % 3_601)
+  const wide = { ...times, startMs: 4_000_000, endMs: 80_000_000, stepMs }
+
+  let pauses = 0
+  const pause = () => {
+    pauses++
+    runQuery(planned('quantile_over_time(0.1, x[1m])', times), long, new Budget({ samplesMax: 5e7 }))
+    return false
+  }
+  // Each window has the numbers from 0 to 3,600 once
+  const wrongMedians = planned('quantile_over_time(0.5, x[3601s]) != bool 1800', wide)
+  const result = runQuery(wrongMedians, long, new Budget({ samplesMax: 5e7, pause }))
+
+  expect(result.value).toEqual(runQuery(planned('x * 0', wide), long, new Budget({ samplesMax: 5e7 })).value)
+  expect(pauses).toBeGreaterThan(10)
+})
+
+it.each([
   { name: 'that the function ignores', query: 'stddev_over_time(x[2h])', histogramAt: 0 },
   { name: 'in every window', query: 'changes(x[2h])', histogramAt: 0 },
   { name: 'in the last window only', query: 'sum_over_time(x[2h])', histogramAt: 4_000 },
