@@ -13,7 +13,13 @@ const wrap = process.getuid?.() === 0 ? ['setpriv', `--bounding-set=${dropped}`,
 
 const rules = (name: string): string => `groups: [{ name: ${name}, rules: [{ alert: Down, expr: up == 0 }] }]`
 const config = {
-  rule_files: ['rules/*.yml', 'named/rules.yml', 'teams/{shop,shop-eu}/*.yml', 'sites/??/rules.{yml,yaml}'],
+  rule_files: [
+    'rules/*.yml',
+    'named/rules.yml',
+    'teams/{shop,shop-eu}/*.yml',
+    'sites/??/rules.{yml,yaml}',
+    '{{db,web}/prod,racks/{1..3}}/*.yml',
+  ],
   scrape_config_files: ['jobs/*.yml'],
 }
 const files = {
@@ -22,11 +28,13 @@ const files = {
   'teams/shop-eu/a.yml': rules('shop'),
   'teams/shop/notes.txt': '',
   'sites/eu/rules.yml': rules('eu'),
+  'db/prod/a.yml': rules('db'),
+  'racks/2/a.yml': rules('rack'),
   'jobs/a.yml': 'scrape_configs: [{ job_name: a }]',
   'templates/a.tmpl': '{{ define "title" }}Down{{ end }}',
   'alertmanager.yml': "{ templates: ['templates/*.tmpl'], route: { receiver: none }, receivers: [{ name: none }] }",
 }
-const allGroups = ['eu', 'named', 'plain', 'shop']
+const allGroups = ['db', 'eu', 'named', 'plain', 'rack', 'shop']
 
 let home: ServerHome
 let server: Server
@@ -76,7 +84,9 @@ it('check config fails only with --lint-fatal', () => {
 })
 
 describe('a reload', () => {
-  it.each(['rules', 'named', 'teams/shop-eu', 'sites/eu', 'jobs'])('fails if it would lose %s/', async (directory) => {
+  const directories = ['rules', 'named', 'teams/shop-eu', 'sites/eu', 'db', 'db/prod', 'racks', 'racks/2', 'jobs']
+
+  it.each(directories)('fails if it would lose %s/', async (directory) => {
     expect((await reload()).status).toBe(200)
 
     deny(directory)
@@ -107,7 +117,7 @@ describe('a reload', () => {
     rmSync(join(home.path, 'teams/shop-eu/a.yml'))
 
     expect((await reload()).status).toBe(200)
-    expect(await groups()).toEqual(['eu', 'named', 'plain'])
+    expect(await groups()).toEqual(['db', 'eu', 'named', 'plain', 'rack'])
   })
 })
 

@@ -16,6 +16,8 @@ type OnError = (path: string, thrown: unknown) => void
 const specialCharacter = /[*?[\\{(]/
 /** `**`, `[!a]`, `[[:alpha:]]`, braces or parentheses, or no wildcard at all. */
 const shellSyntaxOrPlainName = /\*\*|\[!|\[\[:|[{(]|^[^*?[\\]*$/
+/** Braces without nested alternatives. They may contain a range, such as `{1..3}`. */
+const innerBraces = /\{(?:[^{}]|\{[^{},]*\})*\}/g
 
 export const nodeConfigFiles: ConfigFiles = {
   readFile(path) {
@@ -61,18 +63,31 @@ function asInShells(pattern: string, onError: OnError): string[] {
 
   if (!specialCharacter.test(pattern)) return examine(pattern, () => lstatSync(pattern)) ? [normalize(pattern)] : []
 
-  const name = basename(pattern)
-  for (const directory of asInShells(dirname(pattern), onError)) {
-    if (specialCharacter.test(name)) {
-      // After `chmod -R 644`, a directory can be listed, but not entered
-      const isListed = examine(directory, () => nodeDisk().list(directory))
-      if (isListed) examine(directory, () => lstatSync(`${directory}/.`))
-    } else {
-      // A plain name can be found without the permission to list its directory
-      examine(directory, () => lstatSync(`${directory}/${name}`))
+  for (const alternative of expandBraces(pattern)) {
+    const name = basename(alternative)
+    for (const directory of asInShells(dirname(alternative), onError)) {
+      if (specialCharacter.test(name)) {
+        // After `chmod -R 644`, a directory can be listed, but not entered
+        const isListed = examine(directory, () => nodeDisk().list(directory))
+        if (isListed) examine(directory, () => lstatSync(`${directory}/.`))
+      } else {
+        // A plain name can be found without the permission to list its directory
+        examine(directory, () => lstatSync(`${directory}/${name}`))
+      }
     }
   }
   return globSync(pattern).sort()
+}
+
+/** Returns a pattern for each alternative in braces. Only these can be split at slashes: think of `{a/b,c}`. */
+function expandBraces(pattern: string): string[] {
+  const braces = pattern.matchAll(innerBraces).find(([text]) => text.includes(','))
+  if (braces === undefined) return [pattern]
+
+  const before = pattern.slice(0, braces.index)
+  const after = pattern.slice(braces.index + braces[0].length)
+  const alternatives = braces[0].slice(1, -1).split(',')
+  return alternatives.flatMap((alternative) => expandBraces(before + alternative + after))
 }
 
 /**
