@@ -43,7 +43,12 @@ const histogramsOf = ({ histogram, histograms = [] }: WireSeries) => (histogram 
  * @param hasSeveralTables true if several queries of the panel are shown as tables, so that their value columns need
  * different names.
  */
-export function framesOf(request: PanelRequest, answer: QueryData, hasSeveralTables: boolean): readonly Frame[] {
+export function framesOf(
+  request: PanelRequest,
+  answer: QueryData,
+  hasSeveralTables: boolean,
+  isHeatMap = false,
+): readonly Frame[] {
   // A scalar result is a bare `[time, value]`, and becomes one series without labels
   const series =
     Array.isArray(answer.result[0]) || typeof answer.result[0] !== 'number'
@@ -74,9 +79,9 @@ export function framesOf(request: PanelRequest, answer: QueryData, hasSeveralTab
 
   const floats = series.filter((one) => one.column ?? one.values ?? one.value)
   const buckets = bucketsOf(series, request, times)
-  if (query.format !== 'heatmap') return [...floats.map(frameOf), ...buckets]
+  if (!isHeatMap && query.format !== 'heatmap') return [...floats.map(frameOf), ...buckets]
 
-  // This format asks for buckets only. Classic ones are converted here, because native ones are not cumulative
+  // A heat map shows buckets only. Classic ones are converted here, because native ones are not cumulative
   return [...nonCumulative(floats.filter(({ metric }) => 'le' in metric).map(frameOf)), ...buckets]
 }
 

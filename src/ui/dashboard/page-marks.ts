@@ -71,7 +71,8 @@ function selectedValues(label: string, expressions: string, marks: PageMarks): R
     if (operator === '=') return [text]
 
     // A pattern that might block the page selects nothing
-    const regex = isQuick(text, lengthMax) ? compile(`(?:${text})`) : null
+    const pattern = `(?:${text})`
+    const regex = isQuick(pattern, lengthMax, true) ? compile(pattern) : null
     return values.filter((value) => regex?.test(value))
   })
   return new Set(selected)

@@ -68,29 +68,40 @@ export async function settlePatterns(): Promise<boolean> {
 /** Number of steps that a browser can take without a noticeable delay, even a thousand times. */
 const stepsMax = 100_000
 
+/** An open group of a pattern. The numbers count the repetitions in a row from the start of the pattern. */
+type Group = { isBusy: boolean; repeatsBefore: number; repeatsMax: number }
+
 /**
  * Whether a pattern is certainly fast. If a repeated group has a repetition or an alternative in it, the time may
  * double with each letter. Several unlimited repetitions in a row take a power of the length.
+ * @param isAnchored true if the pattern is only tried at the start of the text.
  */
-export function isQuick(source: string, length: number): boolean {
+export function isQuick(source: string, length: number, isAnchored = false): boolean {
   const bare = source
     .replace(/\\./gs, 'x')
     .replace(/\[[^\]]*\]/g, 'x')
     .replace(/\(\?(?:[:=!]|<[=!]|<\w+>)/g, '(')
   if (/\{\d{2,}/.test(bare)) return false
   const repeated = /^(?:[*+]|\{\d+,\d*\})/
-  const groups: boolean[] = []
+  const groups: Group[] = []
   let repeats = 0
   for (let at = 0; at < bare.length; at++) {
     const sign = bare[at]!
     const isRepeated = repeated.test(bare.slice(at + 1, at + 6))
-    if (sign === '(') groups.push(false)
-    else if (sign === ')') {
-      const isBusy = groups.pop() === true
-      if (isRepeated && isBusy) return false
-      if (isBusy && groups.length > 0) groups[groups.length - 1] = true
-    } else if ('*+?|{'.includes(sign) && groups.length > 0) groups[groups.length - 1] = true
+    const closed = sign === ')' ? groups.pop() : undefined
+    if (isRepeated && closed?.isBusy) return false
+    if (sign === '(') groups.push({ isBusy: false, repeatsBefore: repeats, repeatsMax: 0 })
+
+    const open = groups.at(-1)
+    if (open && (closed?.isBusy || '*+?|{'.includes(sign))) open.isBusy = true
+
+    // The alternatives of a group are tried one after the other, so only the slowest counts
+    if (open && sign === '|') {
+      open.repeatsMax = Math.max(open.repeatsMax, repeats)
+      repeats = open.repeatsBefore
+    }
+    if (closed) repeats = Math.max(closed.repeatsMax, repeats)
     if (isRepeated) repeats++
   }
-  return length ** (repeats + 1) <= stepsMax
+  return length ** (isAnchored ? repeats : repeats + 1) <= stepsMax
 }

@@ -128,6 +128,10 @@ it.each([
   { pattern: '(a+)+$', length: 30, mayRun: false },
   { pattern: '(a|aa)*$', length: 30, mayRun: false },
   { pattern: '(.*)(.*)(.*)(.*)x', length: 60, mayRun: false },
+  { pattern: '(a.*|b.*|c.*)', length: 60, mayRun: true },
+  { pattern: '(a.*b.*|c)', length: 60, mayRun: false },
+  { pattern: '.*(a|b.*)', length: 60, mayRun: false },
+  { pattern: '((a|aa))*$', length: 30, mayRun: false },
   { pattern: '[(*+]+', length: 60, mayRun: true },
 ])('$pattern on $length letters may run on the page: $mayRun', ({ pattern, length, mayRun }) => {
   expect(isQuick(pattern, length)).toBe(mayRun)

@@ -32,9 +32,16 @@ it.each([
     ],
     expected: { 1: [2, null], '+Inf': [5, null], 4: [0, 3] },
   },
-])('shows $name', ({ kind = 'range', format = 'time_series', result, expected }) => {
+  {
+    name: 'only buckets in a heat map, whatever the format',
+    isHeatMap: true,
+    result: [{ ...native, column: [0, null] }],
+    expected: { 4: [0, 3] },
+  },
+])('shows $name', ({ kind = 'range', format = 'time_series', isHeatMap, result, expected }) => {
   const times = { kind, startMs: 60_000, endMs: 120_000, stepMs: 60_000 }
-  const frames = framesOf({ query: { ref: 'A', format }, expr: 'x', legend: '{{job}}', ...times }, { result }, false)
+  const request = { query: { ref: 'A', format }, expr: 'x', legend: '{{job}}', ...times }
+  const frames = framesOf(request, { result }, false, isHeatMap)
 
   expect(Object.fromEntries(frames.map(({ fields: [, { legend, values }] }) => [legend, values]))).toEqual(expected)
   for (const { fields } of frames) expect(fields[0].values.at(-1)).toBe(120_000)

@@ -51,3 +51,14 @@ it.each([
   const { marks } = marksFor(all, [{ expr: `up{${matchers}}` }], 'graph')
   expect(marks.map(({ text }) => text)).toEqual(expected)
 })
+
+it.each([
+  { pattern: '.*web.*', expected: ['web1'] },
+  { pattern: 'db|web.*|mail.*|shop.*', expected: ['web1', 'db'] },
+  { pattern: '.*w.*b.*', expected: [] },
+])('gives $pattern the marks of $expected beside a target with a long name', ({ pattern, expected }) => {
+  const instances = ['web1', 'db', 'https://shop.example.org/api/v2/health?check=database']
+  const all = instances.map((instance) => ({ text: instance, labels: { instance } }))
+  const { marks } = marksFor(all, [{ expr: `up{instance=~"${pattern}"}` }], 'graph')
+  expect(marks.map(({ text }) => text)).toEqual(expected)
+})
