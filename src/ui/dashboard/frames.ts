@@ -3,7 +3,7 @@
 //
 // A field is one column of a frame. The frame of a series has two: times and values. A series from a range query is
 // padded: it has a row for each step of the query, with null where it has no sample.
-import type { FieldData } from '../../../protocols/http/dashboards.ts'
+import type { FieldData, PanelKind } from '../../../protocols/http/dashboards.ts'
 import type { QueryData, WireSample, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import { timesOf } from '../graphs/columns.ts'
 import type { LabelSet } from '../text.ts'
@@ -47,7 +47,7 @@ export function framesOf(
   request: PanelRequest,
   answer: QueryData,
   hasSeveralTables: boolean,
-  isHeatMap = false,
+  panelKind: PanelKind = 'table',
 ): readonly Frame[] {
   // A scalar result is a bare `[time, value]`, and becomes one series without labels
   const series =
@@ -61,7 +61,7 @@ export function framesOf(
       : []
 
   if (query.format === 'table')
-    return [tableOf(request, series, times, hasSeveralTables ? `Value #${query.ref}` : 'Value')]
+    return [tableOf(request, series, times, hasSeveralTables ? `Value #${query.ref}` : 'Value', panelKind)]
 
   const onlyLabel = singleLabel(series)
   const frameOf = (one: WireSeries): Frame => {
@@ -79,7 +79,7 @@ export function framesOf(
 
   const floats = series.filter((one) => one.column ?? one.values ?? one.value)
   const buckets = bucketsOf(series, request, times)
-  if (!isHeatMap && query.format !== 'heatmap') return [...floats.map(frameOf), ...buckets]
+  if (panelKind !== 'heat' && query.format !== 'heatmap') return [...floats.map(frameOf), ...buckets]
 
   // A heat map shows buckets only. Classic ones are converted here, because native ones are not cumulative
   return [...nonCumulative(floats.filter(({ metric }) => 'le' in metric).map(frameOf)), ...buckets]
@@ -184,6 +184,7 @@ function tableOf(
   series: readonly WireSeries[],
   times: readonly number[],
   valueName: string,
+  panelKind: PanelKind,
 ): Frame {
   const labels = [...new Set(series.flatMap(({ metric }) => Object.keys(metric).sort()))]
   const sampleTimes: Cell[] = []
@@ -198,6 +199,9 @@ function tableOf(
 
     const [ownTimes, ownValues] = pointsOf(one, times)
     for (const [i, value] of ownValues.entries()) if (value !== null) addRow(ownTimes[i]!, value)
+
+    // In other panels, this text would take the place of a number
+    if (panelKind !== 'table') continue
     for (const [seconds, { count, sum }] of histogramsOf(one))
       addRow(Math.round(seconds * 1000), `count ${count}, sum ${sum}`)
   }

@@ -17,7 +17,7 @@ export async function preparedFrames(
 ): Promise<Readonly<{ frames: readonly Frame[]; untransformed: readonly Frame[]; items: readonly Item[] }>> {
   const hasSeveralTables = panel.queries.filter(({ format, isHidden }) => format === 'table' && !isHidden).length > 1
   const untransformed = answers.flatMap(({ request, data }) => {
-    const frames = framesOf(request, data, hasSeveralTables, panel.kind === 'heat')
+    const frames = framesOf(request, data, hasSeveralTables, panel.kind)
     // A heat map subtracts the buckets itself, because it also adds up histograms with different bounds
     return request.query.format === 'heatmap' && panel.kind !== 'heat' ? nonCumulative(frames) : frames
   })

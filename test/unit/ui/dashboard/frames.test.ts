@@ -34,14 +34,14 @@ it.each([
   },
   {
     name: 'only buckets in a heat map, whatever the format',
-    isHeatMap: true,
+    panelKind: 'heat',
     result: [{ ...native, column: [0, null] }],
     expected: { 4: [0, 3] },
   },
-])('shows $name', ({ kind = 'range', format = 'time_series', isHeatMap, result, expected }) => {
+])('shows $name', ({ kind = 'range', format = 'time_series', panelKind = 'graph', result, expected }) => {
   const times = { kind, startMs: 60_000, endMs: 120_000, stepMs: 60_000 }
   const request = { query: { ref: 'A', format }, expr: 'x', legend: '{{job}}', ...times }
-  const frames = framesOf(request, { result }, false, isHeatMap)
+  const frames = framesOf(request, { result }, false, panelKind)
 
   expect(Object.fromEntries(frames.map(({ fields: [, { legend, values }] }) => [legend, values]))).toEqual(expected)
   for (const { fields } of frames) expect(fields[0].values.at(-1)).toBe(120_000)
@@ -51,4 +51,13 @@ it('gives a histogram a row in a table', () => {
   const result = [{ metric: { job: 'new' }, histogram }]
   const [{ fields }] = framesOf({ query: { ref: 'A', format: 'table' }, kind: 'instant' }, { result }, false)
   expect(fields.map(({ values }) => values)).toEqual([[120_000], ['new'], ['count 3, sum 9']])
+})
+
+it('keeps that row out of a panel that shows numbers', () => {
+  const result = [
+    { metric: { job: 'old' }, value: [120, '7'] },
+    { metric: { job: 'new' }, histogram },
+  ]
+  const [{ fields }] = framesOf({ query: { ref: 'A', format: 'table' }, kind: 'instant' }, { result }, false, 'gauge')
+  expect(fields.at(-1).values).toEqual([7])
 })
