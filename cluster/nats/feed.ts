@@ -150,7 +150,8 @@ export class Feed {
 
         const from =
           this.#lastDelivered !== null && this.#lastDelivered.offset >= first ? this.#lastDelivered.offset : this.#next
-        const { name, num_pending } = await link.request((manager) =>
+        // A cluster syncs its metadata for each new consumer. Those of surplus attempts expire unused
+        const { name, num_pending } = await link.hedgedRequest((manager) =>
           manager.consumers.add(stream, {
             deliver_policy: DeliverPolicy.StartSequence,
             opt_start_seq: from,

@@ -8,6 +8,7 @@ import { Semaphore } from '../../src/base/semaphore.ts'
 import { defaultTlsOptions } from '../../src/model/http-options.ts'
 import { CredentialFiles } from '../../src/ports/node/net/files.ts'
 import { TlsSource } from '../../src/ports/node/net/tls.ts'
+import { hedge } from './hedge.ts'
 import type { ManagedServers, NatsOptions } from './options.ts'
 import {
   AuthorizationError,
@@ -39,6 +40,8 @@ const requestMs = 700
 const requestRetryMsMax = 4000
 /** Replaces `requestMs` if the round trip to the server alone takes over half of that. */
 const distantRequestMs = 3000
+/** A server with a slow disk responds only between two syncs. */
+export const slowServerMs = 10_000
 /** The timeout of one attempt to connect, and the pause between attempts until the first one succeeds. */
 const firstTryMs = 5000
 const retryMs = 1000
@@ -132,6 +135,16 @@ export class NatsLink {
         await clock.sleep(waitMs)
       }
     }
+  }
+
+  /** Like `request`, but also accepts the late response of a server with a slow disk. */
+  hedgedRequest<T>(request: (manager: JetStreamManager) => Promise<T>): Promise<T> {
+    const attempt = async (): Promise<T> => {
+      // The client would keep the request, and send it after the outage
+      if (!this.connected) throw new PromhiveError('UNAVAILABLE', 'there is no connection to NATS')
+      return request(await jetstreamManager(this.connection!, { timeout: slowServerMs, checkAPI: false }))
+    }
+    return this.request(() => hedge(this.options.clock, this.#isDistant ? distantRequestMs : requestMs, attempt))
   }
 
   async #measureDistance(): Promise<void> {

@@ -10,7 +10,7 @@ import {
   type StreamState,
 } from '@nats-io/jetstream'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import { isNoResponse, type NatsLink } from './link.ts'
+import { isNoResponse, slowServerMs, type NatsLink } from './link.ts'
 import { refusal } from './problem.ts'
 import { nextWaitMs } from '../../src/base/back-off.ts'
 
@@ -25,8 +25,6 @@ const bytesRequired = 10113
 
 /** How long `ensure` waits for a stream to exist and have a leader. */
 const makeMsMax = 5000
-/** A server with a slow disk responds only between two syncs. */
-const slowServerMs = 10_000
 /**
  * If the account demands a size limit and none is configured, each shard's log gets this share of its storage: 16
  * shards use half.

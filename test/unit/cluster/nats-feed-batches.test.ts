@@ -19,7 +19,7 @@ function server(clock) {
     payloadBytesMax: 1 << 20,
     catchingUp: new Semaphore(8),
     onConnectionChange: () => () => {},
-    request: async () => ({ name: 'c', num_pending: end }),
+    hedgedRequest: async () => ({ name: 'c', num_pending: end }),
     connection: {
       subscribe(_, { callback }) {
         const number = subscriptions.push({ hear: (message) => callback(null, message), offset: 0 }) - 1

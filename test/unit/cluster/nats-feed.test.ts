@@ -20,7 +20,7 @@ it('leaves a server that stays behind', async () => {
     portionRecordsMax: 256,
     payloadBytesMax: 1 << 20,
     onConnectionChange: () => () => {},
-    request: async () => ({ name: `c${++consumers}`, num_pending: 1 }),
+    hedgedRequest: async () => ({ name: `c${++consumers}`, num_pending: 1 }),
     connection: {
       subscribe: (_, { callback }) => ((hear = callback), { unsubscribe: () => {}, getSubject: () => 'inbox' }),
       publish: () => consumers === 5 && queueMicrotask(() => hear(null, record)),
