@@ -151,16 +151,17 @@ export class Feed {
         const from =
           this.#lastDelivered !== null && this.#lastDelivered.offset >= first ? this.#lastDelivered.offset : this.#next
         // A cluster syncs its metadata for each new consumer. Those of surplus attempts expire unused
-        const { name, num_pending } = await link.hedgedRequest((manager) =>
-          manager.consumers.add(stream, {
+        const { name, num_pending } = await link.hedgedRequest((manager) => {
+          if (generation !== this.#generation) throw new PromhiveError('UNAVAILABLE', 'the consumer is not needed')
+          return manager.consumers.add(stream, {
             deliver_policy: DeliverPolicy.StartSequence,
             opt_start_seq: from,
             ack_policy: AckPolicy.None,
             inactive_threshold: 10_000 * nsPerMs,
             mem_storage: true,
             num_replicas: 1,
-          }),
-        )
+          })
+        })
         link.unread.delete(stream)
         if (generation === this.#generation) this.#consume(name, num_pending)
         return

@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
+import { Feed } from '../../../cluster/nats/feed.ts'
 import { hedge } from '../../../cluster/nats/hedge.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
@@ -17,4 +18,22 @@ it.each([
 
   await clock.advance(10_000)
   expect(attempts).toHaveLength(3)
+})
+
+it('a cancelled feed asks for no more consumers', async () => {
+  const clock = simulatedClock(0)
+  const add = vi.fn(() => new Promise(() => {}))
+  const link = {
+    connected: true,
+    unread: new Map(),
+    onConnectionChange: () => () => {},
+    hedgedRequest: (request) => hedge(clock, 700, async () => request({ consumers: { add } })),
+  }
+  const feed = new Feed({ link, stream: 'log', from: 1, fetchEnds: async () => ({ first: 1, end: 1 }) })
+
+  await clock.advance(1_000)
+  feed.cancel()
+  await clock.advance(10_000)
+
+  expect(add).toHaveBeenCalledTimes(2)
 })
