@@ -198,23 +198,29 @@ function* withStartTimes(entries: Iterable<MetricEntry>): Generator<MetricEntry>
     held = []
     created = new Map()
   }
-  for (const item of entries) {
-    if (item.kind !== 'sample') {
-      yield* release()
-      if (item.kind === 'type') type = item.type
-      if ('family' in item) family = item.family
-      yield item
-      continue
+  try {
+    for (const item of entries) {
+      if (item.kind !== 'sample') {
+        yield* release()
+        if (item.kind === 'type') type = item.type
+        if ('family' in item) family = item.family
+        yield item
+        continue
+      }
+      const starts = type === 'counter' || type === 'summary' || type === 'histogram'
+      if (!starts) {
+        yield item
+        continue
+      }
+      const name = metricName(item.labels)
+      if (name.endsWith('_created')) created.set(startKey(item.labels, family, type), Math.trunc(item.value * 1000))
+      else held.push(item)
+      if (held.length >= familyEntriesMax) yield* release()
     }
-    const starts = type === 'counter' || type === 'summary' || type === 'histogram'
-    if (!starts) {
-      yield item
-      continue
-    }
-    const name = metricName(item.labels)
-    if (name.endsWith('_created')) created.set(startKey(item.labels, family, type), Math.trunc(item.value * 1000))
-    else held.push(item)
-    if (held.length >= familyEntriesMax) yield* release()
+  } catch (thrown) {
+    // Samples before a syntax error are counted, and may exceed a limit first
+    yield* release()
+    throw thrown
   }
   yield* release()
 }

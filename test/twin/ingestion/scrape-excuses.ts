@@ -274,11 +274,6 @@ export const scrapeExcuses: Record<string, (c: Context) => boolean> = {
     c.steps.some((_, i) => isOfStep(c, i) && (isRepeated(c, i) || isUntimely(c, i))),
   'of a series that OpenMetrics exposes twice, the last start time counts': (c) =>
     isExposed(c) && isDrawnTime(c) && isZero(c) && soFar(c, isRepeated),
-  'a syntax error in OpenMetrics is found before the samples of its family are counted': (c) =>
-    isSample(c) &&
-    c.subject.startsWith('scrape_samples_') &&
-    c.steps[stepOf(c)].fault === 'broken' &&
-    c.steps[stepOf(c)].format === 'openmetrics',
   'scrape_series_added counts the misses of a cache': (c) =>
     isAddedCount(c) && (cachesStillDiffer(c) || (converts(c) && changesType(c))),
   'a cached line keeps its first type and unit': (c) =>

@@ -153,9 +153,6 @@ export class ScrapeModel {
     const lines = linesOf(step, options, this.#settings)
     const last = metadataOf(step).at(-1)
     if (step.fault !== 'broken' || step.format === 'protobuf' || last === undefined) return lines
-    // The start time of a sample follows it, so a whole family is read ahead
-    if (step.format === 'openmetrics' && readsStarts(this.#settings) && !['gauge', 'unknown'].includes(last.type))
-      return lines.filter(({ family }) => family !== last.family)
     // A converted histogram ends only with the line after it
     return lines.filter(({ value }, i) => i < lines.length - 1 || typeof value === 'number')
   }

@@ -198,6 +198,12 @@ describe('OpenMetrics', () => {
     ])
     expect(read(body, 'openmetrics')).toContain('{__name__="c_created", a="1"} 1.5')
   })
+  it('gives the samples before a syntax error, although their start times might have followed', () => {
+    const body = Buffer.from('# TYPE c counter\nc_total 5\nbroken{\n')
+    const entries = readTextEntries(body, 'openmetrics', { ...plainReading, startTimes: true }).map(print)
+    expect([entries.next().value, entries.next().value]).toEqual(['TYPE c counter', '{__name__="c_total"} 5'])
+    expect(() => entries.next()).toThrow(/line 3/)
+  })
   it('adds type and unit where asked, and drops what pretends to be them', () => {
     const body = '# TYPE c_s counter\n# UNIT c_s s\nc_s_total{__type__="x",a="1",__unit__="y"} 5\n# EOF\n'
     expect(read(body, 'openmetrics', { ...plainReading, typeAndUnitLabels: true })).toContain(
