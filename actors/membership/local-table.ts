@@ -19,7 +19,7 @@ import { withShardsOf } from '../../cluster/placement/plan-splits.ts'
 import type { Table, TableValue } from '../../cluster/ports.ts'
 import { decodeTable, encodeTable, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { assertChange, assertTable } from '../../protocols/bus/table-invariants.ts'
-import { retryMs } from './timers.ts'
+import { retryMs, slowSyncMs } from './timers.ts'
 import { readState, writeState, type StateFormat } from '../../src/ports/state-file.ts'
 
 export type LocalTableDependencies = Readonly<{ table: Table; disk: Disk; clock: Clock; logger: Logger; path: string }>
@@ -30,6 +30,8 @@ const format: StateFormat<Readonly<{ table: string }>> = {
 }
 /** Members read the table every few seconds (lost-table.ts), so a longer time without a response is a NATS outage. */
 const outageMs = 10_000
+/** How long the disk counts as slow after a slow save. The save has also held up the other measurements. */
+const afterSlowSaveMs = 60_000
 /**
  * Added to the revision of a restored table, so that members that still change the old table never reach the restored
  * revision.
@@ -57,6 +59,8 @@ export class LocalTable {
   #savesToDisk: boolean
   /** Set by the membership. While it is true, changes that only move leadership or work are not saved. */
   isDiskSlow: () => boolean = () => false
+  /** When the last slow save ended. */
+  #slowSaveMs = -Infinity
   /** When NATS last responded to a read. */
   #answeredMs: number
   /** When NATS first responded after its last outage. */
@@ -248,16 +252,19 @@ export class LocalTable {
     if (isStale) return
     assertTable(table)
 
-    // Saving blocks the main thread, so on a slow disk this node would look dead just while it hands over its
-    // leadership. Changes of leaders and work need not be saved: after a restart, the node learns of them as if it had
-    // been down when they happened.
-    const maySkip = this.#table !== null && this.isDiskSlow() && withoutRoles(table) === withoutRoles(this.#table)
+    // Saving blocks the main thread, so on a slow disk this node would look dead, which changes the table again.
+    // Changes of leaders and work need not be saved: after a restart, the node learns of them as if it had been down
+    // when they happened.
+    const isSlow = this.isDiskSlow() || this.#deps.clock.monotonicMs() - this.#slowSaveMs < afterSlowSaveMs
+    const maySkip = this.#table !== null && isSlow && withoutRoles(table) === withoutRoles(this.#table)
     this.#table = table
     if (this.#savesToDisk && !maySkip) this.#save()
     for (const handler of this.#handlers) handler(table)
   }
 
   #save(): void {
+    const { clock } = this.#deps
+    const startMs = clock.monotonicMs()
     try {
       writeFile(this.#deps, this.#table!)
     } catch (thrown) {
@@ -266,6 +273,7 @@ export class LocalTable {
         'The table of the hive cannot be kept on disk: this node would not start without NATS',
       )
     }
+    if (clock.monotonicMs() - startMs > slowSyncMs) this.#slowSaveMs = clock.monotonicMs()
   }
 }
 

@@ -126,7 +126,7 @@ export class NodeMembership implements Membership {
     this.backloggedNodes = new BackloggedNodes(this, deps.clock, deps.logger)
     this.fullNodes = new FullNodes(number, deps.clock, deps.logger)
     this.#slow = new SlowNodes(this, deps.clock, deps.logger)
-    localTable.isDiskSlow = () => this.#slow.report().slow === 'disk'
+    localTable.isDiskSlow = () => this.#slow.isDiskSlow
 
     this.#assigner = new WorkAssigner(this, {
       bus: this.bus,

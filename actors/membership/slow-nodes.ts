@@ -10,13 +10,14 @@ import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Membership } from './membership.ts'
 import { RoundTrips } from './round-trips.ts'
+import { slowSyncMs } from './timers.ts'
 import { nextWaitMs } from '../../src/base/back-off.ts'
 
 type LocalNode = Pick<Membership, 'number' | 'table' | 'isAlive' | 'isPartitioned'>
 
 /** A part is slow if it takes longer than `leastMs`, and `slowFactor` times as long as on a majority of the members. */
 const measures = [
-  { part: 'disk', key: 'syncMs', leastMs: 1_000 },
+  { part: 'disk', key: 'syncMs', leastMs: slowSyncMs },
   { part: 'network', key: 'roundTripMs', leastMs: 250 },
 ] as const
 const slowFactor = 4
@@ -59,6 +60,11 @@ export class SlowNodes {
   /** See `Membership.slowPartOf`. */
   partOf(node: NodeId): SlowPart | undefined {
     return this.#slowParts.get(node)
+  }
+
+  /** Whether this node's syncs take long. It declares that only later, and never without a quicker majority. */
+  get isDiskSlow(): boolean {
+    return this.#ownSlowPart === 'disk' || (this.syncMs() ?? 0) > slowSyncMs
   }
 
   hear({ number, latency }: Heartbeat): void {

@@ -15,6 +15,8 @@ export const partitionedMs = 3 * heartbeatEveryMs
 export const unresponsiveMs = 5 * heartbeatEveryMs
 /** Time without a heartbeat after which a node's replicas are replaced by new ones on other nodes. */
 export const lostMs = 60 * heartbeatEveryMs
+/** A disk whose syncs take longer than this is slow. */
+export const slowSyncMs = 1_000
 
 // Leadership. These are leases: they decide whether a query may skip asking NATS for the end of a log.
 

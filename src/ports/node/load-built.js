@@ -9,7 +9,7 @@
 // recover a snapshot and a log (src/cli/build/compile.ts).
 import { isLateThread, withoutHeapFlags, withoutLightFlags } from './heap-flags.js'
 
-const { closeSync, existsSync, fstatSync, fsyncSync, openSync, readSync, renameSync, writeSync } =
+const { closeSync, existsSync, fstatSync, openSync, readSync, renameSync, writeSync } =
   process.getBuiltinModule('node:fs')
 const { fileURLToPath } = process.getBuiltinModule('node:url')
 const { constants, Script } = process.getBuiltinModule('node:vm')
@@ -190,11 +190,11 @@ function keep() {
     head.writeUInt32LE(crc32(code), 4)
     const draft = `${path}.code-${process.pid}`
     try {
+      // Not synced, because a slow disk would block the thread. The checksum reveals a file that a crash has damaged
       const file = openSync(draft, 'w')
       try {
         writeSync(file, head)
         writeSync(file, code)
-        fsyncSync(file)
       } finally {
         closeSync(file)
       }

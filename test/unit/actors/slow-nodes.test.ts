@@ -57,6 +57,10 @@ describe('a node', () => {
     expect(hiveOf(syncsMs).check(10)).toBe(part)
   })
 
+  it('knows at once that its disk is slow, also in a hive of two', () => {
+    expect(hiveOf([1_001, 1_000]).nodes.map(({ detector }) => detector.isDiskSlow)).toEqual([true, false])
+  })
+
   it('needs ten slow checks in a row, so a quick one starts the count again', () => {
     const { check } = hiveOf([slowMs, quickMs, quickMs])
     expect(check(9)).toBeUndefined()
