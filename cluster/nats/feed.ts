@@ -8,9 +8,9 @@
 // NATS sends heartbeats on the open request, unless the log is idle. Writers announce the end of such a pause
 // (resumed-logs.ts), so a feed whose consumer has died meanwhile notices that it lacks a record.
 //
-// A new consumer starts by reading the last delivered record again. If that offset now holds another record, NATS has
-// lost data.
-import { AckPolicy, DeliverPolicy } from '@nats-io/jetstream'
+// While a new consumer is late, the feed polls the stream (record-polling.ts). Both start by reading the last delivered
+// record again. If that offset now holds another record, NATS has lost data.
+import { AckPolicy, DeliverPolicy, type ConsumerInfo } from '@nats-io/jetstream'
 import { createInbox, type Msg, type Subscription } from '@nats-io/transport-node'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { untilMark, type Timer } from '../../src/ports/clock.ts'
@@ -18,6 +18,7 @@ import type { LogReadFailure, LogRecord } from '../ports.ts'
 import { isNoResponse, type NatsLink } from './link.ts'
 import { refusal } from './problem.ts'
 import { decodeRecord, recordMessageBytesMax } from './record.ts'
+import { pollRecords, type StoredRecord } from './record-polling.ts'
 import { errorCodeOf } from './streams.ts'
 import { nextWaitMs } from '../../src/base/back-off.ts'
 
@@ -70,6 +71,8 @@ type Consumer = {
   left: number
   /** Records that the stream has beyond those delivered. */
   behind: number
+  /** Records before this offset are skipped, because polling has delivered them. 0 once it is reached. */
+  skipsBefore: number
   /** When the last message of any kind arrived, or the last pull request was sent. */
   heardMs: number
   /** When the last record came. */
@@ -142,6 +145,7 @@ export class Feed {
   async #createConsumer(generation: number): Promise<void> {
     const { link, fetchEnds, stream } = this.#options
     for (let tries = 0; generation === this.#generation; tries++) {
+      const next = this.#next
       try {
         const { first, end } = await fetchEnds()
         if (generation !== this.#generation) return
@@ -150,26 +154,42 @@ export class Feed {
 
         const from =
           this.#lastDelivered !== null && this.#lastDelivered.offset >= first ? this.#lastDelivered.offset : this.#next
-        // A cluster syncs its metadata for each new consumer. Those of surplus attempts expire unused
-        const { name, num_pending } = await link.hedgedRequest((manager) => {
-          if (generation !== this.#generation) throw new PromhiveError('UNAVAILABLE', 'the consumer is not needed')
-          return manager.consumers.add(stream, {
-            deliver_policy: DeliverPolicy.StartSequence,
-            opt_start_seq: from,
-            ack_policy: AckPolicy.None,
-            inactive_threshold: 10_000 * nsPerMs,
-            mem_storage: true,
-            num_replicas: 1,
-          })
-        })
+        const { name, num_pending } = await this.#addConsumer(from, generation)
         link.unread.delete(stream)
         if (generation === this.#generation) this.#consume(name, num_pending)
         return
       } catch (thrown) {
         if (generation !== this.#generation) return
         this.#logFailure(thrown)
+        // Polling works, and a long pause would interrupt it
+        if (this.#next > next) tries = 0
         await link.options.clock.sleep(retryMs[Math.min(tries, retryMs.length - 1)]!)
       }
+    }
+  }
+
+  /** Asks NATS for a consumer, and polls the stream until that request has succeeded or failed. */
+  async #addConsumer(from: number, generation: number): Promise<ConsumerInfo> {
+    const { link, stream, room } = this.#options
+    let isPending = true
+    const isNeeded = (): boolean => isPending && generation === this.#generation
+    void pollRecords({ link, stream, from, room, isNeeded, handler: (record) => this.#deliver(record) })
+
+    try {
+      // The consumers of surplus attempts expire unused
+      return await link.hedgedRequest((manager) => {
+        if (!isNeeded()) throw new PromhiveError('UNAVAILABLE', 'the consumer is not needed')
+        return manager.consumers.add(stream, {
+          deliver_policy: DeliverPolicy.StartSequence,
+          opt_start_seq: from,
+          ack_policy: AckPolicy.None,
+          inactive_threshold: 10_000 * nsPerMs,
+          mem_storage: true,
+          num_replicas: 1,
+        })
+      })
+    } finally {
+      isPending = false
     }
   }
 
@@ -207,6 +227,7 @@ export class Feed {
       name,
       left: 0,
       behind,
+      skipsBefore: this.#lastDelivered?.offset ?? 0,
       heardMs: clock.monotonicMs(),
       activeMs: clock.monotonicMs(),
       isIdle: false,
@@ -313,31 +334,39 @@ export class Feed {
     // This feed has caught up. The rest of its batch may take long, and must not block other feeds that are behind.
     if (pending === 0) consumer.release()
 
-    const before = this.#lastDelivered
-    if (before !== null && offset === before.offset) {
-      // A new consumer has repeated the last delivered record, which is only compared
-      if (storedAt !== before.storedAt) return this.#fail({ kind: 'regressed', last: offset - 1 })
-    } else if (offset !== this.#next)
-      // A record was skipped. Starting over finds out whether the stream still has it.
-      return this.#restart()
+    if (offset < consumer.skipsBefore) consumer.missingMs = 0
     else {
-      const record = decodeRecord(offset, message.data)
-      if (typeof record === 'string') return this.#fail({ kind: 'corrupt', offset, why: record })
-      this.#next++
-      this.#missingMsAllowed = missingMsMin
-      this.#lastDelivered = { offset, storedAt }
-      try {
-        this.#options.handler(record)
-      } catch (thrown) {
-        // A bug in the handler ends only this feed. It is rethrown outside the NATS callback, because others share the
-        // connection.
-        this.cancel()
-        queueMicrotask(() => {
-          throw thrown
-        })
-      }
+      consumer.skipsBefore = 0
+      this.#deliver({ offset, storedAt, data: message.data })
     }
     if (consumer.left === 0 && this.#consumer === consumer) void this.#request(consumer)
+  }
+
+  #deliver({ offset, storedAt, data }: StoredRecord): void {
+    const before = this.#lastDelivered
+    if (before !== null && offset === before.offset) {
+      // The last delivered record was read again, and is only compared
+      if (storedAt !== before.storedAt) this.#fail({ kind: 'regressed', last: offset - 1 })
+      return
+    }
+    // A record was skipped. Starting over finds out whether the stream still has it.
+    if (offset !== this.#next) return this.#restart()
+
+    const record = decodeRecord(offset, data)
+    if (typeof record === 'string') return this.#fail({ kind: 'corrupt', offset, why: record })
+    this.#next++
+    this.#missingMsAllowed = missingMsMin
+    this.#lastDelivered = { offset, storedAt }
+    try {
+      this.#options.handler(record)
+    } catch (thrown) {
+      // A bug in the handler ends only this feed. It is rethrown outside the NATS callback, because others share the
+      // connection.
+      this.cancel()
+      queueMicrotask(() => {
+        throw thrown
+      })
+    }
   }
 }
 

@@ -33,6 +33,7 @@ describe.skipIf(missing !== '')(`a hive pages whenever a pair does ${missing}`, 
       events.senderReachesOneSide(1),
       ...(replicas === machines ? needAllShards : []),
       events.losesTargets(2),
+      ...(machines === 3 ? [events.metadataLeaderSlows] : []),
     ])
 
     it.skipIf(inTurn.length + withSender.length === 0).concurrent(name, { timeout: 3_600_000 }, async ({ expect }) => {

@@ -53,6 +53,17 @@ export const slows = (number: number): MachineEvent => ({
   begin: async ({ machines }) => machines[number - 1].slowDisk(4_000),
 })
 
+/** The worst machine to be slow: every new consumer of NATS waits for its disk. */
+export const metadataLeaderSlows: MachineEvent = {
+  ...slows(1),
+  name: 'the metadata leader slows',
+  async begin(site) {
+    const { meta_cluster } = await (await fetch(`${await site.machines[0].url(ports.natsMonitor)}/jsz`)).json()
+    site.note(`the metadata leader is ${meta_cluster.leader}`)
+    return slows(site.machines.findIndex(({ name }) => meta_cluster.leader === `nats-${name}`) + 1).begin(site)
+  },
+}
+
 export function eachMachineInTurn(machines: number): MachineEvent[] {
   return [dies, isCutOff, fills, slows].flatMap((event) => Array.from({ length: machines }, (_, i) => event(i + 1)))
 }

@@ -1,6 +1,7 @@
 import { expect, it, vi } from 'vitest'
 import { Feed } from '../../../cluster/nats/feed.ts'
 import { hedge } from '../../../cluster/nats/hedge.ts'
+import { Semaphore } from '../../../src/base/semaphore.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
 it.each([
@@ -11,7 +12,7 @@ it.each([
   const attempts = []
   const result = hedge(clock, 700, () => new Promise((resolve, reject) => attempts.push({ resolve, reject })))
 
-  await clock.advance(2_000)
+  await clock.advance(4_000)
   attempts[0][end]('first')
   attempts[1].reject('timeout')
   expect(await Promise.allSettled([result])).toEqual([outcome])
@@ -20,11 +21,15 @@ it.each([
   expect(attempts).toHaveLength(3)
 })
 
-it('a cancelled feed asks for no more consumers', async () => {
+it('a cancelled feed asks for no more consumers or records', async () => {
   const clock = simulatedClock(0)
   const add = vi.fn(() => new Promise(() => {}))
+  const getMessage = vi.fn(async () => null)
   const link = {
+    options: { clock },
     connected: true,
+    catchingUp: new Semaphore(8),
+    manager: { streams: { getMessage } },
     unread: new Map(),
     onConnectionChange: () => () => {},
     hedgedRequest: (request) => hedge(clock, 700, async () => request({ consumers: { add } })),
@@ -32,8 +37,11 @@ it('a cancelled feed asks for no more consumers', async () => {
   const feed = new Feed({ link, stream: 'log', from: 1, fetchEnds: async () => ({ first: 1, end: 1 }) })
 
   await clock.advance(1_000)
+  expect(getMessage).toHaveBeenCalled()
+  getMessage.mockClear()
   feed.cancel()
   await clock.advance(10_000)
 
   expect(add).toHaveBeenCalledTimes(2)
+  expect(getMessage).not.toHaveBeenCalled()
 })

@@ -1,0 +1,88 @@
+// A feed whose consumer is late, and a stream leader that responds to requests for single records.
+import { expect, it, onTestFinished } from 'vitest'
+import { Feed } from '../../../cluster/nats/feed.ts'
+import { encodeRecord } from '../../../cluster/nats/record.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { Semaphore } from '../../../src/base/semaphore.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+
+const data = encodeRecord(new Uint8Array(3), 1, 1)
+
+/** `stream.seconds` has the time at which each record was stored; null while there is no leader. */
+function follow(stream, options = {}) {
+  const clock = simulatedClock(0)
+  const consumer = Promise.withResolvers()
+  const seen = []
+  let hear
+
+  const getMessage = async (_, { seq }) => {
+    if (stream.seconds === null) throw new Error('timeout')
+    return seq > stream.seconds.length ? null : { seq, data, timestamp: `1970-01-01T00:00:${stream.seconds[seq - 1]}Z` }
+  }
+  const link = {
+    options: { clock, logger: silentLogger },
+    connected: true,
+    unread: new Map(),
+    catchingUp: new Semaphore(8),
+    portionRecordsMax: Infinity,
+    onConnectionChange: () => () => {},
+    hedgedRequest: () => consumer.promise,
+    manager: { streams: { getMessage } },
+    connection: {
+      subscribe: (_, { callback }) => ((hear = callback), { unsubscribe: () => {}, getSubject: () => 'inbox' }),
+      publish: () => {},
+    },
+  }
+  const feed = new Feed({
+    link,
+    from: 1,
+    fetchEnds: async () => ({ first: 1, end: 2 }),
+    end: () => 2,
+    handler: ({ offset }) => seen.push(offset),
+    failed: ({ kind }) => seen.push(kind),
+    ...options,
+  })
+  onTestFinished(() => feed.cancel())
+
+  async function consume(nanoseconds) {
+    consumer.resolve({ name: 'c', num_pending: nanoseconds.length })
+    await clock.advance(1)
+    for (const [i, time] of nanoseconds.entries()) hear(null, { reply: `$JS.ACK.log.c.1.${i + 1}.1.${time}.0`, data })
+  }
+  return { clock, seen, consume }
+}
+
+it.each([
+  { polled: '11', consumed: 11e9, next: 3 },
+  { polled: '11.05', consumed: 11.05e9, next: 3 },
+  { polled: '11.999999999', consumed: 11_999_999_999, next: 3 },
+  { polled: '11', consumed: 11e9 + 1, next: 'regressed' },
+])('a consumer has the record of $polled s at $consumed ns: $next', async ({ polled, consumed, next }) => {
+  const { clock, seen, consume } = follow({ seconds: [10, polled] })
+  await clock.advance(1_000)
+  expect(seen).toEqual([1, 2])
+
+  await consume([10e9, consumed, 13e9])
+  expect(seen).toEqual([1, 2, next])
+})
+
+it.each([
+  { name: 'continues with a new leader', seconds: [10, 11, 21], next: 3 },
+  { name: 'notices that a new leader has reused an offset', seconds: [10, 20, 21], next: 'regressed' },
+])('polling $name', async ({ seconds, next }) => {
+  const stream = {}
+  const { clock, seen } = follow(stream)
+  for (stream.seconds of [[10, 11], null, seconds]) await clock.advance(1_000)
+  expect(seen).toEqual([1, 2, next])
+})
+
+it('polling waits until the reader has room', async () => {
+  const room = Promise.withResolvers()
+  const { clock, seen } = follow({ seconds: [10, 11] }, { room: () => room.promise })
+  await clock.advance(1_000)
+  expect(seen).toEqual([])
+
+  room.resolve()
+  await clock.advance(1)
+  expect(seen).toEqual([1, 2])
+})
