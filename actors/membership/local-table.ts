@@ -30,7 +30,7 @@ const format: StateFormat<Readonly<{ table: string }>> = {
 }
 /** Members read the table every few seconds (lost-table.ts), so a longer time without a response is a NATS outage. */
 const outageMs = 10_000
-/** How long the disk counts as slow after a slow save. The save has also held up the other measurements. */
+/** How long the disk counts as slow after a slow save, during which nothing else could measure the disk. */
 const afterSlowSaveMs = 60_000
 /**
  * Added to the revision of a restored table, so that members that still change the old table never reach the restored
@@ -57,7 +57,7 @@ export class LocalTable {
    * join another.
    */
   #savesToDisk: boolean
-  /** Set by the membership. While it is true, changes that only move leadership or work are not saved. */
+  /** Set by the membership, which times other syncs. See `#adopt`. */
   isDiskSlow: () => boolean = () => false
   /** When the last slow save ended. */
   #slowSaveMs = -Infinity
@@ -102,9 +102,7 @@ export class LocalTable {
     const inNats = this.#tableInNats
     if (own === null || inNats === undefined) return false
     if (inNats === null || inNats.hive !== own.hive) return true
-
-    // Only a restore makes so large a gap. Half the jump is enough, because the old table may have changed since.
-    return own.revision - inNats.revision > revisionsAhead / 2
+    return isRestoredSince(inNats, own)
   }
 
   /** The table of another hive of the same name, if NATS has such a table in place of this hive's. */
@@ -256,7 +254,7 @@ export class LocalTable {
     // Changes of leaders and work need not be saved: after a restart, the node learns of them as if it had been down
     // when they happened.
     const isSlow = this.isDiskSlow() || this.#deps.clock.monotonicMs() - this.#slowSaveMs < afterSlowSaveMs
-    const maySkip = this.#table !== null && isSlow && withoutRoles(table) === withoutRoles(this.#table)
+    const maySkip = this.#table !== null && isSlow && changesOnlyRoles(this.#table, table)
     this.#table = table
     if (this.#savesToDisk && !maySkip) this.#save()
     for (const handler of this.#handlers) handler(table)
@@ -275,6 +273,15 @@ export class LocalTable {
     }
     if (clock.monotonicMs() - startMs > slowSyncMs) this.#slowSaveMs = clock.monotonicMs()
   }
+}
+
+/** Only a restore makes so large a gap. Half the jump is enough, because the old table may have changed since. */
+function isRestoredSince(old: ClusterTable, table: ClusterTable): boolean {
+  return table.revision - old.revision > revisionsAhead / 2
+}
+
+function changesOnlyRoles(old: ClusterTable, table: ClusterTable): boolean {
+  return !isRestoredSince(old, table) && withoutRoles(old) === withoutRoles(table)
 }
 
 /** Describes a table, except for who leads the shards and who has the work. */

@@ -62,7 +62,7 @@ export class SlowNodes {
     return this.#slowParts.get(node)
   }
 
-  /** Whether this node's syncs take long. It declares that only later, and never without a quicker majority. */
+  /** Whether this node's syncs take long, even if it has not declared itself slow. */
   get isDiskSlow(): boolean {
     return this.#ownSlowPart === 'disk' || (this.syncMs() ?? 0) > slowSyncMs
   }

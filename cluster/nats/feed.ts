@@ -8,8 +8,8 @@
 // NATS sends heartbeats on the open request, unless the log is idle. Writers announce the end of such a pause
 // (resumed-logs.ts), so a feed whose consumer has died meanwhile notices that it lacks a record.
 //
-// While a new consumer is late, the feed polls the stream (record-polling.ts). Both start by reading the last delivered
-// record again. If that offset now holds another record, NATS has lost data.
+// While a new consumer is late, the feed polls the stream (record-polling.ts). Polling and new consumers read the
+// last delivered record again. If that offset now holds another record, NATS has lost data.
 import { AckPolicy, DeliverPolicy, type ConsumerInfo } from '@nats-io/jetstream'
 import { createInbox, type Msg, type Subscription } from '@nats-io/transport-node'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -71,7 +71,7 @@ type Consumer = {
   left: number
   /** Records that the stream has beyond those delivered. */
   behind: number
-  /** Records before this offset are skipped, because polling has delivered them. 0 once it is reached. */
+  /** Records before this offset are skipped, because polling has delivered them. Reset to 0 after that. */
   skipsBefore: number
   /** When the last message of any kind arrived, or the last pull request was sent. */
   heardMs: number
@@ -173,7 +173,14 @@ export class Feed {
     const { link, stream, room } = this.#options
     let isPending = true
     const isNeeded = (): boolean => isPending && generation === this.#generation
-    void pollRecords({ link, stream, from, room, isNeeded, handler: (record) => this.#deliver(record) })
+    void pollRecords({
+      link,
+      stream,
+      position: () => ({ next: this.#next, hasDelivered: this.#lastDelivered !== null }),
+      room,
+      isNeeded,
+      handler: (record) => this.#deliver(record),
+    })
 
     try {
       // The consumers of surplus attempts expire unused

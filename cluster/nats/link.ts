@@ -70,6 +70,8 @@ export class NatsLink {
    * Feeds with a large backlog take turns, because a server disconnects a client that has not read 64 MiB of messages.
    */
   readonly catchingUp = new Semaphore(8)
+  /** Limits the requests of feeds that have no consumer, because each response may be a megabyte. */
+  readonly polling = new Semaphore(4)
   /**
    * The number of records that a feed may request at once. A server's limit (max_request_batch) is only learned by
    * exceeding it.

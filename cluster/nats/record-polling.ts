@@ -1,8 +1,7 @@
 // Reads a stream without a consumer, by asking its leader for one record at a time. That is slower, but does not wait
 // for the leader of JetStream's metadata, which syncs each new consumer to a disk that may be slow.
-import type { StoredMsg } from '@nats-io/jetstream'
 import { messageOf } from '../../src/base/errors.ts'
-import type { NatsLink } from './link.ts'
+import { slowServerMs, type NatsLink } from './link.ts'
 
 /** `storedAt` is the time at which NATS stored the record, in nanoseconds. */
 export type StoredRecord = Readonly<{ offset: number; storedAt: string; data: Uint8Array }>
@@ -10,9 +9,11 @@ export type StoredRecord = Readonly<{ offset: number; storedAt: string; data: Ui
 export type PollingOptions = Readonly<{
   link: NatsLink
   stream: string
-  from: number
+  /** The offset that the handler needs, and whether it has got the one before. */
+  position: () => Readonly<{ next: number; hasDelivered: boolean }>
   /** Polling ends once this returns false. */
   isNeeded: () => boolean
+  /** Before a new record, it gets the previous one again for comparison. */
   handler: (record: StoredRecord) => void
   /** Resolves when the reader has room for more. */
   room: (() => Promise<void>) | undefined
@@ -20,34 +21,50 @@ export type PollingOptions = Readonly<{
 
 /** The pause at the end of the stream, and before the first request: a healthy cluster creates a consumer sooner. */
 const pauseMs = 250
+/** A longer round trip suggests that a congested connection delays the consumer. Polling would make that worse. */
+const congestedMs = 250
+const congestedPauseFactor = 8
 
-/** After a failed request, the last record is delivered again, so that the handler can tell if NATS has lost it. */
-export async function pollRecords({ link, stream, from, isNeeded, handler, room }: PollingOptions): Promise<void> {
+export async function pollRecords(options: PollingOptions): Promise<void> {
+  const { link, stream, isNeeded, room } = options
   const { clock, logger } = link.options
-  let next = from
-  let last = from
 
   await clock.sleep(pauseMs)
   while (isNeeded()) {
     await room?.()
-    let message: StoredMsg | null = null
-    const release = await link.catchingUp.take()
     try {
-      if (isNeeded()) message = await link.manager.streams.getMessage(stream, { seq: next })
+      if (await link.polling.run(() => pollOnce(options))) continue
     } catch (thrown) {
       logger.debug({ stream, why: messageOf(thrown) }, 'Cannot poll a stream')
-      next = last
-    } finally {
-      release()
     }
-    if (!isNeeded()) return
-
-    if (message === null) await clock.sleep(pauseMs)
-    else {
-      last = next++
-      handler({ offset: message.seq, storedAt: nanosecondsOf(message.timestamp), data: message.data })
-    }
+    await clock.sleep(pauseMs)
   }
+}
+
+/** Resolves to whether there was a new record. */
+async function pollOnce({ link, stream, position, isNeeded, handler }: PollingOptions): Promise<boolean> {
+  if (!isNeeded()) return false
+  const roundTripMs = await link.connection!.rtt()
+  if (roundTripMs > congestedMs) {
+    // The permit is kept meanwhile, so that other feeds pause too
+    await link.options.clock.sleep(Math.min(congestedPauseFactor * roundTripMs, slowServerMs))
+    return false
+  }
+
+  const read = async (seq: number): Promise<StoredRecord | null> => {
+    const message = isNeeded() ? await link.manager.streams.getMessage(stream, { seq }) : null
+    return message && { offset: seq, storedAt: nanosecondsOf(message.timestamp), data: message.data }
+  }
+  const { next, hasDelivered } = position()
+  const record = await read(next)
+  if (record === null) return false
+
+  // Between any two requests, NATS may lose records and reuse their offsets. The previous record reveals that only if
+  // it is read after the new one. It may have been trimmed
+  const previous = hasDelivered ? await read(next - 1) : null
+  if (previous !== null && isNeeded()) handler(previous)
+  if (isNeeded()) handler(record)
+  return true
 }
 
 /** Converts an RFC 3339 time, whose fraction lacks its trailing zeros. */

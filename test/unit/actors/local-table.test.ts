@@ -1,6 +1,6 @@
 // Saving the table blocks a node. If that made it look dead, others would take its work, and it would save again.
 import { expect, it } from 'vitest'
-import { LocalTable, readSavedTable } from '../../../actors/membership/local-table.ts'
+import { LocalTable, readSavedTable, revisionsAhead } from '../../../actors/membership/local-table.ts'
 import { tableFormat } from '../../../protocols/bus/cluster-table.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
@@ -25,6 +25,7 @@ it.each([
   { name: 'new roles a minute after a slow save', change: roles, saveMs: 8_000, pauseMs: 60_000, isSaved: true },
   { name: 'new roles while other syncs are slow', change: roles, saveMs: 0, isDiskSlow: true, isSaved: false },
   { name: 'new replicas on a slow disk', change: replicas, saveMs: 8_000, isDiskSlow: true, isSaved: true },
+  { name: 'restored tables on a slow disk', change: { revision: revisionsAhead }, saveMs: 8_000, isSaved: true },
 ])('$name are saved: $isSaved', ({ change, saveMs, pauseMs = 0, isDiskSlow = false, isSaved }) => {
   let nowMs = 0
   const disk = simulatedDisk(seededRng(1))
@@ -35,8 +36,9 @@ it.each([
 
   local.learn(first)
   nowMs += pauseMs
-  local.learn({ ...first, ...change, revision: 2 })
+  const second = { ...first, revision: 2, ...change }
+  local.learn(second)
 
-  expect(local.table.revision).toBe(2)
-  expect(readSavedTable(deps).revision).toBe(isSaved ? 2 : 1)
+  expect(local.table.revision).toBe(second.revision)
+  expect(readSavedTable(deps).revision).toBe(isSaved ? second.revision : first.revision)
 })

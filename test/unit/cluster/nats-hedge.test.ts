@@ -28,7 +28,8 @@ it('a cancelled feed asks for no more consumers or records', async () => {
   const link = {
     options: { clock },
     connected: true,
-    catchingUp: new Semaphore(8),
+    polling: new Semaphore(1),
+    connection: { rtt: async () => 1 },
     manager: { streams: { getMessage } },
     unread: new Map(),
     onConnectionChange: () => () => {},

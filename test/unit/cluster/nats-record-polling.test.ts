@@ -23,13 +23,14 @@ function follow(stream, options = {}) {
     options: { clock, logger: silentLogger },
     connected: true,
     unread: new Map(),
-    catchingUp: new Semaphore(8),
+    polling: new Semaphore(1),
     portionRecordsMax: Infinity,
     onConnectionChange: () => () => {},
     hedgedRequest: () => consumer.promise,
     manager: { streams: { getMessage } },
     connection: {
       subscribe: (_, { callback }) => ((hear = callback), { unsubscribe: () => {}, getSubject: () => 'inbox' }),
+      rtt: async () => stream.roundTripMs ?? 1,
       publish: () => {},
     },
   }
@@ -74,6 +75,25 @@ it.each([
   const { clock, seen } = follow(stream)
   for (stream.seconds of [[10, 11], null, seconds]) await clock.advance(1_000)
   expect(seen).toEqual([1, 2, next])
+})
+
+it('polling notices that offsets were reused between two requests', async () => {
+  const stream = { seconds: [10, 11] }
+  const { clock, seen } = follow(stream)
+  await clock.advance(1_000)
+
+  stream.seconds = [20, 21, 22]
+  await clock.advance(5_000)
+  expect(seen).toEqual([1, 2, 'regressed'])
+})
+
+it.each([
+  { roundTripMs: 250, delivered: [1, 2] },
+  { roundTripMs: 251, delivered: [] },
+])('polling delivers $delivered with round trips of $roundTripMs ms', async ({ roundTripMs, delivered }) => {
+  const { clock, seen } = follow({ seconds: [10, 11], roundTripMs })
+  await clock.advance(5_000)
+  expect(seen).toEqual(delivered)
 })
 
 it('polling waits until the reader has room', async () => {
