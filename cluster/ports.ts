@@ -116,6 +116,8 @@ export interface SharedLog extends Log {
   leaderOf(shard: ShardId, waitsForSync?: boolean): Promise<string | null>
   /** Asks the leader of a shard's log to hand over to another server. Throws UNAVAILABLE. */
   stepDown(shard: ShardId): Promise<void>
+  /** Connects to another server if this node uses the named one, and has a choice. Missing without connections. */
+  leaveServer?(name: string): void
   /**
    * Declares that a shard's log has been created and begins at `first` or later. If it goes missing, only `restart`
    * creates it again; until then, appends are `unavailable` and `follow` fails with `regressed`. A record that gets an

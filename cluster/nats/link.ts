@@ -19,6 +19,7 @@ import {
   type Msg,
   type MsgHdrs,
   type NatsConnection,
+  type Server,
   type Subscription,
 } from '@nats-io/transport-node'
 import { JetStreamApiError, jetstreamManager, type JetStreamManager } from '@nats-io/jetstream'
@@ -66,6 +67,8 @@ export class NatsLink {
   #isDistant = false
   connected = false
   #closed = false
+  /** Set from `leaveServer` until the next attempt to connect. */
+  #leftAddress: string | null = null
   /**
    * Feeds with a large backlog take turns, because a server disconnects a client that has not read 64 MiB of messages.
    */
@@ -172,6 +175,27 @@ export class NatsLink {
     return this.connection?.info?.cluster !== undefined
   }
 
+  /**
+   * Reconnects to another configured address, if the current server has this name. Addresses that the cluster announces
+   * may be unreachable. A managed server shares the machine of its node.
+   */
+  leaveServer(name: string): void {
+    const { servers, managed, logger } = this.options
+    const hasChoice = servers.length > 1 && managed === undefined
+    if (!hasChoice || !this.connected || this.connection?.info?.server_name !== name) return
+
+    logger.info({ server: name }, 'Leaving a slow NATS server')
+    this.#leftAddress = this.connection.getServer()
+    this.connection.reconnect().catch((error: Error) => this.#logReconnectFailure(error))
+  }
+
+  /** Only the first attempt avoids a server that was left, because a slow server is better than none. */
+  #chooseServer(pool: readonly Server[]): Server | null {
+    const left = this.#leftAddress
+    this.#leftAddress = null
+    return left === null ? null : (pool.find(({ listen, gossiped }) => listen !== left && !gossiped) ?? null)
+  }
+
   /** Calls back whenever the connection is lost or restored. Returns a function that unsubscribes. */
   onConnectionChange(task: (connected: boolean) => void): () => void {
     this.#connectionListeners.add(task)
@@ -255,6 +279,7 @@ export class NatsLink {
       maxPingOut: 2,
       maxReconnectAttempts: -1,
       reconnectTimeWait: 500,
+      chooseServer: (pool: readonly Server[]) => this.#chooseServer(pool),
       ignoreAuthErrorAbort: true,
       noAsyncTraces: true,
       ...(auth === null ? {} : { authenticator: auth }),

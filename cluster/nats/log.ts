@@ -164,6 +164,10 @@ class NatsLog implements SharedLog {
     return this.#streams.stepDown(this.#names.logStream(shard))
   }
 
+  leaveServer(name: string): void {
+    this.#link.leaveServer(name)
+  }
+
   expect(shard: ShardId, first: Offset): void {
     this.#expected.add(shard)
     this.#ends.begins(shard, first)

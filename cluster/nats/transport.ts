@@ -33,7 +33,14 @@ export class ClientCertificateError extends Error {
 const greetingMs = 500
 
 type Options = ConnectionOptions &
-  Readonly<{ servers: string[]; timeout: number; tlsSettings: () => TlsConnect; isTlsFirst?: boolean }>
+  Readonly<{
+    servers: string[]
+    timeout: number
+    tlsSettings: () => TlsConnect
+    isTlsFirst?: boolean
+    /** Chooses the server for an attempt to reconnect. Without it, the client may begin with the same one. */
+    chooseServer?: ReconnectToServerHandler
+  }>
 /** The client passes its options to every transport, also those that it does not know. */
 type TransportOptions = Options & Readonly<{ onAttemptFailed: (error: Error) => void }>
 /** `gossiped`: the address was announced by another server, and not configured. */
@@ -54,8 +61,8 @@ export async function connectToNats(
   let isExhausted = false
   // The client calls this to choose the server for each attempt. Null leaves the choice to the client, and an exception
   // ends the attempts.
-  const reconnectToServer: ReconnectToServerHandler = (pool) => {
-    if (isEstablished) return null
+  const reconnectToServer: ReconnectToServerHandler = (pool, info) => {
+    if (isEstablished) return options.chooseServer?.(pool, info) ?? null
     const next = pool.find(({ listen }) => !tried.has(listen))
     isExhausted = next === undefined
     if (next === undefined) throw new Error('no server has accepted the connection')

@@ -92,6 +92,7 @@ export class HiveView {
       (node) => !this.#lacksSpooled(shard, node),
       (node) => this.stuckAt(shard, node) === undefined,
       (node) => views.get(node)?.isCutOff !== true,
+      (node) => this.#hasReachedEnd(shard, node),
       (node) => sure.includes(node),
     ]
     // In order of importance, each preference narrows the choice, unless no node would remain
@@ -132,6 +133,12 @@ export class HiveView {
   #isBacklogUnreadable(shard: ShardId): boolean {
     const lacks = (node: NodeId): boolean => this.#lacksSpooled(shard, node) || this.#isFarBehind(shard, node)
     return this.#nodesWith('isSure', shard).length > 0 && this.#poll.shards.get(shard)!.ready.every(lacks)
+  }
+
+  /** Even a replica that lacks only one record may keep a query waiting, if it gets its log from a slow server. */
+  #hasReachedEnd(shard: ShardId, node: NodeId): boolean {
+    const offset = this.#offsetOf(shard, node)
+    return Number.isFinite(offset) && offset >= this.endOf(shard)
   }
 
   #isFarBehind(shard: ShardId, node: NodeId): boolean {

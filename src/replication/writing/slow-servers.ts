@@ -22,7 +22,7 @@ import type { ShardId } from '../../model/ids.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 
 export type SlowServersDependencies = Readonly<{
-  log: Pick<SharedLog, 'leaderOf' | 'stepDown'>
+  log: Pick<SharedLog, 'leaderOf' | 'stepDown' | 'leaveServer'>
   bus: Bus
   clock: Clock
   logger: Logger
@@ -48,6 +48,8 @@ const failedTrialMs = 3_600_000
 const nextServerMs = 60_000
 /** After any node has asked for new leaders, no node does so for this long. */
 const pauseMs = windowMs
+/** Lets the announcement and the requests to step down go out before this node disconnects from a slow server. */
+const leaveAfterMs = 1_000
 /** How long a server counts as slow. Without streams, nothing shows that it has recovered. */
 const rememberedMs = 600_000
 
@@ -217,7 +219,12 @@ export class SlowServers {
   }
 
   #remember(server: string): void {
-    if (server !== this.server) this.#deps.logger.warn({ server }, 'A NATS server is much slower than the others')
-    this.#found = { server, atMs: this.#deps.clock.monotonicMs() }
+    const { log, clock, logger } = this.#deps
+    if (server !== this.server) {
+      logger.warn({ server }, 'A NATS server is much slower than the others')
+      // The server also holds up its clients' requests about streams that others lead
+      clock.after(leaveAfterMs, () => this.#isStopped || log.leaveServer?.(server))
+    }
+    this.#found = { server, atMs: clock.monotonicMs() }
   }
 }

@@ -56,3 +56,10 @@ it.each([
 ])('node 2 is backlogged if $name: $isBacklogged', ({ isBacklogged, ...state }) => {
   expect(viewOf({ ...state, isSure: true }).isBacklogged(0, 2)).toBe(isBacklogged)
 })
+
+it.each([
+  { behind: 0, preferred: [2, 1] },
+  { behind: 1, preferred: [1] },
+])('without a spool, $preferred may be read if the leader is $behind behind', ({ behind, preferred }) => {
+  expect(viewOf({ behind, isSure: true, lacking: [] }).preferred(0, [2, 1])).toEqual(preferred)
+})

@@ -7,7 +7,7 @@ import { VirtualClock } from '../../support/virtual-clock.ts'
 /** Three streams on three servers. Like a real one, the slow server does not respond to lookups. */
 function watchedStreams() {
   const clock = new VirtualClock()
-  const nats = { leaders: ['a', 'b', 'c'], slow: '', lookups: 0 }
+  const nats = { leaders: ['a', 'b', 'c'], slow: '', lookups: 0, left: [] }
   const isSlow = (shard) => nats.leaders[shard] === nats.slow
   const log = {
     async leaderOf(shard) {
@@ -15,6 +15,7 @@ function watchedStreams() {
       return isSlow(shard) ? null : nats.leaders[shard]
     },
     async stepDown() {},
+    leaveServer: (name) => nats.left.push(name),
   }
   const bus = { publish() {}, subscribe: () => () => {} }
   const servers = new SlowServers({ log, bus, clock, logger: silentLogger })
@@ -40,6 +41,7 @@ it.each([10, 50, 70])('finds a server that slows down %i s after it took over a 
   nats.slow = 'c'
   await append(72)
   expect(servers.server).toBe('c')
+  expect(nats.left).toEqual(['b', 'c'])
 })
 
 it('looks up leaders only once a minute when all streams are quick again', async () => {

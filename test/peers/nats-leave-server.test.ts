@@ -1,0 +1,34 @@
+// A node leaves a slow server of a real NATS cluster.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { expect, it, onTestFinished } from 'vitest'
+import { NatsLink } from '../../cluster/nats/link.ts'
+import { natsOptions, newHive } from '../support/nats/hive.ts'
+import { natsMissing, startNats } from '../support/nats/server.ts'
+
+const serverOf = (link) => link.connection.info?.server_name
+
+async function open(addresses) {
+  const link = await NatsLink.open(natsOptions({ addresses }, newHive()))
+  onTestFinished(() => link.close())
+  const changes = []
+  link.onConnectionChange((isConnected) => changes.push(isConnected))
+  return { link, changes, first: serverOf(link) }
+}
+
+it.skipIf(natsMissing)(`only its clients with other addresses leave ${natsMissing}`, { timeout: 60_000 }, async () => {
+  const nats = await startNats({ servers: 3 })
+  onTestFinished(() => nats.close())
+  const withoutChoice = await open(nats.addresses.slice(0, 1))
+  const elsewhere = await open(nats.addresses)
+  const leaving = await open(nats.addresses)
+  // Just after connecting, the client would avoid its server by itself
+  await sleep(1_000)
+
+  withoutChoice.link.leaveServer(withoutChoice.first)
+  elsewhere.link.leaveServer('another')
+  leaving.link.leaveServer(leaving.first)
+
+  await expect.poll(() => leaving.changes, { timeout: 20_000 }).toEqual([false, true])
+  expect(serverOf(leaving.link)).not.toBe(leaving.first)
+  expect([withoutChoice.changes, elsewhere.changes]).toEqual([[], []])
+})
