@@ -20,6 +20,7 @@ import {
   type MsgHdrs,
   type NatsConnection,
   type Server,
+  type ServerInfo,
   type Subscription,
 } from '@nats-io/transport-node'
 import { JetStreamApiError, jetstreamManager, type JetStreamManager } from '@nats-io/jetstream'
@@ -90,7 +91,7 @@ export class NatsLink {
   #responses: StoreResponses | null = null
   readonly #connectionListeners = new Set<(connected: boolean) => void>()
   readonly #subscriptions = new Set<Readonly<{ subject: string; renew: () => void }>>()
-  #payloadBytesMax = 1 << 20
+  #lastInfo: ServerInfo | undefined
 
   private constructor(options: NatsOptions) {
     this.options = options
@@ -157,22 +158,24 @@ export class NatsLink {
     this.#isDistant = (roundTripMs ?? 0) > requestMs / 2
   }
 
-  /**
-   * Bytes of the largest message. The client forgets this limit while it reconnects, so the last known one applies
-   * then.
-   */
+  /** What the server has said about itself and this node. The client forgets that while it reconnects. */
+  get #info(): ServerInfo | undefined {
+    return (this.#lastInfo = this.connection?.info ?? this.#lastInfo)
+  }
+
+  /** Bytes of the largest message. */
   get payloadBytesMax(): number {
-    return (this.#payloadBytesMax = this.connection?.info?.max_payload ?? this.#payloadBytesMax)
+    return this.#info?.max_payload ?? 1 << 20
   }
 
   /** This node's IP address as the NATS server sees it; null if it is not known. */
   get clientAddress(): string | null {
-    return this.connection?.info?.client_ip ?? null
+    return this.#info?.client_ip ?? null
   }
 
   /** Whether the NATS server is part of a cluster. */
   get clustered(): boolean {
-    return this.connection?.info?.cluster !== undefined
+    return this.#info?.cluster !== undefined
   }
 
   /**

@@ -32,3 +32,13 @@ it.skipIf(natsMissing)(`only its clients with other addresses leave ${natsMissin
   expect(serverOf(leaving.link)).not.toBe(leaving.first)
   expect([withoutChoice.changes, elsewhere.changes]).toEqual([[], []])
 })
+
+it.skipIf(natsMissing)(`a node keeps its address while it reconnects ${natsMissing}`, { timeout: 60_000 }, async () => {
+  const nats = await startNats()
+  const { link } = await open(nats.addresses)
+  const address = link.clientAddress
+
+  await nats.close()
+  await expect.poll(() => serverOf(link), { timeout: 20_000 }).toBeUndefined()
+  expect([address, link.clientAddress]).toEqual(['127.0.0.1', '127.0.0.1'])
+})
