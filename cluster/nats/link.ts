@@ -19,7 +19,6 @@ import {
   type Msg,
   type MsgHdrs,
   type NatsConnection,
-  type Server,
   type ServerInfo,
   type Subscription,
 } from '@nats-io/transport-node'
@@ -30,6 +29,7 @@ import { authenticator } from './credentials.ts'
 import { FullStorage } from './full-storage.ts'
 import { hiveNames } from './names.ts'
 import { connectionProblem } from './problem.ts'
+import { ServerChoice } from './server-choice.ts'
 import { connectToNats } from './transport.ts'
 import { nextWaitMs } from '../../src/base/back-off.ts'
 
@@ -68,8 +68,7 @@ export class NatsLink {
   #isDistant = false
   connected = false
   #closed = false
-  /** Set from `leaveServer` until the next attempt to connect. */
-  #leftAddress: string | null = null
+  #serverChoice: ServerChoice | null = null
   /**
    * Feeds with a large backlog take turns, because a server disconnects a client that has not read 64 MiB of messages.
    */
@@ -179,24 +178,15 @@ export class NatsLink {
   }
 
   /**
-   * Reconnects to another configured address, if the current server has this name. Addresses that the cluster announces
-   * may be unreachable. A managed server shares the machine of its node.
+   * Connects to another server, if the current one has this name. A single configured address is the operator's choice,
+   * and a managed server shares the machine of its node. Never rejects.
    */
-  leaveServer(name: string): void {
+  async leaveServer(name: string): Promise<void> {
     const { servers, managed, logger } = this.options
-    const hasChoice = servers.length > 1 && managed === undefined
-    if (!hasChoice || !this.connected || this.connection?.info?.server_name !== name) return
+    if (servers.length < 2 || managed !== undefined || !this.connected) return
 
-    logger.info({ server: name }, 'Leaving a slow NATS server')
-    this.#leftAddress = this.connection.getServer()
-    this.connection.reconnect().catch((error: Error) => this.#logReconnectFailure(error))
-  }
-
-  /** Only the first attempt avoids a server that was left, because a slow server is better than none. */
-  #chooseServer(pool: readonly Server[]): Server | null {
-    const left = this.#leftAddress
-    this.#leftAddress = null
-    return left === null ? null : (pool.find(({ listen, gossiped }) => listen !== left && !gossiped) ?? null)
+    const hasLeft = await this.#serverChoice!.leave(this.connection!, name).catch(() => false)
+    if (hasLeft) logger.info({ server: name }, 'Leaving a slow NATS server')
   }
 
   /** Calls back whenever the connection is lost or restored. Returns a function that unsubscribes. */
@@ -282,7 +272,6 @@ export class NatsLink {
       maxPingOut: 2,
       maxReconnectAttempts: -1,
       reconnectTimeWait: 500,
-      chooseServer: (pool: readonly Server[]) => this.#chooseServer(pool),
       ignoreAuthErrorAbort: true,
       noAsyncTraces: true,
       ...(auth === null ? {} : { authenticator: auth }),
@@ -291,9 +280,12 @@ export class NatsLink {
       ...(managed !== undefined && managedConnection(managed)),
     }
 
+    const choice = (this.#serverChoice = new ServerChoice(given))
     let connection: NatsConnection
     try {
-      connection = await connectToNats(given, (error) => this.#logReconnectFailure(error))
+      connection = await connectToNats({ ...given, chooseServer: (pool) => choice.choose(pool) }, (error) =>
+        this.#logReconnectFailure(error),
+      )
     } catch (thrown) {
       throw connectionProblem(thrown, options)
     }
@@ -309,6 +301,7 @@ export class NatsLink {
     if (this.#closed) return connection.close()
 
     this.connection = connection
+    this.#lastInfo = connection.info
     this.fullStorage.attach(connection, this.subscribe.bind(this))
     this.#responses = new StoreResponses(
       connection,

@@ -165,7 +165,7 @@ class NatsLog implements SharedLog {
   }
 
   leaveServer(name: string): void {
-    this.#link.leaveServer(name)
+    void this.#link.leaveServer(name)
   }
 
   expect(shard: ShardId, first: Offset): void {

@@ -32,7 +32,7 @@ export class ClientCertificateError extends Error {
 /** How long to wait for a greeting before trying whether the server expects TLS first. */
 const greetingMs = 500
 
-type Options = ConnectionOptions &
+export type ConnectOptions = ConnectionOptions &
   Readonly<{
     servers: string[]
     timeout: number
@@ -42,7 +42,7 @@ type Options = ConnectionOptions &
     chooseServer?: ReconnectToServerHandler
   }>
 /** The client passes its options to every transport, also those that it does not know. */
-type TransportOptions = Options & Readonly<{ onAttemptFailed: (error: Error) => void }>
+type TransportOptions = ConnectOptions & Readonly<{ onAttemptFailed: (error: Error) => void }>
 /** `gossiped`: the address was announced by another server, and not configured. */
 type Server = Readonly<{ hostname: string; port: number; tlsName: string; gossiped?: boolean }>
 
@@ -52,7 +52,7 @@ type Server = Readonly<{ hostname: string; port: number; tlsName: string; gossip
  * @param onReconnectFailed is called for every failed attempt to reconnect.
  */
 export async function connectToNats(
-  options: Options,
+  options: ConnectOptions,
   onReconnectFailed: (error: Error) => void,
 ): Promise<NatsConnection> {
   const tried = new Set<string>()

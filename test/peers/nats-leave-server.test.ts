@@ -24,21 +24,31 @@ it.skipIf(natsMissing)(`only its clients with other addresses leave ${natsMissin
   // Just after connecting, the client would avoid its server by itself
   await sleep(1_000)
 
-  withoutChoice.link.leaveServer(withoutChoice.first)
-  elsewhere.link.leaveServer('another')
-  leaving.link.leaveServer(leaving.first)
+  await withoutChoice.link.leaveServer(withoutChoice.first)
+  await elsewhere.link.leaveServer('another')
+  await leaving.link.leaveServer(leaving.first)
 
   await expect.poll(() => leaving.changes, { timeout: 20_000 }).toEqual([false, true])
   expect(serverOf(leaving.link)).not.toBe(leaving.first)
   expect([withoutChoice.changes, elsewhere.changes]).toEqual([[], []])
 })
 
+it.skipIf(natsMissing)(`a node stays if no other server responds ${natsMissing}`, { timeout: 60_000 }, async () => {
+  const nats = await startNats()
+  onTestFinished(() => nats.close())
+  const [address] = nats.addresses
+  const { link, changes, first } = await open([address, address.replace('127.0.0.1', 'localhost')])
+
+  await link.leaveServer(first)
+  await link.connection.flush()
+  expect(changes).toEqual([])
+})
+
 it.skipIf(natsMissing)(`a node keeps its address while it reconnects ${natsMissing}`, { timeout: 60_000 }, async () => {
   const nats = await startNats()
   const { link } = await open(nats.addresses)
-  const address = link.clientAddress
 
   await nats.close()
   await expect.poll(() => serverOf(link), { timeout: 20_000 }).toBeUndefined()
-  expect([address, link.clientAddress]).toEqual(['127.0.0.1', '127.0.0.1'])
+  expect(link.clientAddress).toBe('127.0.0.1')
 })

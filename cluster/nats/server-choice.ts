@@ -1,0 +1,44 @@
+// Moves a connection to another server of its cluster. That server is tried first with a second connection: an address
+// may be unreachable, or be another name of the same server, and a slow server is better than none.
+import type { NatsConnection, Server } from '@nats-io/transport-node'
+import { connectToNats, type ConnectOptions } from './transport.ts'
+
+export class ServerChoice {
+  readonly #options: ConnectOptions
+  /** The address for the next attempt to reconnect. */
+  #chosen: string | null = null
+
+  constructor(options: ConnectOptions) {
+    this.#options = options
+  }
+
+  /** Called for each attempt to reconnect. Null leaves the choice to the client. */
+  choose(pool: readonly Server[]): Server | null {
+    const server = pool.find(({ listen }) => listen === this.#chosen)
+    this.#chosen = null
+    return server ?? null
+  }
+
+  /** Resolves to false if the connection does not use the named server, or no other one accepts this node. */
+  async leave(connection: NatsConnection, name: string): Promise<boolean> {
+    const isUsed = (): boolean => !connection.isClosed() && connection.info?.server_name === name
+    if (!isUsed()) return false
+
+    const attempts = connection.getServers().map(({ listen }) => this.#tryOther(listen, name))
+    const address = await Promise.any(attempts).catch(() => null)
+    if (address === null || !isUsed()) return false
+
+    this.#chosen = address
+    await connection.reconnect()
+    return true
+  }
+
+  async #tryOther(address: string, name: string): Promise<string> {
+    const options = { ...this.#options, servers: [address], reconnect: false, ignoreClusterUpdates: true }
+    const connection = await connectToNats(options, () => {})
+    const isSame = connection.info?.server_name === name
+    await connection.close()
+    if (isSame) throw new Error(`${address} is the server that is being left`)
+    return address
+  }
+}
