@@ -104,11 +104,9 @@ async function checkPromhiveWouldStart(
 ): Promise<void> {
   const checkedWords = words.filter((word) => !word.startsWith('--storage.tsdb.path='))
   const check = [...program, 'tool', 'check', 'service', '--', ...checkedWords, `--storage.tsdb.path=${oldDirectory}`]
-  const { stderr } = await run(check, { account, env: { PATH: process.env['PATH'], ...environment } }).catch(
-    (thrown: unknown) => {
-      throw refusal(`Promhive would not start with these flags and files.\n${messageOf(thrown)}`)
-    },
-  )
+  const { stderr } = await run(check, { account, environment }).catch((thrown: unknown) => {
+    throw refusal(`Promhive would not start with these flags and files.\n${messageOf(thrown)}`)
+  })
   say(`\n${stderr.trim()}`)
 }
 

@@ -1,0 +1,57 @@
+// The machine that this process runs on.
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { PromhiveError } from '../../base/errors.ts'
+import type { Host, Output, RunOptions } from '../host.ts'
+import type { Account } from '../systemd.ts'
+import { nodeSystemd } from './systemd.ts'
+
+export function nodeHost(ports: Pick<Host, 'clock' | 'disk' | 'http'>): Host {
+  const isSuperuser = process.getuid?.() === 0
+  return { ...ports, root: '', isSuperuser, systemd: nodeSystemd(run), sleep, run, asUser, mountPointOf }
+}
+
+async function run(command: readonly string[], { account, environment }: RunOptions = {}): Promise<Output> {
+  const [name, ...words] = [...(account ? switchTo(account) : []), ...command]
+  const env = environment ? { PATH: process.env['PATH'], ...environment } : process.env
+  // Detached, so that Ctrl-C or a lost SSH connection does not end it
+  const child = spawn(name!, words, { cwd: '/', env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] })
+  const output = { stdout: '', stderr: '' }
+  child.stdout.setEncoding('utf8').on('data', (text: string) => (output.stdout += text))
+  child.stderr.setEncoding('utf8').on('data', (text: string) => (output.stderr += text))
+
+  await once(child, 'close')
+  if (child.exitCode === 0) return output
+  throw new PromhiveError(
+    'UNAVAILABLE',
+    output.stderr.trim() || `${command[0]} ended with ${child.signalCode ?? child.exitCode}`,
+  )
+}
+
+/**
+ * The prefix that runs a program as this user. The program is killed when this process ends, so that it cannot
+ * interfere with a repeated command.
+ */
+function switchTo({ uid, gid, groups }: Account): string[] {
+  return ['setpriv', `--reuid=${uid}`, `--regid=${gid}`, `--groups=${[gid, ...groups].join(',')}`, '--pdeathsig=KILL']
+}
+
+function asUser<T>({ uid, gid, groups }: Account, work: () => T): T {
+  const ownGroups = process.getgroups!()
+  process.setgroups!(groups)
+  process.setegid!(gid)
+  process.seteuid!(uid)
+  try {
+    return work()
+  } finally {
+    process.seteuid!(0)
+    process.setegid!(process.getgid!())
+    process.setgroups!(ownGroups)
+  }
+}
+
+async function mountPointOf(path: string): Promise<string> {
+  const { stdout } = await run(['findmnt', '--json', '--output=TARGET', '--target', path])
+  return (JSON.parse(stdout) as { filesystems: [{ target: string }] }).filesystems[0].target
+}

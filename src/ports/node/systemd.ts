@@ -1,0 +1,92 @@
+// Controls systemd through systemctl, and reads the processes of its services from /proc.
+import { existsSync, readFileSync, readlinkSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { PromhiveError } from '../../base/errors.ts'
+import { ifUsable } from '../../base/file-errors.ts'
+import type { Host } from '../host.ts'
+import type { MainProcess, Systemd } from '../systemd.ts'
+
+const stopMsMax = 10 * 60_000
+const pollMs = 250
+
+export function nodeSystemd(run: Host['run']): Systemd {
+  const systemctl = async (words: readonly string[]): Promise<string> => (await run(['systemctl', ...words])).stdout
+  const properties: Systemd['properties'] = async (unit) =>
+    readAssignments((await systemctl(['show', '--', unit])).split('\n'))
+
+  return {
+    isBooted: () => existsSync('/run/systemd/system'),
+    properties,
+
+    async mainProcesses(unit = '*.service') {
+      const listing = await systemctl(['show', '--property=Id,MainPID', '--', unit])
+      return listing
+        .split('\n\n')
+        .map((section) => readAssignments(section.split('\n')))
+        .flatMap(({ Id = '', MainPID = '0' }) => ifUsable(() => readProcess(Id, MainPID)) ?? [])
+    },
+
+    log: (unit, lines) =>
+      run(['journalctl', '--quiet', '--output=cat', `--lines=${lines}`, `--unit=${unit}`]).then(
+        ({ stdout }) => stdout.trimEnd(),
+        () => '',
+      ),
+
+    async start(units) {
+      // After several failures, systemd refuses further starts
+      for (const unit of units)
+        if ((await properties(unit))['ActiveState'] === 'failed') await systemctl(['reset-failed', unit])
+      await systemctl(['start', ...units])
+    },
+
+    async stop(unit) {
+      const { ActiveState, MainPID } = await properties(unit)
+      if (ActiveState !== 'inactive' && ActiveState !== 'failed') await systemctl(['stop', unit])
+
+      // Debian's units give up after 20 seconds, and leave the process running
+      for (let waitedMs = 0; existsSync(`/proc/${MainPID}`); waitedMs += pollMs) {
+        if (waitedMs > stopMsMax) throw new PromhiveError('UNAVAILABLE', `process ${MainPID} of ${unit} does not end`)
+        await sleep(pollMs)
+      }
+    },
+
+    async restart(unit, verb = 'restart') {
+      await systemctl([verb, unit])
+    },
+
+    async setEnabled(units, isEnabled) {
+      if (units.length > 0) await systemctl([isEnabled ? 'enable' : 'disable', ...units])
+    },
+
+    async reloadUnits() {
+      await systemctl(['daemon-reload'])
+    },
+  }
+}
+
+/** Parses `NAME=value`. The values of a repeated name are joined by line feeds. */
+export function readAssignments(assignments: readonly string[]): Record<string, string> {
+  const values: Record<string, string> = {}
+  for (const assignment of assignments) {
+    const [name = '', value] = assignment.split(/=(.*)/s)
+    if (value !== undefined) values[name] = Object.hasOwn(values, name) ? `${values[name]}\n${value}` : value
+  }
+  return values
+}
+
+function readProcess(unit: string, pid: string): MainProcess {
+  const read = (name: string): string => readFileSync(`/proc/${pid}/${name}`, 'utf8')
+  const status = read('status').split('\n')
+  const ids = (key: string): number[] =>
+    (status.find((line) => line.startsWith(`${key}:`))?.match(/\d+/g) ?? []).map(Number)
+
+  return {
+    unit,
+    // Linux adds this suffix if an upgrade has replaced the file
+    executable: readlinkSync(`/proc/${pid}/exe`).replace(/ \(deleted\)$/, ''),
+    argv: read('cmdline').split('\0').slice(1, -1),
+    workingDirectory: readlinkSync(`/proc/${pid}/cwd`),
+    environment: readAssignments(read('environ').split('\0')),
+    account: { uid: ids('Uid')[0]!, gid: ids('Gid')[0]!, groups: ids('Groups') },
+  }
+}
