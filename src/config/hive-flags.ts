@@ -45,7 +45,7 @@ export const hiveFlagTable = onlyIn('server', {
   ),
   'cluster.shards': int(
     '16',
-    'Number of shards, a power of two up to 256. Used only by a node that creates a hive with an empty data directory. With --cluster.init, the default is 1.',
+    'Number of shards, a power of two up to 256. Used only by the node that creates a hive. With --cluster.init, the default is 1, or the number that the data directory has. With --cluster.nats, a data directory always keeps its number.',
   ),
   'cluster.auto-split': bool(
     'true',

@@ -38,6 +38,9 @@ const format: StateFormat<Layout> = {
 }
 const newLayout = { version: 1, generation: 1, needs: '', hive: undefined, salt: undefined } as const
 
+/** Where a founder prepares its samples for another number of shards (founder-shards.ts). */
+export const reshardingDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/resharding`
+
 /** The number of shards in a data directory; null if it is new or its layout is damaged. */
 export function shardsOf(disk: Disk, dataDirectory: string): number | null {
   const layout = readLayout(disk, `${dataDirectory}/promhive/layout.json`)

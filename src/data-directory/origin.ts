@@ -13,7 +13,7 @@ import { silentLogger, type Logger } from '../base/logger.ts'
 import type { Clock } from '../ports/clock.ts'
 import { makeDurableDirectory, replaceFile, type Disk } from '../ports/disk.ts'
 import type { LogAppender } from '../storage/main/appender.ts'
-import { readLedgers, recordOnly, requestsOf } from '../storage/shared/ledger.ts'
+import { missingFrom, readLedgers, recordOnly, requestsOf } from '../storage/shared/ledger.ts'
 import type { SeriesHolders } from '../storage/shared/operations.ts'
 import { readOrigin, writeOrigin } from '../storage/shared/origin-file.ts'
 import {
@@ -126,6 +126,23 @@ export function noteRunWithoutBucket({ disk, dataDirectory }: Files, id: string,
   } catch (thrown) {
     logger.debug({ err: messageOf(thrown) }, 'Cannot give the storage an id: the next start tries again')
   }
+}
+
+/**
+ * Copies the ledger's deletions to the storage's own origin, so that new shards get them from `inheritDeletions`. If
+ * the old shards remain, they skip these repeats.
+ */
+export async function saveDeletions(
+  { disk, dataDirectory }: Files,
+  holders: Pick<SeriesHolders, 'requestAll'>,
+  logger: Logger,
+): Promise<void> {
+  const requests = requestsOf(await readLedgers(holders))
+  if (requests.length === 0) return
+
+  const origin = readOrigin(disk, dataDirectory, logger) ?? { labels: [], deletions: [] }
+  const deletions = [...origin.deletions, ...missingFrom(origin.deletions, requests)]
+  writeOrigin(disk, `${dataDirectory}/promhive`, { ...origin, deletions })
 }
 
 /** Moves the deletions of the storage's origin to its ledger. */

@@ -6,6 +6,9 @@ import type { Logger } from '../base/logger.ts'
 import { count, object } from '../base/shape.ts'
 import type { Disk } from '../ports/disk.ts'
 import { readState, writeState } from '../ports/state-file.ts'
+import { seriesOfOneWorker } from '../storage/main/worker-demand.ts'
+import { snapshotSizes } from '../storage/shared/shard-files.ts'
+import { shardsOf } from './layout.ts'
 
 const format = { shape: object({ workers: count }) }
 const pathOf = (dataDirectory: string): string => `${dataDirectory}/promhive/workers.json`
@@ -18,6 +21,13 @@ export function readWorkerCount(disk: Disk, dataDirectory: string): number {
     // Opening the storage reports a directory that cannot be read
     return 1
   }
+}
+
+/** Whether one worker is enough for a single server, by its last load and its series. The server may be running. */
+export function needsOneWorker(disk: Disk, dataDirectory: string): boolean {
+  const shards = Array.from({ length: shardsOf(disk, dataDirectory) ?? 0 }, (_, shard) => shard)
+  const { series } = snapshotSizes(disk, dataDirectory, shards)
+  return readWorkerCount(disk, dataDirectory) === 1 && series <= seriesOfOneWorker
 }
 
 export function writeWorkerCount(disk: Disk, dataDirectory: string, workers: number, logger: Logger): void {

@@ -8,7 +8,7 @@
 //
 // The node then joins like a new one, and `placeSealed` moves the blocks back, from where the hive imports them like
 // any others.
-import { makeDurableDirectory, replaceFile, type Disk } from '../../ports/disk.ts'
+import { directoryOf, makeDurableDirectory, replaceFile, type Disk } from '../../ports/disk.ts'
 import type { Random } from '../../ports/random.ts'
 import { blockNames, deleteBlock, isDamaged, linkBlock, setAsideBlock } from '../../tsdb/block/directory.ts'
 import { readMeta } from '../../tsdb/block/meta.ts'
@@ -33,10 +33,17 @@ export function isSealed(disk: Disk, dataDirectory: string): boolean {
   return disk.exists(sealedDirectory(dataDirectory))
 }
 
-/** @param write writes the head as blocks into the given directory, and links the blocks that the storage has open. */
-export async function seal(deps: SealDependencies, write: (directory: string) => Promise<void>): Promise<void> {
+/**
+ * @param write writes the head as blocks into the given directory, and links the blocks that the storage has open.
+ * @param target with another directory than the default, the data directory does not count as sealed.
+ */
+export async function seal(
+  deps: SealDependencies,
+  write: (directory: string) => Promise<void>,
+  target = sealedDirectory(deps.dataDirectory),
+): Promise<void> {
   const { disk, random, dataDirectory } = deps
-  const unfinished = `${sealedDirectory(dataDirectory)}.tmp`
+  const unfinished = `${target}.tmp`
   const blocks = `${unfinished}/blocks`
   disk.remove(unfinished)
   makeDurableDirectory(disk, blocks)
@@ -52,8 +59,8 @@ export async function seal(deps: SealDependencies, write: (directory: string) =>
       if (!disk.exists(`${blocks}/${name}`) && isForeign(disk, `${from}/${name}`))
         linkBlock(disk, `${from}/${name}`, `${blocks}/${name}`)
   disk.syncDirectory(blocks)
-  disk.rename(unfinished, sealedDirectory(dataDirectory))
-  disk.syncDirectory(`${dataDirectory}/promhive`)
+  disk.rename(unfinished, target)
+  disk.syncDirectory(directoryOf(target))
 }
 
 /**
@@ -73,16 +80,21 @@ export function startOver(disk: Disk, dataDirectory: string): void {
   const own = `${dataDirectory}/promhive`
   const sealed = sealedDirectory(dataDirectory)
   if (!disk.exists(sealed)) return
-  for (const name of blockNames(disk, dataDirectory)) {
-    if (isDamaged(disk, `${dataDirectory}/${name}`)) setAsideBlock(disk, dataDirectory, name)
-    else deleteBlock(disk, dataDirectory, name)
-  }
-  disk.syncDirectory(dataDirectory)
+  removeOldBlocks(disk, dataDirectory)
   for (const name of disk.list(own))
     if (`${own}/${name}` !== sealed && name !== 'recovered') disk.remove(`${own}/${name}`)
   disk.syncDirectory(own)
   disk.rename(sealed, broughtDirectory(dataDirectory))
   disk.syncDirectory(own)
+}
+
+/** Removes the blocks that the sealed ones replace, and sets damaged ones aside. */
+export function removeOldBlocks(disk: Disk, dataDirectory: string): void {
+  for (const name of blockNames(disk, dataDirectory)) {
+    if (isDamaged(disk, `${dataDirectory}/${name}`)) setAsideBlock(disk, dataDirectory, name)
+    else deleteBlock(disk, dataDirectory, name)
+  }
+  disk.syncDirectory(dataDirectory)
 }
 
 /** Links the sealed blocks into the data directory, once. To be called before the storage opens its blocks. */

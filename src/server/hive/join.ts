@@ -37,8 +37,8 @@ export type JoinOptions = Readonly<{
   /** The node's memory for series. */
   headBytes: number
   /**
-   * The number of shards in an existing data directory, which becomes the hive's if this node founds it; null for a new
-   * directory.
+   * The number of shards that an existing data directory has, or is prepared for. It becomes the hive's if this node
+   * founds it. Null for a new directory.
    */
   shards: number | null
   /** Moves existing samples aside, so that the node can join an existing hive; null if there are none. */

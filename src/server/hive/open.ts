@@ -3,6 +3,7 @@
 //
 // A node that brings samples into an existing hive first seals them: it writes them all as blocks that the hive can
 // import. `startOver` then resets the data directory to these blocks, and does nothing if it is not sealed.
+// A founder keeps its shards, unless it is given another number (src/data-directory/founder-shards.ts).
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 import { matchingSamples } from '../../history/service/kept-samples.ts'
@@ -18,6 +19,8 @@ import { operations } from '../../storage/shared/operations.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
 import { blockNames } from '../../tsdb/block/directory.ts'
+import { firstShardsOf } from '../../../protocols/bus/cluster-table.ts'
+import { finishResharding, prepareResharding } from '../../data-directory/founder-shards.ts'
 import { shardsOf } from '../../data-directory/layout.ts'
 import type { Storage } from '../storage/storage.ts'
 import { channels } from '../../../protocols/bus/control.ts'
@@ -91,6 +94,17 @@ export async function openHiveNode(
   const bucketDeletions = hasData && settings.hasHistory ? await import('./missed-deletions.ts') : null
   await bucketDeletions?.deleteInRestoredBlocks(externalLabels, settings, deps)
 
+  let foundingShards = shards
+  const wantsOtherShards = settings.given.has('cluster.shards') && shards !== null && shards !== flags['cluster.shards']
+  if (managed?.mayFound === true && wantsOtherShards) {
+    const alone = await openAlone()
+    try {
+      if (await prepareResharding(alone.workers, { ...deps, dataDirectory })) foundingShards = flags['cluster.shards']
+    } finally {
+      await alone.close()
+    }
+  }
+
   // `joinHive` calls `setDataAside` if the hive exists already. It seals this node's samples, and first notes which of
   // them match deletions in the bucket that this storage has missed, so that the operator can be warned
   let missedDeletions: readonly Deletion[] = []
@@ -133,11 +147,12 @@ export async function openHiveNode(
       zone: flags['cluster.zone'] || (await podZone(kubeconfig, ports)),
       certificate: managed === null && web?.current().tls ? () => web.fingerprint() : null,
       headBytes: settings.memory.headBytes,
-      shards,
+      shards: foundingShards,
       setDataAside: hasData ? setDataAside : null,
     },
     deps,
   )
+  finishResharding(deps.disk, dataDirectory, firstShardsOf(hive.membership.table))
 
   const storage = new MemberStorage({
     ...deps,

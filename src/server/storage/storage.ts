@@ -27,7 +27,7 @@ import { setAsideNames } from '../../storage/shared/shard-files.ts'
 import type { HivePart } from './hive-part.ts'
 import { OversizedHeads } from '../../data-directory/oversized-heads.ts'
 import { RetainedLog } from './retained-log.ts'
-import { openLayout, writeLayout, type Layout } from '../../data-directory/layout.ts'
+import { openLayout, reshardingDirectory, writeLayout, type Layout } from '../../data-directory/layout.ts'
 import { LogMetrics } from './log-metrics.ts'
 import { warnOfEarlierDeletions } from '../../data-directory/older-deletions.ts'
 import { Maintenance, type Shipping } from '../../retention/maintenance.ts'
@@ -344,6 +344,8 @@ function beginLayout(
   warnOfEarlierDeletions(disk, dataDirectory, layout, logger)
   hive?.prepareBlocks(found.layout)
   disk.remove(`${ownDirectory}/layout.json.tmp`)
+  // Left by a failed attempt to found a hive. Its hard links would keep blocks beyond their retention
+  disk.remove(reshardingDirectory(dataDirectory))
 
   // The file is written only if it changes. After a crash, it already says `clean: false`. `needs` names the oldest
   // release that can read the directory

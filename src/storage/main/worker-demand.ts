@@ -9,7 +9,7 @@
 import type { LoadWindow } from './worker-load.ts'
 
 /** Up to this number of series, one worker keeps up, and starts within about a second. */
-const seriesOfOneWorker = 500_000
+export const seriesOfOneWorker = 500_000
 /** Beyond that, the series that each worker gets if there are enough cores. */
 const seriesPerWorker = 125_000
 /** Workers are saturated if they have work for this share of a window. */

@@ -1,0 +1,86 @@
+// Lets a single server found a hive with another number of shards. As with a backup, all samples become foreign blocks,
+// which the hive imports. Only the heads are written; the other blocks are hard links.
+//
+//   prepareResharding   seals the samples in promhive/resharding/, and removes nothing
+//   (the hive)          writes promhive/member.json, which decides the outcome
+//   finishResharding    removes the old shards, and hands the sealed blocks to `placeSealed`
+//
+// After a crash or an error without member.json, the directory is still that of the single server, whose next start
+// removes promhive/resharding/. With that file, the next start repeats the last step.
+//
+// Unlike a node that joins, the founder remains the same storage. So it keeps all files that do not depend on shards,
+// such as its claim in a bucket, its paused targets, and the record of a takeover from Prometheus.
+import { largest } from '../base/extremes.ts'
+import type { Logger } from '../base/logger.ts'
+import { spareBytes } from '../ports/disk-reserve.ts'
+import type { Disk } from '../ports/disk.ts'
+import type { Random } from '../ports/random.ts'
+import { broughtDirectory, removeOldBlocks, seal } from '../replication/replicas/sealed-blocks.ts'
+import type { StorageWorkers } from '../storage/main/workers.ts'
+import { operations } from '../storage/shared/operations.ts'
+import { overlappingRuns } from '../tsdb/compact/plan.ts'
+import { reshardingDirectory, shardsOf } from './layout.ts'
+import { saveDeletions } from './origin.ts'
+
+export type ReshardingDependencies = Readonly<{ disk: Disk; random: Random; logger: Logger; dataDirectory: string }>
+
+/** The entries of promhive/ that refer to the old shards or their log. */
+const shardedEntries = ['shards', 'log', 'remote-write', 'ended', 'workers.json', 'layout.json']
+
+const sealedDirectory = (dataDirectory: string): string => `${reshardingDirectory(dataDirectory)}/sealed`
+
+/**
+ * Returns false, and logs why, if the hive must keep the server's shards.
+ * @param workers of the single server, which must get no more samples.
+ */
+export async function prepareResharding(workers: StorageWorkers, deps: ReshardingDependencies): Promise<boolean> {
+  const why = await obstacleOf(workers, deps)
+  if (why !== null) {
+    deps.logger.warn({ why }, 'The hive keeps the shards of the single server, despite --cluster.shards')
+    return false
+  }
+
+  const write = async (directory: string): Promise<void> =>
+    void (await workers.requestAll(operations.snapshotTo, { directory, skipHead: false }))
+  await seal({ ...deps, origin: () => Promise.resolve(null) }, write, sealedDirectory(deps.dataDirectory))
+  await saveDeletions(deps, workers, deps.logger)
+  return true
+}
+
+async function obstacleOf(
+  workers: StorageWorkers,
+  { disk, dataDirectory }: ReshardingDependencies,
+): Promise<string | null> {
+  const responses = await workers.requestAll(operations.maintain, null)
+  // Only the old shards know of these losses, so queries would no longer warn of them
+  if (workers.losses.all.length > 0) return 'its storage is damaged'
+
+  // The heads are written as blocks, and then the blocks of each time range are merged
+  const headBytes = responses.reduce((sum, response) => sum + response.headBytes, 0)
+  const sizes = new Map(responses.flatMap(({ blocks }) => blocks.map(({ meta, sizeBytes }) => [meta, sizeBytes])))
+  const merges = overlappingRuns([...sizes.keys()].sort((a, b) => a.minTime - b.minTime))
+    .filter((run) => run.length > 1)
+    .map((run) => run.reduce((sum, meta) => sum + sizes.get(meta)!, 0))
+  const lackingBytes = headBytes + Math.max(0, largest(merges)) - spareBytes(disk, dataDirectory)
+  return lackingBytes > 0 ? `the disk lacks ${Math.ceil(lackingBytes / 1e6)} MB to rewrite them` : null
+}
+
+/**
+ * To be called at each start of a member, before its storage opens. Does nothing unless a resharding was prepared.
+ * @param hiveShards the number of shards with which the hive was founded.
+ */
+export function finishResharding(disk: Disk, dataDirectory: string, hiveShards: number): void {
+  const sealed = sealedDirectory(dataDirectory)
+  // After a failed attempt, an older release may have founded the hive on the old shards, which then have newer samples
+  if (!disk.exists(sealed) || shardsOf(disk, dataDirectory) === hiveShards) return
+
+  const own = `${dataDirectory}/promhive`
+  removeOldBlocks(disk, dataDirectory)
+  for (const name of shardedEntries) disk.remove(`${own}/${name}`)
+  // `seal` has included the blocks of an interrupted join
+  disk.remove(broughtDirectory(dataDirectory))
+  disk.syncDirectory(own)
+
+  disk.rename(sealed, broughtDirectory(dataDirectory))
+  for (const changed of [own, reshardingDirectory(dataDirectory)]) disk.syncDirectory(changed)
+}
