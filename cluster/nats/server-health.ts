@@ -22,7 +22,11 @@ export type ServerHealthDependencies = Readonly<{
 
 /** Whether NATS would work without any one machine, or else why not. */
 export type NatsRedundancy = 'redundant' | 'unknown' | 'too-few-replicas' | 'server-lost' | 'shared-machine'
-export type NatsHealth = Readonly<{ servers: readonly NatsServerStatus[]; redundancy: NatsRedundancy }>
+export type NatsHealth = Readonly<{
+  servers: readonly NatsServerStatus[]
+  redundancy: NatsRedundancy
+  laggingNow: ServerHealth['laggingNow']
+}>
 
 /** The last response of a stream's leader. `isOutdated`: no leader has responded to the latest poll. */
 type StreamView = Readonly<{ info: StreamInfo; servers: readonly NatsServerStatus[]; isOutdated: boolean }>
@@ -35,6 +39,9 @@ const streamsPerPoll = 17
  * died.
  */
 const missingAfterNs = 15e9
+/** Stricter limits, for the decision to stop another server. Under load, a follower always lacks a few records. */
+const recentNs = 3e9
+const lagMax = 20
 const worstFirst = ['missing', 'behind', 'current'] as const
 
 export class ServerHealth {
@@ -69,6 +76,19 @@ export class ServerHealth {
     const byHost = Map.groupBy(new Set(this.#deps.addresses()), (address) => splitHostPort(address).host)
     const exceedsSpares = ({ length }: readonly string[]): boolean => views.some((view) => length > spareServers(view))
     return byHost.values().some(exceedsSpares) ? 'shared-machine' : 'redundant'
+  }
+
+  /**
+   * Asks all streams for the servers that could not stand in for another one now; null if a stream has no leader.
+   * Unlike `servers`, which must not raise false alarms, it gives no server the benefit of the doubt.
+   */
+  async laggingNow(): Promise<string[] | null> {
+    const lagging = new Set<string>()
+    for (const info of await Promise.all(this.#deps.streams().map((name) => this.#deps.info(name)))) {
+      if (info === null || (info.config.num_replicas > 1 && !info.cluster?.leader)) return null
+      for (const peer of followersOf(info)) if (!canStandIn(peer)) lagging.add(peer.name)
+    }
+    return [...lagging].sort(compareText)
   }
 
   metric(): MetricFamily {
@@ -122,6 +142,11 @@ export class ServerHealth {
 const followersOf = (info: StreamInfo): readonly PeerInfo[] => info.cluster?.replicas ?? []
 const isCurrent = ({ state }: NatsServerStatus): boolean => state === 'current'
 const isHealthy = (view: StreamView | undefined): boolean => view?.isOutdated === false && view.servers.every(isCurrent)
+
+/** `active` is 0 if the leader has never heard from the follower. NATS omits a `lag` of 0. */
+function canStandIn({ offline, current, active, lag }: PeerInfo): boolean {
+  return !offline && active <= recentNs && (current || (active > 0 && (lag ?? 0) <= lagMax))
+}
 
 /** How many more servers a stream can lose. */
 function spareServers({ info, servers }: StreamView): number {

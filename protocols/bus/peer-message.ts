@@ -99,6 +99,8 @@ export type PeerRequest =
   | Readonly<{ kind: 'sent'; shard: ShardId }>
   /** Checks that a node is reachable. The response is its uptime in milliseconds, which reveals a restart. */
   | Readonly<{ kind: 'ping' }>
+  /** Makes the receiver ping `node`, which has just started. */
+  | Readonly<{ kind: 'reach'; node: NodeId }>
   /** Requests the node's unfinished appends, if NATS does not deliver them. */
   | Readonly<{ kind: 'appends' }>
   /**

@@ -30,6 +30,9 @@ export type GroupDigests = Readonly<{
 /** By step. */
 export type PushgatewayResponses = Readonly<{ digests: GroupDigests; read: Uint8Array; pull: GroupDigests | null }>
 
+/** Whether the responding node reaches the requesting one, and whether it is available itself (/-/available). */
+export type Reachability = Readonly<{ isReached: boolean; isAvailable: boolean }>
+
 /** By kind: what this release responds, and what callers get of any release. */
 export type PeerResponses = Readonly<{
   /** One response of the operation for each storage worker that has run it. */
@@ -60,6 +63,8 @@ export type PeerResponses = Readonly<{
   /** Encoded as on NATS (src/replication/sending/sent-positions.ts). Null if the node knows none. */
   sent: Uint8Array | null
   ping: number
+  /** Undefined from releases before 0.8. */
+  reach: Reachability | undefined
   appends: HiddenAppends
   look: PeerView
 }>

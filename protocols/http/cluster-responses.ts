@@ -102,6 +102,9 @@ export type ClusterStatus = Readonly<{
   machineLoss?: MachineLoss
 }>
 
+/** Whether the hive can do without `node` for a while. If not, `reasons` describe what must change first. */
+export type StopCheck = Readonly<{ node: string; ok: boolean; reasons: readonly string[] }>
+
 /** The message of the tool and the web application for `natsFull`. */
 export const natsFullText = (reason: string): string =>
   `JetStream is full (${reason}): nodes spool new samples on their own disks. Check max_file of NATS, the limits of the account and --cluster.nats-log-size`

@@ -74,7 +74,9 @@ export const serveFlagTable = [
     'web.enable-config-api': bool(
       'Allow rule groups and Alertmanager configurations to be saved by API and in the web application.',
     ),
-    'web.open-probes': bool('Answer /-/healthy and /-/ready without authentication, for probes that have no password.'),
+    'web.open-probes': bool(
+      'Answer /-/healthy, /-/ready and /-/available without authentication, for probes that have no password.',
+    ),
     'web.enable-lifecycle': bool('Allow reload and shutdown by HTTP request.'),
     'web.enable-admin-api': bool(
       'Allow administration by HTTP request: deleting series, snapshots, backups, pauses and changes to the hive.',

@@ -71,11 +71,22 @@ it.skipIf(natsMissing !== '')(
     expect((await fetch(`${first.url}/promhive/peer`, { method: 'POST' })).status).toBe(404)
     expect(first.log + JSON.stringify(await first.api('status/flags'))).not.toContain(secret)
 
+    for (const { url } of Object.values(hive.servers))
+      await until('the node is available', async () => (await fetch(`${url}/-/available`)).ok, 60_000)
+    expect(await hive.tool('a', 'ok-to-stop', 'c', '--wait=1m')).toEqual({
+      code: 0,
+      log: expect.stringContaining('It is OK to stop c'),
+    })
+
     const crashed = hive.natsPid('c')!
     process.kill(crashed, 'SIGKILL')
     await until('the server runs again', () => ![null, crashed].includes(hive.natsPid('c')))
 
     await hive.kill('c')
     await until('the server has ended with its node', () => hive.natsPid('c') === null)
+    expect(await hive.tool('a', 'ok-to-stop')).toEqual({
+      code: 1,
+      log: expect.stringMatching(/^Do not stop a: .*NATS/),
+    })
   },
 )

@@ -162,6 +162,7 @@ async function targetsAndRules(ask: Ask): Promise<void> {
 
 async function hive(ask: Ask): Promise<void> {
   await ask('GET /api/v1/cluster')
+  await ask('GET /api/v1/cluster/ok-to-stop', { node: 'node-1' })
   await ask('GET /api/promhive/copies')
   await ask('POST /api/v1/cluster/drain', { node: 'node-2' }, { status: 404 })
   await ask('POST /api/v1/cluster/drain-dead', { node: 'node-2' }, { status: 400 })

@@ -1,5 +1,5 @@
 // /api/v1/cluster: the state of the hive as this node knows it, and commands. Only members of a hive have these routes.
-import type { ClusterStatus, ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
+import type { ClusterStatus, ReplicaStatus, StopCheck } from '../../../protocols/http/cluster-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { success } from '../edge/envelope.ts'
 import type { Form } from '../edge/form.ts'
@@ -11,6 +11,10 @@ export interface ClusterBackend {
   status(): ClusterStatus
   /** Why clients must use another node, although this one has started; null if they need not. */
   whyNotReady(): string | null
+  /** What a rollout should wait for after this node's start; null if nothing. */
+  whyNotAvailable(): string | null
+  /** Tests whether the other nodes can do without a node; '' stands for this one. */
+  okToStop(node: string): Promise<StopCheck>
   /** The progress of each replica of each shard. */
   copies(): Promise<readonly ReplicaStatus[]>
   /** Moves all data and work of these nodes to others. If one of them cannot be drained, none is. */
@@ -56,6 +60,13 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
       serverOnly: true,
       needsReady: false,
       handler: () => success(cluster.status()),
+    },
+    {
+      methods: ['GET'],
+      path: '/api/v1/cluster/ok-to-stop',
+      right: 'read',
+      serverOnly: true,
+      handler: async ({ form }) => success(await cluster.okToStop(form.first('node'))),
     },
     commandRoute('drain', (form) => cluster.drain(nodesIn(form))),
     commandRoute('drain-dead', async (form) => {

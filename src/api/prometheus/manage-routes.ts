@@ -129,6 +129,15 @@ function processRoutes(edge: Edge): Route[] {
     { methods: get, path: '/-/ready', right: 'none', handler: () => plain(200, `${options.appName} is Ready.\n`) },
     { methods: ['HEAD'], path: '/-/ready', right: 'none', handler: () => plain(200, '') },
     {
+      methods: ['GET', 'HEAD'],
+      path: '/-/available',
+      right: 'none',
+      handler: () => {
+        const why = backend.cluster?.whyNotAvailable() ?? null
+        return why === null ? plain(200, `${options.appName} is Available.\n`) : plainError(503, why)
+      },
+    },
+    {
       methods: ['GET', 'POST'],
       readsOnly: true,
       path: '/debug/*',

@@ -6,7 +6,6 @@
 // partitioned.
 import { Command } from 'commander'
 import { findNode, hasLeft } from '../../../protocols/http/node-states.ts'
-import { PromhiveError } from '../../base/errors.ts'
 import { natsFullText, troubledNatsServers, type ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
 import { describeGone } from '../../replication/replicas/data-loss-logger.ts'
@@ -14,7 +13,9 @@ import { largest } from '../../base/extremes.ts'
 import { ApiClient } from './api-client.ts'
 import { backUp, bytesOf } from './backup.ts'
 import { exitCodes, type ExitCode } from './check/io.ts'
+import { readClusterStatus } from './cluster-status.ts'
 import { isDrainComplete } from './drain-progress.ts'
+import { okToStop } from './ok-to-stop.ts'
 import { giveToOwner, restoreBackup } from './restore-backup.ts'
 import { progressBar, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 import { printVerification, verify } from './verify.ts'
@@ -28,7 +29,8 @@ type Options = Readonly<{
   url: string
   httpConfigFile: string
   json?: boolean
-  wait?: boolean
+  /** A duration for `ok-to-stop`; false after --no-wait. */
+  wait?: boolean | string
   dead?: boolean
   for?: string
   acceptLosses?: boolean
@@ -76,6 +78,11 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
     '--json',
     'print the answer of the API',
   )
+  verb(
+    'ok-to-stop [node]',
+    'Exits with 0 if the other nodes can do without a node, by default the one at --url. Otherwise says why not.',
+    (hive, node, { wait }) => hive.okToStop(node, String(wait)),
+  ).option('--wait <duration>', 'how long to wait until they can, such as 10m', '0s')
   // The subcommands that work on this machine's systemd service, such as `invite` and `pull`
   addServiceVerbs(program, io)
 
@@ -163,9 +170,13 @@ class Hive {
   }
 
   async show(json: boolean): Promise<ExitCode> {
-    const status = await this.#status()
+    const status = await readClusterStatus(this.#client)
     for (const line of json ? [JSON.stringify(status, null, 2)] : printStatus(status)) this.#io.print(line)
     return exitCodes.success
+  }
+
+  okToStop(node: string, wait: string): Promise<ExitCode> {
+    return okToStop(node, wait, { client: this.#client, io: this.#io, clock: toolPorts.clock })
   }
 
   /** `argument` is the node to restore, or the new number of shards. With `wait`, returns once the hive has settled. */
@@ -211,7 +222,7 @@ class Hive {
       this.#io.flush()
       printed = line
       await sleep(pollEveryMs)
-      status = await this.#status()
+      status = await readClusterStatus(this.#client)
     }
     for (const line of printStatus(status)) this.#io.print(line)
     return exitCodes.success
@@ -285,20 +296,6 @@ class Hive {
 
   async #post<T>(path: string, parameters: Readonly<Record<string, string>>): Promise<T> {
     return (await this.#client.request('POST', `/api/promhive/${path}`, Object.entries(parameters))).data as T
-  }
-
-  async #status(): Promise<ClusterStatus> {
-    try {
-      return (await this.#client.request('GET', '/api/v1/cluster', [])).data as ClusterStatus
-    } catch (thrown) {
-      if (!(thrown instanceof PromhiveError) || thrown.detail['httpStatus'] !== 404) throw thrown
-      throw new PromhiveError(
-        'NOT_FOUND',
-        'this server is not a member of a hive: it runs without --cluster.nats or --cluster.secret-file',
-        {},
-        thrown,
-      )
-    }
   }
 }
 

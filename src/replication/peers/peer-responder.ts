@@ -27,6 +27,7 @@ import { randomHex } from '../../../actors/membership/joining.ts'
 import { operations, type Operation } from '../../storage/shared/operations.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
+import type { Availability } from '../maintenance/availability.ts'
 import { addHints } from '../spooling/hint-sender.ts'
 import { transferredFiles } from '../replicas/replica-fetcher.ts'
 import type { OwnReplicas } from '../reading/replica-responder.ts'
@@ -52,6 +53,7 @@ export type PeerResponderDependencies = Readonly<{
   /** Reads this node's replicas, once they have applied their logs up to a request's `offsets`. */
   own: OwnReplicas
   membership: Membership
+  availability: Pick<Availability, 'reach'>
   /** Takes note of another node's foreign blocks (blocks with series of all shards), and returns this node's state. */
   exchangeImports: (from: number, state: ImportState) => Promise<ImportState>
   disk: Disk
@@ -191,6 +193,8 @@ export class PeerResponder {
       case 'ping':
         // The uptime reveals a restart
         return this.#deps.clock.monotonicMs() - this.#startMs
+      case 'reach':
+        return this.#deps.availability.reach(request.node)
       case 'appends':
         return { ...this.#deps.appender.hidden(), ...(this.#deps.own.hasBacklog && { hasBacklog: true }) }
       case 'look':

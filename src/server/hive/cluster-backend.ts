@@ -22,6 +22,7 @@ import {
   type ClusterNodeStatus,
   type ClusterStatus,
 } from '../../../protocols/http/cluster-responses.ts'
+import { stopObstacles, type StopFacts } from '../../replication/maintenance/stop-obstacles.ts'
 import { goneStatus } from '../../replication/replicas/data-loss-logger.ts'
 import { diskSpaceOf, plannedRows } from '../../../actors/membership/membership.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
@@ -38,6 +39,8 @@ export type StatusSources = Readonly<{
   /** Why JetStream currently rejects writes for lack of storage; null if it does not. */
   natsFull: () => string | null
   warnings: () => readonly string[]
+  whyNotAvailable: ClusterBackend['whyNotAvailable']
+  nodeReports: () => Promise<StopFacts['reports']>
   natsHealth: NatsHealth
   /** Whether the nodes run in Kubernetes pods, whose addresses do not tell machines apart. */
   isInPods: boolean
@@ -74,6 +77,20 @@ export function clusterBackend(
       }
     },
     whyNotReady: () => membership.clocks.problem,
+    whyNotAvailable: () => sources?.whyNotAvailable() ?? null,
+    async okToStop(asked) {
+      const { number } = asked === '' ? membership : find(asked)
+      const [reports = new Map(), laggingServers = null] = await Promise.all([
+        sources?.nodeReports(),
+        sources?.natsHealth.laggingNow(),
+      ])
+
+      const status = this.status()
+      const node = status.nodes.find((one) => one.number === number)!
+      const managedServers = membership.table.nats?.servers ?? []
+      const reasons = stopObstacles(node, { status, reports, laggingServers, managedServers })
+      return { node: node.name, ok: reasons.length === 0, reasons }
+    },
     copies: replicas,
     drain: async (nodes) => membership.drain(nodes.map((node) => find(node).number)),
     restore: async (node) => membership.restore(find(node).number),

@@ -16,6 +16,9 @@ import { broughtBlocksReceiver, distributeBroughtBlocks } from '../../replicatio
 import { ReplicaResponder } from '../../replication/reading/replica-responder.ts'
 import { ReplicaFetcher } from '../../replication/replicas/replica-fetcher.ts'
 import { DiskRoom } from '../../replication/disk/disk-room.ts'
+import { Availability } from '../../replication/maintenance/availability.ts'
+import { nodeReports } from '../../replication/maintenance/node-reports.ts'
+import type { StopFacts } from '../../replication/maintenance/stop-obstacles.ts'
 import { SyncTimer } from '../../replication/disk/sync-timer.ts'
 import { checkBacklog } from '../../replication/spooling/backlog-check.ts'
 import { HintSender } from '../../replication/spooling/hint-sender.ts'
@@ -99,6 +102,7 @@ export type MemberParts = Readonly<{
   hints: HintSender
   /** Handles the requests of other nodes. */
   responder: PeerResponder
+  availability: Availability
   repair: ReplicaRepair
   splitter: ShardSplitter
   /** Resolves when this process may no longer act as a member. */
@@ -107,6 +111,8 @@ export type MemberParts = Readonly<{
   onLogReplaced(shard: ShardId, first: Offset): void
   /** Descriptions of what this node still has to do for its replicas; empty if there is nothing. */
   unsettled(): string[]
+  /** Tests the replicas of all nodes. */
+  nodeReports(): Promise<StopFacts['reports']>
   stop(): void
 }>
 
@@ -141,8 +147,10 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   // Requests of other nodes, and repair. Brought blocks are those that a node had before it joined
   const receiveBrought = broughtBlocksReceiver(fetcher, deps)
   const openBlocks = async (): Promise<void> => void (await workers.requestAll(operations.maintain, null))
+  const availability = new Availability({ ...deps, replicas, own })
   const responder = new PeerResponder({
     ...deps,
+    availability,
     replicas,
     own,
     recordsSpooled: () => hiveLog.spool.records,
@@ -161,6 +169,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   const stops = [
     syncTimer.probe(deps.disk, `${deps.dataDirectory}/promhive/received`),
     origins.watch(clock, () => void openBlocks().catch(() => {})),
+    () => availability.stop(),
     logDataLoss(deps),
     // Leaves this node's work to others while rules cannot read its spooled samples
     checkBacklog({ ...deps, own }),
@@ -183,6 +192,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     fetcher,
     hints,
     responder,
+    availability,
     repair,
     splitter,
     fenced: fencedExit({ ...deps, origin: () => originOf(deps, workers) }),
@@ -192,6 +202,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
       )
     },
     unsettled: () => [...lossReports.texts(), ...splitter.progress(), ...unsettledLogs(deps, replicas)],
+    nodeReports: () => nodeReports({ membership, own, peers }),
     stop() {
       isStopped = true
       for (const part of [replicas, hints, responder, splitter, autoSplit, repair, lossReports, diskRoom]) part?.stop()

@@ -390,6 +390,19 @@ export class MemberStorage implements HivePart {
     return this.#parts.holders
   }
 
+  /** Begins to check, once the storage is open, whether this node is available. */
+  watchAvailability(): void {
+    void this.#opened.promise.then(({ availability }) => availability.watch())
+  }
+
+  whyNotAvailable(): string | null {
+    return this.#parts === null ? 'this node is starting' : this.#parts.availability.reason
+  }
+
+  async nodeReports(): ReturnType<MemberParts['nodeReports']> {
+    return (await this.#opened.promise).nodeReports()
+  }
+
   get repair(): MemberParts['repair'] | null {
     return this.#parts?.repair ?? null
   }

@@ -163,6 +163,7 @@ export async function openHiveNode(
   })
   hive.membership.isLogUnresponsive = () => storage.isLogUnresponsive
   managed?.attach(hive.membership, storage)
+  storage.watchAvailability()
 
   const leave = async (): Promise<void> => {
     if (statefulSet === '' || !(await isScaledAway(statefulSet, flags['cluster.name'], kubeconfig, ports))) return
@@ -179,6 +180,8 @@ export async function openHiveNode(
       unsettled: () => storage.unsettled(),
       natsFull: () => hive.natsFull(),
       warnings: () => [...storage.warnings(), ...setupWarnings()],
+      whyNotAvailable: () => storage.whyNotAvailable(),
+      nodeReports: () => storage.nodeReports(),
       natsHealth: hive.natsHealth,
       isInPods: process.env['KUBERNETES_SERVICE_HOST'] !== undefined,
     })

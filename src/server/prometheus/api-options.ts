@@ -12,7 +12,7 @@ export function apiOptions(
     listenAddresses: flags['web.listen-address'],
     webConfig: flags['web.config.file'] === '' ? null : { path: flags['web.config.file'], files: webFiles },
     openPaths: flags['web.open-probes']
-      ? ['/-/healthy', '/-/ready'].map((path) => (routePrefix === '/' ? path : routePrefix + path))
+      ? ['/-/healthy', '/-/ready', '/-/available'].map((path) => (routePrefix === '/' ? path : routePrefix + path))
       : [],
     externalUrl,
     routePrefix,

@@ -49,6 +49,7 @@ describe('life cycle', () => {
       expect(await ask('/-/healthy', 'HEAD')).toEqual([200, '', null])
       for (const path of [
         '/-/ready',
+        '/-/available',
         '/api/v1/query?query=up',
         '/api/v1/status/config',
         '/federate?match[]=up',
@@ -63,7 +64,13 @@ describe('life cycle', () => {
       backend.state = 'ready'
       expect(await ask('/-/ready')).toEqual([200, 'Prometheus Server is Ready.\n', null])
       expect((await ask('/metrics'))[1]).toContain('\nprometheus_ready 1\n')
+      expect(await ask('/-/available')).toEqual([200, 'Prometheus Server is Available.\n', null])
+      expect(await ask('/-/available', 'HEAD')).toEqual([200, '', null])
+      backend.cluster = { whyNotReady: () => null, whyNotAvailable: () => 'it is copying' }
+      expect(await ask('/-/available')).toEqual([503, 'it is copying\n', null])
+      expect((await ask('/-/ready'))[0]).toBe(200)
       backend.state = 'stopping'
+      expect(await ask('/-/available')).toEqual([503, 'Service Unavailable', 'true'])
       expect(await ask('/-/ready')).toEqual([503, 'Service Unavailable', 'true'])
     }))
 

@@ -75,6 +75,17 @@ it.each([
 })
 
 it.each([
+  { name: 'a single server', replicas: 1, lagging: [] },
+  { name: 'a busy follower', follower: { current: false, lag: 3 }, lagging: [] },
+  { name: 'a short silence', follower: { active: 4e9 }, lagging: ['n2'] },
+  { name: 'a follower that catches up', follower: { current: false, lag: 100 }, lagging: ['n2'] },
+  { name: 'a follower that was never heard', follower: { current: false, active: 0 }, lagging: ['n2'] },
+  { name: 'a lost quorum', responses: 1, lagging: null },
+])('before a stop, NATS with $name', async (row) => {
+  expect(await (await watched(row)).laggingNow()).toEqual(row.lagging)
+})
+
+it.each([
   { name: 'two machines and a NATS cluster', survives: 'yes', text: 'machine: yes' },
   { name: 'one NATS server', nats: 'too-few-replicas', survives: 'degraded', text: 'fewer than three servers' },
   { name: 'a lost NATS server', nats: 'server-lost', survives: 'degraded', text: 'no server to spare' },

@@ -80,6 +80,15 @@ export const hive: ApiTopic = {
     },
     {
       methods: ['GET'],
+      path: '/api/v1/cluster/ok-to-stop',
+      right: 'read',
+      summary: 'Check whether a node can be stopped',
+      description: '`ok` is true if the other nodes can do without it. Otherwise `reasons` says why not.',
+      parameters: [optional('node', 'Name or number of the node. Default: the one that responds.')],
+      response: data(typeNamed('StopCheck')),
+    },
+    {
+      methods: ['GET'],
       path: '/api/promhive/copies',
       right: 'read',
       summary: 'List the replicas of shards',

@@ -25,6 +25,12 @@ export function managedBackend(backend: ClusterBackend, deps: StatusDependencies
   return {
     ...backend,
     status: () => extended(backend.status(), deps),
+    async okToStop(node) {
+      const check = await backend.okToStop(node)
+      // A change of the NATS servers needs all nodes
+      const { progress } = deps.changes
+      return progress === null ? check : { ...check, ok: false, reasons: [...check.reasons, progress] }
+    },
     drainDead: (names) => deps.changes.drainDead(names.map((name) => nodeNamed(backend.status().nodes, name).number)),
   }
 }

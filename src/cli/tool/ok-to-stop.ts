@@ -1,0 +1,59 @@
+// `promhive cluster ok-to-stop`: asks a node whether the hive can do without a node, once or until it can.
+import type { StopCheck } from '../../../protocols/http/cluster-responses.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { parseDuration } from '../../model/duration.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { ApiClient } from './api-client.ts'
+import { exitCodes, type ExitCode } from './check/io.ts'
+import { readClusterStatus } from './cluster-status.ts'
+import { olderStopCheck } from './older-stop-check.ts'
+import type { ToolIo } from './tool-io.ts'
+
+export type OkToStopDependencies = Readonly<{ client: ApiClient; io: ToolIo; clock: Clock }>
+
+const pollEveryMs = 1_000
+const requestTimeoutMs = 30_000
+
+/** @param node '' for the node at --url. */
+export async function okToStop(node: string, wait: string, deps: OkToStopDependencies): Promise<ExitCode> {
+  const { client, io, clock } = deps
+  const { ms: waitMs, problem } = parseDuration(wait)
+  if (problem !== null) throw new PromhiveError('BAD_REQUEST', `cannot use --wait=${wait}: ${problem}`)
+
+  const endMs = clock.monotonicMs() + waitMs
+  for (let printed = ''; ; await clock.sleep(pollEveryMs)) {
+    const check = await requestCheck(client, node).catch((thrown: unknown) => failedCheck(node, thrown))
+    if (check.ok) {
+      io.print(`It is OK to stop ${check.node}`)
+      return exitCodes.success
+    }
+
+    const reasons = check.reasons.join('; ')
+    if (clock.monotonicMs() >= endMs) {
+      io.print(`Do not stop ${check.node}: ${reasons}`)
+      return exitCodes.failure
+    }
+    if (reasons !== printed) io.print(`Waiting: ${reasons}`)
+    io.flush()
+    printed = reasons
+  }
+}
+
+async function requestCheck(client: ApiClient, node: string): Promise<StopCheck> {
+  try {
+    const response = await client.request('GET', '/api/v1/cluster/ok-to-stop', [['node', node]], requestTimeoutMs)
+    return response.data as StopCheck
+  } catch (thrown) {
+    if (!(thrown instanceof PromhiveError) || thrown.detail['httpStatus'] !== 404) throw thrown
+    // A single server and an unknown node give 404 too. These two calls then throw with the cause
+    return olderStopCheck(client, await readClusterStatus(client), node)
+  }
+}
+
+/** The node at --url may be restarting. Errors that no wait would end, such as a wrong name or password, are thrown. */
+function failedCheck(node: string, thrown: unknown): StopCheck {
+  if (!(thrown instanceof PromhiveError) || thrown.code === 'NOT_FOUND') throw thrown
+  const { httpStatus } = thrown.detail
+  if (typeof httpStatus === 'number' && httpStatus < 500) throw thrown
+  return { node: node || 'this node', ok: false, reasons: [`the node at --url is not ready: ${thrown.message}`] }
+}

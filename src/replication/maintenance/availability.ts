@@ -1,0 +1,176 @@
+// Decides when a node that has started becomes available (/-/available): when its replicas have caught up, and the
+// other nodes reach it. Kubernetes then sends clients to it, and may stop the next pod.
+//
+// A Service without pods is worse than a hasty rollout. So an available node stays available until it stops, and the
+// wait ends early if it leads nowhere, or if no other node could serve the clients.
+import { diskSpaceOf, plannedRows, type Membership } from '../../../actors/membership/membership.ts'
+import { pollEveryMs, requestDeadlineMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
+import { totalOf, type ClusterNode } from '../../../protocols/bus/cluster-table.ts'
+import type { Reachability } from '../../../protocols/bus/peer-responses.ts'
+import { otherNodes } from '../../../protocols/http/node-states.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { NodeId, ShardId } from '../../model/ids.ts'
+import type { Clock, Timer } from '../../ports/clock.ts'
+import type { Peers } from '../peers/peers.ts'
+import type { OwnReplicas } from '../reading/replica-responder.ts'
+import type { ShardReplicas } from '../replicas/shard-replicas.ts'
+import type { HiveLog } from '../writing/hive-log.ts'
+
+export type AvailabilityDependencies = Readonly<{
+  membership: Membership
+  replicas: Pick<ShardReplicas, 'status' | 'isMoving' | 'isInUse'>
+  own: Pick<OwnReplicas, 'prepare'>
+  hiveLog: Pick<HiveLog, 'status'>
+  peers: Pick<Peers, 'request'>
+  clock: Clock
+  logger: Logger
+}>
+
+/** `isBlocked`: this node can do nothing to end the wait. */
+type Wait = Readonly<{ reason: string; isBlocked: boolean }>
+
+/** How long the node waits while no other node is available. */
+const aloneMsMax = 5_000
+/** How long it waits while it is blocked. This outlasts a restart of NATS, and an outdated entry in a DNS cache. */
+const blockedMsMax = 60_000
+/** How long it waits for replicas that show no progress. Opening or verifying a large one takes minutes. */
+const stalledMsMax = 600_000
+/** Releases up to 0.7 cannot say whether they reach a node. They do once the DNS cache of Kubernetes has expired. */
+const dnsCacheMs = 30_000
+
+export class Availability {
+  readonly #deps: AvailabilityDependencies
+  readonly #startMs: number
+  #reason: string | null = 'this node is checking its replicas'
+  /** When another node was last available, this node was last not blocked, and a replica last made progress. */
+  readonly #lastMs: { otherAvailable: number; unblocked: number; progress: number }
+  /** The best state of each replica so far, so that the repeats of a failing download are no progress. */
+  readonly #best = new Map<ShardId, Readonly<{ bytesFetched: number; behind: number }>>()
+  #timer: Timer | null = null
+  #isStopped = false
+
+  constructor(deps: AvailabilityDependencies) {
+    this.#deps = deps
+    this.#startMs = deps.clock.monotonicMs()
+    this.#lastMs = { otherAvailable: this.#startMs, unblocked: this.#startMs, progress: this.#startMs }
+  }
+
+  /** What this node waits for; null once it is available. */
+  get reason(): string | null {
+    return this.#reason
+  }
+
+  /** Checks now, and then every second until this node is available. */
+  async watch(): Promise<void> {
+    const { membership, clock, logger } = this.#deps
+    const others = otherNodes(membership.table, membership.number)
+    const reports = await Promise.all(others.map((other) => this.#reportOf(other)))
+    const unreachedBy = others.filter((_, i) => !reports[i]!.isReached).map(({ name }) => name)
+    const wait = (await this.#waitForReplicas()) ?? waitForPeers(unreachedBy)
+    if (this.#isStopped) return
+
+    const isAlone = !reports.some(({ isAvailable }) => isAvailable)
+    if (wait !== null && !this.#hasWaitedTooLong(wait, isAlone)) {
+      this.#reason = wait.reason
+      this.#timer = clock.after(pollEveryMs, () => void this.watch())
+      return
+    }
+
+    this.#reason = null
+    if (wait !== null)
+      logger.warn(
+        { why: wait.reason },
+        'This node reports itself as available without waiting any longer. Run promhive cluster ok-to-stop before you stop another',
+      )
+  }
+
+  /** Responds to the same check on another node. */
+  async reach(node: NodeId): Promise<Reachability> {
+    const [ping] = await Promise.allSettled([this.#deps.peers.request(node, { kind: 'ping' }, viewDeadlineMs)])
+    return { isReached: ping.status === 'fulfilled', isAvailable: this.#reason === null }
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+  }
+
+  async #reportOf({ number }: ClusterNode): Promise<Reachability> {
+    const { membership, peers, clock } = this.#deps
+    try {
+      const report = await peers.request(number, { kind: 'reach', node: membership.number }, requestDeadlineMs)
+      return report ?? { isReached: clock.monotonicMs() - this.#startMs >= dnsCacheMs, isAvailable: true }
+    } catch {
+      // A node that is down or starting is not waited for. One whose heartbeats report an open storage may just be busy
+      const isRunning =
+        !membership.isPartitioned && membership.isAlive(number) && membership.diskOf(number) !== undefined
+      return { isReached: !isRunning, isAvailable: isRunning }
+    }
+  }
+
+  async #waitForReplicas(): Promise<Wait | null> {
+    const { membership, hiveLog } = this.#deps
+    if (membership.isPartitioned || hiveLog.status.isDown)
+      return { reason: 'this node has no contact to NATS', isBlocked: true }
+    if (!membership.isAdmitted) return { reason: 'no member of the hive knows of this node yet', isBlocked: true }
+
+    // The plan includes the replicas that a new node is about to be given
+    const assigned = plannedRows(membership).flatMap(({ ready, learning }, shard) =>
+      [...ready, ...learning].includes(membership.number) ? [shard] : [],
+    )
+    const checks = await Promise.allSettled(assigned.map((shard) => this.#catchUp(shard)))
+    const lacking = assigned.filter((_, i) => checks[i]!.status === 'rejected')
+    if (lacking.length === 0) return null
+
+    return {
+      reason: `${assigned.length - lacking.length} of this node's ${assigned.length} replicas are in sync`,
+      isBlocked: hiveLog.status.isUnresponsive || !lacking.some((shard) => this.#canAdvance(shard)),
+    }
+  }
+
+  /** Rejects unless the replica can answer a query with all acknowledged samples. The table does not show that. */
+  async #catchUp(shard: ShardId): Promise<void> {
+    const { own, membership } = this.#deps
+    const total = totalOf(membership.table)
+    await own.prepare({ shards: [shard], total, offsets: [0], isLookedUp: true, isLastAttempt: false }, [])
+  }
+
+  /** Whether a replica is reading its log, or is being copied from a live node to a disk with room. */
+  #canAdvance(shard: ShardId): boolean {
+    const { membership, replicas } = this.#deps
+    const { table, number } = membership
+    if (diskSpaceOf(membership).isFull(number)) return false
+    if (!replicas.isMoving(shard)) return replicas.isInUse(shard)
+    return table.rows[shard]!.ready.some((node) => node !== number && membership.isAlive(node))
+  }
+
+  #hasWaitedTooLong({ isBlocked }: Wait, isAlone: boolean): boolean {
+    const nowMs = this.#deps.clock.monotonicMs()
+    const lastMs = this.#lastMs
+    if (!isAlone) lastMs.otherAvailable = nowMs
+    if (!isBlocked) lastMs.unblocked = nowMs
+    this.#noteProgress(nowMs)
+
+    return (
+      nowMs - lastMs.otherAvailable >= aloneMsMax ||
+      nowMs - lastMs.unblocked >= blockedMsMax ||
+      nowMs - lastMs.progress >= stalledMsMax
+    )
+  }
+
+  #noteProgress(nowMs: number): void {
+    for (const status of this.#deps.replicas.status()) {
+      const before = this.#best.get(status.shard) ?? { bytesFetched: 0, behind: Infinity }
+      const bytesFetched = Math.max(before.bytesFetched, status.bytesFetched)
+      // A replica that is not open yet also reports 0
+      const behind = Math.min(before.behind, status.behind || Infinity)
+      if (bytesFetched > before.bytesFetched || behind < before.behind) this.#lastMs.progress = nowMs
+      this.#best.set(status.shard, { bytesFetched, behind })
+    }
+  }
+}
+
+function waitForPeers(names: readonly string[]): Wait | null {
+  if (names.length === 0) return null
+  return { reason: `this node is not yet known to be reachable from ${names.join(', ')}`, isBlocked: true }
+}

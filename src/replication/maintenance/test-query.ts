@@ -1,0 +1,10 @@
+// A cheap query that shows whether replicas could answer any other one completely.
+import type { SelectRequest } from '../../storage/shared/operations.ts'
+
+/** Selects no series, but covers all times, so that a replica with any loss refuses it. */
+export const testQuery: SelectRequest = {
+  matchers: [[{ name: '__test_query__', kind: '=', value: '1' }]],
+  startMs: Number.MIN_SAFE_INTEGER,
+  endMs: Number.MAX_SAFE_INTEGER,
+  limit: 1,
+}
