@@ -1,6 +1,6 @@
 // Sends HTTP requests to other nodes of the hive. A request may run for minutes, so its timeout would reveal a failed
 // peer too late. A request is therefore also cancelled when the peer's heartbeats stop, when the peer fails a ping, or
-// when a ping shows that the peer has restarted.
+// when a ping shows that the peer has restarted (peer-link.ts).
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -23,11 +23,10 @@ import type { NodeId } from '../../model/ids.ts'
 import type { LeavesRequest } from '../../storage/shared/query-protocol.ts'
 import { operations } from '../../storage/shared/operations.ts'
 import { currentResponse } from '../older-releases/peer-responses.ts'
+import { PeerLink, pingEveryMs } from './peer-link.ts'
 
 /** Protects the requesting node's memory from huge query results. */
 const responseBytesMax = 1 << 30
-/** The interval and timeout of pings while a request is pending. */
-const pingEveryMs = 2_000
 const ping = { kind: 'ping' } as const
 
 export class Peers {
@@ -39,6 +38,7 @@ export class Peers {
    * authority.
    */
   readonly #clients = new Map<string | undefined, HttpClient>()
+  readonly #links = new Map<NodeId, PeerLink>()
 
   constructor(http: Http, membership: Membership, clock: Clock) {
     this.#http = http
@@ -79,22 +79,21 @@ export class Peers {
     const unwatch = membership.onChange(() => {
       if (wasAlive && !membership.isAlive(node)) cancel()
     })
-    const unwait = this.#whileReached(peer, cancel)
     const reservation = reservationOf(signal)
     const into = reservation === null ? undefined : new ReservedBody(reservation, expansionOf(request))
     const rank = reservation?.rank
     const query = rank && { isOfRule: rank.priority === priorities.rule, arrivedMs: rank.arrivedMs }
     const sent = request.kind === 'ask' && query !== undefined ? { ...request, query } : request
+    const send = (remainingMs: number): Promise<HttpResponse> => this.#send(peer, sent, remainingMs, stop, into)
     let response: HttpResponse
     try {
-      response = await this.#send(peer, sent, timeoutMs, stop, into)
+      response = await this.#link(node).request(send, { timeoutMs, signal: stop, lost: cancel })
     } catch (thrown) {
       if (signal?.aborted === true) throw thrown
       throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${peer.name}: ${messageOf(thrown)}`, { node })
     } finally {
       signal?.removeEventListener('abort', cancel)
       unwatch()
-      unwait()
     }
     into?.checkComplete()
     if (response.status === 200) return currentResponse(node, request, decodePeerMessage(response.body))
@@ -132,31 +131,18 @@ export class Peers {
     })
   }
 
-  /**
-   * Pings a node while a request is pending, and calls `lost` if a ping fails or the node has restarted. Returns a stop
-   * function.
-   */
-  #whileReached(peer: ClusterNode, lost: () => void): () => void {
-    let timer = this.#clock.after(pingEveryMs, () => void request())
-    let isOver = false
-    const startMs = this.#clock.monotonicMs()
-    const request = async (): Promise<void> => {
-      try {
-        const waitedMs = this.#clock.monotonicMs() - startMs
-        const { status, body } = await this.#send(peer, ping, pingEveryMs)
-        // A ping returns the peer's uptime. An uptime below the age of the pending request means a restart.
-        const uptimeMs = status === 200 ? currentResponse(peer.number, ping, decodePeerMessage(body)) : 0
-        if (isOver) return
-        if (uptimeMs < waitedMs) lost()
-        else timer = this.#clock.after(pingEveryMs, () => void request())
-      } catch {
-        if (!isOver) lost()
-      }
-    }
-    return () => {
-      isOver = true
-      timer.cancel()
-    }
+  #link(node: NodeId): PeerLink {
+    let link = this.#links.get(node)
+    if (link === undefined) this.#links.set(node, (link = new PeerLink(this.#clock, () => this.#requestUptime(node))))
+    return link
+  }
+
+  /** 0 if the node responds with an error, as it does while it starts. */
+  async #requestUptime(node: NodeId): Promise<number> {
+    const peer = nodeOf(this.#membership.table, node)
+    if (peer === undefined) throw new PromhiveError('UNAVAILABLE', 'the hive does not know it')
+    const { status, body } = await this.#send(peer, ping, pingEveryMs)
+    return status === 200 ? currentResponse(node, ping, decodePeerMessage(body)) : 0
   }
 
   async close(): Promise<void> {

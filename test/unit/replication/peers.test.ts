@@ -1,8 +1,15 @@
-// A node that has started again since it was asked will never answer, though it is there.
+// Requests to a node that restarts, or that is too busy to accept connections.
 import { expect, it } from 'vitest'
 import { encodePeerMessage, decodePeerMessage } from '../../../protocols/bus/peer-message.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { unconfirmedMax } from '../../../src/replication/peers/peer-link.ts'
 import { Peers } from '../../../src/replication/peers/peers.ts'
+
+const membership = {
+  table: { secret: 's', nodes: [{ number: 2, name: 'b', address: 'http://b:80' }] },
+  isAlive: () => true,
+  onChange: () => () => {},
+}
 
 it.each([
   ['has started again since', 1_000, 'given up'],
@@ -17,11 +24,6 @@ it.each([
       new Promise((_, reject) => signal.addEventListener('abort', () => reject(new Error('aborted')))),
     ])
   }
-  const membership = {
-    table: { secret: 's', nodes: [{ number: 2, name: 'b', address: 'http://b:80' }] },
-    isAlive: () => true,
-    onChange: () => () => {},
-  }
   const peers = new Peers({ client: () => ({ request }) }, membership, clock)
   const asked = peers.request(2, { kind: 'copy', shard: 0 }, 600_000).then(
     () => 'answered',
@@ -32,4 +34,52 @@ it.each([
   await clock.advance(31_000)
   expect(await asked).toBe(outcome)
   expect((await took) < 5_000).toBe(outcome === 'given up')
+})
+
+/** A node that accepts one connection every `acceptMs`, including abandoned ones. A `copy` then takes a minute. */
+function busyNode(acceptMs) {
+  const clock = simulatedClock(1.7e12)
+  const node = { acceptMs, queuedMax: 0 }
+  let idleAtMs = 0
+  const request = ({ body, timeoutMs, signal }) =>
+    new Promise((resolve, reject) => {
+      idleAtMs = Math.max(idleAtMs, clock.monotonicMs()) + node.acceptMs
+      const waitMs = idleAtMs - clock.monotonicMs()
+      node.queuedMax = Math.max(node.queuedMax, waitMs / node.acceptMs)
+      const workMs = decodePeerMessage(body).kind === 'copy' ? 60_000 : 0
+      clock.after(waitMs + workMs, () => resolve({ status: 200, body: encodePeerMessage(1e9) }))
+      clock.after(timeoutMs, () => reject(new Error('timeout')))
+      signal?.addEventListener('abort', () => reject(new Error('aborted')))
+    })
+  const peers = new Peers({ client: () => ({ request }) }, membership, clock)
+  const send = async (kind, timeoutMs) => {
+    const startMs = clock.monotonicMs()
+    const [{ status }] = await Promise.allSettled([peers.request(2, { kind }, timeoutMs)])
+    return { status, tookMs: clock.monotonicMs() - startMs }
+  }
+  return { clock, node, send }
+}
+
+it.each([1_000, 600_000])('few connections wait at a busy node, with a timeout of %d ms', async (timeoutMs) => {
+  const { clock, node, send } = busyNode(200)
+  const requests = []
+  for (let i = 0; i < 600; i++) {
+    requests.push(send('release', timeoutMs))
+    await clock.advance(50)
+  }
+  expect(node.queuedMax).toBeLessThan(2 * unconfirmedMax)
+
+  node.acceptMs = 1
+  await clock.advance(6_000)
+  for (const { tookMs } of await Promise.all(requests)) expect(tookMs).toBeLessThanOrEqual(timeoutMs + 1)
+  const afterRecovery = send('release', 100)
+  await clock.advance(100)
+  expect(await afterRecovery).toMatchObject({ status: 'fulfilled' })
+})
+
+it('many long requests to a healthy node block neither each other nor a short one', async () => {
+  const { clock, send } = busyNode(1)
+  const requests = [...Array.from({ length: 100 }, () => send('copy', 61_000)), send('release', 200)]
+  await clock.advance(61_000)
+  for (const { status } of await Promise.all(requests)) expect(status).toBe('fulfilled')
 })
