@@ -18,6 +18,10 @@ const retryMs = 30_000
 /** Longest wait of a node before it writes, so that the nodes do not write at the same time. */
 const turnsMs = 5_000
 const messageCharactersMax = 1000
+/** Up to release 0.7, all installations used this field manager. */
+const olderManager = 'promhive'
+/** The limit of the API server. */
+const managerCharactersMax = 128
 
 export class Bindings {
   readonly #workload: Workload
@@ -64,17 +68,23 @@ export class Bindings {
       await pause(clock, crc32c(utf8Bytes(reporter)) % turnsMs, signal)
       for (const [id, wanted] of this.#wanted) {
         if (signal.aborted) return
-        if ((await this.#patch(wanted)) === 'retry') await pause(clock, retryMs, signal)
+        if ((await this.#apply(wanted)) === 'retry') await pause(clock, retryMs, signal)
         else if (this.#wanted.get(id) === wanted) this.#wanted.delete(id)
       }
     }
     this.#writing = false
   }
 
+  async #apply(wanted: Wanted): Promise<'done' | 'retry'> {
+    // A binding stays as long as any manager owns it. If this removes that of another installation, it is written again
+    if (wanted.binding === null && (await this.#patch(wanted, olderManager)) === 'retry') return 'retry'
+    return this.#patch(wanted, managerOf(this.#workload))
+  }
+
   /**
    * Uses server-side apply, which replaces earlier bindings of this field manager and leaves those of others unchanged.
    */
-  async #patch({ resource, binding }: Wanted): Promise<'done' | 'retry'> {
+  async #patch({ resource, binding }: Wanted, manager: string): Promise<'done' | 'retry'> {
     const { client, server, userAgent, log } = this.#ports
     const { kind, namespace, name } = resource
     const { version, plural } = resourcePaths[kind]
@@ -83,7 +93,7 @@ export class Bindings {
     try {
       const response = await client.request({
         method: 'PATCH',
-        url: `${server}/apis/${version}/namespaces/${encodeURIComponent(namespace)}/${plural}/${encodeURIComponent(name)}/status?fieldManager=promhive&force=true`,
+        url: `${server}/apis/${version}/namespaces/${encodeURIComponent(namespace)}/${plural}/${encodeURIComponent(name)}/status?fieldManager=${encodeURIComponent(manager)}&force=true`,
         headers: { 'content-type': 'application/apply-patch+yaml', 'user-agent': userAgent },
         body: utf8Bytes(JSON.stringify({ apiVersion: version, kind, metadata: { name, namespace }, status })),
         timeoutMs,
@@ -115,6 +125,12 @@ export class Bindings {
     }
     return { ...keyOf(this.#workload), conditions: [condition] }
   }
+}
+
+/** Installations with the same field manager would remove each other's bindings without end. */
+function managerOf({ namespace, name }: Workload): string {
+  const manager = `promhive/${namespace}/${name}`
+  return manager.length <= managerCharactersMax ? manager : `promhive/${namespace}/${crc32c(utf8Bytes(name))}`
 }
 
 const keyOf = ({ namespace, name }: Workload) => ({

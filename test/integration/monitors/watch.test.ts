@@ -338,6 +338,20 @@ it('does not convert a resource again for its own status write, and restores a s
   expect([conversions, monitors.status().resources[0].state]).toEqual([before, 'used'])
 })
 
+it('writes bindings with a field manager of its own, and also removes those of older releases', async () => {
+  const web = monitor('web', { port: 'metrics' }, { labels: { team: 'a' } })
+  const { api, bench } = await world((fill) => fill.put('servicemonitors', web), {
+    selector: { matchLabels: { team: 'a' } },
+  })
+  const managers = () => api.requests.flatMap(({ url }) => url.searchParams.getAll('fieldManager'))
+  await bench.clock.advance(10_000)
+  expect(managers()).toEqual(['promhive/monitoring/promhive'])
+
+  api.put('servicemonitors', { ...api.all('servicemonitors')[0], ...monitor('web', { port: 'metrics' }) })
+  await bench.clock.advance(10_000)
+  expect(managers().slice(1)).toEqual(['promhive', 'promhive/monitoring/promhive'])
+})
+
 const namingFiles = [
   ['servicemonitors', { endpoints: [{ bearerTokenFile: '/token' }] }, 'endpoints[0].bearerTokenFile'],
   ['servicemonitors', { endpoints: [{}, { tlsConfig: { caFile: '/ca' } }] }, 'endpoints[1].tlsConfig.caFile'],
