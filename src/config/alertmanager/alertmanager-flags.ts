@@ -20,6 +20,12 @@ import { alertmanagerLimitFlags } from './limit-flags.ts'
 export const alertmanagerFlagTable = flagTable({
   'config.file': text('alertmanager.yml', 'Configuration file to load.'),
   ...expandEnvFlag,
+  'config.auto-reload': bool('Reload the configuration automatically when its file or a template changes.'),
+  'config.auto-reload-interval': goDuration('30s', 'How often --config.auto-reload checks for changes; at least 1s.'),
+  'config.fallback-path': text(
+    '',
+    'Directory for a copy of the last valid configuration. If the files are invalid at a start, the Alertmanager uses that copy.',
+  ),
   'storage.path': text('data/', 'Directory of silences and the notification log.'),
   'data.retention': goDuration('120h', 'How long to keep expired silences and notifications.'),
   'data.maintenance-interval': goDuration(

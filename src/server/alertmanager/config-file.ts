@@ -1,6 +1,7 @@
-// Loads the configuration file of an Alertmanager and its template files. Every function throws CONFIG_INVALID if these
-// are invalid.
+// Loads the configuration file of an Alertmanager and its template files. Loading throws CONFIG_INVALID if these are
+// invalid.
 import { openTemplates, type Templates } from '../../alerting/templates/templates.ts'
+import { crc32c } from '../../base/crc32c.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
 import type { TimeZone } from '../../base/time-zone.ts'
@@ -51,6 +52,16 @@ export function loadTemplates(
   if (opened.kind === 'failed')
     throw new PromhiveError('CONFIG_INVALID', `cannot load the template file ${opened.path}: ${opened.message}`)
   return { templates: opened.templates, paths: files.map(({ path }) => path) }
+}
+
+/** A text that changes with the configuration file and its templates. Null if one of them cannot be read. */
+export function fingerprintOf(path: string, { templates }: AlertmanagerConfig, files: ConfigFiles): string | null {
+  try {
+    const paths = [path, ...templates.flatMap((pattern) => files.glob(pattern, () => {}))]
+    return JSON.stringify(paths.map((one) => [one, crc32c(files.readFile(one))]))
+  } catch {
+    return null
+  }
 }
 
 /** Loads what an embedded Alertmanager needs to start. */

@@ -10,9 +10,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import { printFlag } from '../../config/flag-parser.ts'
 import { memoryLimit } from '../../ports/node/memory-limit.ts'
 import type { AccessFile } from '../../access/access-file.ts'
-import { fallbackFiles, withoutFallback } from '../fallback-files.ts'
 import { budgetOf } from '../prometheus/settings.ts'
-import { checkAlertmanagerFiles } from './config-file.ts'
 import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 import type { OwnAlertmanager } from '../../../actors/alertmanager/own-alertmanager.ts'
 import { AlertmanagerServer, type Host } from './server.ts'
@@ -54,25 +52,17 @@ export function embeddedAlertmanager(
     return texts.map((text) => `--${ownName}=${text}`)
   })
   if (flags['config.expand-env']) args.push('--config.expand-env')
+  args.push(`--config.fallback-path=${flags['config.fallback-path']}`)
 
   const parsed = parseAlertmanagerFlags(args, { name: 'alertmanager', version: '' })
   if (parsed.kind !== 'flags')
     throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
 
-  // If the files are invalid, the start uses the copy of the last valid ones
-  const files = fallbackFiles(flags['config.fallback-path'], 'alertmanager', logger)
-  if (files !== withoutFallback) files.loadFirst(() => checkAlertmanagerFiles(flags, files))
-  const usesCopy = files.usesCopy()
-
   const settings = alertmanagerSettings(parsed.flags, parsed.features, memoryLimit(1) / 8, budgetOf(flags).limitBytes)
-  const server = new AlertmanagerServer(settings, logger, access, files, trial)
+  const server = new AlertmanagerServer(settings, logger, access, trial)
 
   return {
-    async start(host) {
-      await server.start({ ...host, destinations, separatesGroups: flags['web.enable-config-api'] })
-      // Reloading the invalid files fails, which shows their problem on pages and in metrics
-      if (usesCopy) await server.reload().catch(() => {})
-    },
+    start: (host) => server.start({ ...host, destinations, separatesGroups: flags['web.enable-config-api'] }),
     own: () => server.own,
     handler: (key) => server.handler(key),
     running: () => server.alertmanager,

@@ -27,6 +27,7 @@ import {
 import type { DocumentStore } from '../../documents/store.ts'
 import type { AlertmanagerConfigs } from '../../monitors/alertmanager-configs.ts'
 import { leadsToListener } from '../../notifier/own-url.ts'
+import { every } from '../../ports/clock.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
 import { nodeProfiler } from '../../ports/node/profiler.ts'
 import { nodeRandom } from '../../ports/node/random.ts'
@@ -36,7 +37,8 @@ import type { AccessFile } from '../../access/access-file.ts'
 import { openAccess } from '../access.ts'
 import { webApplication } from '../assets.ts'
 import { buildInfo } from '../prometheus/build-info.ts'
-import { withoutFallback, type FallbackFiles } from '../fallback-files.ts'
+import { fallbackFiles, type FallbackFiles } from '../fallback-files.ts'
+import { nodeConfigFiles } from '../prometheus/config-files.ts'
 import { processMetrics } from '../prometheus/process-metrics.ts'
 import { profilesBackend } from '../prometheus/profiles.ts'
 import { webFiles } from '../../config/node/web-files.ts'
@@ -47,7 +49,7 @@ import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 import { openAlertmanager, type OpenAlertmanager } from './assemble.ts'
 import { alertmanagerBackend } from './backend.ts'
 import { readClusterTls } from './cluster-tls.ts'
-import { checked } from './config-file.ts'
+import { checked, fingerprintOf, loadTemplates } from './config-file.ts'
 import type * as KubernetesModule from './kubernetes-configs.ts'
 import { listenAddresses } from '../listen-addresses.ts'
 import { SavedRoutes } from './saved-routes.ts'
@@ -62,6 +64,7 @@ import { unexpandedWarnings } from '../../yaml/environment.ts'
 
 /** How long a start waits for AlertmanagerConfigs, so that the first alerts find their routes. */
 const configsWaitMs = 10_000
+const autoReloadIntervalMsMin = 1_000
 
 const reloadFailed = 'Configuration reload of the Alertmanager has failed.'
 
@@ -101,8 +104,9 @@ export class AlertmanagerServer {
   readonly #trial: AlertmanagerTrial | undefined
   readonly #tracing: Tracing
   readonly #reloadMetrics: ReturnType<typeof reloadMetrics>
-  /** The configuration at the start. */
-  readonly #initialConfig: AlertmanagerConfig
+  /** The last valid configuration file, without the sections of AlertmanagerConfigs. */
+  #fileConfig: AlertmanagerConfig
+  #stopAutoReload: (() => void) | null = null
   /** The notices that the web application currently shows, by their texts. `#notices` also passes them to the host. */
   readonly #shownNotices = new Map<string, Readonly<{ details: readonly string[]; manual: ManualTopic | undefined }>>()
   #hostNotices: Notices | undefined
@@ -133,17 +137,21 @@ export class AlertmanagerServer {
     settings: AlertmanagerSettings,
     logger: Logger,
     hostAccess: AccessFile | null = null,
-    files = withoutFallback,
     trial?: AlertmanagerTrial,
   ) {
     this.#outside = alertmanagerOutside(this.#metrics, trial)
     this.#trial = trial
-    this.#files = files
+    this.#files = fallbackFiles(settings.flags['config.fallback-path'], 'alertmanager', logger)
     this.#hostAccess = hostAccess
     this.#settings = settings
     this.#logger = logger
     this.#reloadMetrics = reloadMetrics(this.#metrics)
-    this.#initialConfig = this.#load()
+    this.#fileConfig = this.#files.loadFirst(() => {
+      const config = this.#loadFile()
+      // The start would find a wrong template only when it is too late to use the copy
+      if (settings.flags['config.fallback-path'] !== '') loadTemplates(config, this.#files, this.#clock)
+      return config
+    })
     const ports = { clock: this.#clock, random: this.#random, http: this.#outside.http, metrics: this.#metrics, logger }
     this.#tracing = openTracing('alertmanager', alertmanagerVersion, ports)
     this.#metrics.collect(processMetrics(this.#clock.nowMs(), apiVersionInfo, 'alertmanager'))
@@ -167,6 +175,8 @@ export class AlertmanagerServer {
       })
 
     const { options, flags, routePrefix } = this.#settings
+    // Taken now, because the files may change while the start waits for the cluster
+    const fingerprint = flags['config.auto-reload'] ? this.#fingerprint() : null
     const clock = this.#clock
     const logger = this.#logger
     const metrics = this.#metrics
@@ -174,7 +184,7 @@ export class AlertmanagerServer {
     const access = this.#hostAccess ?? (await openAccess(flags['web.access.file'], { clock, logger, ownSecret }))
     metrics.collect(() => access?.metrics() ?? [])
 
-    const config = flags['kubernetes.configs'] ? await this.#followConfigs() : this.#initialConfig
+    const config = flags['kubernetes.configs'] ? await this.#followConfigs() : this.#fileConfig
     const { disk, sockets, mail, openKafka, openLineFile } = this.#outside
     this.#open = await openAlertmanager(this.#settings, config, {
       clock,
@@ -205,9 +215,11 @@ export class AlertmanagerServer {
       clusterTls: flags['cluster.tls-config'] === '' ? null : readClusterTls(flags['cluster.tls-config']),
     })
     const { alertmanager, runtime } = this.#open
+    const usesCopy = this.#files.usesCopy()
     await this.#finishApplying(config)
-    // reload logs its error
-    if (this.#hasUnappliedConfigs) await this.reload().catch(() => {})
+    // After a start with the copy, the reload fails, which shows the problem in the log, on pages and in metrics
+    if (usesCopy || this.#hasUnappliedConfigs) await this.reload().catch(() => {})
+    if (flags['config.auto-reload']) this.#stopAutoReload = this.#reloadOnChanges(fingerprint)
 
     const edgeTools = { clock, logger: logger.child({ component: 'web' }), tracer: this.#tracing }
     const backend = alertmanagerBackend(alertmanager, clock, () => this.reload(), this.#shownNotices)
@@ -279,7 +291,7 @@ export class AlertmanagerServer {
     const ports = { clock: this.#clock, http: this.#outside.http, metrics: this.#metrics, logger: this.#logger }
     this.#kubernetesConfigs = this.#kubernetesModule.followConfigs(
       this.#settings,
-      () => this.#loadFile().text,
+      () => this.#fileConfig.text,
       ports,
       () => {
         // reload has logged the error
@@ -291,7 +303,23 @@ export class AlertmanagerServer {
     this.#kubernetesConfigs.start()
     await Promise.race([this.#kubernetesConfigs.first, this.#clock.sleep(configsWaitMs)])
     this.#hasUnappliedConfigs = false
-    return this.#load()
+    return this.#withResources()
+  }
+
+  /** Reloads when the files change, and at each interval after a failed reload. Returns a stop function. */
+  #reloadOnChanges(initialFingerprint: string | null): () => void {
+    const intervalMs = Math.max(autoReloadIntervalMsMin, this.#settings.flags['config.auto-reload-interval'])
+    let previous = initialFingerprint
+    return every(this.#clock, intervalMs, () => {
+      const current = this.#fingerprint()
+      // reload logs its error
+      if (current !== previous || this.#shownNotices.has(reloadFailed)) this.reload().catch(() => {})
+      previous = current
+    })
+  }
+
+  #fingerprint(): string | null {
+    return fingerprintOf(this.#settings.flags['config.file'], this.#fileConfig, nodeConfigFiles)
   }
 
   /**
@@ -302,8 +330,9 @@ export class AlertmanagerServer {
     const file = this.#settings.flags['config.file']
     try {
       if (this.#open === null) throw new PromhiveError('UNAVAILABLE', 'cannot reload: the server is not ready')
+      this.#fileConfig = this.#loadFile()
       this.#kubernetesConfigs?.refresh()
-      const config = this.#load()
+      const config = this.#withResources()
       this.#open.alertmanager.apply(config)
       await this.#finishApplying(config)
       this.#notices.remove(reloadFailed)
@@ -341,12 +370,10 @@ export class AlertmanagerServer {
     return this.#hostHandlers.get(key) ?? null
   }
 
-  /** Loads the configuration file, and adds the sections of AlertmanagerConfigs. */
-  #load(): AlertmanagerConfig {
-    const { 'config.file': path, 'config.expand-env': expandsEnv } = this.#settings.flags
-    const file = this.#loadFile()
-    if (!expandsEnv) for (const warning of unexpandedWarnings(file.text, path)) this.#logger.warn({}, warning)
-
+  /** The configuration file with the sections of AlertmanagerConfigs. */
+  #withResources(): AlertmanagerConfig {
+    const path = this.#settings.flags['config.file']
+    const file = this.#fileConfig
     if (this.#kubernetesConfigs === null || this.#kubernetesModule === null) return file
     const text = this.#kubernetesModule.withSections(file.text, this.#kubernetesConfigs.sections())
     return text === file.text
@@ -355,12 +382,14 @@ export class AlertmanagerServer {
   }
 
   #loadFile(): AlertmanagerConfig {
-    const path = this.#settings.flags['config.file']
-    const env = environmentIf(this.#settings.flags['config.expand-env'])
-    return checked(
+    const { 'config.file': path, 'config.expand-env': expandsEnv } = this.#settings.flags
+    const env = environmentIf(expandsEnv)
+    const config = checked(
       path,
       loadAlertmanagerConfig(path, { readFile: this.#files.readFile, mode: this.#settings.options.matcherMode, env }),
     )
+    if (!expandsEnv) for (const warning of unexpandedWarnings(config.text, path)) this.#logger.warn({}, warning)
+    return config
   }
 
   /** Keeps the applied files as the last valid ones, and updates tracing and the metrics of reloads. */
@@ -376,6 +405,7 @@ export class AlertmanagerServer {
     // Keeps the process alive until running notifications have been sent, because timers of the clock do not
     const alive = setInterval(() => {}, 2 ** 30)
     try {
+      this.#stopAutoReload?.()
       this.#kubernetesConfigs?.stop()
       this.#saved?.stop()
       await this.#api?.close()
