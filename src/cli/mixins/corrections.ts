@@ -1,5 +1,5 @@
-// Corrections that Prometheus' own mixin has since version 3.16, and a checkout of kube-prometheus may lack. Newer
-// texts are not changed.
+// Corrections to the mixins of kube-prometheus. Prometheus' own mixin has those for remote write since version 3.16, and
+// such newer texts are not changed.
 import { recordOf, recordsOf, type Json } from '../../dashboards/json.ts'
 
 /**
@@ -46,4 +46,13 @@ export function withSendDurations(dashboard: Json): Json {
     targets,
   }
   return { ...dashboard, panels: [...panels, row, panel] }
+}
+
+/** Lets "All" of the variable `cluster` also match series without that label, which the chart does not add. */
+export function withOptionalCluster(dashboard: Json): Json {
+  const templating = recordOf(dashboard['templating'])
+  const list = recordsOf(templating['list']).map((variable) =>
+    variable['name'] === 'cluster' && variable['includeAll'] === true ? { ...variable, allValue: '.*' } : variable,
+  )
+  return { ...dashboard, templating: { ...templating, list } }
 }

@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
 import type { Json } from '../../dashboards/json.ts'
-import { correctedExpr, withSendDurations } from './corrections.ts'
+import { correctedExpr, withOptionalCluster, withSendDurations } from './corrections.ts'
 
 type Rule = Readonly<{ alert?: string; record?: string; expr: string }>
 type Group = Readonly<{ name: string; rules: readonly Rule[] }>
@@ -61,7 +61,7 @@ function takeMixins(from: string): void {
   const { items } = parse(read('grafana-dashboardDefinitions.yaml')) as ConfigMaps
   for (const [file, text] of items.flatMap(({ data }) => Object.entries(data))) {
     if (otherDashboards.test(file)) continue
-    const dashboard = JSON.parse(text) as Json
+    const dashboard = withOptionalCluster(JSON.parse(text) as Json)
     const corrected = file === 'prometheus-remote-write.json' ? withSendDurations(dashboard) : dashboard
     writeFileSync(join(chart, 'dashboards', file), JSON.stringify(corrected) + '\n')
   }

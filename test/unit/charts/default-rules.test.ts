@@ -1,10 +1,10 @@
 // The rules that the Helm chart brings along, as the rendered manifests have them.
-import { readFileSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { utf8Bytes } from '../../../src/base/bytes.ts'
-import { correctedExpr, withSendDurations } from '../../../src/cli/mixins/corrections.ts'
+import { correctedExpr, withOptionalCluster, withSendDurations } from '../../../src/cli/mixins/corrections.ts'
 import { testRules } from '../../../src/cli/tool/test-rules.ts'
 import { parseConfig } from '../../../src/config/prometheus-config.ts'
 import { parseRuleFile } from '../../../src/config/rule-files.ts'
@@ -109,4 +109,13 @@ it('come with a dashboard that says how long requests of remote write take', () 
   const metric = 'prometheus_remote_storage_sent_batch_duration_seconds'
   expect(asked).toEqual([`${metric}_bucket`, `${metric}_bucket`, metric, metric])
   for (const { expr } of rules) expect(correctedExpr(expr)).toBe(expr)
+})
+
+it('come with dashboards that need no label `cluster`', () => {
+  const variables = (allValue) => ({ templating: { list: [{ name: 'cluster', includeAll: true, allValue }] } })
+  expect(withOptionalCluster(variables('.+'))).toEqual(variables('.*'))
+  for (const file of globSync(join(import.meta.dirname, '../../../charts/promhive/dashboards/*.json'))) {
+    const dashboard = JSON.parse(readFileSync(file, 'utf8'))
+    expect(dashboard.templating, file).toEqual(withOptionalCluster(dashboard).templating)
+  }
 })
