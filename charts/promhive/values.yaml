@@ -10,6 +10,8 @@ image:
   repository: promhive
   # Default: the chart's appVersion.
   tag: ''
+  # The release of Promhive in the image, if it is older than the chart and the tag does not begin with it.
+  version: ''
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
@@ -138,6 +140,9 @@ scrapeConfigs:
     tls_config: { ca_file: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt, insecure_skip_verify: true }
     kubernetes_sd_configs: [{ role: node }]
     relabel_configs:
+      # series get the labels of their node, except those that mean something else to the rules and dashboards
+      - regex: __meta_kubernetes_node_label_(cluster|instance|namespace|pod|container|image|id|device|interface|persistentvolumeclaim|le|quantile)
+        action: labeldrop
       - { regex: __meta_kubernetes_node_label_(.+), action: labelmap }
       - { source_labels: [__meta_kubernetes_node_name], target_label: node }
       - { source_labels: [__metrics_path__], target_label: metrics_path }
@@ -145,6 +150,8 @@ scrapeConfigs:
   kubernetes-nodes-cadvisor:
     <<: *nodes
     metrics_path: /metrics/cadvisor
+    # cAdvisor sends timestamps, so sums would otherwise count an ended series for five more minutes
+    track_timestamps_staleness: true
   # Services with the annotation prometheus.io/scrape: "true", and optionally prometheus.io/port, /path, /scheme and /param_<name>: each of their endpoints.
   kubernetes-service-endpoints:
     kubernetes_sd_configs: [{ role: endpointslice }]

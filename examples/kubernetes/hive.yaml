@@ -268,6 +268,8 @@ data:
       kubernetes_sd_configs:
       - role: node
       relabel_configs:
+      - action: labeldrop
+        regex: __meta_kubernetes_node_label_(cluster|instance|namespace|pod|container|image|id|device|interface|persistentvolumeclaim|le|quantile)
       - action: labelmap
         regex: __meta_kubernetes_node_label_(.+)
       - source_labels:
@@ -289,6 +291,8 @@ data:
       - role: node
       metrics_path: /metrics/cadvisor
       relabel_configs:
+      - action: labeldrop
+        regex: __meta_kubernetes_node_label_(cluster|instance|namespace|pod|container|image|id|device|interface|persistentvolumeclaim|le|quantile)
       - action: labelmap
         regex: __meta_kubernetes_node_label_(.+)
       - source_labels:
@@ -303,6 +307,7 @@ data:
       tls_config:
         ca_file: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt
         insecure_skip_verify: true
+      track_timestamps_staleness: true
     - job_name: kubernetes-pods
       kubernetes_sd_configs:
       - role: pod
@@ -4038,9 +4043,6 @@ spec:
         app.kubernetes.io/version: "0.7.0"
         app.kubernetes.io/managed-by: Helm
         helm.sh/chart: promhive-0.7.0
-      annotations:
-        # a change of the configuration starts the peers anew, one after the other
-        checksum/config: 496f93a0549b0719c46a15117fcbef1738e6d24f1b9588c3c1158e740fac7c4a
     spec:
       serviceAccountName: promhive-alertmanager
       
@@ -4077,10 +4079,14 @@ spec:
             - alertmanager
             - --config.file=/etc/alertmanager/config/alertmanager.yml
             - --storage.path=/data
+            - --config.auto-reload
+            - --config.auto-reload-interval=10s
+            - --config.fallback-path=/data/last-valid-config
             - --kubernetes.configs
             - --kubernetes.configs.file-namespaces=monitoring
             - --cluster.listen-address=0.0.0.0:9094
             - --cluster.advertise-address=$(POD_IP):9094
+            - --cluster.reconnect-timeout=5m
             - --cluster.peer=promhive-alertmanager-0.promhive-alertmanager-peers:9094
             - --cluster.peer=promhive-alertmanager-1.promhive-alertmanager-peers:9094
           env:
@@ -4093,11 +4099,13 @@ spec:
           livenessProbe:
             httpGet: { path: /-/healthy, port: http }
             initialDelaySeconds: 10
-            periodSeconds: 15
-            timeoutSeconds: 5
+            periodSeconds: 30
+            timeoutSeconds: 30
+            failureThreshold: 10
           readinessProbe:
             httpGet: { path: /-/ready, port: http }
             periodSeconds: 5
+            timeoutSeconds: 15
           resources: 
             requests:
               cpu: 50m
@@ -4212,14 +4220,17 @@ spec:
           startupProbe:
             httpGet: { path: /healthz, port: monitor }
             periodSeconds: 5
+            timeoutSeconds: 15
             failureThreshold: 60
           livenessProbe:
             httpGet: { path: '/healthz?js-enabled-only=true', port: monitor }
-            periodSeconds: 15
-            timeoutSeconds: 5
+            periodSeconds: 30
+            timeoutSeconds: 30
+            failureThreshold: 10
           readinessProbe:
             httpGet: { path: '/healthz?js-server-only=true', port: monitor }
             periodSeconds: 5
+            timeoutSeconds: 15
           resources: 
             requests:
               cpu: 100m
@@ -4321,6 +4332,7 @@ spec:
             - --config.auto-reload
             - --storage.tsdb.path=/data
             - --storage.tsdb.retention.time=15d
+            - --config.fallback-path=/data/last-valid-config
             - --kubernetes.monitors
             - --kubernetes.monitors.file-namespaces=monitoring
             - --kubernetes.monitors.unrestricted-rule-namespaces=monitoring
@@ -4343,16 +4355,17 @@ spec:
           startupProbe:
             httpGet: { path: /-/healthy, port: http, scheme: HTTP }
             periodSeconds: 5
+            timeoutSeconds: 15
             failureThreshold: 60
           livenessProbe:
             httpGet: { path: /-/healthy, port: http, scheme: HTTP }
-            periodSeconds: 15
-            timeoutSeconds: 10
-            failureThreshold: 6
+            periodSeconds: 30
+            timeoutSeconds: 30
+            failureThreshold: 10
           readinessProbe:
             httpGet: { path: /-/ready, port: http, scheme: HTTP }
             periodSeconds: 5
-            timeoutSeconds: 4
+            timeoutSeconds: 15
           resources: 
             requests:
               cpu: 200m

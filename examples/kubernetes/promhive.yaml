@@ -203,6 +203,8 @@ data:
       kubernetes_sd_configs:
       - role: node
       relabel_configs:
+      - action: labeldrop
+        regex: __meta_kubernetes_node_label_(cluster|instance|namespace|pod|container|image|id|device|interface|persistentvolumeclaim|le|quantile)
       - action: labelmap
         regex: __meta_kubernetes_node_label_(.+)
       - source_labels:
@@ -224,6 +226,8 @@ data:
       - role: node
       metrics_path: /metrics/cadvisor
       relabel_configs:
+      - action: labeldrop
+        regex: __meta_kubernetes_node_label_(cluster|instance|namespace|pod|container|image|id|device|interface|persistentvolumeclaim|le|quantile)
       - action: labelmap
         regex: __meta_kubernetes_node_label_(.+)
       - source_labels:
@@ -238,6 +242,7 @@ data:
       tls_config:
         ca_file: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt
         insecure_skip_verify: true
+      track_timestamps_staleness: true
     - job_name: kubernetes-pods
       kubernetes_sd_configs:
       - role: pod
@@ -3887,9 +3892,6 @@ spec:
         app.kubernetes.io/version: "0.7.0"
         app.kubernetes.io/managed-by: Helm
         helm.sh/chart: promhive-0.7.0
-      annotations:
-        # a change of the configuration starts the peers anew, one after the other
-        checksum/config: 496f93a0549b0719c46a15117fcbef1738e6d24f1b9588c3c1158e740fac7c4a
     spec:
       serviceAccountName: promhive-alertmanager
       
@@ -3926,6 +3928,9 @@ spec:
             - alertmanager
             - --config.file=/etc/alertmanager/config/alertmanager.yml
             - --storage.path=/data
+            - --config.auto-reload
+            - --config.auto-reload-interval=10s
+            - --config.fallback-path=/data/last-valid-config
             - --kubernetes.configs
             - --kubernetes.configs.file-namespaces=monitoring
             - --cluster.listen-address=
@@ -3939,11 +3944,13 @@ spec:
           livenessProbe:
             httpGet: { path: /-/healthy, port: http }
             initialDelaySeconds: 10
-            periodSeconds: 15
-            timeoutSeconds: 5
+            periodSeconds: 30
+            timeoutSeconds: 30
+            failureThreshold: 10
           readinessProbe:
             httpGet: { path: /-/ready, port: http }
             periodSeconds: 5
+            timeoutSeconds: 15
           resources: 
             requests:
               cpu: 50m
@@ -4042,6 +4049,7 @@ spec:
             - --config.auto-reload
             - --storage.tsdb.path=/data
             - --storage.tsdb.retention.time=15d
+            - --config.fallback-path=/data/last-valid-config
             - --kubernetes.monitors
             - --kubernetes.monitors.file-namespaces=monitoring
             - --kubernetes.monitors.unrestricted-rule-namespaces=monitoring
@@ -4057,16 +4065,17 @@ spec:
           startupProbe:
             httpGet: { path: /-/healthy, port: http, scheme: HTTP }
             periodSeconds: 5
+            timeoutSeconds: 15
             failureThreshold: 60
           livenessProbe:
             httpGet: { path: /-/healthy, port: http, scheme: HTTP }
-            periodSeconds: 15
-            timeoutSeconds: 10
-            failureThreshold: 6
+            periodSeconds: 30
+            timeoutSeconds: 30
+            failureThreshold: 10
           readinessProbe:
             httpGet: { path: /-/ready, port: http, scheme: HTTP }
             periodSeconds: 5
-            timeoutSeconds: 4
+            timeoutSeconds: 15
           resources: 
             requests:
               cpu: 200m

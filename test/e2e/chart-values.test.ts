@@ -277,3 +277,34 @@ describe.skipIf(helmMissing)('zones', { timeout: 120_000 }, () => {
     expect(await includeWithCluster('promhive.isZoneAware', hive, join(directory.path, name), installed)).toBe(expected)
   })
 })
+
+describe.skipIf(helmMissing)('upgrades', () => {
+  it.each([
+    [{}, true],
+    [{ tag: '0.10.1' }, true],
+    [{ tag: '3f2a9c1' }, true],
+    [{ tag: 'v0.7.0-patched' }, false],
+    [{ tag: '3f2a9c1', version: '0.7.0' }, false],
+  ])('give the image %j only what it knows', (image, isCurrent) => {
+    const objects = renderSmall({ image })
+    const { metadata, spec } = named(objects, 'StatefulSet', 'promhive-alertmanager').spec.template
+    expect(spec.containers[0].args.includes('--config.auto-reload')).toBe(isCurrent)
+    expect(metadata.annotations?.['checksum/config'] === undefined).toBe(isCurrent)
+  })
+
+  const single = ['serve']
+  const node = ['--cluster.nats=n']
+  it.each([
+    ['one server to three nodes', single, 'new', hive, /must run as a hive before/],
+    ['one server to one node', single, 'new', { hive: { enabled: true } }, /^$/],
+    ['one node to three, before its pod is updated', node, 'old', hive, /must run as a hive before/],
+    ['one node to three', node, 'new', hive, /^$/],
+    ['one node to a single server', node, 'new', {}, /cannot start alone/],
+  ])('check the change from %s', async (_, args, currentRevision, values, message) => {
+    const installed = { replicas: 1, template: { spec: { containers: [{ args }] } } }
+    const status = { currentRevision, updateRevision: 'new' }
+    const chart = join(directory.path, 'hive-change')
+    const result = includeWithCluster('promhive.checkHiveChange', values, chart, installed, status)
+    expect(await result.catch(String)).toMatch(message)
+  })
+})

@@ -218,6 +218,8 @@ describe.skipIf(missingPrograms(helm))('the Helm chart', () => {
   it.each([
     ['server.replicaCount=2', 'need hive.enabled'],
     ['hive.enabled=true,server.replicaCount=2,server.persistentVolume.existingClaim=a', 'one pod alone'],
+    ['alertmanager.config.receivers[0].name=team', 'names the receiver "default"'],
+    ['alertmanager.config.route.routes[0].receiver=typo', 'names the receiver "typo"'],
     ['server.retention=long', '/server/retention'],
     ['serverr.retention=1d', 'serverr'],
   ])('refuses %s', (value, message) => expect(() => template('--set', value)).toThrow(message))
@@ -265,6 +267,10 @@ describe('manifests in examples/kubernetes', () => {
   const annotation = (name: string): string => `__meta_kubernetes_service_annotation_prometheus_io_${name}`
   it.each<[string, job: string, discovered: Labels, expected: Labels | null]>([
     ['a kubelet', 'kubernetes-nodes', { __meta_kubernetes_node_name: 'n1', __metrics_path__: '/metrics' }, { job: 'kubelet', node: 'n1', metrics_path: '/metrics' }],
+    [
+      'a kubelet whose node has labels', 'kubernetes-nodes',
+      { instance: 'n1', __meta_kubernetes_node_label_instance: 'large', __meta_kubernetes_node_label_team: 'shop' }, { instance: 'n1', team: 'shop' },
+    ],
     ['its containers', 'kubernetes-nodes-cadvisor', { __metrics_path__: '/metrics/cadvisor' }, { job: 'kubelet', metrics_path: '/metrics/cadvisor' }],
     ['the API server', 'kubernetes-apiservers', { __meta_kubernetes_service_name: 'kubernetes', __meta_kubernetes_endpointslice_port_name: 'https' }, { job: 'apiserver' }],
     ['a Service that says nothing', 'kubernetes-service-endpoints', endpoint, null],

@@ -33,6 +33,30 @@ helm.sh/chart: {{ printf "%s-%s" .root.Chart.Name .root.Chart.Version | replace 
 {{ .Values.image.repository }}:{{ default .Chart.AppVersion .Values.image.tag }}
 {{- end -}}
 
+{{/*
+Not empty if the image has the flags and routes of a release: (list $ "0.8"). An image whose version is unknown counts as that of the chart.
+*/}}
+{{- define "promhive.imageIsAtLeast" -}}
+{{- $image := (first .).Values.image -}}
+{{- $version := regexFind "^v?0\\.[1-9][0-9]*" (toString (default $image.tag $image.version)) -}}
+{{- if or (not $version) (semverCompare (print ">=" (last .)) $version) -}}
+true
+{{- end -}}
+{{- end -}}
+
+{{/* The times of a liveness probe. A restart only adds to the work of a busy process, so it must be unresponsive for five minutes. */}}
+{{- define "promhive.livenessTimes" -}}
+periodSeconds: 30
+timeoutSeconds: 30
+failureThreshold: 10
+{{- end -}}
+
+{{/* The times of a readiness probe. Pods are often busy at the same time, and their Service must not lose them all. */}}
+{{- define "promhive.readinessTimes" -}}
+periodSeconds: 5
+timeoutSeconds: 15
+{{- end -}}
+
 {{/* Of an exporter: registry, repository and tag. */}}
 {{- define "promhive.exporterImage" -}}
 {{ with .registry }}{{ . }}/{{ end }}{{ .repository }}:{{ .tag }}

@@ -10,6 +10,7 @@
 {{- range .config.receivers }}
 {{- $names = append $names .name }}
 {{- end }}
+{{- include "promhive.checkReceivers" (list .config.route $names) }}
 {{- if not (has "null" $names) }}
 {{- $config = merge (dict "receivers" (append .config.receivers (dict "name" "null"))) .config }}
 {{- end }}
@@ -18,6 +19,13 @@
 {{- end }}
 {{- $prefix := include "promhive.routePrefix" . }}
 {{- $flags := list "config.file=/etc/alertmanager/config/alertmanager.yml" "storage.path=/data" }}
+{{- $annotations := deepCopy (default dict .podAnnotations) }}
+{{- if include "promhive.imageIsAtLeast" (list $ "0.8") }}
+{{- $flags = concat $flags (list "config.auto-reload" "config.auto-reload-interval=10s" "config.fallback-path=/data/last-valid-config") }}
+{{- else }}
+{{- /* older releases do not notice a change of the configuration, so it must restart them */}}
+{{- $_ := set $annotations "checksum/config" (toJson (list .config .templates) | sha256sum) }}
+{{- end }}
 {{- $access := include "promhive.accessSecret" $ }}
 {{- if $access }}
 {{- $flags = append $flags "web.access.file=/etc/access/access.yml" }}
@@ -39,6 +47,8 @@
 {{- end }}
 {{- if $peers }}
 {{- $flags = concat $flags (list "cluster.listen-address=0.0.0.0:9094" "cluster.advertise-address=$(POD_IP):9094") }}
+{{- /* a restarted pod has a new address, and the old one would count as a failed peer for six hours */}}
+{{- $flags = append $flags "cluster.reconnect-timeout=5m" }}
 {{- range $i := until (int .replicaCount) }}
 {{- $flags = append $flags (printf "cluster.peer=%s-%d.%s-peers:9094" $name $i $name) }}
 {{- end }}
@@ -111,12 +121,9 @@ spec:
         {{- with .podLabels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      annotations:
-        {{- with .podAnnotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
-        # a change of the configuration starts the peers anew, one after the other
-        checksum/config: {{ toJson (list .config .templates) | sha256sum }}
+      {{- with $annotations }}
+      annotations: {{ toYaml . | nindent 8 }}
+      {{- end }}
     spec:
       {{- if $follows }}
       serviceAccountName: {{ $name }}
@@ -143,11 +150,10 @@ spec:
           livenessProbe:
             httpGet: { path: {{ $prefix }}/-/healthy, port: http }
             initialDelaySeconds: 10
-            periodSeconds: 15
-            timeoutSeconds: 5
+            {{- include "promhive.livenessTimes" . | nindent 12 }}
           readinessProbe:
             httpGet: { path: {{ $prefix }}/-/ready, port: http }
-            periodSeconds: 5
+            {{- include "promhive.readinessTimes" . | nindent 12 }}
           resources: {{ toYaml .resources | nindent 12 }}
           volumeMounts:
             - name: data

@@ -88,14 +88,14 @@ spec:
           startupProbe:
             httpGet: { path: /healthz, port: monitor }
             periodSeconds: 5
+            timeoutSeconds: 15
             failureThreshold: 60
           livenessProbe:
             httpGet: { path: '/healthz?js-enabled-only=true', port: monitor }
-            periodSeconds: 15
-            timeoutSeconds: 5
+            {{- include "promhive.livenessTimes" . | nindent 12 }}
           readinessProbe:
             httpGet: { path: '/healthz?js-server-only=true', port: monitor }
-            periodSeconds: 5
+            {{- include "promhive.readinessTimes" . | nindent 12 }}
           resources: {{ toYaml .resources | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /data }

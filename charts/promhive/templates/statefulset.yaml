@@ -1,9 +1,13 @@
 {{- include "promhive.values" . -}}
+{{- include "promhive.checkHiveChange" . -}}
 {{- $name := include "promhive.fullname" . }}
 {{- $part := dict "root" . "component" "server" }}
 {{- with .Values.server }}
 {{- $prefix := include "promhive.routePrefix" . }}
 {{- $flags := list "config.file=/etc/promhive/prometheus.yml" "config.auto-reload" "storage.tsdb.path=/data" (print "storage.tsdb.retention.time=" .retention) }}
+{{- if include "promhive.imageIsAtLeast" (list $ "0.4") }}
+{{- $flags = append $flags "config.fallback-path=/data/last-valid-config" }}
+{{- end }}
 {{- with .retentionSize }}
 {{- $flags = append $flags (print "storage.tsdb.retention.size=" .) }}
 {{- end }}
@@ -94,16 +98,14 @@ spec:
           startupProbe:
             httpGet: { path: {{ $prefix }}/-/healthy, port: http, scheme: {{ .probeScheme }} }
             periodSeconds: 5
+            timeoutSeconds: 15
             failureThreshold: 60
           livenessProbe:
             httpGet: { path: {{ $prefix }}/-/healthy, port: http, scheme: {{ .probeScheme }} }
-            periodSeconds: 15
-            timeoutSeconds: 10
-            failureThreshold: 6
+            {{- include "promhive.livenessTimes" . | nindent 12 }}
           readinessProbe:
             httpGet: { path: {{ $prefix }}/-/ready, port: http, scheme: {{ .probeScheme }} }
-            periodSeconds: 5
-            timeoutSeconds: 4
+            {{- include "promhive.readinessTimes" . | nindent 12 }}
           resources: {{ toYaml .resources | nindent 12 }}
           volumeMounts:
             - name: data

@@ -28,8 +28,9 @@ export function render(values, { chart = chartDirectory, flags = [] } = {}) {
  * The result of a named template if `lookup` reaches an API server without ConfigMaps.
  * @param chart a new temporary directory.
  * @param installed for an upgrade, the spec of the server's StatefulSet.
+ * @param status its status.
  */
-export async function includeWithCluster(template, values, chart, installed?) {
+export async function includeWithCluster(template, values, chart, installed?, status?) {
   // Helm would look up the kind of each object, so this copy of the chart has only one
   cpSync(chartDirectory, chart, {
     recursive: true,
@@ -54,6 +55,7 @@ export async function includeWithCluster(template, values, chart, installed?) {
       kind: 'StatefulSet',
       apiVersion: 'apps/v1',
       spec: installed,
+      status,
     },
     '/api/v1': { kind: 'APIResourceList', groupVersion: 'v1', resources },
     '/api/v1/namespaces/monitoring/configmaps': { kind: 'ConfigMapList', apiVersion: 'v1', items: [] },
