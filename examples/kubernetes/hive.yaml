@@ -4362,8 +4362,9 @@ spec:
             periodSeconds: 30
             timeoutSeconds: 30
             failureThreshold: 10
+          # rollouts and the disruption budget stop the next pod when this one is ready, so it must have its replicas by then
           readinessProbe:
-            httpGet: { path: /-/ready, port: http, scheme: HTTP }
+            httpGet: { path: /-/available, port: http, scheme: HTTP }
             periodSeconds: 5
             timeoutSeconds: 15
           resources: 

@@ -76,7 +76,7 @@ export class Bindings {
   }
 
   async #apply(wanted: Wanted): Promise<'done' | 'retry'> {
-    // A binding stays as long as any manager owns it. If this removes that of another installation, it is written again
+    // A binding stays while some manager owns it. If this removes that of another installation, it is written again
     if (wanted.binding === null && (await this.#patch(wanted, olderManager)) === 'retry') return 'retry'
     return this.#patch(wanted, managerOf(this.#workload))
   }

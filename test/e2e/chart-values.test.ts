@@ -230,7 +230,7 @@ describe.skipIf(helmMissing)("the user's flags", () => {
     const server = { baseURL: 'https://a/b', probeScheme: 'HTTPS', extraFlags: ['web.route-prefix=c/'] }
     const objects = renderSmall(mergeValues(hive, { server, serviceMonitor: { enabled: true } }))
     expect(argsOf(objects, 'promhive')).toContain('--cluster.address=https://$(POD_NAME).promhive-nodes:9090/c')
-    expect(podOf(objects, 'promhive').containers[0].readinessProbe.httpGet.path).toBe('/c/-/ready')
+    expect(podOf(objects, 'promhive').containers[0].readinessProbe.httpGet.path).toBe('/c/-/available')
     const { endpoints } = named(objects, 'ServiceMonitor', 'promhive').spec
     expect(endpoints.map(({ scheme, path }) => [scheme, path])).toEqual([
       ['https', '/c/metrics'],
@@ -290,6 +290,8 @@ describe.skipIf(helmMissing)('upgrades', () => {
     const { metadata, spec } = named(objects, 'StatefulSet', 'promhive-alertmanager').spec.template
     expect(spec.containers[0].args.includes('--config.auto-reload')).toBe(isCurrent)
     expect(metadata.annotations?.['checksum/config'] === undefined).toBe(isCurrent)
+    const { readinessProbe } = podOf(objects, 'promhive').containers[0]
+    expect(readinessProbe.httpGet.path).toBe(isCurrent ? '/-/available' : '/-/ready')
   })
 
   const single = ['serve']

@@ -103,8 +103,9 @@ spec:
           livenessProbe:
             httpGet: { path: {{ $prefix }}/-/healthy, port: http, scheme: {{ .probeScheme }} }
             {{- include "promhive.livenessTimes" . | nindent 12 }}
+          # rollouts and the disruption budget stop the next pod when this one is ready, so it must have its replicas by then
           readinessProbe:
-            httpGet: { path: {{ $prefix }}/-/ready, port: http, scheme: {{ .probeScheme }} }
+            httpGet: { path: {{ $prefix }}/-/{{ if include "promhive.imageIsAtLeast" (list $ "0.8") }}available{{ else }}ready{{ end }}, port: http, scheme: {{ .probeScheme }} }
             {{- include "promhive.readinessTimes" . | nindent 12 }}
           resources: {{ toYaml .resources | nindent 12 }}
           volumeMounts:

@@ -1,5 +1,5 @@
-// Corrections to the mixins of kube-prometheus. Prometheus' own mixin has those for remote write since version 3.16, and
-// such newer texts are not changed.
+// Corrections to the mixins of kube-prometheus. Prometheus' own mixin has those for remote write since version 3.16,
+// and such newer texts are not changed.
 import { recordOf, recordsOf, type Json } from '../../dashboards/json.ts'
 
 /**

@@ -76,7 +76,7 @@ export async function startPods(objects, api = new KubernetesApi()) {
     const { scheme = 'HTTP', port, path } = pod.container.readinessProbe.httpGet
     const probe = `${scheme.toLowerCase()}://${pod.addresses.get(port)}${path}`
     /** A GET of a path below the pod's route prefix. */
-    pod.get = (route, auth) => request(probe.replace('/-/ready', route), auth)
+    pod.get = (route, auth) => request(probe.replace(/\/-\/\w+$/, route), auth)
     const isOver = async () => pod.process.ended || (await request(probe)).status === 200
     const failure = await until(`${pod.name} is ready`, isOver, 120_000, 100).then(
       () => (pod.process.ended ? `${pod.name} has ended` : ''),
