@@ -19,6 +19,7 @@ import {
 } from '../../cluster/placement/work-owner.ts'
 import type { WorkShare } from './membership.ts'
 import { heartbeatEveryMs } from './timers.ts'
+import { ownMetricsJob } from '../../src/scrape/own-metrics.ts'
 
 /**
  * The time that another node may need to learn of a change (one heartbeat) and to end a running evaluation (two
@@ -71,13 +72,14 @@ export class OwnWork implements WorkShare {
   }
 
   isOwn(item: WorkItem): boolean {
-    const isOwner = ownerOf(this.#current, item) === this.#node
+    const isOwner = this.#ownerOf(this.#current, item) === this.#node
     const recent = this.#past.filter(({ isHandingOver }) => isHandingOver)
-    if (!item.isExclusive) return isOwner || recent.some(({ assignment }) => ownerOf(assignment, item) === this.#node)
+    if (!item.isExclusive)
+      return isOwner || recent.some(({ assignment }) => this.#ownerOf(assignment, item) === this.#node)
 
     // A rule group waits for the end of the handover, unless its previous owner had already stopped working
     const mayRunElsewhere = ({ assignment, stoppedMs }: PastAssignment): boolean => {
-      const owner = ownerOf(assignment, item)
+      const owner = this.#ownerOf(assignment, item)
       return owner !== this.#node && stoppedMs.get(owner) === Infinity
     }
     return isOwner && !recent.some(mayRunElsewhere)
@@ -87,7 +89,7 @@ export class OwnWork implements WorkShare {
   missedFromMs(item: WorkItem): number {
     const last = this.#lastElsewhere(item, historyMs)
     if (last === undefined) return Infinity
-    const owner = ownerOf(last.assignment, item)
+    const owner = this.#ownerOf(last.assignment, item)
     // The gap begins at the move, or earlier if the previous owner had stopped or restarted before it
     return Math.min(
       last.endWallMs,
@@ -98,12 +100,17 @@ export class OwnWork implements WorkShare {
 
   /** For an item that this node runs: whether it is being handed over to another node, or has just come from one. */
   isMoving(item: WorkItem): boolean {
-    return ownerOf(this.#current, item) !== this.#node || this.#lastElsewhere(item, movingMs) !== undefined
+    return this.#ownerOf(this.#current, item) !== this.#node || this.#lastElsewhere(item, movingMs) !== undefined
   }
 
   /** Whether nodes know a target under different labels, because only some have loaded a change. */
   hasDifferentKeys(item: WorkItem): boolean {
     return hasDifferentKeys(this.#current, item)
+  }
+
+  /** No other node can scrape this process from within, even if it runs on the same machine. */
+  #ownerOf(assignment: Assignment, item: WorkItem): NodeId {
+    return item.job === ownMetricsJob ? this.#node : ownerOf(assignment, item)
   }
 
   /** The slots whose node in the table has changed within `movingMs`. */
@@ -151,7 +158,9 @@ export class OwnWork implements WorkShare {
   /** The latest assignment under which the item was not this node's, if it ended less than `withinMs` ago. */
   #lastElsewhere(item: WorkItem, withinMs: number): PastAssignment | undefined {
     const sinceMs = this.#clock.monotonicMs() - withinMs
-    return this.#past.findLast(({ assignment, endMs }) => endMs > sinceMs && ownerOf(assignment, item) !== this.#node)
+    return this.#past.findLast(
+      ({ assignment, endMs }) => endMs > sinceMs && this.#ownerOf(assignment, item) !== this.#node,
+    )
   }
 
   #notify(): void {

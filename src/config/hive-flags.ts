@@ -18,6 +18,10 @@ export const hiveFlagTable = onlyIn('server', {
     ':7090',
     'With --cluster.secret-file: address for requests of other nodes. NATS uses the next two ports.',
   ),
+  'cluster.self-monitoring': bool(
+    'false',
+    'With --cluster.secret-file: store the metrics of this node as the job promhive-self-monitoring, and evaluate the shipped alerts about the hive. Give it to all nodes.',
+  ),
   'cluster.nats': text(
     { initial: '', placeholder: '<URLs>' },
     'NATS servers with JetStream, such as nats://host:4222 or tls://user:password@host, separated by commas. With this flag, the node becomes a member of the hive on these servers.',

@@ -21,6 +21,7 @@ import type { RelabelRule } from '../../relabel/rule.ts'
 import type { DiscoveryPorts } from '../../discovery/mechanism.ts'
 import { SharedWatches } from '../../discovery/kubernetes/shared.ts'
 import { discoveryMetrics } from '../../discovery/metrics.ts'
+import { withOwnMetrics } from '../../scrape/own-metrics.ts'
 import { ScrapeMemory } from '../../scrape/scrape-memory.ts'
 import { offsetSeed } from '../../scrape/target.ts'
 import { channels } from '../../../protocols/bus/control.ts'
@@ -277,6 +278,7 @@ export function createScrapes(
   const { flags, features } = settings
   const { clock, random, hive, metrics, logger } = ports
   const scrapeLogger = logger.child({ component: 'scrape manager' })
+  const { scrapeHttp } = targetPorts(ports)
 
   return new ScrapeManager({
     clock,
@@ -296,7 +298,7 @@ export function createScrapes(
       () => storage.workers.headBytes,
       () => storage.workers.freeBytes(),
     ),
-    http: targetPorts(ports).scrapeHttp,
+    http: flags['cluster.self-monitoring'] ? withOwnMetrics(scrapeHttp, metrics) : scrapeHttp,
     logger: scrapeLogger,
     features: {
       createdTimestampZeroIngestion: features.has('created-timestamp-zero-ingestion'),

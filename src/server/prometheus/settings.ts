@@ -73,7 +73,7 @@ export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
   'pushgateway.persistence.file', 'pushgateway.web.enable-admin-api', 'pushgateway.push.enable-utf8-names',
   'cluster.nats', 'cluster.hive', 'cluster.name', 'cluster.zone', 'cluster.address', 'cluster.stateful-set',
   'cluster.replicas', 'cluster.shards', 'cluster.auto-split', 'cluster.init', 'cluster.join', 'cluster.secret-file',
-  'cluster.listen-address',
+  'cluster.listen-address', 'cluster.self-monitoring',
   'cluster.nats-credentials', 'cluster.nats-ca', 'cluster.nats-cert', 'cluster.nats-key', 'cluster.nats-replicas',
   'cluster.nats-log-size', 'objstore.config-file', 'objstore.config', 'history.cache-size', 'history.compact',
   'history.delete-other-servers', 'history.rules-read-other-servers', 'delete-delay',
@@ -157,7 +157,13 @@ export function checkPartsRun({ given }: Settings): void {
 export const isInHive = (flags: ServeFlags): boolean =>
   flags['cluster.nats'] !== '' || flags['cluster.secret-file'] !== ''
 
-const managedNatsFlags = ['cluster.init', 'cluster.join', 'cluster.secret-file', 'cluster.listen-address'] as const
+const managedNatsFlags = [
+  'cluster.init',
+  'cluster.join',
+  'cluster.secret-file',
+  'cluster.listen-address',
+  'cluster.self-monitoring',
+] as const
 const externalNatsFlags = [
   'cluster.nats-credentials',
   'cluster.nats-ca',

@@ -47,6 +47,7 @@ import { managedBackend, managedMetrics, type StatusDependencies } from './manag
 import { MemberClient, peerUrl } from './member-client.ts'
 import { nodeOptionsOf } from './node-options.ts'
 import { withOwnMachine } from './own-machine.ts'
+import { withSelfMonitoring } from './self-monitoring.ts'
 import { PeerPort } from './peer-port.ts'
 import { contactsIn, Roster } from './roster.ts'
 import { scrapedEndpoints, type ScrapedTarget } from './scraped-endpoints.ts'
@@ -214,7 +215,11 @@ export class ManagedNode {
   adapt(loaded: Loaded): Loaded {
     const { table, number } = this.#member!.membership
     this.#sharing.loadedFiles = [...loaded.checksums.keys()]
-    return withOwnMachine(loaded, nodeOf(table, number)?.name ?? this.name)
+
+    const { settings } = this.#deps
+    const name = nodeOf(table, number)?.name ?? this.name
+    const adapted = withOwnMachine(loaded, name)
+    return settings.flags['cluster.self-monitoring'] ? withSelfMonitoring(adapted, name, settings) : adapted
   }
 
   /** To be called when the server is ready. @param targets returns those of all nodes. */

@@ -1,0 +1,62 @@
+// --cluster.self-monitoring: adds a job for this node's metrics, and the alerts about the hive, to a configuration.
+// After `promhive migrate`, the files belong to Prometheus' package or to Ansible, which would undo an edit.
+import { fileURLToPath } from 'node:url'
+import { assert } from '../../../base/assert.ts'
+import { utf8Bytes, utf8Text } from '../../../base/bytes.ts'
+import { crc32c } from '../../../base/crc32c.ts'
+import { PromhiveError } from '../../../base/errors.ts'
+import type { Loaded } from '../../../config/loaded.ts'
+import { parseConfig } from '../../../config/prometheus-config.ts'
+import { parseRuleFile } from '../../../config/rule-files.ts'
+import type { ScrapeJob } from '../../../config/scrape-config.ts'
+import { splitHostPort } from '../../../model/net/address.ts'
+import type { RuleGroup } from '../../../rules/options.ts'
+import { printProblem } from '../../../schema/problem.ts'
+import { ownMetricsJob } from '../../../scrape/own-metrics.ts'
+import { nodeConfigFiles } from '../../prometheus/config-files.ts'
+import { ruleChecks } from '../../prometheus/rule-checks.ts'
+import type { Settings } from '../../prometheus/settings.ts'
+
+export const hiveRulesFile = fileURLToPath(new URL('../../../../examples/hive-rules.yml', import.meta.url))
+
+export function withSelfMonitoring(loaded: Loaded, nodeName: string, settings: Settings): Loaded {
+  const { config, groups } = loaded
+  if (config.scrapeJobs.some(({ options }) => options.jobName === ownMetricsJob))
+    throw new PromhiveError('CONFIG_INVALID', `--cluster.self-monitoring needs the job name ${ownMetricsJob}`)
+
+  // An alert of the same name in the operator's files replaces the shipped one
+  const names = new Set(groups.flatMap(({ rules }) => rules.map(({ name }) => name)))
+  const added = shippedGroups(settings)
+    .map((group) => ({ ...group, rules: group.rules.filter(({ name }) => !names.has(name)) }))
+    .filter(({ rules }) => rules.length > 0)
+
+  // With an equal checksum, an added group could be assigned to a node that lacks it
+  const addedNames = utf8Bytes([ownMetricsJob, ...added.map(({ name }) => name)].join('\0'))
+  return {
+    ...loaded,
+    config: { ...config, scrapeJobs: [...config.scrapeJobs, ownJob(nodeName, settings)] },
+    groups: [...groups, ...added],
+    sharedChecksum: crc32c(addedNames, 0, addedNames.length, loaded.sharedChecksum),
+  }
+}
+
+function shippedGroups({ promql }: Settings): readonly RuleGroup[] {
+  const text = utf8Text(nodeConfigFiles.readFile(hiveRulesFile))
+  const { groups, problems } = parseRuleFile(text, hiveRulesFile, ruleChecks(promql))
+  if (problems.length > 0) throw new PromhiveError('CONFIG_INVALID', problems.map(printProblem).join('\n'))
+  return groups
+}
+
+/** The job inherits nothing from `global`, whose limits could make its scrapes fail. */
+function ownJob(nodeName: string, { flags }: Settings): ScrapeJob {
+  const { port } = splitHostPort(flags['web.listen-address'][0] ?? '')
+  const job = {
+    job_name: ownMetricsJob,
+    scrape_interval: '15s',
+    static_configs: [{ targets: [`localhost:${port}`], labels: { instance: `${nodeName}:${port}` } }],
+  }
+  const text = JSON.stringify({ scrape_configs: [job] })
+  const { config } = parseConfig(text, ownMetricsJob, { ...nodeConfigFiles, env: () => undefined })
+  assert(config !== null, 'the job of --cluster.self-monitoring is invalid')
+  return config.scrapeJobs[0]!
+}

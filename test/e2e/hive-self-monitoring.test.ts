@@ -1,0 +1,34 @@
+// --cluster.self-monitoring, with a configuration that says nothing about the hive.
+import { expect, it } from 'vitest'
+import { ManagedHive } from '../support/hive/managed-hive.ts'
+import { natsMissing } from '../support/nats/server.ts'
+
+it.skipIf(natsMissing !== '')(
+  `the death of a first node raises an alert ${natsMissing}`,
+  { timeout: 240_000 },
+  async () => {
+    const hive = new ManagedHive({
+      config: 'global: { evaluation_interval: 1s, sample_limit: 1 }\nrule_files: [own.yml]\n',
+      files: { 'own.yml': 'groups: [{ name: own, rules: [{ alert: HiveSplit, expr: vector(0) > 1 }] }]' },
+      flags: ['--cluster.self-monitoring'],
+    })
+    await hive.start('a', '--cluster.init')
+    const second = await hive.start('b', hive.joinFlag('a'))
+    await hive.settled('a', 'b')
+
+    const valuesOf = (label: string, query: string) =>
+      expect.poll(
+        async () => {
+          const { result } = await second.api('query', { query })
+          return result.map(({ metric }) => metric[label].split(':')[0]).sort()
+        },
+        { timeout: 90_000, interval: 500 },
+      )
+    await valuesOf('instance', 'promhive_cluster_configurations == 1').toEqual(['a', 'b'])
+    const { groups } = await second.api('rules', { 'rule_name[]': 'HiveSplit' })
+    expect(groups.map(({ name }) => name)).toEqual(['own'])
+
+    await hive.kill('a')
+    await valuesOf('member', 'ALERTS{alertname="HiveNodeDown"}').toEqual(['a'])
+  },
+)
