@@ -32,6 +32,8 @@ export type Greeting = Readonly<{
   targetsDigest: string
   /** A digest of the Alertmanager's configuration; '' if the sender has none. */
   routesDigest: string
+  /** A digest of the variables in that configuration; '' if it has none. Absent before release 0.8. */
+  routeVariablesDigest?: string
 }>
 
 /** What a new node needs for its checks. */

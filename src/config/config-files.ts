@@ -2,6 +2,7 @@
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import { decodeText } from '../base/text-file.ts'
 import type { ConfigProblem } from '../schema/problem.ts'
+import type { Environment } from '../yaml/environment.ts'
 
 export type ConfigFiles = Readonly<{
   /** Throws if the file can't be read. */
@@ -12,6 +13,9 @@ export type ConfigFiles = Readonly<{
    */
   glob: (pattern: string, warn?: (warning: string, path: string) => void) => readonly string[]
 }>
+
+/** Everything that a configuration is read from. */
+export type ConfigSource = ConfigFiles & Readonly<{ env: Environment }>
 
 /** Returns the text of a file, or null after reporting a problem. */
 export function readText(

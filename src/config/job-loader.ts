@@ -1,7 +1,8 @@
 // Collects the jobs of prometheus.yml and of its scrape_config_files, for one load. It takes over those of the previous
-// load that have the same text in the same file. That is right only if the `global` section is the same too, which the
-// caller must check afterwards.
+// load that have the same text in the same file. That is right only if the `global` section and the environment
+// variables are the same too, which the caller must check.
 import { freezeDeep } from '../base/freeze.ts'
+import type { Secret } from '../base/secret.ts'
 import type { Steps } from '../base/steps.ts'
 import { quote } from '../model/labels.ts'
 import { printYamlSteps } from '../schema/dump.ts'
@@ -13,7 +14,11 @@ import { finishScrapeConfig, scrapeConfig, type ScrapeJob, type ScrapeValue } fr
 /** `yaml` has the defaults and no secrets. It is an item of a list for a job of the main file, and otherwise a map. */
 export type LoadedJob = Readonly<{ job: ScrapeJob; yaml: string }>
 /** `byText` holds only what the configuration has anyway, and a digest for each job. */
-export type KnownJobs = Readonly<{ global: GlobalDefaults['value']; byText: ReadonlyMap<string, LoadedJob> }>
+export type KnownJobs = Readonly<{
+  global: GlobalDefaults['value']
+  variables: Secret
+  byText: ReadonlyMap<string, LoadedJob>
+}>
 
 type FileKind = 'main' | 'included'
 

@@ -9,7 +9,7 @@
 // their problems. A `JobLoader` skips the parsing of jobs whose text is the same as in the previous load.
 import { appendAll } from '../base/append-all.ts'
 import { freezeDeep } from '../base/freeze.ts'
-import { sameValue } from '../base/secret.ts'
+import { sameValue, Secret } from '../base/secret.ts'
 import { finishSteps, type Steps } from '../base/steps.ts'
 import { prometheusConfig, type PrometheusValue } from './prometheus-schema.ts'
 import { messageOf } from '../base/errors.ts'
@@ -32,7 +32,14 @@ import { globalEscapingProblem, scrapeConfigList, type ScrapeJob } from './scrap
 import { JobLoader, type KnownJobs, type LoadedJob } from './job-loader.ts'
 import { finishOtlp, finishStorage, finishTracing, translationProblem } from './storage-config.ts'
 import type { OtlpOptions, RetentionDefault, StorageOptions, TracingOptions } from './storage-config.ts'
-import { expandEnvironment, unexpandedWarnings, type Environment } from '../yaml/environment.ts'
+import { expandEnvironment, variableNamesIn, type Environment } from '../yaml/environment.ts'
+import {
+  missingFlagWarnings,
+  neverExpandedWarnings,
+  otherSyntaxWarnings,
+  variableUseOf,
+  type VariableUse,
+} from '../schema/variables.ts'
 
 const scrapeConfigFile = struct('config.ScrapeConfigs', { scrape_configs: field(scrapeConfigList) })
 
@@ -72,8 +79,9 @@ export type PrometheusConfig = Readonly<{
   includedJobYaml: ReadonlyMap<string, string>
   /** All files that were read, for the checksum of --config.auto-reload. */
   files: readonly string[]
-  /** Warnings for the log, about environment variables that are not set. */
+  /** Warnings for the log, about environment variables that are not set or not replaced. */
   warnings: readonly string[]
+  variables: VariableUse
   /** Lets the next reload reuse the jobs whose text is unchanged. */
   knownJobs: KnownJobs
 }>
@@ -107,13 +115,22 @@ export function* loadConfigSteps(path: string, options: LoadOptions, before?: Kn
   const problems: ConfigProblem[] = []
   const text = readText(path, options, problems)
   if (text === null) return { config: null, problems }
-  const jobs = new JobLoader(before?.byText)
+
+  // The same text gives other jobs with other variables, as after a start with those of --config.fallback-path
+  const hasSameVariables = sameValue(before?.variables, insertedValues(text, options))
+  const jobs = new JobLoader(hasSameVariables ? before?.byText : undefined)
   const result = yield* parseConfigSteps(text, path, options, jobs)
 
   // Reused jobs have inherited from the previous `global`, so parse again without reuse if that has changed. A failed
-  // load (`config` is null) is repeated too, because skipping jobs makes the positions of problems wrong
-  const isFinal = !jobs.hasReused || sameValue(result.config?.knownJobs.global, before?.global)
+  // load (`config` is null) and one with warnings are repeated too, because skipping jobs makes positions wrong
+  const { knownJobs, variables } = result.config ?? {}
+  const isFinal = !jobs.hasReused || (sameValue(knownJobs?.global, before?.global) && variables?.warnings.length === 0)
   return isFinal ? result : yield* parseConfigSteps(text, path, options, new JobLoader())
+}
+
+function insertedValues(text: string, { expandsEnv, env }: LoadOptions): Secret {
+  const names = expandsEnv === true ? [...new Set(variableNamesIn(text))] : []
+  return new Secret(JSON.stringify(names.map((name) => [name, env(name)])))
 }
 
 /** Like `loadConfig`, for the text of the file. */
@@ -134,8 +151,7 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
     : yield* readSteps(prometheusConfig, tree.root, reader, '')
   if (value === undefined) return { config: null, problems: reader.problems }
 
-  // Without --config.expand-env, warn of text that looks like a variable
-  const warnings = options.expandsEnv === true ? [] : unexpandedWarnings(source, path)
+  const warnings: string[] = []
   const global = finishGlobal(value.global, reader, {
     features: options.features ?? {},
     env: options.env,
@@ -165,6 +181,11 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
       (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line || a.column - b.column),
   )
   if (problems.length > 0) return { config: null, problems }
+
+  const unexpanded = options.expandsEnv === true ? [] : missingFlagWarnings(source, path)
+  const variables = variableUseOf(reader, [...unexpanded, ...included.warnings])
+  // A reused job is not read again, so the next reload would not repeat its warning
+  const byText = variables.warnings.length === 0 ? jobs.byText : new Map<string, LoadedJob>()
 
   const gogc = value.runtime.gogc === 0 ? goGc(options.env('GOGC')) : value.runtime.gogc
 
@@ -210,8 +231,9 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
     yaml: yield* printConfig(printed, mainJobs),
     includedJobYaml: new Map(included.jobs.map(({ job, yaml }) => [job.options.jobName, yaml])),
     files: Object.freeze([path, ...included.files]),
-    warnings: Object.freeze(warnings),
-    knownJobs: { global: global.value, byText: jobs.byText },
+    warnings: Object.freeze([...variables.warnings, ...warnings]),
+    variables,
+    knownJobs: { global: global.value, variables: insertedValues(source, options), byText },
   })
 
   // The loader has frozen each job already, so the jobs need not pass through `freezeDeep`
@@ -239,10 +261,11 @@ function* includeScrapeConfigs(
   global: GlobalDefaults,
   loader: JobLoader,
   options: LoadOptions,
-): Steps<{ jobs: LoadedJob[]; files: string[]; problems: ConfigProblem[] }> {
+): Steps<{ jobs: LoadedJob[]; files: string[]; problems: ConfigProblem[]; warnings: string[] }> {
   const jobs: LoadedJob[] = []
   const files: string[] = []
   const problems: ConfigProblem[] = []
+  const warnings: string[] = []
   for (const pattern of globs) {
     for (const file of globFiles(pattern, options, problems)) {
       yield
@@ -259,9 +282,10 @@ function* includeScrapeConfigs(
       const value = tree.problems.length > 0 ? undefined : yield* readSteps(scrapeConfigFile, tree.root, reader, '')
       appendAll(jobs, yield* loader.finish(value?.scrape_configs ?? [], global, reader, 'included'))
       appendAll(problems, reader.problems)
+      appendAll(warnings, [...neverExpandedWarnings(text, file), ...otherSyntaxWarnings(reader)])
     }
   }
-  return { jobs, files, problems }
+  return { jobs, files, problems, warnings }
 }
 
 /** Rejects sections that agents can't use: they only scrape and send samples. */

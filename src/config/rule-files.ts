@@ -37,6 +37,7 @@ import {
 } from '../schema/schema.ts'
 import type { ValueOf, Where } from '../schema/schema.ts'
 import type { Dump } from '../schema/dump.ts'
+import { neverExpandedWarnings } from '../schema/variables.ts'
 
 const metadata = struct('metadata.Metadata', { type: field(text()), unit: field(text()), help: field(text()) })
 const rule = struct('rulefmt.Rule', {
@@ -150,6 +151,7 @@ function* parseRuleFileSteps(source: string, file: string, checks: RuleChecks): 
     tree.documents > 1
       ? [`${file}: Multiple document yaml rules files are not supported, only the first document is processed`]
       : []
+  appendAll(warnings, neverExpandedWarnings(source, file))
   const root = (checks.acceptsResource === true ? resourceSpec(tree.root) : undefined) ?? tree.root
   const value = isNull(root) ? ruleFile.defaults() : yield* readSteps(ruleFile, root, reader, '')
   const names = new Set<string>()

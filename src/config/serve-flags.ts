@@ -45,6 +45,10 @@ export const serveFlagTable = [
       '',
       'Directory for a copy of the last valid configuration. If the files are invalid at a start, the server uses that copy.',
     ),
+    'config.reload-socket': text(
+      { placeholder: '<path>' },
+      'Unix socket through which `promhive tool reload` reloads the configuration and gets the result.',
+    ),
     'web.listen-address': texts('0.0.0.0:9090', 'Address for UI, API and metrics. May be repeated.'),
     'auto-gomaxprocs': bool('true', 'Accepted, but has no effect: it concerns the Go runtime.'),
     'auto-gomemlimit': bool('true', 'Derive the memory limit from the memory of the container or machine.'),

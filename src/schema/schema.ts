@@ -13,7 +13,7 @@ import { finishSteps, type Steps } from '../base/steps.ts'
 import { parseDuration, printDuration } from '../model/duration.ts'
 import { quote } from '../model/labels.ts'
 import { expandedTag, isNull, resolveScalar, resolveTyped } from '../yaml/scalar.ts'
-import type { YamlNode, YamlPair, YamlTree } from '../yaml/tree.ts'
+import type { YamlNode, YamlPair, YamlScalar, YamlTree } from '../yaml/tree.ts'
 import { DumpMap } from './dump.ts'
 import type { Dump } from './dump.ts'
 import { nearestName } from './problem.ts'
@@ -83,6 +83,8 @@ export class Reader {
   readonly problems: ConfigProblem[] = []
   /** The positions of all values that name files. */
   readonly fileNames: Readonly<{ at: number; path: string }>[] = []
+  /** The values that were read as secrets, with their paths. */
+  readonly secrets = new Map<YamlScalar, string>()
   /** Accepts unknown keys (promtool --ignore-unknown-fields). */
   readonly ignoreUnknown: boolean
   /** The major version of go-yaml whose messages are imitated. */
@@ -273,7 +275,9 @@ export function secret(): Schema<Secret> {
   return {
     read(node, reader, path) {
       if (isNull(node)) return empty
-      return node.kind === 'scalar' ? new Secret(node.text) : mismatch(node, reader, path, 'string')
+      if (node.kind !== 'scalar') return mismatch(node, reader, path, 'string')
+      reader.secrets.set(node, path)
+      return new Secret(node.text)
     },
     zero: () => empty,
     isZero: (value) => value.isEmpty,

@@ -1,15 +1,16 @@
 // Implements --config.fallback-path: a start with invalid files uses a copy of the configuration that was last applied.
 // Otherwise a mistake would do no harm until the next reboot, and then stop the only program that could report it.
 //
-// The copy is JSON with the result of each read and glob, so that all paths stay the same. Files that control access
-// are never read from the copy, because a removed user must not return.
+// The copy is JSON with the result of each read and glob, so that all paths stay the same, and with the environment
+// variables that were read. It has secrets, so only its owner may read it.
+// Files that control access are never read from the copy, because a removed user must not return.
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
-import type { ConfigFiles } from '../config/config-files.ts'
+import type { ConfigSource } from '../config/config-files.ts'
 import { nodeConfigFiles } from './prometheus/config-files.ts'
 
-export type FallbackFiles = ConfigFiles &
+export type FallbackFiles = ConfigSource &
   Readonly<{
     /**
      * Runs `load`, which reads these files. If it throws, runs it again on the copy. If that fails too, throws the
@@ -18,12 +19,19 @@ export type FallbackFiles = ConfigFiles &
     loadFirst<T>(load: () => T): T
     /** True from a `loadFirst` that needed the copy, until `applied`. */
     usesCopy(): boolean
-    /** Makes what was read the new copy. Later reads go to the real files. */
+    /** Makes what was read the new copy. Later reads go to the real files and variables. */
     applied(): void
   }>
 
-/** Contents are in base64. */
-type Copy = Readonly<{ contents: Record<string, string>; globs: Record<string, readonly string[]> }>
+/** Contents are in base64. Copies of release 0.7 and earlier have no variables. */
+type Copy = Readonly<{
+  contents: Record<string, string>
+  globs: Record<string, readonly string[]>
+  variables?: Record<string, string>
+}>
+
+/** What is read from the copy. */
+type Replayed = 'nothing' | 'files' | 'files and variables'
 
 export const withoutFallback: FallbackFiles = {
   ...nodeConfigFiles,
@@ -37,28 +45,46 @@ export function fallbackFiles(directory: string, name: string, logger: Logger): 
   if (directory === '') return withoutFallback
 
   const file = `${directory}/${name}.json`
-  // Records the reads of the real files, or replays the stored ones while `usesCopy` is set
+  // Records the real reads, or replays the stored ones
   let copy: Copy = { contents: {}, globs: {} }
-  let usesCopy = false
+  let replayed: Replayed = 'nothing'
+  const variablesRead = new Map<string, string | undefined>()
+  const usesCopy = (): boolean => replayed !== 'nothing'
+
+  /** Tries the current variables first: a mistake in a file must not bring back a token that has been replaced. */
+  function loadCopy<T>(load: () => T): T {
+    try {
+      replayed = 'files'
+      return load()
+    } catch (thrown) {
+      if (copy.variables === undefined) throw thrown
+      replayed = 'files and variables'
+      return load()
+    }
+  }
 
   return {
     readFile(path) {
-      if (!usesCopy) copy.contents[path] = Buffer.from(nodeConfigFiles.readFile(path)).toString('base64')
+      if (!usesCopy()) copy.contents[path] = Buffer.from(nodeConfigFiles.readFile(path)).toString('base64')
       if (copy.contents[path] === undefined) throw new Error(`it is not in ${file}`)
       return Buffer.from(copy.contents[path], 'base64')
     },
     glob: (pattern, warn) =>
-      usesCopy ? (copy.globs[pattern] ?? []) : (copy.globs[pattern] = nodeConfigFiles.glob(pattern, warn)),
+      usesCopy() ? (copy.globs[pattern] ?? []) : (copy.globs[pattern] = nodeConfigFiles.glob(pattern, warn)),
+    env(name) {
+      const value = replayed === 'files and variables' ? copy.variables?.[name] : nodeConfigFiles.env(name)
+      variablesRead.set(name, value)
+      return value
+    },
     loadFirst(load) {
       try {
         return load()
       } catch (thrown) {
         try {
           copy = JSON.parse(readFileSync(file, 'utf8')) as Copy
-          usesCopy = true
-          const loaded = load()
+          const loaded = loadCopy(load)
           logger.error(
-            { copy: file, err: messageOf(thrown) },
+            { copy: file, using: replayed, err: messageOf(thrown) },
             'The configuration is invalid. Starting with the last valid one',
           )
           return loaded
@@ -67,17 +93,19 @@ export function fallbackFiles(directory: string, name: string, logger: Logger): 
         }
       }
     },
-    usesCopy: () => usesCopy,
+    usesCopy,
     applied() {
       try {
+        const text = JSON.stringify({ ...copy, variables: Object.fromEntries(variablesRead) })
         mkdirSync(directory, { recursive: true })
-        writeFileSync(`${file}.tmp`, JSON.stringify(copy), { mode: 0o600, flush: true })
+        writeFileSync(`${file}.tmp`, text, { mode: 0o600, flush: true })
         renameSync(`${file}.tmp`, file)
       } catch (thrown) {
         logger.warn({ err: messageOf(thrown) }, 'Cannot save the configuration in --config.fallback-path')
       }
       copy = { contents: {}, globs: {} }
-      usesCopy = false
+      replayed = 'nothing'
+      variablesRead.clear()
     },
   }
 }

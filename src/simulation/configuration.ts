@@ -3,11 +3,12 @@ import { utf8Bytes } from '../base/bytes.ts'
 import { parseAlertmanagerConfig, type AlertmanagerConfig } from '../config/alertmanager/alertmanager-config.ts'
 import { parseAlertmanagerFlags } from '../config/alertmanager/alertmanager-flags.ts'
 import { parseSavedConfig } from '../config/alertmanager/saved-config.ts'
-import type { ConfigFiles } from '../config/config-files.ts'
+import type { ConfigSource } from '../config/config-files.ts'
 import { parseServeFlags } from '../config/serve-flags.ts'
 import { alertmanagerSettings, type AlertmanagerSettings } from '../server/alertmanager/settings.ts'
 import { loadConfiguration, type Loaded } from '../server/prometheus/configuration.ts'
 import { settingsOf, type Settings } from '../server/prometheus/settings.ts'
+import { processEnvironment } from '../config/node/environment.ts'
 
 export const intervalMs = 5_000
 /** Of a scrape. One that begins late, up to an interval after its slot, may also be answered late. */
@@ -55,7 +56,8 @@ groups:
 const sending = `
 remote_write: [{url: 'http://receiver/', queue_config: {batch_send_deadline: 1s}}]
 `
-const memoryFiles = (files: Readonly<Record<string, string>>): ConfigFiles => ({
+const memoryFiles = (files: Readonly<Record<string, string>>): ConfigSource => ({
+  env: processEnvironment,
   readFile(path) {
     const text = files[path]
     if (text === undefined) throw new Error(`open ${path}: no such file or directory`)

@@ -1,5 +1,6 @@
 // Replaces `${env:NAME}` and `${env:NAME:-default}` in the values of a parsed file, for --config.expand-env.
 // The file is parsed first, so quotes, colons and line breaks in a variable cannot change its structure.
+import { Secret } from '../base/secret.ts'
 import type { Steps } from '../base/steps.ts'
 import { expandedTag } from './scalar.ts'
 import type { YamlNode, YamlPair, YamlProblem, YamlScalar, YamlTree } from './tree.ts'
@@ -41,7 +42,7 @@ export function* expandEnvironment(
       const value = fallback === undefined ? env(name) : env(name) || fallback
       return value === undefined ? refuse(`environment variable ${name} is not set`) : escape(value, path)
     })
-    return { ...node, text, plain: false, tag: expandedTag }
+    return { ...node, text, plain: false, tag: expandedTag, variables: referencedNames(node.text) }
   }
 
   function* expand(node: YamlNode, path: string): Steps<YamlNode> {
@@ -63,17 +64,18 @@ export function* expandEnvironment(
   return { ...tree, root: yield* expand(tree.root, ''), problems }
 }
 
+const referencedNames = (text: string): string[] => [...text.matchAll(references)].flatMap(([, name]) => name ?? [])
+
 /** The names of the variables in the text of a file, except for lines that are comments. */
 export function variableNamesIn(text: string): string[] {
-  const found = text.replace(/^[ \t]*#.*/gm, '').matchAll(references)
-  return [...found].flatMap(([, name]) => name ?? [])
+  return text.includes('${env:') ? referencedNames(text.replace(/^[ \t]*#.*/gm, '')) : []
 }
 
 /**
- * For a file that is loaded without the flag. A reference is a valid password, so the mistake would show only when a
- * request fails.
+ * The values of those variables as one text, for comparisons. Nodes of different releases compare its checksum, so the
+ * format must not change.
  */
-export function unexpandedWarnings(text: string, file: string): string[] {
-  const [name] = variableNamesIn(text)
-  return name === undefined ? [] : [`${file}: \${env:${name}} is not replaced without --config.expand-env`]
+export function variableValuesIn(text: string, env: Environment): Secret {
+  const values = variableNamesIn(text).map((name) => `${env(name) ?? ''}\0`)
+  return new Secret(values.join(''))
 }

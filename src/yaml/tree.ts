@@ -16,7 +16,15 @@ import { withoutKnownItems, type KnownItems } from './list-items.ts'
 /**
  * `plain`: neither quoted nor a block. In all nodes, `at` is the offset in the file, and `tag` is '' if there is none.
  */
-export type YamlScalar = Readonly<{ kind: 'scalar'; text: string; plain: boolean; tag: string; at: number }>
+export type YamlScalar = Readonly<{
+  kind: 'scalar'
+  text: string
+  plain: boolean
+  tag: string
+  at: number
+  /** The environment variables that --config.expand-env has inserted into the text. */
+  variables?: readonly string[]
+}>
 export type YamlPair = Readonly<{ key: YamlScalar; value: YamlNode }>
 export type YamlMap = Readonly<{ kind: 'map'; pairs: readonly YamlPair[]; tag: string; at: number }>
 export type YamlList = Readonly<{ kind: 'list'; items: readonly YamlNode[]; tag: string; at: number }>

@@ -1,5 +1,6 @@
 // --config.expand-env with real processes: values reach the target and the pager, and secrets nothing else.
 import { spawnSync } from 'node:child_process'
+import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
 import { Exporter } from '../support/exporter.ts'
@@ -63,10 +64,14 @@ it('scrapes and pages with a token from the environment, and shows it nowhere', 
   }
   expect(server.log).not.toContain('hunter2')
   expect(server.log).not.toContain('is not replaced')
+  expect(server.log).toContain('rules.yml: ${env:PEER_TOKEN} is used as written')
 
   // grep fails if the server renames a file meanwhile
   await server.stop('SIGKILL')
-  expect(spawnSync('grep', ['-r', 'hunter2', home.path]).status).toBe(1)
+  const { stdout } = spawnSync('grep', ['-rl', 'hunter2', home.path], { encoding: 'utf8' })
+  const copies = ['alertmanager.json', 'prometheus.json'].map((name) => join(home.path, 'fallback', name))
+  expect(stdout.trim().split('\n').sort()).toEqual(copies)
+  for (const copy of copies) expect(statSync(copy).mode & 0o077).toBe(0)
 })
 
 it('warns of each file if the flag is left out', { timeout: 120_000 }, async () => {
@@ -102,4 +107,40 @@ it.each([
 
   expect(status).toBe(1)
   expect((stdout + stderr).match(/\w+ is not set/g)).toEqual(['PEER_TOKEN is not set'])
+})
+
+it("a reload of the service reports the server's result, and outdated variables", { timeout: 120_000 }, async () => {
+  const routes = (key) =>
+    JSON.stringify({
+      route: { receiver: 'pager' },
+      receivers: [{ name: 'pager', webhook_configs: [{ url: `http://127.0.0.1:1/\${env:${key}}` }] }],
+    })
+  const other = new ServerHome({ config: '{}', files: { 'am.yml': routes('OLD_KEY') } })
+  onTestFinished(() => other.remove())
+  const socket = join(other.path, 'reload.sock')
+  const flags = [
+    '--config.expand-env',
+    `--config.reload-socket=${socket}`,
+    `--alertmanager.config.file=${join(other.path, 'am.yml')}`,
+    `--alertmanager.web.listen-address=127.0.0.1:${await freePort()}`,
+  ]
+  other.wrap = ['env', 'ARGS=', 'OLD_KEY=a']
+  const server = await other.start(...flags)
+  onTestFinished(() => server.stop('SIGKILL'))
+  await expect.poll(() => statSync(socket).mode & 0o777, { timeout: 30_000 }).toBe(0o600)
+
+  // As under systemd, the tools get newer variables than the server has
+  const env = { ...process.env, MAINPID: String(server.process.pid), OLD_KEY: 'b', NEW_KEY: 'c' }
+  const tool = (...words) => {
+    const { status, stderr } = spawnSync(node, [program, 'tool', ...words], { cwd: other.path, env, encoding: 'utf8' })
+    return `${status} ${stderr}`
+  }
+
+  expect(tool('reload', 'absent.sock', '--pid', env.MAINPID)).toMatch(/^0 .*Sent SIGHUP/)
+  await expect.poll(() => server.log, { timeout: 30_000 }).toMatch(/Completed loading.*totalDuration/)
+  expect(tool('reload', socket)).toBe('0 ')
+  expect(tool('check', 'service', '--', ...flags)).toMatch(/^1 [^]*current value of OLD_KEY,/)
+
+  other.write('am.yml', routes('NEW_KEY'))
+  expect(tool('reload', socket)).toMatch(/^1 [^]*NEW_KEY is not set[^]*restart the server/)
 })

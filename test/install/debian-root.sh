@@ -6,7 +6,7 @@
 #   DEBIAN_MIRROR   instead of debootstrap's default
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-tests=(tutorial migrate hive)
+tests=(tutorial variables migrate hive)
 if [ -e "test/install/${1:-}.test.ts" ]; then
   tests=("$1")
   shift

@@ -83,6 +83,7 @@ export const steps: readonly Step[] = [
     peers: [containerEngine],
   },
   onDebian('debian', 'tutorial'),
+  onDebian('debian-variables', 'variables'),
   onDebian('debian-hive', 'hive'),
   onDebian('migration', 'migrate'),
 ]

@@ -34,7 +34,7 @@ const restarted = (how: 'stop' | 'crash', workers: number) => async (write: Writ
 const { settings } = nodeConfiguration(false)
 const idle = {
   settings,
-  loaded: loadConfiguration(settings, { readFile: () => Buffer.from('global: {}\n'), glob: () => [] }),
+  loaded: loadConfiguration(settings, { readFile: () => Buffer.from('global: {}\n'), glob: () => [], env() {} }),
 }
 
 async function hive(write: Write) {

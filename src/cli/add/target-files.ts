@@ -30,7 +30,7 @@ import { printProblem } from '../../schema/problem.ts'
 import { addedJobs } from '../init/prometheus-file.ts'
 import { defaultBlackboxAddress, serviceDirectory } from '../init/setup.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
-import { serviceVariables } from '../init/local-service.ts'
+import { serviceEnvironment } from '../init/service-environment.ts'
 import { processEnvironment } from '../../config/node/environment.ts'
 
 type Kind = keyof typeof targetDirectories
@@ -201,7 +201,7 @@ function targetsOf(groups: readonly TargetGroup[], file: string): ListedTarget[]
  * without. If both fail, returns the problems of the first attempt.
  */
 function loadServerConfig(file: string, io: ToolIo): LoadResult {
-  const ofService = serviceVariables(io)
+  const ofService = serviceEnvironment(io).variables
   const options = { ...io, env: (name: string) => processEnvironment(name) ?? ofService.get(name) }
 
   const expanded = loadConfig(file, { ...options, expandsEnv: true })

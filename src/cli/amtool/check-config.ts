@@ -11,10 +11,10 @@ import type { Session } from './session.ts'
 import { sampleNotification, templatesOf } from './templates.ts'
 
 /** @returns the number of failed checks. */
-export function checkConfigs(files: readonly string[], { mode, env, io }: Session, clock: Clock): number {
+export function checkConfigs(files: readonly string[], { mode, envOf, io }: Session, clock: Clock): number {
   let failed = 0
   for (const file of files) {
-    const { config, problems } = loadAlertmanagerConfig(file, { readFile: io.readFile, mode, env })
+    const { config, problems } = loadAlertmanagerConfig(file, { readFile: io.readFile, mode, env: envOf?.(file) })
     if (config === null) {
       io.print(`Checking '${file}'  FAILED: ${problems.map(printProblem).join('\n  ')}\n`)
       failed++

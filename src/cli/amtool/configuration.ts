@@ -8,7 +8,7 @@ import type { Session } from './session.ts'
 
 /** @param file '' asks the server, whose answer has `<secret>` in place of secrets. */
 export async function configurationOf(file: string, session: Session): Promise<AlertmanagerConfig> {
-  const { io, mode, env } = session
+  const { io, mode, envOf } = session
   if (file !== '' && session.hasServer) io.printError('Warning: --config.file flag overrides the --alertmanager.url.')
   if (file === '' && !session.hasServer) {
     throw new PromhiveError('BAD_REQUEST', 'You have to specify one of --config.file or --alertmanager.url flags.')
@@ -20,7 +20,9 @@ export async function configurationOf(file: string, session: Session): Promise<A
           'alertmanager.yml',
           mode,
         )
-      : loadAlertmanagerConfig(file, { readFile: io.readFile, mode, env })
-  if (loaded.config !== null) return loaded.config
-  throw new PromhiveError('CONFIG_INVALID', loaded.problems.map(printProblem).join('\n'))
+      : loadAlertmanagerConfig(file, { readFile: io.readFile, mode, env: envOf?.(file) })
+  if (loaded.config === null) throw new PromhiveError('CONFIG_INVALID', loaded.problems.map(printProblem).join('\n'))
+
+  for (const warning of loaded.config.variables.warnings) io.printError(`Warning: ${warning}`)
+  return loaded.config
 }

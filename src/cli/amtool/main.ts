@@ -93,7 +93,7 @@ function sessionOf(flags: GlobalFlags & ExpandEnvFlag, readsFile: boolean, io: T
     hasServer: url !== '',
     printer: printerOf(flags.output, flags['date.format']),
     mode: modeOf(flags.enableFeature),
-    env: environmentOf(flags),
+    envOf: environmentOf(flags, io),
     nowMs: () => toolPorts.clock.nowMs(),
     io,
   }

@@ -3,7 +3,7 @@ import type { MatcherMode } from '../../alerting/matching/matchers.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { Client } from './client.ts'
 import type { printerOf } from './format.ts'
-import type { Environment } from '../../yaml/environment.ts'
+import type { FileEnvironment } from '../tool/expand-env-option.ts'
 
 /** What a command works with. Commands throw PromhiveError, whose message is shown to the user. */
 export type Session = Readonly<{
@@ -14,8 +14,7 @@ export type Session = Readonly<{
   printer: ReturnType<typeof printerOf>
   /** The syntax of matchers, which --enable-feature selects. */
   mode: MatcherMode
-  /** Only with --config.expand-env. */
-  env?: Environment | undefined
+  envOf?: FileEnvironment
   nowMs: () => number
   io: ToolIo
 }>

@@ -3,6 +3,7 @@
 // ARGS="--flag=value …". This module also reads and writes that syntax.
 import { readText, type ConfigFiles } from '../../config/config-files.ts'
 import { reachable } from './addresses.ts'
+import { parseEnvironmentFile, type EnvironmentFile } from './environment-file.ts'
 import { flagsFile, serviceDirectory } from './setup.ts'
 
 type Files = Pick<ConfigFiles, 'readFile'>
@@ -16,26 +17,27 @@ export const loginAdvice = (status: number): string =>
     ? ''
     : '\nThe server needs a login: give --http.config.file, or use sudo for the service on this machine.'
 
-/**
- * The environment that systemd reads from the file with the flags. Empty if there is no service, or if this user may
- * not read it.
- */
-export function serviceVariables(files: Files): ReadonlyMap<string, string> {
-  const text = (readText(flagsFile, files, []) ?? '').replace(/\\\r?\n/g, '')
-  // NAME="value", NAME='value' or NAME=value. Lines that end in a backslash were joined above
-  const assignments = text.matchAll(/^[ \t]*(\w+) *= *(?:"((?:\\.|[^"\\])*)"|'([^']*)'|(.*))/gm)
-
-  const variables = new Map<string, string>()
-  for (const [, name, doubleQuoted, singleQuoted, bare] of assignments)
-    variables.set(name!, doubleQuoted?.replace(/\\(["\\`$])/g, '$1') ?? singleQuoted ?? bare!.trimEnd())
-  return variables
+/** Empty if the file does not exist, or if this user may not read it. */
+export function readEnvironmentFile(path: string, files: Files): EnvironmentFile {
+  try {
+    // `readText` would remove a byte order mark, which systemd does not
+    return parseEnvironmentFile(Buffer.from(files.readFile(path)).toString())
+  } catch {
+    return { variables: new Map(), mistakes: [] }
+  }
 }
+
+/** The variables in the file with the flags. `serviceEnvironment` also has those from elsewhere. */
+export const serviceVariables = (files: Files): ReadonlyMap<string, string> =>
+  readEnvironmentFile(flagsFile, files).variables
 
 /** The words of $ARGS. Null if there is no service, or if this user may not read its flags. */
 export function serviceArguments(files: Files): string[] | null {
   const value = serviceVariables(files).get('ARGS')
-  if (value === undefined) return null
+  return value === undefined ? null : splitWords(value)
+}
 
+export function splitWords(value: string): string[] {
   // A word ends at white space that is neither quoted nor escaped
   return Array.from(value.matchAll(/(?:\\.|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|\S)+/g), ([word]) => unquoted(word))
 }

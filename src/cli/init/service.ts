@@ -8,7 +8,15 @@ import { PromhiveError } from '../../base/errors.ts'
 import { defaultHttpClientOptions } from '../../model/http-options.ts'
 import { sleep, toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { refuseExisting, writeAll, type NewFile } from './new-files.ts'
-import { dataDirectory, defaultBlackboxAddress, flagsFile, serveFlags, serviceDirectory, type Setup } from './setup.ts'
+import {
+  dataDirectory,
+  defaultBlackboxAddress,
+  flagsFile,
+  serveFlags,
+  serviceDirectory,
+  variablesFile,
+  type Setup,
+} from './setup.ts'
 
 const user = 'promhive'
 export const unitFile = '/etc/systemd/system/promhive.service'
@@ -39,9 +47,14 @@ export function checkProgramCanServe(): void {
 
 export function serviceFiles(setup: Setup): NewFile[] {
   const flags = [`--storage.tsdb.path=${dataDirectory}`, ...serveFlags(setup, serviceDirectory).flat()]
-  const text = `# The flags of promhive serve. After a change: systemctl restart promhive\nARGS="${flags.join(' \\\n  ')}"\n`
-  const files = [{ path: flagsFile, purpose: 'the flags of the server', text }]
-  return [...files, ...unitFiles()]
+  const text = `# The flags of promhive serve. After a change: systemctl restart promhive\n# Every user can read this file. Secrets belong in ${variablesFile}\nARGS="${flags.join(' \\\n  ')}"\n`
+  const variables =
+    "# Private variables for --config.expand-env, as NAME='value'. After a change: systemctl restart promhive\n"
+  return [
+    { path: flagsFile, purpose: 'the flags of the server', text },
+    { path: variablesFile, purpose: 'its private variables', text: variables, isSecret: true },
+    ...unitFiles(),
+  ]
 }
 
 /** The unit file to write. Empty for the Debian package, which installs the unit itself. */
@@ -120,7 +133,7 @@ export async function startService(url: string, io: ToolIo): Promise<void> {
       'systemd is not running. Once it is, run `systemctl enable --now promhive`. To start the server without it, as root:\n',
     )
     io.print(
-      `  sh -c ${shellWord(`. ${flagsFile} && cd / && exec runuser -u ${user} -- ${program.map(shellWord).join(' ')} serve $ARGS`)}\n`,
+      `  sh -c ${shellWord(`set -a && . ${flagsFile} && . ${variablesFile} && cd / && exec runuser -u ${user} -- ${program.map(shellWord).join(' ')} serve $ARGS`)}\n`,
     )
     return
   }

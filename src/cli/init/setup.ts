@@ -8,6 +8,8 @@ import type { Exporter } from './exporters.ts'
 
 export { serviceDirectory }
 export const flagsFile = `${serviceDirectory}/promhive.env`
+/** Unlike `flagsFile`, in which every user's tools find the service, this file is private. */
+export const variablesFile = `${serviceDirectory}/variables.env`
 export const dataDirectory = '/var/lib/promhive'
 export const defaultBlackboxAddress = '127.0.0.1:9115'
 

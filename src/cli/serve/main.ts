@@ -37,6 +37,7 @@ import { warnOfTemporaryStorage } from '../container-storage.ts'
 import { onShutdownSignal } from '../shutdown-signals.ts'
 import { workersOf } from './workers.ts'
 import { tuneHeap } from './heap.ts'
+import { listenForReloads, type ReloadResult } from '../../server/reload-socket.ts'
 
 /** The values of --enable-feature that `serve` supports. */
 const actedOnFeatures: ReadonlySet<FeatureName> = new Set<FeatureName>([
@@ -204,19 +205,26 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     ended.resolve()
   })
   // Reloads log their own failures
-  const reload = (): void => {
-    void server.reload().catch(() => {})
-    void alertmanager?.reload().catch(() => {})
+  const reload = async (): Promise<ReloadResult> => {
+    const results = await Promise.allSettled([server.reload(), alertmanager?.reload()])
+    return { errors: results.flatMap((result) => (result.status === 'rejected' ? messageOf(result.reason) : [])) }
   }
-  process.off('SIGHUP', deferReload).on('SIGHUP', reload)
-  if (isReloadPending) reload()
+  process.off('SIGHUP', deferReload).on('SIGHUP', () => void reload())
+  if (isReloadPending) void reload()
   // If the fallback copy was loaded, reload the invalid files on purpose: the failure then shows on pages and in
   // metrics
   if (configFiles.usesCopy()) void server.reload().catch(() => {})
 
+  const onStarted = (): void => {
+    startProfilerAndCacheCodeLater(() => profiler.watch())
+    // A client that connected earlier would have to wait for the whole recovery
+    const socket = settings.flags['config.reload-socket']
+    if (socket !== '') void listenForReloads(socket, reload, logger)
+  }
+
   // A node also stops when it is fenced: a newer process has superseded it, or an older hive has displaced its hive
   const exit = member === null ? ended.promise : Promise.race([ended.promise, member.storage.fenced])
-  const code = await run(server, settings.memory, pushgateway, exit, () => profiler.watch(), logger)
+  const code = await run(server, settings.memory, pushgateway, exit, onStarted, logger)
   if (code !== 0) return code
 
   // Undefined after an ordinary shutdown
@@ -275,16 +283,13 @@ function logFlagNotices(parsed: ParsedFlags, logger: Logger): void {
   }
 }
 
-/**
- * Starts the servers, and stops them when `ended` resolves or one fails. Returns the exit code. `startProfiler` begins
- * the sampling of allocations, and is called some time after the start.
- */
+/** Starts the servers, and stops them when `ended` resolves or one fails. Returns the exit code. */
 async function run(
   server: PrometheusServer,
   memory: Settings['memory'],
   pushgateway: PushgatewayServer | null,
   ended: Promise<unknown>,
-  startProfiler: () => Promise<void>,
+  onStarted: () => void,
   logger: Logger,
 ): Promise<number> {
   try {
@@ -292,7 +297,7 @@ async function run(
     tuneHeap(memory)
     await server.start()
     await pushgateway?.start()
-    startProfilerAndCacheCodeLater(startProfiler)
+    onStarted()
     await ended
     await pushgateway?.stop()
     await server.stop()

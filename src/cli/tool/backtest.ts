@@ -25,7 +25,7 @@ import { ruleChecks } from '../../server/prometheus/rule-checks.ts'
 import { layOutColumns } from '../amtool/columns.ts'
 import { ApiClient, readNamedTime, secondsText, serverOf, type ApiServer } from './api-client.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
-import type { Environment } from '../../yaml/environment.ts'
+import type { FileEnvironment } from './expand-env-option.ts'
 
 export type BacktestFlags = Readonly<{
   server: ApiServer
@@ -36,8 +36,7 @@ export type BacktestFlags = Readonly<{
   /** The file or URL from which the routes are read. If both are '', they come from the server. */
   alertmanagerFile: string
   alertmanagerUrl: string
-  /** Only with --config.expand-env. */
-  env?: Environment | undefined
+  envOf?: FileEnvironment
   format: 'text' | 'json'
   /** More notifications make the command fail. Infinity: no limit. */
   notificationsMax: number
@@ -193,7 +192,7 @@ function sourceOf(client: ApiClient): Source {
  * the latter cannot be read, returns a string with advice for the user.
  */
 async function routingOf(
-  { server, alertmanagerFile, alertmanagerUrl, env }: BacktestFlags,
+  { server, alertmanagerFile, alertmanagerUrl, envOf }: BacktestFlags,
   io: CheckIo,
   http: Http,
 ): Promise<BacktestOptions['routing']> {
@@ -201,7 +200,7 @@ async function routingOf(
     const { config, problems } = loadAlertmanagerConfig(alertmanagerFile, {
       readFile: io.readFile,
       mode: 'fallback',
-      env,
+      env: envOf?.(alertmanagerFile),
     })
     if (config === null) throw invalid(problems)
     return { config, origin: alertmanagerFile }

@@ -77,6 +77,13 @@ export function toolCommands(io: ToolIo, ended: (code: number) => void): Command
     "Converts values of the Helm chart kube-prometheus-stack to values of Promhive's chart, and lists those without a counterpart.",
     async (file: string) => (await import('./chart/chart-values.ts')).chartValues(file, io),
   )
+  verb(
+    program,
+    'reload <socket>',
+    'Reloads a server through its --config.reload-socket, and fails if the server refuses a file.',
+    async (socket: string, flags: { pid?: string }) =>
+      (await import('./reload.ts')).reloadServer(socket, flags.pid, io),
+  ).option('--pid <id>', 'process that gets SIGHUP if nothing listens on the socket')
   verb(program, 'token <name>', 'Makes a token, and prints its line for the access file.', async (name: string) =>
     (await import('./access.ts')).makeToken(name, io),
   )
@@ -122,7 +129,11 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
     async (files: string[], flags: CheckFlags & ExpandEnvFlag) => {
       const { checkConfig } = await import('./check/config.ts')
       const lookbackDeltaMs = check.opts<Record<string, number>>()['query.lookbackDelta']!
-      return checkConfig(files, { ...flags, lookbackDeltaMs, features: features(), env: environmentOf(flags) }, io)
+      return checkConfig(
+        files,
+        { ...flags, lookbackDeltaMs, features: features(), envOf: environmentOf(flags, io) },
+        io,
+      )
     },
   )
     .option('--syntax-only', 'do not check files that the configuration refers to', false)
@@ -186,7 +197,7 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
     async (file: string, jobName: string, flags: { timeout: number } & ExpandEnvFlag) => {
       const { checkServiceDiscovery } = await import('./check/service-discovery.ts')
       return checkServiceDiscovery(
-        { configFile: file, jobName, timeoutMs: flags.timeout, env: environmentOf(flags) },
+        { configFile: file, jobName, timeoutMs: flags.timeout, envOf: environmentOf(flags, io) },
         io,
         discoveryPorts(),
       )
@@ -386,7 +397,7 @@ function backtestCommand(program: Command, verb: Verb, features: () => PromqlFea
       end: flags.end,
       alertmanagerFile: flags['alertmanager.config.file'],
       alertmanagerUrl: flags['alertmanager.url'],
-      env: environmentOf(flags),
+      envOf: environmentOf(flags, io),
       format: flags.format,
       notificationsMax: flags.maxNotifications,
       timeoutMs: flags.timeout,

@@ -1,7 +1,11 @@
 // --config.expand-env, for the tools that read a configuration file.
+import { resolve } from 'node:path'
 import { Option } from 'commander'
-import { environmentIf } from '../../config/node/environment.ts'
+import type { ConfigFiles } from '../../config/config-files.ts'
+import { processEnvironment } from '../../config/node/environment.ts'
 import type { Environment } from '../../yaml/environment.ts'
+import { serviceArguments } from '../init/local-service.ts'
+import { serviceEnvironment } from '../init/service-environment.ts'
 
 export type ExpandEnvFlag = Readonly<{ 'config.expandEnv': boolean }>
 
@@ -11,4 +15,24 @@ export const expandEnvOption = (): Option =>
     'replace ${env:NAME} in configuration files, as a server with this flag does',
   ).default(false)
 
-export const environmentOf = (flags: ExpandEnvFlag): Environment | undefined => environmentIf(flags['config.expandEnv'])
+/** The variables to expand in a file; undefined if it is read as written. */
+export type FileEnvironment = (file: string) => Environment | undefined
+
+/**
+ * For root, the files of this machine's service get the service's variables, even without the flag. A test notification
+ * then uses the same token as a real one. With the flag, the caller's own variables come first.
+ */
+export function environmentOf(flags: ExpandEnvFlag, disk: ConfigFiles): FileEnvironment {
+  const own = flags['config.expandEnv'] ? processEnvironment : undefined
+  return (file) => {
+    if (process.getuid?.() !== 0 || !isExpandedByService(file, disk)) return own
+    const { next } = serviceEnvironment(disk)
+    return (name) => own?.(name) ?? next(name)
+  }
+}
+
+function isExpandedByService(file: string, disk: ConfigFiles): boolean {
+  const words = serviceArguments(disk) ?? []
+  const path = resolve(file)
+  return words.includes('--config.expand-env') && words.some((word) => word === path || word.endsWith(`.file=${path}`))
+}

@@ -29,6 +29,7 @@ import {
   type RouteValue,
 } from './route-config.ts'
 import { muteTimeIntervalList, timeIntervalList, toTimeIntervals } from './time-config.ts'
+import { missingFlagWarnings, variableUseOf, type VariableUse } from '../../schema/variables.ts'
 
 /** A loaded configuration. It never changes; a reload creates a new one. */
 export type AlertmanagerConfig = Readonly<{
@@ -52,6 +53,7 @@ export type AlertmanagerConfig = Readonly<{
   yaml: string
   /** Warnings for the log. */
   warnings: readonly string[]
+  variables: VariableUse
   tracing: TracingOptions | null
   /** Only for a configuration that was saved by the API. `resolveTimeoutMs` is null unless it sets one. */
   saved?: Readonly<{ templateFiles: readonly TemplateFile[]; resolveTimeoutMs: number | null }>
@@ -101,7 +103,8 @@ export function loadAlertmanagerConfig(path: string, { readFile, mode, env }: Lo
   const problems: ConfigProblem[] = []
   const text = readText(path, { readFile }, problems)
   if (text === null) return { config: null, problems }
-  if (env === undefined) return parseAlertmanagerConfig(text, path, mode)
+  if (env === undefined)
+    return readTree(parseYaml(text, path), { source: text, path, mode, unexpanded: missingFlagWarnings(text, path) })
 
   const tree = finishSteps(expandEnvironment(parseYaml(text, path), { file: path, env }))
   // The expanded tree is printed as YAML again, to become `config.text`
@@ -123,10 +126,12 @@ type TreeOptions = Readonly<{
   path: string
   mode: MatcherReading['mode']
   check?: FurtherCheck | undefined
+  /** Warnings about variables in the text that were not replaced. */
+  unexpanded?: readonly string[]
 }>
 
 /** Reads the sections, and checks the references between them. `reader` collects the problems. */
-function readTree(tree: YamlTree, { source, path, mode, check }: TreeOptions): AlertmanagerLoadResult {
+function readTree(tree: YamlTree, { source, path, mode, check, unexpanded = [] }: TreeOptions): AlertmanagerLoadResult {
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
   const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path) })
   const warnings: string[] = []
@@ -175,6 +180,7 @@ function readTree(tree: YamlTree, { source, path, mode, check }: TreeOptions): A
   if (reader.problems.length > 0) return fail()
 
   const route = toRouteOptions(value.route)
+  const variables = variableUseOf(reader, unexpanded)
   const config: AlertmanagerConfig = Object.freeze({
     file: path,
     resolveTimeoutMs: global.resolve_timeout,
@@ -187,7 +193,8 @@ function readTree(tree: YamlTree, { source, path, mode, check }: TreeOptions): A
     tracing: finishTracing(value.tracing),
     text: source,
     yaml: printYaml(schema.print({ ...value, global, receivers })),
-    warnings: Object.freeze([...warnings, ...routeWarnings(value.route, route, reader)]),
+    warnings: Object.freeze([...variables.warnings, ...warnings, ...routeWarnings(value.route, route, reader)]),
+    variables,
   })
   return { config, problems: [] }
 }

@@ -3,7 +3,3 @@ import type { Environment } from '../../yaml/environment.ts'
 
 export const processEnvironment: Environment = (name) =>
   Object.hasOwn(process.env, name) ? process.env[name] : undefined
-
-/** @param expandsEnv the value of --config.expand-env. */
-export const environmentIf = (expandsEnv: boolean): Environment | undefined =>
-  expandsEnv ? processEnvironment : undefined

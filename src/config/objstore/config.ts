@@ -44,6 +44,7 @@ import {
 } from './s3.ts'
 import type { ConfigProblem } from '../../schema/problem.ts'
 import { field, Reader, struct, text, type Report, type Schema } from '../../schema/schema.ts'
+import { neverExpandedWarnings, otherSyntaxWarnings } from '../../schema/variables.ts'
 
 /** The kind `s3` includes other clouds with the same protocol. */
 export type ObjstoreConfig =
@@ -97,19 +98,22 @@ const lenientTypes = ['COS', 'ALIYUNOSS', 'BOS', 'OCI', 'FILESYSTEM']
 /** With a configuration, `problems` are warnings about keys that are ignored. */
 type Parsed = Readonly<{ config: ObjstoreConfig | null; problems: readonly ConfigProblem[] }>
 
-/** Parses the text of such a file and finds all its problems at once. */
-export function parseObjstoreConfig(source: string, path: string): Parsed {
+/** Parses the text of such a file and finds all its problems at once. `warnings` are about variables. */
+export function parseObjstoreConfig(source: string, path: string): Parsed & Readonly<{ warnings: readonly string[] }> {
   const tree = parseYaml(source, path)
-  if (tree.problems.length > 0) return { config: null, problems: tree.problems }
+  if (tree.problems.length > 0) return { config: null, problems: tree.problems, warnings: [] }
   const { root } = tree
   const type = root.kind === 'map' ? root.pairs.find(({ key }) => key.text === 'type')?.value : undefined
   const kind = type?.kind === 'scalar' && !isNull(type) ? type.text.toUpperCase() : ''
-  const readWith = (ignoreUnknown: boolean): Parsed =>
-    read(kind, root, type ?? root, new Reader(tree, { file: path, directory: baseDirectoryOf(path), ignoreUnknown }))
+  const readWith = (ignoreUnknown: boolean) => {
+    const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path), ignoreUnknown })
+    const parsed = read(kind, root, type ?? root, reader)
+    return { ...parsed, warnings: [...neverExpandedWarnings(source, path), ...otherSyntaxWarnings(reader)] }
+  }
   const strict = readWith(false)
   const mayBeIgnored =
     lenientTypes.includes(kind) && strict.problems.every((problem) => problem.path.startsWith('config.'))
-  return strict.config === null && mayBeIgnored ? { config: readWith(true).config, problems: strict.problems } : strict
+  return strict.config === null && mayBeIgnored ? { ...strict, config: readWith(true).config } : strict
 }
 
 /** @param type the value of the key `type`, for the position of a problem. */

@@ -12,12 +12,13 @@ import { SwiftBucket } from './swift.ts'
 
 /** @throws PromhiveError CONFIG_INVALID with all problems and their positions. */
 export function objstoreConfigOf(source: string, path: string, logger?: BucketPorts['logger']): ObjstoreConfig {
-  const { config, problems } = parseObjstoreConfig(source, path)
+  const { config, problems, warnings } = parseObjstoreConfig(source, path)
   if (config === null)
     throw new PromhiveError(
       'CONFIG_INVALID',
       `cannot use the bucket of ${path}:\n${problems.map(printProblem).join('\n')}`,
     )
+  for (const warning of warnings) logger?.warn({}, warning)
   for (const problem of problems)
     logger?.warn({ problem: printProblem(problem) }, 'an unknown setting of the bucket is ignored, as in Thanos')
   return config

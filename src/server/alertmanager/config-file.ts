@@ -10,11 +10,10 @@ import {
   type AlertmanagerConfig,
   type AlertmanagerLoadResult,
 } from '../../config/alertmanager/alertmanager-config.ts'
-import type { ConfigFiles } from '../../config/config-files.ts'
+import type { ConfigFiles, ConfigSource } from '../../config/config-files.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
 import { printProblem } from '../../schema/problem.ts'
-import { environmentIf } from '../../config/node/environment.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 
 export function checked(path: string, { config, problems }: AlertmanagerLoadResult): AlertmanagerConfig {
@@ -65,9 +64,9 @@ export function fingerprintOf(path: string, { templates }: AlertmanagerConfig, f
 }
 
 /** Loads what an embedded Alertmanager needs to start. */
-export function checkAlertmanagerFiles(flags: ServeFlags, files: ConfigFiles): AlertmanagerConfig {
+export function checkAlertmanagerFiles(flags: ServeFlags, files: ConfigSource): AlertmanagerConfig {
   const path = flags['alertmanager.config.file']
-  const env = environmentIf(flags['config.expand-env'])
+  const env = flags['config.expand-env'] ? files.env : undefined
   const config = checked(path, loadAlertmanagerConfig(path, { readFile: files.readFile, mode: 'fallback', env }))
   loadTemplates(config, files, nodeClock())
   return config

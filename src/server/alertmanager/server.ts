@@ -59,8 +59,6 @@ import { commandLineForApi } from '../../config/serve-flags.ts'
 import { requestLimits } from '../request-limits.ts'
 import type { AlertmanagerOutside } from '../../ports/outside.ts'
 import { alertmanagerOutside, type AlertmanagerTrial } from './outside.ts'
-import { environmentIf } from '../../config/node/environment.ts'
-import { unexpandedWarnings } from '../../yaml/environment.ts'
 
 /** How long a start waits for AlertmanagerConfigs, so that the first alerts find their routes. */
 const configsWaitMs = 10_000
@@ -376,20 +374,19 @@ export class AlertmanagerServer {
     const file = this.#fileConfig
     if (this.#kubernetesConfigs === null || this.#kubernetesModule === null) return file
     const text = this.#kubernetesModule.withSections(file.text, this.#kubernetesConfigs.sections())
-    return text === file.text
-      ? file
-      : checked(path, parseAlertmanagerConfig(text, path, this.#settings.options.matcherMode))
+    if (text === file.text) return file
+
+    const merged = checked(path, parseAlertmanagerConfig(text, path, this.#settings.options.matcherMode))
+    return { ...merged, warnings: [...file.variables.warnings, ...merged.warnings] }
   }
 
   #loadFile(): AlertmanagerConfig {
-    const { 'config.file': path, 'config.expand-env': expandsEnv } = this.#settings.flags
-    const env = environmentIf(expandsEnv)
-    const config = checked(
+    const path = this.#settings.flags['config.file']
+    const env = this.#settings.flags['config.expand-env'] ? this.#files.env : undefined
+    return checked(
       path,
       loadAlertmanagerConfig(path, { readFile: this.#files.readFile, mode: this.#settings.options.matcherMode, env }),
     )
-    if (!expandsEnv) for (const warning of unexpandedWarnings(config.text, path)) this.#logger.warn({}, warning)
-    return config
   }
 
   /** Keeps the applied files as the last valid ones, and updates tracing and the metrics of reloads. */

@@ -3,7 +3,8 @@
 // finds nothing.
 import { globSync, lstatSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, normalize, resolve, sep } from 'node:path'
-import type { ConfigFiles } from '../../config/config-files.ts'
+import type { ConfigSource } from '../../config/config-files.ts'
+import { processEnvironment } from '../../config/node/environment.ts'
 import { limits } from '../../base/limits.ts'
 import { messageOf } from '../../base/errors.ts'
 import { errnoOf, isAbsent, isDenied } from '../../base/file-errors.ts'
@@ -19,7 +20,8 @@ const shellSyntaxOrPlainName = /\*\*|\[!|\[\[:|[{(]|^[^*?[\\]*$/
 /** Braces without nested alternatives. They may contain a range, such as `{1..3}`. */
 const innerBraces = /\{(?:[^{}]|\{[^{},]*\})*\}/g
 
-export const nodeConfigFiles: ConfigFiles = {
+export const nodeConfigFiles: ConfigSource = {
+  env: processEnvironment,
   readFile(path) {
     const size = statSync(path).size
     if (size > limits.configBytesMax) throw new Error(`${size} bytes, limit ${limits.configBytesMax}`)

@@ -14,7 +14,7 @@ import { decodeText } from '../../base/text-file.ts'
 import { noSeriesLimits } from '../../model/series-limits.ts'
 import { loadSeriesLimits } from '../../config/series-limits-config.ts'
 import { printProblem, type ConfigProblem } from '../../schema/problem.ts'
-import { type ConfigFiles } from '../../config/config-files.ts'
+import type { ConfigFiles, ConfigSource } from '../../config/config-files.ts'
 import { loadConfigSteps, type PrometheusConfig } from '../../config/prometheus-config.ts'
 import { loadRuleFilesSteps, type KnownRuleFiles } from '../../config/rule-files.ts'
 import { configFeatures, type FeatureName } from '../../config/features.ts'
@@ -23,8 +23,7 @@ import { SkippedDirectories } from '../skipped-directories.ts'
 import { nodeConfigFiles } from './config-files.ts'
 import { ruleChecks } from './rule-checks.ts'
 import type { Loaded } from '../../config/loaded.ts'
-import { processEnvironment } from '../../config/node/environment.ts'
-import { variableNamesIn } from '../../yaml/environment.ts'
+import { variableValuesIn } from '../../yaml/environment.ts'
 
 export type { Loaded }
 
@@ -49,7 +48,7 @@ export type LoadSettings = Readonly<{
 }>
 
 /** @throws PromhiveError CONFIG_INVALID with each problem on its own line. */
-export function loadConfiguration(settings: LoadSettings, source: ConfigFiles = nodeConfigFiles): Loaded {
+export function loadConfiguration(settings: LoadSettings, source: ConfigSource = nodeConfigFiles): Loaded {
   return finishSteps(loadConfigurationSteps(settings, null, source))
 }
 
@@ -57,7 +56,7 @@ export function loadConfiguration(settings: LoadSettings, source: ConfigFiles = 
  * Like `loadConfiguration`, but also refuses log files that cannot be written. The server opens these only when it is
  * too late to fall back to the last valid configuration.
  */
-export function loadUsable(settings: LoadSettings & Readonly<{ dataDirectory: string }>, source: ConfigFiles): Loaded {
+export function loadUsable(settings: LoadSettings & Readonly<{ dataDirectory: string }>, source: ConfigSource): Loaded {
   const loaded = loadConfiguration(settings, source)
   const { global, scrapeJobs } = loaded.config
   for (const path of new Set([global.queryLogFile, ...scrapeJobs.map(({ options }) => options.scrapeFailureLogFile)])) {
@@ -79,7 +78,7 @@ export function* loadConfigurationSteps(
   source = nodeConfigFiles,
 ): Steps<Loaded> {
   const skipped = new SkippedDirectories(source)
-  const files = readingOnce(skipped.files)
+  const files = { ...readingOnce(skipped.files), env: source.env }
   const config = yield* readConfig(settings, files, before?.config)
   const loaded = yield* withRules(settings, config, files, before?.ruleFiles ?? new Map())
 
@@ -100,14 +99,14 @@ function readingOnce(source: ConfigFiles): ConfigFiles {
   }
 }
 
-function* readConfig(settings: LoadSettings, given: ConfigFiles, before?: PrometheusConfig): Steps<PrometheusConfig> {
+function* readConfig(settings: LoadSettings, given: ConfigSource, before?: PrometheusConfig): Steps<PrometheusConfig> {
   const files: ConfigFiles = {
     ...given,
     readFile: (path) => (path === settings.configFile ? readMainFile(settings, given) : given.readFile(path)),
   }
   const options = {
     ...files,
-    env: processEnvironment,
+    env: given.env,
     expandsEnv: settings.expandsEnv,
     features: configFeatures(settings.features),
     retention: settings.retentionDefault,
@@ -132,7 +131,7 @@ function* readConfig(settings: LoadSettings, given: ConfigFiles, before?: Promet
 function* withRules(
   settings: LoadSettings,
   config: PrometheusConfig,
-  files: ConfigFiles,
+  files: ConfigSource,
   before: KnownRuleFiles,
 ): Steps<Loaded> {
   const checks = { ...files, ...ruleChecks(settings.promql), nameValidation: config.global.metricNameValidationScheme }
@@ -242,11 +241,14 @@ function* combinedChecksum(paths: readonly string[], configFile: string, files: 
  * Adds the values of expanded environment variables to a checksum. Nodes with the same file but other values may have
  * other targets, and so cannot do each other's work.
  */
-function withVariables(checksum: number, { configFile, expandsEnv = false }: LoadSettings, files: ConfigFiles): number {
+function withVariables(
+  checksum: number,
+  { configFile, expandsEnv = false }: LoadSettings,
+  files: ConfigSource,
+): number {
   if (!expandsEnv) return checksum
 
-  const names = variableNamesIn(decodeText(files.readFile(configFile)))
-  const values = utf8Bytes(names.map((name) => `${processEnvironment(name) ?? ''}\0`).join(''))
+  const values = utf8Bytes(variableValuesIn(decodeText(files.readFile(configFile)), files.env).reveal())
   return crc32c(values, 0, values.length, checksum)
 }
 

@@ -17,7 +17,7 @@ import { compileRelabel } from '../../../relabel/relabel.ts'
 import { populateGroup } from '../../../scrape/target.ts'
 import type { CheckIo, ExitCode } from './io.ts'
 import { checkRuleFiles, exitCodeOf, readRulesLint } from './rules.ts'
-import type { Environment } from '../../../yaml/environment.ts'
+import type { FileEnvironment } from '../expand-env-option.ts'
 
 export type CheckConfigOptions = Readonly<{
   /** --syntax-only: files that the configuration refers to are not checked. */
@@ -28,8 +28,7 @@ export type CheckConfigOptions = Readonly<{
   /** Whether unknown fields in rule files are ignored. */
   ignoreUnknownFields: boolean
   agent: boolean
-  /** Only with --config.expand-env. */
-  env?: Environment | undefined
+  envOf?: FileEnvironment
   /** --query.lookback-delta of `check`. */
   lookbackDeltaMs: number
   features: PromqlFeatures
@@ -89,15 +88,17 @@ export function checkConfig(files: readonly string[], options: CheckConfigOption
 type Checked = Readonly<{ config: PrometheusConfig | null; ruleFiles: readonly string[]; problems: readonly string[] }>
 
 function checkOne(file: string, options: CheckConfigOptions, io: CheckIo): Checked {
+  const env = options.envOf?.(file)
   const loaded = loadConfig(file, {
     readFile: (path) => io.readFile(path),
     glob: (pattern) => (options.syntaxOnly ? [] : io.glob(pattern)),
-    env: options.env ?? (() => undefined),
-    expandsEnv: options.env !== undefined,
+    env: env ?? (() => undefined),
+    expandsEnv: env !== undefined,
     agent: options.agent,
   })
   if (loaded.config === null) return { config: null, ruleFiles: [], problems: loaded.problems.map(printProblem) }
   const { config } = loaded
+  for (const warning of config.variables.warnings) io.printError(`  WARNING: ${warning}`)
   if (options.syntaxOnly) return { config, ruleFiles: [], problems: [...staticProblems(config)] }
 
   const problems: string[] = []

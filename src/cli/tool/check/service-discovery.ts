@@ -15,13 +15,12 @@ import { compileRelabel } from '../../../relabel/relabel.ts'
 import type { ScrapeOptions } from '../../../scrape/options.ts'
 import { discoveredLabels, populateTarget } from '../../../scrape/target.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './io.ts'
-import type { Environment } from '../../../yaml/environment.ts'
+import type { FileEnvironment } from '../expand-env-option.ts'
 
 export type CheckServiceDiscoveryOptions = Readonly<{
   configFile: string
   jobName: string
-  /** Only with --config.expand-env. */
-  env?: Environment | undefined
+  envOf?: FileEnvironment
   /** --timeout, default 30 s. Later answers are ignored. */
   timeoutMs: number
 }>
@@ -40,17 +39,20 @@ export async function checkServiceDiscovery(
     for (const line of lines) io.printError(line)
     return exitCodes.failure
   }
+  const env = options.envOf?.(options.configFile)
   const { config, problems } = loadConfig(options.configFile, {
     readFile: (path) => io.readFile(path),
     glob: (pattern) => io.glob(pattern),
-    env: options.env ?? (() => undefined),
-    expandsEnv: options.env !== undefined,
+    env: env ?? (() => undefined),
+    expandsEnv: env !== undefined,
   })
   if (config === null)
     return fail([
       `Cannot load config ${options.configFile}`,
       ...problems.map((problem) => `  ${printProblem(problem)}`),
     ])
+  for (const warning of config.variables.warnings) io.printError(`WARNING: ${warning}`)
+
   const job = config.scrapeJobs.find((each) => each.options.jobName === options.jobName)
   if (job === undefined) {
     const names = config.scrapeJobs.map((each) => `\t${each.options.jobName}`)

@@ -1,17 +1,27 @@
 // `check service`: loads flags and files as `promhive serve` would. `systemctl reload` and an upgrade of the package
 // also run this.
-import { spawnSync } from 'node:child_process'
 import { statSync } from 'node:fs'
 import { PromhiveError } from '../../../base/errors.ts'
+import { decodeText } from '../../../base/text-file.ts'
+import { processEnvironment } from '../../../config/node/environment.ts'
+import { parseObjstoreConfig } from '../../../config/objstore/config.ts'
+import type { Environment } from '../../../yaml/environment.ts'
 import { parseServeFlags, unsupportedFlags } from '../../../config/serve-flags.ts'
 import { checkAlertmanagerFiles } from '../../../server/alertmanager/config-file.ts'
 import { checkHistory } from '../../../server/history.ts'
 import { loadUsable } from '../../../server/prometheus/configuration.ts'
 import { actedOnFlags, checkHiveMode, checkPartsRun, settingsOf } from '../../../server/prometheus/settings.ts'
-import { serviceArguments, serviceVariables } from '../../init/local-service.ts'
+import { splitWords } from '../../init/local-service.ts'
+import {
+  runningVariables,
+  serviceEnvironment,
+  unitProperty,
+  type ServiceEnvironment,
+} from '../../init/service-environment.ts'
 import { dataDirectory, flagsFile } from '../../init/setup.ts'
 import { checkAccess } from '../access.ts'
-import type { CheckIo, ExitCode } from './io.ts'
+import { exitCodes, type CheckIo, type ExitCode } from './io.ts'
+import { exposedSecretWarnings, restartAdvice, syntaxFindings } from './service-variables.ts'
 import { checkWebConfig } from './web-config.ts'
 
 /**
@@ -19,10 +29,40 @@ import { checkWebConfig } from './web-config.ts'
  * its user.
  */
 export function checkService(given: readonly string[], io: CheckIo): ExitCode {
-  const parsed = parseServeFlags(given.length > 0 ? given : enterService(io), {
-    program: 'promhive serve',
-    version: '',
-  })
+  const hasFlags = given.length > 0
+  const environment = hasFlags ? ownEnvironment() : enterService(io)
+  const used = new Set<string>()
+  const env: Environment = (name) => {
+    used.add(name)
+    return environment.next(name)
+  }
+
+  // A mistake in an environment file may be the cause of an error, so it is reported in either case
+  let exitCode: ExitCode
+  try {
+    exitCode = checkFiles(hasFlags ? given : argumentsIn(environment), { env, files: environment.files }, io)
+  } finally {
+    const { errors, warnings } = syntaxFindings(environment.files, used)
+    warnOf(warnings, io)
+    for (const error of errors) io.printError(`FAILED: ${error}`)
+    if (errors.length > 0) exitCode = exitCodes.failure
+  }
+
+  // Outdated variables make a reload fail. Otherwise they are no error, because an upgrade checks before it restarts
+  const advice = restartAdvice(environment, used)
+  if (advice === null) return exitCode
+  io.printError(`${hasFlags ? 'FAILED' : 'WARNING'}: ${advice}`)
+  return hasFlags ? exitCodes.failure : exitCode
+}
+
+function warnOf(warnings: readonly string[], io: CheckIo): void {
+  for (const warning of warnings) io.printError(`WARNING: ${warning}`)
+}
+
+type Variables = Readonly<{ env: Environment; files: ServiceEnvironment['files'] }>
+
+function checkFiles(words: readonly string[], { env, files }: Variables, io: CheckIo): ExitCode {
+  const parsed = parseServeFlags(words, { program: 'promhive serve', version: '' })
   if (parsed.kind !== 'flags')
     throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
   const refused = unsupportedFlags(parsed, actedOnFlags)
@@ -32,15 +72,26 @@ export function checkService(given: readonly string[], io: CheckIo): ExitCode {
   const { flags } = settings
   checkPartsRun(settings)
   checkHiveMode(settings)
-  if (settings.hasHistory) checkHistory(settings, { read: io.readFile })
+  if (settings.hasHistory) {
+    checkHistory(settings, { read: io.readFile })
+    const file = flags['objstore.config-file']
+    const text = file === '' ? flags['objstore.config'] : decodeText(io.readFile(file))
+    warnOf(parseObjstoreConfig(text, file || '--objstore.config').warnings, io)
+  }
 
-  const report = (file: string, { warnings }: Readonly<{ warnings: readonly string[] }>): void => {
-    for (const warning of warnings) io.printError(`WARNING: ${warning}`)
+  const report = (file: string, warnings: readonly string[], secretNames: readonly string[]): void => {
+    warnOf([...warnings, ...exposedSecretWarnings(files, secretNames)], io)
     io.printError(`${file} SUCCESS`)
   }
   const named = (...paths: string[]): string[] => [...new Set(paths)].filter((path) => path !== '')
-  report(settings.configFile, loadUsable(settings, io))
-  for (const file of named(flags['alertmanager.config.file'])) report(file, checkAlertmanagerFiles(flags, io))
+
+  const source = { ...io, env }
+  const loaded = loadUsable(settings, source)
+  report(settings.configFile, loaded.warnings, loaded.config.variables.secretNames)
+  for (const file of named(flags['alertmanager.config.file'])) {
+    const { warnings, variables } = checkAlertmanagerFiles(flags, source)
+    report(file, warnings, variables.secretNames)
+  }
 
   const webFiles = named(
     flags['web.config.file'],
@@ -51,17 +102,26 @@ export function checkService(given: readonly string[], io: CheckIo): ExitCode {
   return checkWebConfig(webFiles, io) || checkAccess(named(flags['web.access.file']), io)
 }
 
-/**
- * Returns the flags of the service, and takes on its variables, directory and user: root could read files that the
- * service cannot.
- */
-function enterService(io: CheckIo): string[] {
+/** In a reload, systemd gives this process the current variables, and the server's process id as $MAINPID. */
+function ownEnvironment(): ServiceEnvironment {
+  const pid = processEnvironment('MAINPID')
+  const running = pid === undefined ? null : runningVariables(pid)
+  return { files: new Map(), variables: new Map(), next: processEnvironment, running }
+}
+
+function argumentsIn({ variables }: ServiceEnvironment): string[] {
+  const value = variables.get('ARGS')
+  if (value !== undefined) return splitWords(value)
+  throw new PromhiveError('NOT_FOUND', `cannot find ARGS in ${flagsFile}: run \`promhive init --service\` first`)
+}
+
+/** Takes on the variables, directory and user of the service, if there is one: root could read more files. */
+function enterService(io: CheckIo): ServiceEnvironment {
   if (process.getuid?.() !== 0)
     throw new PromhiveError('BAD_REQUEST', 'cannot check the service: run this command with sudo')
-  const words = serviceArguments(io)
-  if (words === null)
-    throw new PromhiveError('NOT_FOUND', `cannot find ARGS in ${flagsFile}: run \`promhive init --service\` first`)
-  Object.assign(process.env, Object.fromEntries(serviceVariables(io)))
+  const environment = serviceEnvironment(io)
+  if (!environment.variables.has('ARGS')) return environment
+  Object.assign(process.env, Object.fromEntries(environment.variables))
 
   const { uid, gid } = statSync(dataDirectory)
   process.chdir(dataDirectory)
@@ -69,12 +129,11 @@ function enterService(io: CheckIo): string[] {
   const { initgroups } = process as unknown as { initgroups: (uid: number, gid: number) => void }
   initgroups(uid, gid)
   // After `promhive migrate`, the unit adds the groups of the former Alertmanager
-  const { stdout } = spawnSync('systemctl', ['show', '--value', '--property=SupplementaryGroups', 'promhive'], {
-    encoding: 'utf8',
-  })
-  const unitGroups = (stdout?.match(/\S+/g) ?? []).map((group) => (/^\d+$/.test(group) ? Number(group) : group))
+  const unitGroups = splitWords(unitProperty('SupplementaryGroups')).map((group) =>
+    /^\d+$/.test(group) ? Number(group) : group,
+  )
   process.setgid!(gid)
   process.setgroups!([...process.getgroups!(), ...unitGroups])
   process.setuid!(uid)
-  return words
+  return environment
 }

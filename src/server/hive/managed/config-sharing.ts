@@ -1,6 +1,6 @@
-// Shares configuration between the nodes of a hive. Their greetings (greetings.ts) carry two digests:
+// Shares configuration between the nodes of a hive. Their greetings (greetings.ts) carry digests:
 // - that of the target files of `promhive add`. A node that sees a different one fetches the files;
-// - that of the Alertmanager's configuration ("routes"). A difference is only reported.
+// - those of the Alertmanager's configuration ("routes") and of its variables. A difference is only reported.
 // A digest is '' if the node has no such files. A node that is installed as a service also serves its configuration
 // directory, for `promhive join` and `promhive cluster pull`.
 import { hash } from 'node:crypto'
@@ -9,6 +9,8 @@ import type { Greeting } from '../../../../protocols/bus/member-messages.ts'
 import { PromhiveError } from '../../../base/errors.ts'
 import { ifUsable } from '../../../base/file-errors.ts'
 import { serviceDirectory, serviceSecretFile } from '../../../config/init-layout.ts'
+import { processEnvironment } from '../../../config/node/environment.ts'
+import { variableValuesIn } from '../../../yaml/environment.ts'
 import type { StartDependencies } from './first-roster.ts'
 import type { Greetings } from './greetings.ts'
 import type { PeerPort } from './peer-port.ts'
@@ -17,15 +19,25 @@ import { filesElsewhere, readServiceFiles } from './service-files.ts'
 import { SharedTargets } from './shared-targets.ts'
 
 type Dependencies = StartDependencies & Readonly<{ port: PeerPort; roster: Roster; greetings: Greetings }>
+type RouteDigests = Pick<Greeting, 'routesDigest' | 'routeVariablesDigest'>
 
 const timeoutMs = 2_000
+
+/** The variables have a digest of their own, because older nodes must still find that of the file equal to theirs. */
+export function routeDigests(content: Uint8Array, expandsEnv: boolean): RouteDigests {
+  const values = variableValuesIn(Buffer.from(content).toString(), expandsEnv ? processEnvironment : () => undefined)
+  return {
+    routesDigest: hash('sha256', content),
+    routeVariablesDigest: values.isEmpty ? '' : hash('sha256', values.reveal()),
+  }
+}
 
 export class ConfigSharing {
   /** The main file of the configuration, and those with its jobs and rules. */
   loadedFiles: readonly string[] = []
   readonly #deps: Dependencies
   readonly #targets: SharedTargets
-  #routesDigest = ''
+  #routes: RouteDigests = { routesDigest: '' }
 
   constructor(deps: Dependencies) {
     const { settings, port } = deps
@@ -46,15 +58,18 @@ export class ConfigSharing {
     })
   }
 
-  get digests(): Pick<Greeting, 'targetsDigest' | 'routesDigest'> {
-    return { targetsDigest: this.#targets.digest, routesDigest: this.#routesDigest }
+  get digests(): Pick<Greeting, 'targetsDigest'> & RouteDigests {
+    return { targetsDigest: this.#targets.digest, ...this.#routes }
   }
 
   /** Reads this node's files again, and fetches the targets of the nodes whose greetings show a difference. */
   async poll(): Promise<void> {
     const { settings, node, roster, greetings, client, disk, logger } = this.#deps
     const routesFile = settings.flags['alertmanager.config.file']
-    this.#routesDigest = routesFile === '' ? '' : hash('sha256', ifUsable(() => disk.read(routesFile)) ?? '')
+    if (routesFile !== '') {
+      const content = ifUsable(() => disk.read(routesFile)) ?? new Uint8Array()
+      this.#routes = routeDigests(content, settings.flags['config.expand-env'])
+    }
 
     this.#targets.scan()
     if (this.#targets.digest === '') return

@@ -61,10 +61,15 @@ function* warningsOf(status: ClusterStatus, { roster, greetings, chores }: Statu
     if (problem !== '') yield `NATS cannot run on ${name}: ${problem}`
   }
 
-  const byRoutes = Map.groupBy(nodes, ({ number }) => greetings.of(number)?.routesDigest ?? '')
-  byRoutes.delete('')
-  const groups = Array.from(byRoutes.values(), (group) => group.map(({ name }) => name).join(', '))
-  if (groups.length > 1) yield `These nodes have different configurations of the Alertmanager: ${groups.join(' | ')}`
+  for (const [digest, what] of [
+    ['routesDigest', 'configurations'],
+    ['routeVariablesDigest', 'variables in the configuration'],
+  ] as const) {
+    const byDigest = Map.groupBy(nodes, ({ number }) => greetings.of(number)?.[digest] ?? '')
+    byDigest.delete('')
+    const groups = Array.from(byDigest.values(), (group) => group.map(({ name }) => name).join(', '))
+    if (groups.length > 1) yield `These nodes have different ${what} of the Alertmanager: ${groups.join(' | ')}`
+  }
 
   const refusing = nodes.filter(({ number }) => greetings.hasOtherSecret(number))
   if (refusing.length > 0)
@@ -86,6 +91,7 @@ export function managedMetrics({ membership, greetings }: StatusDependencies): M
   const configurations = Math.max(
     versionsOf(({ node }) => membership.configurationOf(node)),
     versionsOf(({ routesDigest }) => routesDigest),
+    versionsOf(({ routeVariablesDigest }) => routeVariablesDigest),
     versionsOf(({ targetsDigest }) => targetsDigest),
   )
 

@@ -1,0 +1,63 @@
+// Reads a file of systemd's EnvironmentFile= as systemd does, so that a check sees the values that the service gets.
+// The syntax only resembles a shell's, so this also reports the lines whose author probably meant something else.
+// Source: systemd.exec(5), and the behaviour of systemd 252.
+
+/** `message` never contains a value. `isCorrupted`: the variable's value is almost certainly not the intended one. */
+export type Mistake = Readonly<{ line: number; name: string; message: string; isCorrupted: boolean }>
+export type EnvironmentFile = Readonly<{ variables: ReadonlyMap<string, string>; mistakes: readonly Mistake[] }>
+
+const comment = /[#;](?:\\[^]?|[^\\\r\n])*/
+/** A quote that is not closed extends to the end of the file. */
+const quotedPart = /'[^']*'?|"(?:\\[^]?|[^"\\])*"?/g
+const barePart = /(?:\\[^]?|[^\\\r\n])*/
+/** A value is any number of quoted parts, and then the rest of the line, in which quotes are ordinary characters. */
+const assignment = `=[ \\t]*(?<quoted>(?:(?:${quotedPart.source})[ \\t]*)*)(?<bare>${barePart.source})`
+const statements = new RegExp(`${comment.source}|(?<key>[^ \\t\\r\\n][^=\\r\\n]*)(?:${assignment})?`, 'g')
+
+export function parseEnvironmentFile(text: string): EnvironmentFile {
+  const variables = new Map<string, string>()
+  const mistakes: Mistake[] = []
+
+  for (const { 0: statement, index, groups = {} } of text.matchAll(statements)) {
+    const { key = '', quoted = '', bare } = groups
+    const name = key.replace(/[ \t]+$/, '')
+    const report = (message: string, isCorrupted = false): void =>
+      void mistakes.push({ line: text.slice(0, index).split('\n').length, name, message, isCorrupted })
+
+    if (/^\ufeff?([#;]|$)/.test(statement)) {
+      if (/\n[ \t]*[^#;\s]/.test(statement))
+        report('systemd before 254 ignores the line after a comment that ends in a backslash')
+    } else if (name.startsWith('\ufeff')) {
+      report('systemd ignores this line, because it begins with a byte order mark')
+    } else if (bare === undefined || !/^[A-Za-z_]\w*$/.test(name)) {
+      report('systemd ignores this line. Write NAME=value, without `export`')
+    } else {
+      variables.set(name, (quoted.match(quotedPart) ?? []).map(unquote).join('') + unescapeBare(bare))
+
+      const corruption = corruptionOf(quoted, bare)
+      if (corruption !== null) report(`${name}: ${corruption}`, true)
+      else if (/[ \t]#/.test(bare)) report(`${name}: systemd takes # and the text after it as part of the value`)
+    }
+  }
+  return { variables, mistakes }
+}
+
+function unquote(part: string): string {
+  if (part.startsWith("'")) return part.replaceAll("'", '')
+  // Removes the quotes and continuations. A backslash before any other character stays
+  return part.replace(/\\(["\\`$])|\\\n|\\$|"/g, '$1')
+}
+
+/** Removes continuations, escaping backslashes, and white space at the end. */
+const unescapeBare = (bare: string): string => bare.replace(/\\[\r\n]|\\([^]?)|[ \t]+$/g, '$1')
+
+function corruptionOf(quoted: string, bare: string): string | null {
+  const withoutEscapedBackslashes = (text: string): string => text.replaceAll('\\\\', '')
+
+  if (quoted !== '' && bare.startsWith('#')) return 'systemd appends the comment to the value. Move it to its own line'
+  if (withoutEscapedBackslashes(quoted + bare).includes('\\\r'))
+    return 'systemd does not continue a line that ends in CRLF. Save the file with LF'
+  if (/\\\w/.test(withoutEscapedBackslashes(bare)))
+    return 'systemd removes a backslash outside of quotes. Put the value in single quotes'
+  return null
+}

@@ -1,0 +1,60 @@
+// The environment variables of this machine's service: those of its next start, and those of its running process.
+// They differ after an edit, because systemd reads the variables only when it starts a process.
+import { spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { ifUsable } from '../../base/file-errors.ts'
+import type { ConfigFiles } from '../../config/config-files.ts'
+import { processEnvironment } from '../../config/node/environment.ts'
+import type { Environment } from '../../yaml/environment.ts'
+import type { EnvironmentFile } from './environment-file.ts'
+import { readEnvironmentFile, splitWords } from './local-service.ts'
+import { flagsFile, variablesFile } from './setup.ts'
+
+type Variables = ReadonlyMap<string, string>
+
+export type ServiceEnvironment = Readonly<{
+  /** The unit's environment files, by path. */
+  files: ReadonlyMap<string, EnvironmentFile>
+  /** What the unit and these files set. */
+  variables: Variables
+  /** What the next start gets. The caller's own variables are not part of it. */
+  next: Environment
+  /** Null if the service does not run. */
+  running: Variables | null
+}>
+
+const setBySystemd =
+  /^(HOME|INVOCATION_ID|LANG|LOGNAME|PATH|SHELL|USER|(CACHE|CONFIGURATION|CREDENTIALS|LOGS|RUNTIME|STATE)_DIRECTORY)$/
+
+/** A property of the service's unit, including its drop-ins; '' without systemd. */
+export function unitProperty(name: string): string {
+  const { stdout } = spawnSync('systemctl', ['show', '--value', `--property=${name}`, 'promhive'], { encoding: 'utf8' })
+  return stdout?.trim() ?? ''
+}
+
+/** Complete only for root, because others cannot read the private files. */
+export function serviceEnvironment(disk: ConfigFiles): ServiceEnvironment {
+  const listed = unitProperty('EnvironmentFiles').match(/^.+(?= \(ignore_errors=)/gm)
+  const paths = listed?.flatMap((pattern) => disk.glob(pattern, () => {})) ?? [flagsFile, variablesFile]
+  const files = new Map(paths.map((path) => [path, readEnvironmentFile(path, disk)]))
+
+  // Files override Environment=, and later files override earlier ones
+  const variables = variablesOf(splitWords(unitProperty('Environment')))
+  for (const file of files.values()) for (const [name, value] of file.variables) variables.set(name, value)
+
+  const running = runningVariables(unitProperty('MainPID'))
+  const implicit: Environment = (name) =>
+    setBySystemd.test(name) ? (running?.get(name) ?? processEnvironment(name)) : undefined
+  return { files, variables, running, next: (name) => variables.get(name) ?? implicit(name) }
+}
+
+/** The variables with which the service's process was started; null if they cannot be read. */
+export function runningVariables(pid: string): Variables | null {
+  const text = ifUsable(() => readFileSync(`/proc/${pid}/environ`, 'utf8')) ?? ''
+  const variables = variablesOf(text.split('\0').filter(Boolean))
+  // A process without ARGS is not the service, or has yet to execute its program
+  return variables.has('ARGS') ? variables : null
+}
+
+const variablesOf = (assignments: readonly string[]): Map<string, string> =>
+  new Map(assignments.map((assignment) => assignment.split(/=(.*)/s, 2) as [string, string]))

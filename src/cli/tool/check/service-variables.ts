@@ -1,0 +1,43 @@
+// The part of `check service` that concerns environment variables. Messages name variables, but never show values.
+import { statSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { ifUsable } from '../../../base/file-errors.ts'
+import type { ServiceEnvironment } from '../../init/service-environment.ts'
+import { variablesFile } from '../../init/setup.ts'
+
+type Files = ServiceEnvironment['files']
+
+/** The lines that systemd reads differently than they look. Only a corrupted variable that is in use is an error. */
+export function syntaxFindings(files: Files, used: ReadonlySet<string>): { errors: string[]; warnings: string[] } {
+  const errors: string[] = []
+  const warnings: string[] = []
+  for (const [path, { mistakes }] of files) {
+    for (const { line, name, message, isCorrupted } of mistakes) {
+      const findings = isCorrupted && (name === 'ARGS' || used.has(name)) ? errors : warnings
+      findings.push(`${path}:${line}: ${message}`)
+    }
+  }
+  return { errors, warnings }
+}
+
+export function exposedSecretWarnings(files: Files, secretNames: readonly string[]): string[] {
+  return Array.from(files).flatMap(([path, { variables }]) => {
+    const names = [...new Set(secretNames)].filter((name) => variables.has(name))
+    if (names.length === 0 || !isReadableByAll(path)) return []
+
+    const remedy = path === variablesFile ? 'Give it the mode 0640' : `Keep secrets in ${variablesFile}, with mode 0640`
+    return `every user can read ${names.join(', ')} in ${path}. ${remedy} and the group of the service`
+  })
+}
+
+function isReadableByAll(path: string): boolean {
+  const modeOf = (path: string): number => ifUsable(() => statSync(path).mode) ?? 0
+  return (modeOf(path) & 0o004) !== 0 && (modeOf(dirname(path)) & 0o001) !== 0
+}
+
+/** Null if the running server has the current values of all variables that the configuration uses. */
+export function restartAdvice({ next, running }: ServiceEnvironment, used: ReadonlySet<string>): string | null {
+  const changed = running === null ? [] : [...used].filter((name) => running.get(name) !== next(name))
+  if (changed.length === 0) return null
+  return `the running server lacks the current value of ${changed.join(', ')}, because a reload reads no variables. Run: sudo systemctl restart promhive`
+}

@@ -1,0 +1,36 @@
+// Implements --config.reload-socket: a reload that returns its result, for `systemctl reload`. A signal has no result,
+// and POST /-/reload needs the lifecycle API and a login, and does not cover the embedded Alertmanager.
+//
+// Each connection causes one reload. The server then sends a `ReloadResult` as JSON, and closes the connection.
+import { once } from 'node:events'
+import { chmodSync, lstatSync, rmSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { messageOf } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+
+/** `errors` is empty if the whole configuration was applied. */
+export type ReloadResult = Readonly<{ errors: readonly string[] }>
+
+/** Listens until the process ends. A failure is only logged, because SIGHUP still works. */
+export async function listenForReloads(
+  path: string,
+  reload: () => Promise<ReloadResult>,
+  logger: Logger,
+): Promise<void> {
+  const server = createServer({ allowHalfOpen: true }, (socket) => {
+    // The client may stop waiting
+    socket.on('error', () => {}).unref()
+    void reload().then((result) => socket.end(JSON.stringify(result), () => socket.destroy()))
+  })
+
+  try {
+    // An earlier process may have left its socket behind
+    if (lstatSync(path, { throwIfNoEntry: false })?.isSocket()) rmSync(path)
+    await once(server.listen({ path }).unref(), 'listening')
+    chmodSync(path, 0o600)
+    server.on('error', (error) => logger.warn({ err: error.message }, 'Cannot accept a request to reload'))
+  } catch (thrown) {
+    server.close()
+    logger.warn({ err: messageOf(thrown) }, 'Cannot listen on --config.reload-socket')
+  }
+}
