@@ -96,15 +96,7 @@ function saveForOthers(state: WorkerState, isTrial: boolean): HandedOver | strin
 }
 
 type SeriesOperation =
-  | 'labelNames'
-  | 'labelValues'
-  | 'series'
-  | 'listed'
-  | 'latest'
-  | 'lastFloats'
-  | 'samples'
-  | 'chunks'
-  | 'exemplars'
+  'labelNames' | 'labelValues' | 'series' | 'listed' | 'latest' | 'lastFloats' | 'samples' | 'chunks' | 'exemplars'
 
 /** Memory of a label value in the set and list that are made of it, in this thread and in the main thread. */
 const labelValueBytes = 150
@@ -408,6 +400,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
         series: head.live,
         staleSeries: endedSeries(head),
         cutIsNear: [...shards.values()].some((shard) => shard.cutIsNear),
+        diskWait: compaction.diskWait ?? undefined,
       }
       return { body: response }
     },

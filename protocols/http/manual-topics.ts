@@ -6,6 +6,7 @@ export const manualTopics = {
   lateSamples: 'troubleshooting#samples-are-missing',
   nobodyNotified: 'troubleshooting#nobody-is-notified',
   damage: 'storage#damage',
+  diskReserve: 'storage#the-disks-reserve',
   discovery: 'configuration#discovery',
   sendingPair: 'topologies#a-pair-that-sends-by-remote-write',
   keptSamples: 'deleting#deletions-after-a-restore',

@@ -98,6 +98,8 @@ export class Maintenance {
   shipping: Shipping | null = null
   /** How often stale series were written to separate blocks. */
   staleSeriesCompactions = 0
+  /** Why a merge of blocks waits for disk space; null if none does. */
+  diskWait: string | null = null
   readonly removals = noRemovals()
 
   constructor(deps: MaintenanceDependencies) {
@@ -154,6 +156,7 @@ export class Maintenance {
   async run(settings: Settings): Promise<void> {
     const { workers, options } = this.#deps
     const responses = await workers.requestAll(operations.maintain, null)
+    this.diskWait = responses.find(({ diskWait }) => diskWait !== undefined)?.diskWait ?? null
     const removed = await this.#retain(settings, responses)
     // after a jump ahead, the current window has been cut; it gets more samples if the clock is set back
     const hasJumped = this.#jumps.uploads.check()

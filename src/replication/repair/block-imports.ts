@@ -82,6 +82,8 @@ export class BlockImports {
    */
   #fitting = { limitBytes: 0, parts: new Set<string>() }
   readonly #sizes: MeasuredSizes
+  /** By shard: why its last attempt to import or repair has lacked disk space. replica-repair.ts keeps it current. */
+  readonly diskWaits = new Map<ShardId, string>()
 
   /** @param directory for temporary files. */
   constructor(deps: BlockImportsDependencies, directory: string) {
@@ -149,6 +151,14 @@ export class BlockImports {
   /** How much longer imports wait for room; 0 if they do not, and Infinity if only an operator can end the wait. */
   get waitMs(): number {
     return this.#waitMs
+  }
+
+  /** Why an import or a repair waits for disk space; null if none does. */
+  get diskWait(): string | null {
+    const { all } = this.#deps.workers.losses
+    const waiting = all.find(({ shard }) => this.diskWaits.has(shard))
+    if (waiting !== undefined) return this.diskWaits.get(waiting.shard)!
+    return this.#pending.length > 0 ? this.#sizes.diskWait : null
   }
 
   /** Ends the wait for room, on an operator's order. Returns whether imports were waiting. */

@@ -25,7 +25,7 @@ export class LossReports {
   constructor(
     deps: Readonly<{ bus: Bus; clock: Clock; membership: Membership }>,
     losses: KnownLosses,
-    imports: Pick<BlockImports, 'waitMs'>,
+    imports: Pick<BlockImports, 'waitMs' | 'diskWait'>,
     origins: Pick<BlockOrigins, 'failed'>,
   ) {
     const { bus, clock, membership } = deps
@@ -33,12 +33,7 @@ export class LossReports {
     this.#clock = clock
     this.#own = () => ({
       node,
-      texts: describe(
-        nodeOf(membership.table, node)?.name ?? `node ${node}`,
-        losses,
-        imports.waitMs,
-        origins.failed.length,
-      ),
+      texts: describe(nodeOf(membership.table, node)?.name ?? `node ${node}`, losses, imports, origins.failed.length),
     })
     const unsubscribe = subscribe(bus, subjects.losses, (report) => {
       if (report.node !== node) this.#reports.set(report.node, { ...report, atMs: clock.monotonicMs() })
@@ -60,9 +55,16 @@ export class LossReports {
   }
 }
 
-function describe(name: string, { all, uncovered }: KnownLosses, waitMs: number, failed: number): string[] {
+function describe(
+  name: string,
+  { all, uncovered }: KnownLosses,
+  { waitMs, diskWait }: Pick<BlockImports, 'waitMs' | 'diskWait'>,
+  failed: number,
+): string[] {
   const damage = uncovered.filter(({ isImport }) => isImport !== true)
-  const imports = new Set((waitMs > 0 ? all : uncovered).filter(({ isImport }) => isImport).map(({ id }) => id)).size
+  const imports = new Set(
+    (waitMs > 0 || diskWait !== null ? all : uncovered).filter(({ isImport }) => isImport).map(({ id }) => id),
+  ).size
   const blocks = printBlocks(imports)
   const advice =
     waitMs === Infinity
@@ -77,6 +79,7 @@ function describe(name: string, { all, uncovered }: KnownLosses, waitMs: number,
     ...(imports === 0
       ? []
       : [waitMs > 0 ? `${name} has no room to import ${blocks}: ${advice}` : `${name} has yet to import ${blocks}`]),
+    ...(diskWait === null ? [] : [`${name} waits for disk space: ${diskWait}`]),
     ...(failed === 0 ? [] : [`${name} cannot import ${printBlocks(failed)} of another Promhive: see its log`]),
   ]
 }

@@ -4,6 +4,7 @@ import type { ForeignBlock, ImportSizes } from '../../../protocols/bus/repair-me
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../ports/clock.ts'
+import { lacksRoom } from '../../ports/disk-reserve.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { repairOperations } from '../../storage/shared/repair-operations.ts'
@@ -27,6 +28,8 @@ export class MeasuredSizes {
   #sizes = new Map<string, ImportSizes>()
   #isBusy = false
   #dueMs = -Infinity
+  /** Why the last measurement has lacked disk space; null if it has not. */
+  diskWait: string | null = null
 
   /** @param directory for temporary files. */
   constructor(deps: MeasuredSizesDependencies, directory: string) {
@@ -67,7 +70,9 @@ export class MeasuredSizes {
       )
       // Nothing is imported from a block that cannot be opened
       this.#sizes = new Map(Array.from(ids, ([id, key]) => [id, found.get(key) ?? { shards, bytes: [] }]))
+      this.diskWait = null
     } catch (thrown) {
+      this.diskWait = lacksRoom(thrown) ? thrown.message : null
       this.#dueMs = clock.monotonicMs() + retryMs
       logger.warn(
         { err: messageOf(thrown) },

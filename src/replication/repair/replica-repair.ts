@@ -5,11 +5,12 @@
 import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ExtractResponse } from '../../../protocols/bus/peer-message.ts'
 import type { ExtractRequest, Loss, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
-import { messageOf } from '../../base/errors.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { largest, smallest } from '../../base/extremes.ts'
 import { Serial } from '../../base/serial.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import { every } from '../../ports/clock.ts'
+import { checkRoom, lacksRoom } from '../../ports/disk-reserve.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import { blockNames } from '../../tsdb/block/directory.ts'
 import type { PeerResponder } from '../peers/peer-responder.ts'
@@ -48,6 +49,8 @@ class Progress {
   inputs = ''
   /** By loss: the sources from which all available samples were fetched, each with its state at that time. */
   readonly exhausted = new Map<string, Set<string>>()
+  /** By loss: the size of a download that did not fit, so that its source does not prepare it again in vain. */
+  readonly refusedBytes = new Map<string, number>()
 }
 
 /** For temporary files. It is emptied at each start. */
@@ -62,6 +65,8 @@ export class ReplicaRepair {
   readonly #comparison: ReplicaComparison
   readonly #progress: Progress[] = []
   readonly #stops: readonly (() => void)[]
+  /** The size of the running downloads of all shards. */
+  #downloadingBytes = 0
   #isPollingImports = false
   #isStopped = false
 
@@ -191,7 +196,7 @@ export class ReplicaRepair {
   /** An import that waits for room must not keep shards from moving. Its samples are safe in the foreign block. */
   async #isComplete(shard: ShardId): Promise<boolean> {
     const { imports } = this
-    const awaitsRoom = await imports.awaitsRoom()
+    const awaitsRoom = (await imports.awaitsRoom()) || imports.diskWaits.has(shard)
     return this.#lossesOf(shard).every(({ id }) => awaitsRoom && imports.holders(id).length > 0)
   }
 
@@ -222,10 +227,11 @@ export class ReplicaRepair {
     if (!this.#isStopped && step(membership.table.rows[shard]!) !== null) await membership.changeLogs!(shard, step)
   }
 
-  /** Tries all sources for all losses, and then throws the last error. */
+  /** Tries all sources for all losses, and then throws the last error. A lack of disk space is only reported. */
   async #repair(shard: ShardId): Promise<void> {
-    const { exhausted } = this.#of(shard)
+    const { exhausted, refusedBytes } = this.#of(shard)
     let failure: unknown = null
+    let diskWait: string | null = null
     for (const { id, isImport = false } of this.#lossesOf(shard)) {
       const tried = exhausted.get(id) ?? new Set()
       exhausted.set(id, tried)
@@ -244,12 +250,22 @@ export class ReplicaRepair {
           if (isIntact || !tried.has(source)) await this.#fillFrom(loss, node, block?.key)
           tried.add(source)
         } catch (thrown) {
-          failure = thrown
+          if (lacksRoom(thrown)) diskWait = thrown.message
+          else failure = thrown
         }
       }
     }
-    for (const id of exhausted.keys()) if (!this.#lossesOf(shard).some((loss) => loss.id === id)) exhausted.delete(id)
+    for (const byLoss of [exhausted, refusedBytes])
+      for (const id of byLoss.keys()) if (!this.#lossesOf(shard).some((loss) => loss.id === id)) byLoss.delete(id)
+    this.#noteDiskWait(shard, diskWait)
     if (failure !== null) throw failure
+  }
+
+  #noteDiskWait(shard: ShardId, why: string | null): void {
+    const { diskWaits } = this.imports
+    if (why === null) return void diskWaits.delete(shard)
+    if (!diskWaits.has(shard)) this.#deps.logger.warn({ shard, why }, 'An import or a repair waits for disk space')
+    diskWaits.set(shard, why)
   }
 
   /** Adds the samples that a node has for a loss, in its replica or in the foreign block with this key. */
@@ -264,6 +280,7 @@ export class ReplicaRepair {
     makeDurableDirectory(disk, this.#root)
     try {
       const { lacking } = await this.#download(
+        id,
         node,
         { kind: 'extract', ...about, span, ...(key !== undefined && { key }) },
         directory,
@@ -286,18 +303,31 @@ export class ReplicaRepair {
     }
   }
 
-  async #download(node: NodeId, request: ExtractRequest, directory: string): Promise<ExtractResponse> {
-    const { membership, peers, fetcher, responder } = this.#deps
+  async #download(id: string, node: NodeId, request: ExtractRequest, directory: string): Promise<ExtractResponse> {
+    const { membership, peers, fetcher, responder, disk, dataDirectory } = this.#deps
     if (node === membership.number) {
       const extract = await responder.extract(request)
       responder.take(extract.copy, directory)
       return extract
     }
-    const extract = await peers.request(node, request, transferDeadlineMs)
+
+    const { refusedBytes } = this.#of(request.shard)
+    checkRoom(disk, dataDirectory, this.#downloadingBytes + (refusedBytes.get(id) ?? 0))
+    const extract = await peers.request(node, request, transferDeadlineMs).catch((thrown: unknown) => {
+      if (!lacksRoom(thrown)) throw thrown
+      throw new PromhiveError('STORAGE_FULL', `on ${nodeOf(membership.table, node)!.name}, ${thrown.message}`)
+    })
+
+    const bytes = extract.files.reduce((sum, file) => sum + file.bytes, 0)
+    refusedBytes.set(id, bytes)
+    this.#downloadingBytes += bytes
     try {
+      checkRoom(disk, dataDirectory, this.#downloadingBytes)
+      refusedBytes.delete(id)
       await fetcher.fetchGiven(node, extract, directory)
       return extract
     } finally {
+      this.#downloadingBytes -= bytes
       await peers.request(node, { kind: 'release', copy: extract.copy }, requestDeadlineMs).catch(() => {})
     }
   }

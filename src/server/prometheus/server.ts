@@ -15,6 +15,7 @@ import { budgetMetrics } from '../../base/memory/memory-budget.ts'
 import { listenerMetrics } from '../connection-metrics.ts'
 import { limitThreadCaches } from '../../base/memory/thread-caches.ts'
 import { startApi, type PrometheusApi } from '../../api/prometheus/prometheus-api.ts'
+import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import { notices } from '../../api/prometheus/notifications.ts'
 import type { DiscoveryPorts } from '../../discovery/mechanism.ts'
 import { refusedRetryMs } from '../../model/appender.ts'
@@ -261,9 +262,16 @@ export class Server {
       this.#tasks.every(learnPausesEveryMs, () => roles.learnPauses())
     }
     if (this.#otlp !== null) this.#tasks.every(refusedRetryMs, async () => this.#otlp?.sweep())
-    this.#tasks.every(flags['storage.tsdb.block-reload-interval'], () => storage.maintain())
+    this.#tasks.every(flags['storage.tsdb.block-reload-interval'], () => this.#maintain(storage))
     if (flags['config.auto-reload'] || features.has('auto-reload-config'))
       this.#tasks.every(flags['config.auto-reload-interval'], this.#configuration.reloaderOfChanges())
+  }
+
+  async #maintain(storage: Storage): Promise<void> {
+    const { notifications } = this.#shared
+    await storage.maintain()
+    if (storage.diskWait === null) notifications.remove(notices.diskWait)
+    else notifications.add(notices.diskWait, [storage.diskWait], manualTopics.diskReserve)
   }
 
   /** Creates the parts that use the storage. */

@@ -97,6 +97,8 @@ export interface Storage {
   filesDamaged: number
   /** How often stale series were written to separate blocks. */
   readonly staleSeriesCompactions: number
+  /** Why a merge of blocks waited for disk space at the last `maintain`; null if none did. */
+  readonly diskWait: string | null
   /** The local blocks that retention has removed. */
   readonly removals: Readonly<RemovalCounts>
   configure(settings: StorageSettings): Promise<void>
@@ -274,6 +276,9 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       },
       get staleSeriesCompactions() {
         return maintenance.staleSeriesCompactions
+      },
+      get diskWait() {
+        return maintenance.diskWait
       },
       removals: maintenance.removals,
       get shipping() {

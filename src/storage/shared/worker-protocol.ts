@@ -112,6 +112,8 @@ export type MaintainResponse = Readonly<{
   staleSeries: number
   /** Whether some shard will cut a block within about ten minutes. */
   cutIsNear: boolean
+  /** Set while a merge of blocks waits for disk space: the reason. */
+  diskWait?: string | undefined
 }>
 
 export type WorkerRecord = Readonly<{

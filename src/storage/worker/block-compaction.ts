@@ -5,6 +5,7 @@ import type { Logger } from '../../base/logger.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { stepsWhile, type Steps } from '../../base/steps.ts'
 import type { Clock } from '../../ports/clock.ts'
+import { keepingReserve, lacksRoom } from '../../ports/disk-reserve.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { compactBlocks, type SeriesFilter } from '../../tsdb/compact/merge.ts'
@@ -47,6 +48,8 @@ export class BlockCompaction {
    * repeated.
    */
   readonly unsavedSplits = new WeakSet<Shard>()
+  /** Why the next merge waits for disk space; null if it does not. */
+  diskWait: string | null = null
 
   constructor(deps: BlockCompactionDependencies) {
     this.#deps = deps
@@ -62,12 +65,13 @@ export class BlockCompaction {
       // blocks that still lack a deletion must get it before they are merged with others
       if (this.#deps.isReplaying() || !this.#deps.deletions.areWritten) return
       const plan = this.#plan()
-      if (plan.length === 0) return
+      if (plan.length === 0) break
       this.#deps.metrics.compactionsTriggered++
-      const made = yield* this.#compact(plan)
+      const made = yield* this.#compact(plan, 'planned')
       if (made === 'failed') return
       if (made === 'done' && plan.length > 1 && overlap(plan)) this.#deps.metrics.verticalCompactions++
     }
+    this.diskWait = null
   }
 
   #plan(): BlockReader[] {
@@ -102,8 +106,9 @@ export class BlockCompaction {
   /**
    * Merges blocks into one. If one of them is closed or gets tombstones in the meantime, the merge is cancelled and
    * planned again.
+   * @param cause an operator's order may use the disk's reserve, because cleaning tombstones is a way to free space.
    */
-  *#compact(plan: readonly BlockReader[]): Steps<'done' | 'failed' | 'changed'> {
+  *#compact(plan: readonly BlockReader[], cause: 'planned' | 'ordered'): Steps<'done' | 'failed' | 'changed'> {
     const started = this.#deps.clock.monotonicMs()
     assert(
       blockGroups(plan.map(({ meta }) => meta)).length === 1,
@@ -111,15 +116,18 @@ export class BlockCompaction {
     )
     assert(plan.length === 1 || !plan.some(({ isDamaged }) => isDamaged), 'a damaged block is merged with others')
     const tombstones = plan.map((block) => block.tombstones)
-    const steps = compactBlocks(
-      this.#deps.disk,
-      this.#deps.setup.dataDirectory,
+    const { disk, setup } = this.#deps
+    const merging = compactBlocks(
+      disk,
+      setup.dataDirectory,
       plan,
-      this.#deps.setup.blockSegmentBytesMax,
+      setup.blockSegmentBytesMax,
       this.options.floatEncoding,
       undefined,
       this.#filterFor(plan[0]!),
     )
+    const steps =
+      cause === 'ordered' ? merging : keepingReserve(disk, setup.dataDirectory, this.#bytesOf(plan), merging)
     const wasDamaged = plan.map((block) => block.isDamaged)
     const isUnchanged = (block: BlockReader, i: number): boolean =>
       this.#deps.blocks.get(block.meta.ulid) === block &&
@@ -140,13 +148,27 @@ export class BlockCompaction {
       )
       return 'done'
     } catch (thrown) {
+      // A wait counts too, so that the usual alert about failing compactions reports one that lasts
       this.#deps.metrics.compactionFailures++
+      if (cause === 'planned' && lacksRoom(thrown)) {
+        if (this.diskWait === null)
+          this.#deps.log.warn({ why: thrown.message }, 'A merge of blocks waits for disk space')
+        this.diskWait = thrown.message
+        return 'failed'
+      }
+
       this.#deps.damage.note(thrown)
       this.#deps.log.error({ err: messageOf(thrown) }, 'compaction failed: the blocks stay as they are')
       return 'failed'
     } finally {
       this.#deps.metrics.writing--
     }
+  }
+
+  /** The expected size of a merge's result. A wide block loses the series of other shards. */
+  #bytesOf(plan: readonly BlockReader[]): number {
+    const isNarrowed = this.#filterFor(plan[0]!) !== undefined
+    return plan.reduce((sum, block) => sum + (isNarrowed ? this.#deps.blocks.sizeOf(block) : block.sizeBytes), 0)
   }
 
   /**
@@ -172,7 +194,7 @@ export class BlockCompaction {
 
   *#rewriteSteps(ulid: string): Steps<string> {
     const block = this.#deps.blocks.get(ulid)
-    return block === undefined ? 'done' : yield* this.#compact([block])
+    return block === undefined ? 'done' : yield* this.#compact([block], 'ordered')
   }
 
   /** Rewrites every block with tombstones, without its deleted samples. Resolves when all are rewritten. */
@@ -201,7 +223,7 @@ export class BlockCompaction {
         .inOrder()
         .find((one) => one.tombstones.count > 0 && !seen.has(one.meta.ulid) && !this.#awaitsImport(one))
       if (block === undefined) break
-      const made = yield* this.#compact([block])
+      const made = yield* this.#compact([block], 'ordered')
       if (made === 'changed') continue
       seen.add(block.meta.ulid)
       if (made === 'failed') {

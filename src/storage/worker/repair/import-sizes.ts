@@ -5,6 +5,7 @@ import type { ImportSizes } from '../../../../protocols/bus/repair-messages.ts'
 import { modulusOf, shardOfHash } from '../../../../protocols/bus/shard-numbers.ts'
 import type { Steps } from '../../../base/steps.ts'
 import type { ShardId } from '../../../model/ids.ts'
+import { keepingReserve } from '../../../ports/disk-reserve.ts'
 import { newCompaction } from '../../../tsdb/block/meta.ts'
 import { PageCache } from '../../../tsdb/block/pages.ts'
 import { BlockReader } from '../../../tsdb/block/reader.ts'
@@ -16,7 +17,7 @@ import type { Measurement } from '../../shared/repair-operations.ts'
 import { byStart, importKey } from '../block-owners.ts'
 import { hashOfLabels } from '../foreign-blocks.ts'
 import type { WorkerState } from '../state.ts'
-import { cacheBytes, hintsOfAdded, seriesOf, seriesPerStep, withBlocks } from './repair-blocks.ts'
+import { cacheBytes, hintsOfAdded, isImportedWhole, seriesOf, seriesPerStep, withBlocks } from './repair-blocks.ts'
 
 /** Returns the sizes by the keys of the blocks. */
 export function* importSizes(state: WorkerState, request: Measurement): Steps<[key: string, sizes: ImportSizes][]> {
@@ -37,7 +38,7 @@ export function* importSizes(state: WorkerState, request: Measurement): Steps<[k
       ? overlappingRuns(ofShard)
       : ofShard.map((meta) => [meta])) {
       const keys = run.map(importKey)
-      const bytes = yield* withBlocks(state, find(keys), (blocks) => mergedBytes(state, blocks, shard, request))
+      const bytes = yield* withBlocks(state, find(keys), (blocks) => importedBytes(state, blocks, shard, request))
       // Blocks that are merged share the result by their numbers of samples in this shard
       const weights = run.map(
         ({ stats }, i) => (stats.numSamples * series.get(keys[i]!)![shard]!) / stats.numSeries || 1,
@@ -61,6 +62,21 @@ function* countSeries(blocks: readonly BlockReader[], shards: number): Steps<Flo
   return counts
 }
 
+/** What the import of these overlapping blocks leaves in a shard. Throws STORAGE_FULL without room to measure it. */
+function* importedBytes(
+  state: WorkerState,
+  blocks: readonly BlockReader[],
+  id: ShardId,
+  request: Measurement,
+): Steps<number> {
+  const modulus = modulusOf(id, request.shards)
+  const shareBytes = blocks.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) / modulus
+  if (blocks.length === 0 || isImportedWhole(blocks, modulus)) return shareBytes
+
+  const { ports, setup } = state
+  return yield* keepingReserve(ports.disk, setup.dataDirectory, shareBytes, mergedBytes(state, blocks, id, request))
+}
+
 /** The size of a block with a shard's series from all these blocks. */
 function* mergedBytes(
   state: WorkerState,
@@ -68,7 +84,6 @@ function* mergedBytes(
   id: ShardId,
   { shards, directory }: Measurement,
 ): Steps<number> {
-  if (blocks.length === 0) return 0
   const { ports, setup, compaction } = state
   const modulus = modulusOf(id, shards)
   const shard = { shard: id, generation: modulus, hive: setup.hive }

@@ -2,12 +2,16 @@
 // that block to its replica. Nothing is replaced, so two replicas with different damage can complete each other.
 // Compaction removes the duplicates.
 import type { TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
+import { PromhiveError } from '../../../base/errors.ts'
 import { smallest } from '../../../base/extremes.ts'
 import { stepsWhile, type Steps } from '../../../base/steps.ts'
 import type { Labels } from '../../../model/labels.ts'
+import { keepingReserve } from '../../../ports/disk-reserve.ts'
+import { linkBlock } from '../../../tsdb/block/directory.ts'
 import { blockHints, byPrecedence, newCompaction, repairHint, writeMeta } from '../../../tsdb/block/meta.ts'
 import { PageCache } from '../../../tsdb/block/pages.ts'
 import { BlockReader } from '../../../tsdb/block/reader.ts'
+import { Tombstones, writeTombstones } from '../../../tsdb/block/tombstones.ts'
 import { derivedUlid, lateBlockUlid } from '../../../tsdb/block/ulid.ts'
 import { verifyBlock } from '../../../tsdb/block/verify.ts'
 import { BlockWriter } from '../../../tsdb/block/writer.ts'
@@ -46,7 +50,7 @@ export async function extractFromReplica(
   const names = headFromMs(shard) <= span.endMs ? await cuts.writeHeads(heads, [shard]) : []
   const ofHead = names.map((name) => BlockReader.open(ports.disk, new PageCache(cacheBytes), `${heads}/${name}`))
   try {
-    const write = (blocks: readonly BlockReader[]): Steps => writeSteps(state, [...blocks, ...ofHead], request)
+    const write = (blocks: readonly BlockReader[]): Steps => writeIfRoom(state, [...blocks, ...ofHead], request)
     await scrub.run(withBlocks(state, () => blocksIn(state, shard, span), write))
   } finally {
     for (const block of ofHead) block.close()
@@ -60,7 +64,8 @@ export function* extractFromForeign(state: WorkerState, key: string, request: Ex
   const find = (): BlockReader[] => state.blocks.foreign().filter(({ meta }) => importKey(meta) === key)
   return yield* withBlocks(state, find, function* (blocks) {
     const late = blocks.find(({ meta }) => meta.compaction.hints.includes(blockHints.outOfOrder))
-    yield* writeSteps(state, blocks, request, late?.meta.ulid)
+    const isLinked = yield* linkSteps(state, blocks, request, late?.meta.ulid)
+    if (!isLinked) yield* writeIfRoom(state, blocks, request, late?.meta.ulid)
     return blocks.some(({ isDamaged }) => !isDamaged) ? [] : [request.span]
   })
 }
@@ -168,6 +173,67 @@ export function* withBlocks<T>(
       if (!damage.note(thrown) || damage.found === found) throw thrown
     }
   }
+}
+
+/** Whether the import of these foreign blocks leaves a single one as it is, because the hive has only one shard. */
+export function isImportedWhole(blocks: readonly BlockReader[], modulus: number): boolean {
+  const isWhole = ({ isDamaged, tombstones, meta }: BlockReader): boolean =>
+    !isDamaged && tombstones.count === 0 && meta.stats.numSamples > 0
+  return modulus === 1 && blocks.length === 1 && blocks.every(isWhole)
+}
+
+/**
+ * Extracts a whole block by hard links, and returns whether that was possible. A copy would take its space for good if
+ * the original has other links, as after `promhive migrate`.
+ * @param name as for `writeSteps`.
+ */
+function* linkSteps(
+  { ports: { disk } }: WorkerState,
+  blocks: readonly BlockReader[],
+  { shard, modulus, span, directory }: Extraction,
+  name?: string,
+): Steps<boolean> {
+  if (!isImportedWhole(blocks, modulus)) return false
+  const { path, meta } = blocks[0]!
+  const { minTime, maxTime, stats } = meta
+  if (span.startMs > minTime || span.endMs < maxTime - 1) return false
+
+  yield* verifyBlock(disk, path)
+  // Samples may have been deleted in the meantime
+  if (!isImportedWhole(blocks, modulus)) return false
+
+  const ulid = name ?? lateBlockUlid(shard, minTime, maxTime, 0)
+  const target = `${directory}/${ulid}`
+  try {
+    linkBlock(disk, path, target)
+  } catch (thrown) {
+    // Linux refuses links to the files of another user
+    if (!(thrown instanceof PromhiveError)) throw thrown
+    disk.remove(target)
+    return false
+  }
+  // Only foreign blocks may lack this file
+  writeTombstones(disk, target, new Tombstones())
+  writeMeta(disk, target, {
+    ulid,
+    minTime,
+    maxTime,
+    stats,
+    compaction: newCompaction(ulid),
+    shard: { shard, generation: 1 },
+  })
+  return true
+}
+
+/** Like `writeSteps`, but throws STORAGE_FULL instead of using the disk's reserve. */
+function writeIfRoom(state: WorkerState, blocks: readonly BlockReader[], request: Extraction, name?: string): Steps {
+  const { span, modulus } = request
+  const extractedBytes = ({ meta, sizeBytes }: BlockReader): number => {
+    const timeShare = Math.min(1, (span.endMs + 1 - span.startMs) / Math.max(1, meta.maxTime - meta.minTime))
+    return (sizeBytes * timeShare) / (isForeign(meta) ? modulus : 1)
+  }
+  const bytes = blocks.reduce((sum, block) => sum + extractedBytes(block), 0)
+  return keepingReserve(state.ports.disk, state.setup.dataDirectory, bytes, writeSteps(state, blocks, request, name))
 }
 
 /**

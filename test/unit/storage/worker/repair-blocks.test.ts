@@ -1,5 +1,6 @@
 // Extracting a time range from one replica, and installing it in another.
 import { expect, it, vi } from 'vitest'
+import { PromhiveError } from '../../../../src/base/errors.ts'
 import { seededRng } from '../../../../src/base/rng.ts'
 import { finishSteps } from '../../../../src/base/steps.ts'
 import { equals } from '../../../../src/model/matcher.ts'
@@ -115,9 +116,32 @@ it.each([
   expect(extract('unknown')).toEqual([always])
 })
 
+it.each([
+  { name: 'links a whole block', samples: 2, links: true },
+  { name: 'rewrites a later part', span: { startMs: 101, endMs: 200 }, samples: 1 },
+  { name: 'rewrites an earlier part', span: { startMs: 100, endMs: 199 }, samples: 1 },
+  { name: 'rewrites a block that gets a deletion meanwhile', deletes: true, samples: 1 },
+  { name: 'rewrites a block that it may not link', refuses: true, samples: 2 },
+])('the import into a single shard $name', ({ span = always, deletes, refuses, samples, links = false }) => {
+  const { disk, state, open, add, extracted } = start()
+  add([100, 200], { shard: null })
+  const link = vi.spyOn(disk, 'link')
+  if (refuses)
+    link.mockImplementation(() => {
+      throw new PromhiveError('UNAVAILABLE', 'operation not permitted')
+    })
+
+  const steps = extractFromForeign(state, importKey(open[0].meta), requestFor(span))
+  steps.next()
+  if (deletes) open[0].delete([{ name: 'i', kind: '=', value: '0' }], 100, 100)
+  finishSteps(steps)
+  expect(extracted()).toMatchObject([{ shard: { shard: 0, generation: 1 }, stats: { numSamples: samples } }])
+  expect(link.mock.results.some(({ type }) => type === 'return')).toBe(links)
+})
+
 it('pauses every 64 series, and leaves nothing behind if it is cancelled', () => {
   const { disk, state, shard, open, add } = start()
-  add([100], { series: 130 })
+  add([100, 2000], { series: 130 })
   expect([...countSamples(state, shard, always)]).toHaveLength(2)
   const steps = extractFromForeign(state, importKey(open[0].meta), requestFor(always))
   steps.next()
