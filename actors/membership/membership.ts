@@ -5,7 +5,8 @@
 // of work is a target or a rule group. The methods named `…By` register callbacks of other parts of the node.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { DiskReport, ScrapeTrouble, SlowPart, WorkCosts } from '../../protocols/bus/heartbeat.ts'
-import { DiskSpace } from '../../cluster/placement/disk-space.ts'
+import { DiskSpace, listsShard } from '../../cluster/placement/disk-space.ts'
+import { currentNodes } from '../../protocols/http/node-states.ts'
 import { planShards } from '../../cluster/placement/plan-shards.ts'
 import type { WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { ClockCheck } from './clock-check.ts'
@@ -82,10 +83,39 @@ export function isFitForWork(membership: Pick<Membership, 'isAlive' | 'slowPartO
   return membership.isAlive(node) && membership.slowPartOf(node) === undefined
 }
 
+/** Whether a node has been unresponsive for so long that nothing waits for it, and others replace its replicas. */
+export function isLost(membership: Pick<Membership, 'sinceHeartbeatMs'>, node: NodeId): boolean {
+  return membership.sinceHeartbeatMs(node) > lostMs
+}
+
+/**
+ * The nodes with an in-sync replica of a shard. A lost node stays in the table until its replica is replaced, but
+ * counts here only if all are lost.
+ */
+export function inSyncNodes(
+  membership: Pick<Membership, 'table' | 'sinceHeartbeatMs'>,
+  shard: ShardId,
+): readonly NodeId[] {
+  const { ready } = membership.table.rows[shard]!
+  const present = ready.filter((node) => !isLost(membership, node))
+  return present.length > 0 ? present : ready
+}
+
+/** The members that last reported any replica of a shard on their disks, whatever the table says. */
+export function nodesWithFiles(membership: Pick<Membership, 'table' | 'diskOf'>, shard: ShardId): NodeId[] {
+  const members = currentNodes(membership.table).map(({ number }) => number)
+  return members.filter((node) => listsShard(membership.diskOf(node), shard))
+}
+
 /** The table's rows after the next step of replica planning, by what this node knows about the others. */
-export function plannedRows(membership: Membership, table = membership.table): readonly TableRow[] {
-  const isThere = (node: NodeId): boolean => membership.sinceHeartbeatMs(node) <= lostMs
-  return planShards(table, isThere, diskSpaceOf(membership, table), (node) => membership.slowPartOf(node) !== undefined)
+export function plannedRows(
+  membership: Membership,
+  table = membership.table,
+  isStarting?: (node: NodeId) => boolean,
+): readonly TableRow[] {
+  const isThere = (node: NodeId): boolean => !isLost(membership, node)
+  const isSlow = (node: NodeId): boolean => membership.slowPartOf(node) !== undefined
+  return planShards(table, isThere, diskSpaceOf(membership, table), isSlow, isStarting)
 }
 
 export function diskSpaceOf(membership: Pick<Membership, 'table' | 'diskOf'>, table = membership.table): DiskSpace {

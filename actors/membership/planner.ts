@@ -4,15 +4,16 @@
 import { PromhiveError } from '../../src/base/errors.ts'
 import { planPartial } from '../../cluster/placement/plan-partial.ts'
 import { planWork, type SlotWeights } from '../../cluster/placement/plan-work.ts'
-import type { ClusterNode, ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { nodeOf, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { recordFormats } from '../../protocols/bus/older-members.ts'
 import { runsNats } from '../../protocols/bus/nats-generation.ts'
 import { assertPlan } from '../../protocols/bus/table-invariants.ts'
 import type { MembershipDependencies } from './joining.ts'
 import type { LocalTable } from './local-table.ts'
 import { isEstablished } from './member-machine.ts'
-import { diskSpaceOf, isFitForWork, isPlanner, plannedRows, type Membership } from './membership.ts'
-import { heartbeatEveryMs, lostMs } from './timers.ts'
-import type { NodeId } from '../../src/model/ids.ts'
+import { diskSpaceOf, isFitForWork, isLost, isPlanner, plannedRows, type Membership } from './membership.ts'
+import { heartbeatEveryMs } from './timers.ts'
+import type { NodeId, ShardId } from '../../src/model/ids.ts'
 
 export type PlannerDependencies = Pick<MembershipDependencies, 'clock' | 'logger'> &
   Readonly<{
@@ -80,8 +81,9 @@ export class Planner {
       ({ number }) => `${membership.isAlive(number)} ${this.#isThere(number)} ${space.isFull(number)}`,
     )
     const slow = table.nodes.map(({ number }) => membership.slowPartOf(number))
+    const starting = table.nodes.map(({ number }) => this.#isStarting(number))
     const heldDrains = table.nodes.filter(({ number, state }) => state === 'draining' && isNeeded(number))
-    return [table.revision, pinned().size, heldDrains.length, ...liveness, ...slow].join()
+    return [table.revision, pinned().size, heldDrains.length, ...liveness, ...slow, ...starting].join()
   }
 
   get #mayPlan(): boolean {
@@ -89,15 +91,23 @@ export class Planner {
     return !membership.isPartitioned && membership.isAdmitted && localTable.answeringMs >= listenMs
   }
 
-  /** False once a node has been unresponsive for so long that it counts as lost. */
-  readonly #isThere = (node: NodeId): boolean => this.#deps.membership.sinceHeartbeatMs(node) <= lostMs
+  readonly #isThere = (node: NodeId): boolean => !isLost(this.#deps.membership, node)
+
+  /** Whether a node has had a storage, and has yet to report it. Releases before 0.3 never do. */
+  readonly #isStarting = (node: NodeId): boolean => {
+    const { membership } = this.#deps
+    const { incarnation, reads = 1 } = nodeOf(membership.table, node) ?? {}
+    return incarnation !== undefined && reads >= recordFormats.repairs && membership.diskOf(node) === undefined
+  }
 
   /** The next change of the table that improves the distribution of shards and work; null if none is needed. */
   #next(table: ClusterTable): Partial<ClusterTable> | null {
     const { membership, weights, pinned, isNeeded } = this.#deps
     const isAlive = (node: NodeId): boolean => membership.isAlive(node)
-    const rows = planPartial(table, plannedRows(membership, table), isAlive, this.#isThere)
-    assertPlan(table, rows)
+    const space = diskSpaceOf(membership, table)
+    const hasFiles = (node: NodeId, shard: ShardId): boolean => space.hasFiles(node, shard)
+    const rows = planPartial(table, plannedRows(membership, table, this.#isStarting), isAlive, this.#isThere, hasFiles)
+    assertPlan(table, rows, this.#isThere)
     const work = planWork(table, (node) => isFitForWork(membership, node), weights(), { pinned: pinned() })
 
     const isDrained = ({ number, state }: ClusterNode): boolean =>

@@ -1,13 +1,13 @@
 // Detects dead nodes during a NATS outage, when there are no heartbeats and their targets and rule groups would be left
 // to nobody. Partitioned nodes poll each other by HTTP. If none is connected to NATS, they take over the work of the
-// nodes that do not respond, provided that they have an in-sync replica of every shard, or are at least half of the
+// nodes that do not respond, provided that they have some replica of every shard, or are at least half of the
 // hive. An unresponsive node may be alive behind a network partition and do the work too, which does less harm than
 // alerting rules that nobody evaluates.
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { FindOthers } from './lost-table.ts'
-import type { Membership } from './membership.ts'
+import { nodesWithFiles, type Membership } from './membership.ts'
 import { heartbeatEveryMs, partitionedMs, unresponsiveMs } from './timers.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 
@@ -50,7 +50,7 @@ export class UnreachedNodes {
   }
 
   /** To be called with every heartbeat. */
-  async poll(membership: Pick<Membership, 'isPartitioned' | 'table'>): Promise<void> {
+  async poll(membership: Pick<Membership, 'isPartitioned' | 'table' | 'diskOf'>): Promise<void> {
     this.isIsolated &&= membership.isPartitioned
     if (this.#isPolling || this.others === null || !membership.isPartitioned) return
 
@@ -61,7 +61,9 @@ export class UnreachedNodes {
     if (!membership.isPartitioned) return
 
     const nodes = currentNodes(membership.table)
-    const hasAllShards = membership.table.rows.every(({ ready }) => ready.some((node) => !unresponsive.includes(node)))
+    const hasAllShards = membership.table.rows.every(({ ready }, shard) =>
+      [...ready, ...nodesWithFiles(membership, shard)].some((node) => !unresponsive.includes(node)),
+    )
     const mayTakeOver = connectedToNats === 0 && (hasAllShards || 2 * unresponsive.length <= nodes.length)
     this.isIsolated = connectedToNats === 0 && !mayTakeOver
 

@@ -59,7 +59,7 @@ import { sharedPageBytes } from '../../src/base/memory/shared-pages.ts'
 import { replicaSizes } from '../../src/storage/worker/replica-sizes.ts'
 import { SeriesList } from '../../src/storage/worker/series-list.ts'
 import { repairRequests, type RepairHandlers } from '../../src/storage/worker/repair/requests.ts'
-import { affecting, refuseLosses } from '../../src/storage/shared/losses.ts'
+import { affecting, beginsWithGap, gapsIn, refuseLosses } from '../../src/storage/shared/losses.ts'
 import { writeManifest } from '../../src/storage/shared/manifest-file.ts'
 import type { CopiedFile } from '../../protocols/bus/peer-message.ts'
 import { uncutSamples } from '../../src/storage/worker/window-block.ts'
@@ -321,11 +321,16 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
     limitUsage: (limits) => ({ body: limitUsage(head, shards, limits) }),
     shrinkHead: ({ shard, bytesMax, isAlone }) => ({ body: cuts.shrink(shards.get(shard)!, bytesMax, isAlone) }),
     // The shards that have skipped records, each with the time before which it may lack samples
-    lacking: (_, context) => ({
-      body: Array.from(shards.values(), ({ id, lacksUntilMs }) => [id, lacksUntilMs] as const).filter(
-        ([id, untilMs]) => untilMs > -Infinity && isSelected(context.shards, id),
-      ),
-    }),
+    lacking(_, context) {
+      const skipped = shards
+        .values()
+        .filter(({ id, lacksUntilMs }) => lacksUntilMs > -Infinity && isSelected(context.shards, id))
+      const body = Array.from(skipped, ({ id, lacksUntilMs }) => {
+        const gaps = gapsIn(state.manifests.losses, id)
+        return [id, lacksUntilMs, gaps.length > 0 && !beginsWithGap(gaps)] as const
+      })
+      return { body }
+    },
     blocks: (_, context) => ({ body: blocks.metas(context.shards) }),
     resizeExemplars: ({ capacity }) => (state.exemplars.resize(capacity), done),
     setBlockOptions: (options) => {

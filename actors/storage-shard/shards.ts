@@ -18,6 +18,7 @@ import type { HeadCuts } from '../../src/storage/worker/head-cuts.ts'
 import { storageShard } from './machine.ts'
 import { countsLength } from '../../src/storage/shared/counts.ts'
 import type { Shard } from '../../src/storage/worker/shard.ts'
+import { gapId } from '../../src/storage/shared/losses.ts'
 import { removeShardFiles } from '../../src/storage/shared/shard-files.ts'
 import type { SnapshotSchedule } from '../../src/storage/worker/snapshot-schedule.ts'
 import type { WorkerBlocks } from '../../src/storage/worker/blocks.ts'
@@ -122,10 +123,16 @@ export class WorkerShards {
       // The records up to `until` cannot be read, and the shard continues after them
       case 'skip':
         this.#rejectTimesOfBlocks(this.#shard(message.shard))
-        this.#recordSkipAsLoss(this.#shard(message.shard))
+        if (this.#deps.setup.hive === undefined) this.#recordSkipAsLoss(this.#shard(message.shard))
+        else this.#recordGap(this.#shard(message.shard))
         this.#shard(message.shard).skip(message.until, message.cause)
         send({ kind: 'applied', offsets: Float64Array.of(message.shard, message.until, 0), refusals: null })
+        // Other nodes copy the snapshot, and could not continue from one that ends before the log begins
+        if (this.#deps.setup.hive !== undefined && message.cause !== 'formerLog')
+          this.snapshot(this.#shard(message.shard))
         return
+      case 'stalled':
+        return this.#recordGap(this.#shard(message.shard))
       // The log has lost its records after `last`
       case 'regressed':
         this.#shard(message.shard).regress(message.last)
@@ -171,15 +178,29 @@ export class WorkerShards {
 
   /**
    * Notes in the manifest that the shard may lack samples: the skipped records may have had any sample that it would
-   * accept, up to now. A hive accounts for lost records in its table instead.
+   * accept, up to now.
    */
   #recordSkipAsLoss({ id, minValidMs, maxTime }: Shard): void {
     const { setup, clock, manifests } = this.#deps
     // `forgetsChunks` is agent mode, which only forwards samples
-    if (setup.hive !== undefined || setup.forgetsChunks === true) return
+    if (setup.forgetsChunks === true) return
     const span = { startMs: minValidMs, endMs: Math.ceil(Math.max(maxTime, clock.nowMs())) }
     // One loss stands for all records that a replay skips.
     manifests.addLoss(id, { ...span, id: `log ${this.#startedMs}`, cause: 'records of the log are damaged or missing' })
+  }
+
+  /** Like `recordSkipAsLoss`, for the replica of a hive. The gap of a replica that stands still grows with each call. */
+  #recordGap({ id, applied, minValidMs, maxTime }: Shard): void {
+    const { clock, manifests } = this.#deps
+    const loss = {
+      id: gapId(maxTime === -Infinity ? 0 : applied),
+      startMs: minValidMs,
+      endMs: Math.ceil(Math.max(maxTime, clock.nowMs())),
+      cause: 'the replica has missed records that the log no longer has',
+    }
+    manifests.removeLoss(id, loss.id)
+    manifests.addLoss(id, loss)
+    manifests.save(id)
   }
 
   /** Makes a shard without a snapshot or applied records reject samples for the times that its blocks cover. */

@@ -13,6 +13,10 @@ const freeBytesMin = 1 << 20
 
 export const usedBytes = ({ replicas }: DiskReport): number => replicas.reduce((sum, [, bytes]) => sum + bytes, 0)
 
+export function listsShard(report: DiskReport | undefined, shard: ShardId): boolean {
+  return report?.replicas.some(([listed]) => listed === shard) === true
+}
+
 /** The size that a node's replicas may have together. */
 export function capacityBytes(report: DiskReport): number {
   return Math.floor(Math.min(report.limitBytes || Infinity, usableShare * (usedBytes(report) + report.freeBytes)))
@@ -41,6 +45,11 @@ export class DiskSpace {
         this.#finalSizes.set(shard, Math.max(this.sizeOf(number, shard) + bytes, this.#finalSizes.get(shard) ?? 0))
     }
     this.#averageBytes = this.#sizes.values().reduce((sum, bytes) => sum + bytes, 0) / Math.max(1, this.#sizes.size)
+  }
+
+  /** Whether a node has a replica of the shard on its disk, even one that the table does not list. */
+  hasFiles(node: NodeId, shard: ShardId): boolean {
+    return listsShard(this.#reports.get(node)?.report, shard)
   }
 
   /** The size of a shard's replica on a node, or the size that it would have there. */

@@ -43,6 +43,10 @@ export class Hosts {
   readonly zoneOf = (node: NodeId): string | undefined => this.#zones.get(node)
   readonly isNearLimit = (node: NodeId): boolean => this.fillOf(node) > watermarks.high
 
+  hasFiles(node: NodeId, shard: ShardId): boolean {
+    return this.#space.hasFiles(node, shard)
+  }
+
   replicasOf(node: NodeId): number {
     return this.#loads.get(node)?.replicas ?? 0
   }
@@ -68,8 +72,8 @@ export class Hosts {
   }
 
   /**
-   * The best node for one more replica: in another zone if possible, then one with ample room, then the one with the
-   * fewest shards.
+   * The best node for one more replica: in another zone if possible, then one with ample room, then one that still
+   * has the shard's files, then the one with the fewest shards.
    */
   placeFor(shard: ShardId, row: TableRow, among = this.all): NodeId | undefined {
     const holders = [...row.ready, ...row.learning]
@@ -79,8 +83,14 @@ export class Hosts {
     )
     const inZone = (node: NodeId): number => Number(taken.has(this.zoneOf(node)))
     const fill = (node: NodeId): number => Math.max(watermarks.low, this.fillOf(node, shard))
+    const mustDownload = (node: NodeId): number => Number(!this.hasFiles(node, shard))
     return free.sort(
-      (a, b) => inZone(a) - inZone(b) || fill(a) - fill(b) || this.replicasOf(a) - this.replicasOf(b) || a - b,
+      (a, b) =>
+        inZone(a) - inZone(b) ||
+        fill(a) - fill(b) ||
+        mustDownload(a) - mustDownload(b) ||
+        this.replicasOf(a) - this.replicasOf(b) ||
+        a - b,
     )[0]
   }
 

@@ -1,21 +1,25 @@
 // Plans partial replicas for shards whose in-sync replicas are all down. Such a shard's log still grows, so a live node
 // builds a replica from the log alone, which has the new samples and some minutes of older ones. When an in-sync
-// replica returns, it catches up from the same log, and the partial one is dropped.
+// replica returns, it catches up from the same log, and the partial one is dropped. A node that still has an older
+// replica of the shard is preferred: it continues that one after a gap, and so serves the history too.
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
-import type { NodeId } from '../../src/model/ids.ts'
+import type { NodeId, ShardId } from '../../src/model/ids.ts'
 
 /**
  * Returns the rows with partial replicas added or removed; the same array if there is nothing to do.
  * @param isAlive false for nodes that have been unresponsive for some seconds.
  * @param isThere false for nodes that have been unresponsive for much longer. If all in-sync replicas are on such nodes
- * and these are being drained, they will not return, and the partial replica is promoted to in-sync.
+ * and these are being drained, they will not return, and the partial replica is promoted to in-sync. So it is if no
+ * in-sync replica is left, because their nodes have lost their disks.
+ * @param hasFiles whether a node has any replica of a shard on its disk.
  */
 export function planPartial(
   table: ClusterTable,
   rows: readonly TableRow[],
   isAlive: (node: NodeId) => boolean,
   isThere: (node: NodeId) => boolean,
+  hasFiles: (node: NodeId, shard: ShardId) => boolean = () => false,
 ): readonly TableRow[] {
   const hosts = table.nodes
     .filter(({ number, state }) => state === 'member' && isAlive(number))
@@ -30,10 +34,9 @@ export function planPartial(
     for (const node of [...ready, ...learning, ...partial])
       if (replicaCounts.has(node)) replicaCounts.set(node, replicaCounts.get(node)! + 1)
 
-  const planned = rows.map((row): TableRow => {
+  const planned = rows.map((row, shard): TableRow => {
     const { ready, partial = [] } = row
     const livePartial = partial.filter(isHost)
-    if (ready.length === 0) return row
 
     // A node drops its partial replica itself, once an in-sync replica responds. An unresponsive node stays listed,
     // because it may have records that NATS has lost since.
@@ -48,9 +51,11 @@ export function planPartial(
       return livePartial.length === partial.length ? row : withPartial(row, livePartial)
 
     // The shard needs a new partial replica, which goes to the node with the fewest replicas.
-    // Learners are avoided: one may still hold its replica of a lost log, and cannot hold a partial replica as well.
+    // Without known files, learners are avoided: one may be busy with a replica of a lost log.
+    const withFiles = hosts.filter((node) => hasFiles(node, shard))
     const free = hosts.filter((node) => !row.learning.includes(node))
-    const emptiest = (free.length > 0 ? free : hosts).reduce((least, node) =>
+    const candidates = [withFiles, free].find(({ length }) => length > 0) ?? hosts
+    const emptiest = candidates.reduce((least, node) =>
       replicaCounts.get(node)! < replicaCounts.get(least)! ? node : least,
     )
     replicaCounts.set(emptiest, replicaCounts.get(emptiest)! + 1)

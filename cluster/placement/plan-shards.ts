@@ -6,7 +6,10 @@
 //
 // The table has a row for each shard: `ready` lists its in-sync replicas, the leader first, and `learning` its
 // learners. Hosts are the members that may hold replicas, because they are neither draining nor lost (hosts.ts).
-import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
+//
+// A lost member stays in `ready` until others have replaced its replica, so that it continues from that replica when it
+// returns. Meanwhile it neither leads nor counts as a replica.
+import { nodeOf, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 import { DiskSpace } from './disk-space.ts'
 import { Hosts } from './hosts.ts'
@@ -16,6 +19,7 @@ import { repairingNodes } from '../../protocols/bus/older-members.ts'
  * @param isThere false for nodes that have been unresponsive for so long that their replicas are replaced by new ones
  * on other nodes.
  * @param isSlow true for nodes that keep their replicas, but lead only the shards that no other node can lead.
+ * @param isStarting true for nodes that have yet to report which replicas they have. Balancing waits for them.
  * @returns the rows; the same array if there is nothing to do.
  */
 export function planShards(
@@ -23,6 +27,7 @@ export function planShards(
   isThere: (node: NodeId) => boolean,
   space = new DiskSpace(table),
   isSlow: (node: NodeId) => boolean = () => false,
+  isStarting: (node: NodeId) => boolean = () => false,
 ): readonly TableRow[] {
   // Tracks each host's load during this step: `placeFor` chooses a host, and `learn` adds it to a row as a learner
   const hosts = new Hosts(table, isThere, space)
@@ -31,6 +36,12 @@ export function planShards(
   const replicas = Math.min(table.copies, hosts.all.length)
   const isHost = hosts.has
   const mayLead = (node: NodeId): boolean => isHost(node) && !isSlow(node)
+  const isLeaving = (node: NodeId): boolean => nodeOf(table, node)?.state !== 'member'
+
+  const successorIn = ({ ready }: TableRow): NodeId | undefined => {
+    if (!isThere(ready[0]!)) return ready.find(mayLead) ?? ready.find(isThere)
+    return isSlow(ready[0]!) ? ready.find(mayLead) : undefined
+  }
 
   let changed = false
   // Whether every shard has exactly the wanted number of in-sync replicas, and no learner
@@ -50,28 +61,29 @@ export function planShards(
       else if (row.ready.some(isThere)) settled = false
     } else if (inSync.length >= replicas && row.ready.length > replicas) {
       // Replicas on draining or lost nodes are removed first
-      spare =
-        row.ready.length > inSync.length ? row.ready.filter((node) => !isHost(node)) : [hosts.mostDispensable(inSync)]
+      if (inSync.length < table.copies) spare = row.ready.filter(isLeaving)
+      else if (row.ready.length > inSync.length) spare = row.ready.filter((node) => !isHost(node))
+      else spare = [hosts.mostDispensable(inSync)]
       for (const node of spare) hosts.remove(shard, node)
     }
-    row = withoutSpare(table, row, spare)
+    row = withoutSpare(table, row, spare, isThere)
 
-    const successor = isSlow(row.ready[0]!) ? row.ready.find(mayLead) : undefined
+    const successor = successorIn(row)
     if (successor !== undefined) row = ledBy(row, successor)
 
     if (row !== before) changed = true
-    if (row.learning.length > 0 || row.ready.length !== replicas) settled = false
+    if (row.learning.length > 0 || row.ready.length < replicas || spare.length > 0) settled = false
     return row
   })
   if (changed) return rows
-  if (!settled) return table.rows
+  if (!settled || hosts.all.some(isStarting)) return table.rows
 
   // All shards have their replicas. Only the first improvement that changes something is applied.
   for (const step of [spreadOverZones, relieve, balanceReplicas]) {
     const planned = step(table.rows, hosts)
     if (planned !== table.rows) return planned
   }
-  return balanceLeaders(table.rows, hosts.all, isSlow)
+  return balanceLeaders(table.rows, hosts.all, mayLead)
 }
 
 /** The shards that lack a replica because no node has the disk space for it. */
@@ -93,12 +105,18 @@ export function shardsWithoutRoom(
  * Removes surplus replicas, but only after the remaining nodes have checked that theirs are intact. An empty `verified`
  * in the row requests that check, and each node then adds itself to the list.
  */
-function withoutSpare(table: ClusterTable, row: TableRow, spare: readonly NodeId[]): TableRow {
+function withoutSpare(
+  table: ClusterTable,
+  row: TableRow,
+  spare: readonly NodeId[],
+  isThere: (node: NodeId) => boolean,
+): TableRow {
   const { verified, ...plain } = row
   if (spare.length === 0) return verified === undefined ? row : plain
   const ready = row.ready.filter((node) => !spare.includes(node))
   // `repairingNodes` leaves out older releases, which cannot do the check
-  if (repairingNodes(table, ready).every((node) => verified?.includes(node) === true)) return { ...plain, ready }
+  if (repairingNodes(table, ready.filter(isThere)).every((node) => verified?.includes(node) === true))
+    return { ...plain, ready }
   return verified === undefined ? { ...row, verified: [] } : row
 }
 
@@ -142,7 +160,7 @@ function ledBy(row: TableRow, leader: NodeId): TableRow {
 function balanceLeaders(
   rows: readonly TableRow[],
   hosts: readonly NodeId[],
-  isSlow: (node: NodeId) => boolean,
+  mayLead: (node: NodeId) => boolean,
 ): readonly TableRow[] {
   const ledShards = new Map(hosts.map((node) => [node, 0]))
   const count = (node: NodeId): number => ledShards.get(node) ?? 0
@@ -155,7 +173,7 @@ function balanceLeaders(
     for (const [shard, row] of balanced.entries()) {
       const { ready } = row
       const leader = ready[0]!
-      const next = ready.reduce((least, node) => (!isSlow(node) && count(node) < count(least) ? node : least))
+      const next = ready.reduce((least, node) => (mayLead(node) && count(node) < count(least) ? node : least))
       if (count(leader) - count(next) < 2) continue
 
       balanced[shard] = ledBy(row, next)
@@ -195,8 +213,9 @@ function balanceReplicas(rows: readonly TableRow[], hosts: Hosts): readonly Tabl
     const byLoad = hosts.all.toSorted((a, b) => load(a) - load(b) || a - b)
     for (const from of byLoad.toReversed()) {
       for (const to of byLoad.filter((node) => load(from) - load(node) >= 2)) {
-        const shard = moved.findIndex((row, candidate) => canMove(candidate, row, from, to))
-        if (shard >= 0) return { shard, from, to }
+        const movable = [...moved.keys()].filter((candidate) => canMove(candidate, moved[candidate]!, from, to))
+        const shard = movable.find((candidate) => hosts.hasFiles(to, candidate)) ?? movable[0]
+        if (shard !== undefined) return { shard, from, to }
       }
     }
     return null

@@ -40,6 +40,8 @@ export type ReadOptions = Readonly<{
   isLastAttempt: boolean
   /** A partial replica may respond, because no in-sync replica does. */
   isPartial?: boolean
+  /** Any replica on the node's disk responds at once with what it has. Releases up to 0.7 ignore this. */
+  isStale?: boolean
   /** The replicas may respond in spite of these losses, because the caller warns of them. */
   accepted?: readonly Loss[]
 }>

@@ -40,7 +40,7 @@ export type InventoryListing = Readonly<{ checksum: number; hashes: Uint32Array 
 export type RetentionCutoff = Readonly<{ limit: string; fromMs: number }>
 
 /** Sentences for the status of the hive about a node's losses and pending imports. */
-export type LossReport = Readonly<{ node: NodeId; texts: readonly string[] }>
+export type LossReport = Readonly<{ node: NodeId; texts: readonly string[]; warnings?: readonly string[] }>
 
 export type NamedChecksums = readonly (readonly [name: string, checksum: number])[]
 /** Checksums of what must be equal on all nodes: some flags, and the targets of each job. */

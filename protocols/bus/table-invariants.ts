@@ -2,6 +2,7 @@
 // cannot spread to the other nodes, and every run of the simulator tests them. docs/internals/replication.md explains
 // why each one matters.
 import { assert } from '../../src/base/assert.ts'
+import type { NodeId } from '../../src/model/ids.ts'
 import { firstShardsOf, nodeOf, type ClusterTable, type TableRow } from './cluster-table.ts'
 import { repairingNodes } from './older-members.ts'
 
@@ -44,8 +45,15 @@ export function assertChange(before: ClusterTable, next: ClusterTable): void {
     )
 }
 
-/** What holds for the rows that the planner proposes. Only a node itself can know that its replica has caught up. */
-export function assertPlan(table: ClusterTable, next: readonly TableRow[]): void {
+/**
+ * What holds for the rows that the planner proposes. Only a node itself can know that its replica has caught up.
+ * @param isThere false for lost nodes, which neither verify their replicas nor count.
+ */
+export function assertPlan(
+  table: ClusterTable,
+  next: readonly TableRow[],
+  isThere: (node: NodeId) => boolean = () => true,
+): void {
   for (const [shard, { ready, learning, partial = [], verified = [], logs }] of table.rows.entries()) {
     const row = next[shard]!
     assert(ready.length === 0 || row.ready.length > 0, `shard ${shard}: the last in-sync replica was dropped`)
@@ -59,12 +67,18 @@ export function assertPlan(table: ClusterTable, next: readonly TableRow[]): void
         `shard ${shard}: the new learner is not a member`,
       )
     // A partial replica is promoted only when no other one is left to compare it with
-    const isVerified = repairingNodes(table, row.ready).every(
+    const remaining = row.ready.filter(isThere)
+    const isVerified = repairingNodes(table, remaining).every(
       (node) => verified.includes(node) || partial.includes(node),
     )
     assert(
       isVerified || ready.every((node) => row.ready.includes(node)),
       `shard ${shard}: the remaining replicas are not verified`,
+    )
+    const removed = ready.filter((node) => !row.ready.includes(node))
+    assert(
+      remaining.length >= table.copies || removed.every((node) => nodeOf(table, node)?.state !== 'member'),
+      `shard ${shard}: a member's replica was dropped before others have replaced it`,
     )
     assert(row.logs === logs, `shard ${shard}: the planner has changed the logs`)
   }

@@ -6,7 +6,9 @@
 //
 // If all in-sync replicas of a shard fail, this node polls the others over HTTP for their views: what each knows about
 // the table and the ends of the logs. It then makes a last attempt, in which nodes that are partitioned from NATS may
-// respond too, if they have every record that any node knows of. If that fails as well, it reads a partial replica.
+// respond too, if they have every record that any node knows of. If that fails as well, it reads a partial or stale
+// replica (partial-reads.ts).
+//
 // Unreadable shards and possibly missing samples are reported to the caller as gaps (src/storage/shared/gaps.ts). While
 // NATS is known to be down, a query begins with the poll.
 //
@@ -30,7 +32,7 @@ import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
 import { totalOf } from '../../../protocols/bus/cluster-table.ts'
 import type { Gaps } from '../../storage/shared/gaps.ts'
 import { operations, type LocalRead, type Operation, type SeriesHolders } from '../../storage/shared/operations.ts'
-import type { Membership } from '../../../actors/membership/membership.ts'
+import { inSyncNodes, type Membership } from '../../../actors/membership/membership.ts'
 import type { Peers } from '../peers/peers.ts'
 import { absentPeerMs, longDeadlineMs, partitionedMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
@@ -48,7 +50,8 @@ import type { OwnReplicas } from './replica-responder.ts'
 import { narrowIsolation } from './shard-isolation.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import { assert } from '../../base/assert.ts'
-import { readPartialReplicas } from './partial-reads.ts'
+import { PartialReads, type ReplicaKind } from './partial-reads.ts'
+import type { UnsentSpools } from './unsent-spools.ts'
 import { SettledLeaders } from './settled-leaders.ts'
 import { UnavailableShards } from './unavailable-shards.ts'
 
@@ -75,8 +78,8 @@ type Attempt = Readonly<{
   /** What the nodes have reported for a last attempt; null in other attempts. */
   view: HiveView | null
   signal: Cancellation | undefined
-  /** Set if partial replicas are read. `total` is the number of shards when that read began. */
-  partial?: Readonly<{ total: number | undefined }>
+  /** Set if partial or stale replicas are read. `total` is the number of shards when that read began. */
+  partial?: Readonly<{ total: number | undefined; kind: ReplicaKind }>
 }>
 
 /**
@@ -92,6 +95,8 @@ export class HiveHolders implements SeriesHolders {
   readonly #poller: ViewPoller
   readonly #unavailable: UnavailableShards
   readonly #choice: ReplicaChoice
+  readonly #partialReads: PartialReads
+  readonly #unsentSpools: Pick<UnsentSpools, 'isEmpty' | 'lackingShards'>
   /**
    * Only leaders are read for a while after a follower has failed, because followers keep failing while NATS does not
    * respond.
@@ -105,7 +110,15 @@ export class HiveHolders implements SeriesHolders {
   #probedMs = -Infinity
   #probing: Promise<void> = Promise.resolve()
 
-  constructor(deps: Readonly<{ membership: Membership; own: OwnReplicas; peers: Peers; clock: Clock }>) {
+  constructor(
+    deps: Readonly<{
+      membership: Membership
+      own: OwnReplicas
+      peers: Peers
+      clock: Clock
+      unsentSpools: Pick<UnsentSpools, 'isEmpty' | 'lackingShards'>
+    }>,
+  ) {
     this.#membership = deps.membership
     this.#own = deps.own
     this.#peers = deps.peers
@@ -114,6 +127,8 @@ export class HiveHolders implements SeriesHolders {
     this.#choice = new ReplicaChoice(deps.membership, deps.clock)
     this.#leaders = new SettledLeaders(deps)
     this.#unavailable = new UnavailableShards(deps)
+    this.#partialReads = new PartialReads({ ...deps, isGone: (node) => this.#poller.isGone(node) })
+    this.#unsentSpools = deps.unsentSpools
   }
 
   /** This node's part of a read index; null if it is unreliable now. */
@@ -146,7 +161,7 @@ export class HiveHolders implements SeriesHolders {
    */
   async prepareLocal({ isolation, index }: Visibility): Promise<LocalRead | null> {
     const membership = this.#membership
-    if (index === undefined) return null
+    if (index === undefined || !this.#unsentSpools.isEmpty) return null
     if (this.#own.quietMs > partitionedMs) await this.#probe()
 
     const shards = [...membership.table.rows.keys()]
@@ -190,7 +205,7 @@ export class HiveHolders implements SeriesHolders {
     const failures = new Map<number, string>()
     const losses = new QueryLosses(gaps)
     const haveAllReplicasFailed = (shard: ShardId): boolean =>
-      this.#membership.table.rows[shard]!.ready.every((node) => failures.has(node))
+      inSyncNodes(this.#membership, shard).every((node) => failures.has(node))
     /** Shards that have yet to be read. */
     let pending = this.#membership.table.rows.map((_, shard) => shard)
     let knownShardCount = pending.length
@@ -226,6 +241,9 @@ export class HiveHolders implements SeriesHolders {
     let view: HiveView | null = null
     let hasBegunLastAttempt = false
     const readShards = new Set<ShardId>()
+    // Rules do without the spool of a node that is down
+    const unsent =
+      gaps?.isOfRule === false && !this.#unsentSpools.isEmpty ? await this.#unsentSpools.lackingShards() : []
 
     // Each round is one attempt. Shards whose request fails become pending again.
     while (pending.length > 0) {
@@ -280,6 +298,7 @@ export class HiveHolders implements SeriesHolders {
         for (const shard of shards) {
           assert(!readShards.has(shard), 'a query has read a shard twice, and would count its series twice')
           readShards.add(shard)
+          if (node === this.#membership.number && unsent.includes(shard)) gaps!.lacksSpooled(shard)
         }
         if (gaps !== undefined) for (const shard of shards) view?.noteGaps(gaps, shard, node)
         appendAll(responses, outcome.value)
@@ -365,7 +384,7 @@ export class HiveHolders implements SeriesHolders {
     return gaps.needsWholeRange
   }
 
-  /** Reads these shards from partial replicas, and adds what those lack to `gaps`. */
+  /** Reads these shards from partial or stale replicas, and adds what those lack to `gaps`. */
   #requestPartial<Q, A>(
     unreadable: readonly number[],
     operation: Operation<Q, A>,
@@ -373,16 +392,21 @@ export class HiveHolders implements SeriesHolders {
     gaps: Gaps,
     signal?: Cancellation,
   ): Promise<A[]> {
-    const partial = { total: totalOf(this.#membership.table) }
-    const send = <R, B>(node: NodeId, shards: ShardId[], asked: Operation<R, B>, body: R): Promise<B[]> =>
-      this.#request({ node, shards, isLookedUp: true }, asked, body, { view: null, signal, partial })
+    const total = totalOf(this.#membership.table)
+    const send = <R, B>(
+      node: NodeId,
+      shards: ShardId[],
+      kind: ReplicaKind,
+      asked: Operation<R, B>,
+      body: R,
+    ): Promise<B[]> =>
+      this.#request({ node, shards, isLookedUp: true }, asked, body, { view: null, signal, partial: { total, kind } })
 
-    return readPartialReplicas(unreadable, {
-      membership: this.#membership,
+    return this.#partialReads.read(unreadable, {
       gaps,
       signal,
-      read: (node, shards) => send(node, shards, operation, request),
-      lacking: async (node, shards) => new Map((await send(node, shards, operations.lacking, null)).flat()),
+      read: (node, shards, kind) => send(node, shards, kind, operation, request),
+      lacking: async (node, shards, kind) => (await send(node, shards, kind, operations.lacking, null)).flat(),
     })
   }
 
@@ -406,6 +430,7 @@ export class HiveHolders implements SeriesHolders {
       isIndexed: index !== undefined,
       isLastAttempt: view !== null,
       isPartial: partial !== undefined,
+      ...(partial?.kind === 'stale' && { isStale: true }),
       ...(accepted !== undefined && { accepted }),
     }
 
@@ -468,10 +493,9 @@ export class HiveHolders implements SeriesHolders {
     const defaults = new Map<ShardId, NodeId>()
     const candidates = new Map<ShardId, readonly NodeId[]>()
     for (const shard of shards) {
-      const { ready } = membership.table.rows[shard]!
       const unfailed = losses.preferred(
         shard,
-        ready.filter((node) => !failures.has(node)),
+        inSyncNodes(membership, shard).filter((node) => !failures.has(node)),
       )
       const left = view?.preferred(shard, unfailed) ?? unfailed
       const best = this.#best(left)
@@ -514,7 +538,9 @@ export class HiveHolders implements SeriesHolders {
   }
 
   #unreadableError(shard: ShardId, failures: ReadonlyMap<number, string>): PromhiveError {
-    const why = this.#membership.table.rows[shard]!.ready.map((one) => failures.get(one)).join('; ')
+    const why = inSyncNodes(this.#membership, shard)
+      .map((one) => failures.get(one))
+      .join('; ')
     return new PromhiveError('UNAVAILABLE', `cannot read shard ${shard}: no node that has it answers: ${why}`, {
       shard,
     })

@@ -15,14 +15,14 @@ import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import type { LocalRead, Operation } from '../../storage/shared/operations.ts'
+import { operations, type LocalRead, type Operation } from '../../storage/shared/operations.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { addHints } from '../spooling/hint-sender.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
 import type { ShardReplicas } from '../replicas/shard-replicas.ts'
 import { busyPollMs, replyMs, settledMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
-import { affecting, refuseLosses, spansOf } from '../../storage/shared/losses.ts'
+import { affecting, isGap, refuseLosses, spansOf } from '../../storage/shared/losses.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { ShardProgress } from '../../../protocols/bus/append-report.ts'
 import type { Isolation } from '../../storage/shared/isolation.ts'
@@ -60,7 +60,7 @@ export interface OwnReplicas {
 }
 
 export type ReplicaResponderDependencies = Readonly<{
-  replicas: Pick<ShardReplicas, 'isInUse' | 'isSplitting' | 'isSwitching' | 'isMoving' | 'movesOf'>
+  replicas: Pick<ShardReplicas, 'isInUse' | 'isSplitting' | 'isSwitching' | 'isMoving' | 'movesOf' | 'dropsOf'>
   workers: StorageWorkers
   membership: Membership
   hiveLog: HiveLog
@@ -153,12 +153,18 @@ export class ReplicaResponder implements OwnReplicas {
   async request<Q, A>(operation: Operation<Q, A>, request: Q, about: ReadOptions, signal?: Cancellation): Promise<A[]> {
     const { workers } = this.#deps
     const { shards, accepted = [] } = about
-    const read = await this.prepare(about, isolationOf(operation, request) ?? [])
+    const read =
+      about.isStale === true
+        ? this.#prepareStale(about)
+        : await this.prepare(about, isolationOf(operation, request) ?? [])
 
     // A loss is a time range in which a replica may lack samples. Unless the caller has accepted the loss, the read
     // fails, so that the caller can try another replica
-    const isRefused = ({ shard, id }: Loss): boolean =>
-      shards.includes(shard) && !accepted.some((one) => one.shard === shard && one.id === id)
+    // The caller expects gaps in a replica that is not in-sync, and an upload must not wait for samples that are gone
+    const acceptsGaps = about.isPartial === true || operation.name === operations.writeWindow.name
+    const isAccepted = (loss: Loss): boolean =>
+      (acceptsGaps && isGap(loss)) || accepted.some(({ shard, id }) => shard === loss.shard && id === loss.id)
+    const isRefused = (loss: Loss): boolean => shards.includes(loss.shard) && !isAccepted(loss)
     const throwIfSamplesLost = (losses: readonly Loss[]): void =>
       refuseLosses(affecting(losses, spansOf(operation.name, request)).filter(isRefused))
 
@@ -242,6 +248,25 @@ export class ReplicaResponder implements OwnReplicas {
       }
     }
     return { shards, verify }
+  }
+
+  /** Like `prepare`, for replicas that cannot catch up. They are readable even while their replacement is downloaded. */
+  #prepareStale({ shards, total }: ReadOptions): LocalRead {
+    const { replicas, workers, membership } = this.#deps
+    const drops = shards.map((shard) => replicas.dropsOf(shard))
+    const isReadable = (shard: ShardId, i: number): boolean =>
+      workers.positionOf(shard) !== null &&
+      replicas.dropsOf(shard) === drops[i] &&
+      workers.modulusOf(shard) === modulusOf(shard, total ?? firstShardsOf(membership.table))
+    const check = (): void => {
+      const shard = shards.find((one, i) => !isReadable(one, i))
+      if (shard !== undefined)
+        throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no replica`, { shard })
+    }
+
+    check()
+    workers.sendDeferred(shards)
+    return { shards, verify: async () => check() }
   }
 
   async #waitWhile(condition: () => boolean, waitMs: number): Promise<void> {

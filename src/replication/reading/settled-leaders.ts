@@ -3,7 +3,7 @@
 // A leader applies each record before it acks it. But a new leader may still lack records that its predecessor has
 // acked, so it is trusted only once it is settled: when it has led for `settledMs`.
 import type { Clock } from '../../ports/clock.ts'
-import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
+import { inSyncNodes, leaderOf, type Membership } from '../../../actors/membership/membership.ts'
 import { partitionedMs, settledMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import type { ReadIndex } from '../../storage/shared/isolation.ts'
@@ -70,10 +70,11 @@ export class SettledLeaders {
    */
   #mayMove(shard: ShardId, node: NodeId): boolean {
     const { rows, nodes, copies: replicas } = this.#membership.table
-    const { ready, learning } = rows[shard]!
+    const { learning, verified } = rows[shard]!
     return (
       learning.length > 0 ||
-      ready.length > replicas ||
+      verified !== undefined ||
+      inSyncNodes(this.#membership, shard).length > replicas ||
       nodes.find(({ number }) => number === node)?.state === 'draining'
     )
   }

@@ -16,6 +16,7 @@ import type { ForeignBlock, ImportState, Loss } from '../../../protocols/bus/rep
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import type { Peers } from '../peers/peers.ts'
 import { isEstablished } from '../../../actors/membership/member-machine.ts'
+import { inSyncNodes } from '../../../actors/membership/membership.ts'
 import { lostMs, requestDeadlineMs } from '../../../actors/membership/timers.ts'
 import { operations } from '../../storage/shared/operations.ts'
 import { repairOperations } from '../../storage/shared/repair-operations.ts'
@@ -356,8 +357,9 @@ export class BlockImports {
   #isImported(key: string): boolean {
     const has = (node: NodeId, shard: number): boolean =>
       this.#states.get(node)?.imported.some(([id, keys]) => id === shard && keys.includes(key)) === true
-    return this.#deps.membership.table.rows.every(
-      ({ ready }, shard) => ready.length > 0 && ready.every((node) => has(node, shard)),
+    const { membership } = this.#deps
+    return membership.table.rows.every(
+      ({ ready }, shard) => ready.length > 0 && inSyncNodes(membership, shard).every((node) => has(node, shard)),
     )
   }
 

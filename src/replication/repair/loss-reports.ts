@@ -4,12 +4,13 @@ import type { Bus } from '../../../cluster/ports.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { subjects, type LossReport } from '../../../protocols/bus/subjects.ts'
 import { publish, subscribe } from '../../../cluster/messaging.ts'
+import { largest, smallest } from '../../base/extremes.ts'
 import type { NodeId } from '../../model/ids.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { pollEveryMs } from '../../../actors/membership/timers.ts'
 import type { KnownLosses } from '../../storage/main/known-losses.ts'
-import { printLoss } from '../../storage/shared/losses.ts'
+import { isGap, printLoss, printSpan } from '../../storage/shared/losses.ts'
 import type { BlockImports } from './block-imports.ts'
 import type { BlockOrigins } from './block-origins.ts'
 
@@ -34,6 +35,7 @@ export class LossReports {
     this.#own = () => ({
       node,
       texts: describe(nodeOf(membership.table, node)?.name ?? `node ${node}`, losses, imports, origins.failed.length),
+      warnings: describeGaps(membership, losses),
     })
     const unsubscribe = subscribe(bus, subjects.losses, (report) => {
       if (report.node !== node) this.#reports.set(report.node, { ...report, atMs: clock.monotonicMs() })
@@ -49,10 +51,33 @@ export class LossReports {
     }
   }
 
+  /** What the nodes have yet to repair or import. */
   texts(): string[] {
-    const valid = this.#reports.values().filter(({ atMs }) => this.#clock.monotonicMs() - atMs < validMs)
-    return [this.#own(), ...valid].flatMap(({ texts }) => texts)
+    return this.#all().flatMap(({ texts }) => texts)
   }
+
+  /** The losses that no waiting will end. */
+  warnings(): string[] {
+    return this.#all().flatMap(({ warnings = [] }) => warnings)
+  }
+
+  #all(): LossReport[] {
+    const valid = this.#reports.values().filter(({ atMs }) => this.#clock.monotonicMs() - atMs < validMs)
+    return [this.#own(), ...valid]
+  }
+}
+
+/** Leaves out the replicas that are not in-sync, because a copy will replace them. */
+function describeGaps({ table, number }: Membership, { all }: KnownLosses): string[] {
+  const gaps = all.filter((loss) => isGap(loss) && table.rows[loss.shard]?.ready.includes(number))
+  if (gaps.length === 0) return []
+
+  const shards = new Set(gaps.map(({ shard }) => shard)).size
+  const span = { startMs: smallest(gaps.map(({ startMs }) => startMs)), endMs: largest(gaps.map(({ endMs }) => endMs)) }
+  return [
+    `On ${nodeOf(table, number)?.name}, ${shards} of ${table.rows.length} shards may lack samples ${printSpan(span)}, because the replicas that had them are gone. ` +
+      'Import a backup if you have one, and end the warnings with `promhive cluster verify --accept-losses`',
+  ]
 }
 
 function describe(
@@ -61,7 +86,7 @@ function describe(
   { waitMs, diskWait }: Pick<BlockImports, 'waitMs' | 'diskWait'>,
   failed: number,
 ): string[] {
-  const damage = uncovered.filter(({ isImport }) => isImport !== true)
+  const damage = uncovered.filter((loss) => loss.isImport !== true && !isGap(loss))
   const imports = new Set(
     (waitMs > 0 || diskWait !== null ? all : uncovered).filter(({ isImport }) => isImport).map(({ id }) => id),
   ).size

@@ -3,7 +3,7 @@
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import type { Gaps } from '../../storage/shared/gaps.ts'
-import { lossesOf, refuseLosses } from '../../storage/shared/losses.ts'
+import { isGap, lossesOf, refuseLosses } from '../../storage/shared/losses.ts'
 
 export class QueryLosses {
   readonly #gaps: Gaps | undefined
@@ -27,13 +27,15 @@ export class QueryLosses {
 
   /**
    * Notes the losses of the chosen replica as gaps, and returns them; null if the shard must be left out. Throws
-   * without `gaps`.
+   * without `gaps`. Only clients are told of missed records: see `isGap`.
    */
   accept(shard: ShardId, node: NodeId): readonly Loss[] | null {
     const losses = this.#of(shard, node)
-    if (this.#gaps === undefined) refuseLosses(losses)
-    for (const loss of losses) this.#gaps!.lacksSpan(loss)
-    return losses.length > 0 && this.#gaps!.needsWholeRange ? null : losses
+    const isOfClient = this.#gaps?.isOfRule === false
+    const noted = losses.filter((loss) => isOfClient || !isGap(loss))
+    if (this.#gaps === undefined) refuseLosses(noted)
+    for (const loss of noted) this.#gaps!.lacksSpan(loss)
+    return !noted.every(isGap) && this.#gaps!.needsWholeRange ? null : losses
   }
 
   #of(shard: ShardId, node: NodeId): readonly Loss[] {

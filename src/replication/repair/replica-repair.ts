@@ -17,7 +17,7 @@ import type { PeerResponder } from '../peers/peer-responder.ts'
 import type { ReplicaFetcher } from '../replicas/replica-fetcher.ts'
 import type { ShardReplicas } from '../replicas/shard-replicas.ts'
 import { pollEveryMs, requestDeadlineMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
-import { overlaps, printSpan } from '../../storage/shared/losses.ts'
+import { isGap, overlaps, printSpan } from '../../storage/shared/losses.ts'
 import { repairOperations } from '../../storage/shared/repair-operations.ts'
 import type { BlockImports, BlockImportsDependencies } from './block-imports.ts'
 import { ReplicaComparison, type ReplicaComparisonDependencies } from './replica-comparison.ts'
@@ -197,7 +197,7 @@ export class ReplicaRepair {
   async #isComplete(shard: ShardId): Promise<boolean> {
     const { imports } = this
     const awaitsRoom = (await imports.awaitsRoom()) || imports.diskWaits.has(shard)
-    return this.#lossesOf(shard).every(({ id }) => awaitsRoom && imports.holders(id).length > 0)
+    return this.#lossesOf(shard).every((loss) => isGap(loss) || (awaitsRoom && imports.holders(loss.id).length > 0))
   }
 
   /** Repairs one range after the other, so that the disk holds the duplicate samples of only one range at a time. */

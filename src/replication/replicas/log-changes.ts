@@ -208,6 +208,8 @@ export class LogChanges {
       first === replica.log ? [replica, ...others.positions] : others.positions,
     )
     if (isOver()) return null
+    // The responses may describe the new log of a later table, which looks like the old one if both are empty.
+    if (logOf(membership.table.rows[shard]!) !== first) return undefined
     if (isThere && first === replica.log) return replica
     // Another node has created the stream since `#mayBegin`, so the next poll switches to it.
     if (isThere && endsAtBase(row, replica)) return undefined

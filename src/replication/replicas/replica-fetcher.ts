@@ -13,7 +13,8 @@ import { isBlockOf, removeReplicaFiles, shardDirectory } from '../../storage/sha
 import type { Peers } from '../peers/peers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import { loadManifest, readManifest, type Manifest } from '../../storage/shared/manifest-file.ts'
-import { overlaps, spanOf } from '../../storage/shared/losses.ts'
+import { isGap, overlaps, spanOf } from '../../storage/shared/losses.ts'
+import { repairOperations } from '../../storage/shared/repair-operations.ts'
 import { readMeta } from '../../tsdb/block/meta.ts'
 import { claimBlocks } from '../repair/block-origins.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
@@ -54,7 +55,7 @@ export class ReplicaFetcher {
    * @param clear drops this node's old replica of the shard. It is called after the download, before the new files are
    * moved into place.
    * @param reusesBlocks whether local blocks may be used instead of downloading those of the same names. Pass false for
-   * a partial replica, whose blocks may lack samples.
+   * a replica whose blocks may lack samples outside of its recorded gaps.
    */
   async make(
     shard: ShardId,
@@ -95,7 +96,12 @@ export class ReplicaFetcher {
       for (const block of disk.list(`${directory}/blocks`))
         if (!blocks.some(([name]) => name === block)) disk.remove(`${directory}/blocks/${block}`)
       for (const path of filesBelow(disk, directory)) if (!wanted.has(path)) disk.remove(path)
-      for (const [block, own] of blocks) if (reusesBlocks && intact.has(block)) this.#reuse(directory, own)
+      const ownManifest = loadManifest(disk, shardDirectory(dataDirectory, shard))
+      const ownGaps = ownManifest.losses.filter(isGap)
+      const hasGap = (block: string): boolean =>
+        ownManifest.blocks.some((one) => one.ulid === block && ownGaps.some((gap) => overlaps(gap, one)))
+      for (const [block, own] of blocks)
+        if (reusesBlocks && intact.has(block) && !hasGap(block)) this.#reuse(directory, own)
       for (const file of files) await this.#file(directory, transferId, file, from, progress)
       const tombstones = foreign.flatMap(([, own]) => own).filter((file) => !isIdentifiedBySize(file))
       disk.remove(`${directory}/deletions`)
@@ -104,6 +110,12 @@ export class ReplicaFetcher {
       claimBlocks(disk, `${directory}/blocks`, this.#deps.hive)
       const deletionsIn = (path: string): number => loadManifest(disk, path).deletedUntil
       const hasAllDeletions = deletionsIn(shardDirectory(dataDirectory, shard)) === deletionsIn(`${directory}/shard`)
+      // The old replica may have the samples of the source's gap, and `rescue` keeps only blocks
+      if (manifest?.losses.some(isGap) === true)
+        await this.#deps.workers.requestOwner(shard, repairOperations.saveHead, {
+          shard,
+          directory: `${directory}/head`,
+        })
       await clear()
       const kept = manifest === null ? [] : this.#rescue(shard, directory, manifest, reusesBlocks && hasAllDeletions)
       this.#place(shard, directory, kept)

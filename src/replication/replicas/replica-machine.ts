@@ -18,31 +18,39 @@ export type Role = 'ready' | 'learning' | 'partial' | 'spare' | 'none'
  */
 export type Held = 'nothing' | 'outdated' | 'former' | 'current'
 
-/**
- * `mayCopy`: the node is below its limit of simultaneous work on replicas and has room for the replica if that is new.
- */
-type Reconcile = Readonly<{ type: 'reconcile'; role: Role; held: Held; mayCopy: boolean }>
+type Reconcile = Readonly<{
+  type: 'reconcile'
+  role: Role
+  held: Held
+  /** The node is below its limit of simultaneous work on replicas, and has room for the replica if that is new. */
+  mayCopy: boolean
+  /** The rule for deleting allows it (replica-removal.ts), and the planner is not about to hand the shard back. */
+  mayDrop: boolean
+  /** The table relies on this replica, because the shard has no better one. */
+  isLastResort: boolean
+}>
 
 const when = (guard: (event: Reconcile) => boolean) => ({
   guard: ({ event }: Readonly<{ event: Reconcile }>) => guard(event),
 })
 
 const reconcile = [
+  { ...when(({ held, isLastResort }) => held === 'outdated' && isLastResort), target: 'resuming' },
+  { ...when(({ role, held }) => role === 'ready' && (held === 'nothing' || held === 'outdated')), target: 'demoting' },
   { ...when(({ held, mayCopy }) => held === 'outdated' && mayCopy), target: 'renewing' },
   {
     ...when(({ role, held, mayCopy }) => role === 'learning' && (held === 'nothing' || held === 'current') && mayCopy),
     target: 'copying',
   },
-  { ...when(({ role, held }) => role === 'ready' && held === 'nothing'), target: 'demoting' },
   {
     ...when(({ role, held }) => (role === 'partial' || role === 'spare') && held === 'nothing'),
     target: 'startingPartial',
   },
   { ...when(({ role, held }) => role === 'spare' && held === 'current'), target: 'yielding' },
-  { ...when(({ role, held }) => role === 'none' && held === 'current'), target: 'dropping' },
+  { ...when(({ role, held, mayDrop }) => role === 'none' && held === 'current' && mayDrop), target: 'dropping' },
 ] as const
 
-/** In these states the replica serves no queries, and its work is never interrupted. */
+/** In these states the replica serves queries only as a stale one, and its work is never interrupted. */
 const moving = { tags: 'moving', on: { done: 'idle' } } as const
 
 export const replicaMachine = setup({ types: { events: {} as Reconcile | Readonly<{ type: 'done' }> } }).createMachine({
@@ -56,9 +64,11 @@ export const replicaMachine = setup({ types: { events: {} as Reconcile | Readonl
     // Writes the samples that only this outdated replica has to the current log. Then replaces the replica with a new
     // copy, or drops it.
     renewing: moving,
-    // The table lists an in-sync replica that this node does not have. Makes the node a learner, so that it copies the
+    // The table lists an in-sync replica that is missing or outdated. Makes the node a learner, so that it copies the
     // replica again.
     demoting: moving,
+    // Lets an outdated replica continue after the records that it has missed.
+    resuming: moving,
     // Builds a partial replica from the records that the log still has.
     startingPartial: moving,
     // Removes the partial replica from the table if an in-sync replica has caught up. The partial replica serves

@@ -37,6 +37,11 @@ export class ReplicaRoom {
     this.#retry = retry
   }
 
+  /** Whether a replica was refused in the last minute. */
+  get isShort(): boolean {
+    return this.#deps.clock.monotonicMs() - this.#warnedMs < warnEveryMs
+  }
+
   /**
    * Whether this node has the room to begin copying a shard. After a refusal, the shard is refused until `retry` is
    * called.

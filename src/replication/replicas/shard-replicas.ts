@@ -12,7 +12,7 @@ import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { firstModulusOf, modulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
-import type { Clock } from '../../ports/clock.ts'
+import { every, type Clock } from '../../ports/clock.ts'
 import { owes, divergenceOf, withBrought, withReturned } from '../../../cluster/placement/later-logs.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
 import { operationRequest } from '../peers/operation-request.ts'
@@ -30,6 +30,7 @@ import { replicaMachine, type Held, type Role } from './replica-machine.ts'
 import { ReplicaRoom } from './replica-room.ts'
 import {
   busyPollMs,
+  housekeepingEveryMs,
   requestDeadlineMs,
   retryMs,
   slowRetryMs,
@@ -37,6 +38,8 @@ import {
 } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import { assert } from '../../base/assert.ts'
+import { beginsWithGap, gapsIn, isGap } from '../../storage/shared/losses.ts'
+import { mayBeHandedBack, mayDelete, type Removal } from './replica-removal.ts'
 
 export type ShardReplicasDependencies = Readonly<{
   workers: StorageWorkers
@@ -64,7 +67,13 @@ type Replica = {
    * read.
    */
   moves: number
+  /** Counts the deletions of the replica. */
+  drops: number
   isOutdated: boolean
+  /** The samples that only this outdated replica had are in the current log. */
+  isHandedOver: boolean
+  /** This node has seen the planner prepare the replica's removal, so it was not removed during an absence. */
+  isGivenUp: boolean
   /** A call of `#report` is in progress. */
   isReporting: boolean
 }
@@ -77,13 +86,13 @@ const transfersAtOnceMax = 2
 export class ShardReplicas {
   readonly #deps: ShardReplicasDependencies
   readonly #replicas: Replica[] = []
-  readonly #unwatch: () => void
+  readonly #stops: readonly (() => void)[]
   readonly #room: ReplicaRoom
   #stopped = false
 
   constructor(deps: ShardReplicasDependencies) {
     this.#deps = deps
-    this.#unwatch = deps.membership.onChange(this.#poll)
+    this.#stops = [deps.membership.onChange(this.#poll), every(deps.clock, housekeepingEveryMs, this.#checkIdle)]
     this.#room = new ReplicaRoom(deps, this.#poll)
     this.#poll()
   }
@@ -91,7 +100,15 @@ export class ShardReplicas {
   /** The state of a shard's replica. It is created on first use, because splits add shards. */
   #of(shard: ShardId): Replica {
     while (this.#replicas.length <= shard)
-      this.#replicas.push({ life: new LifeCycle(replicaMachine), moves: 0, isOutdated: false, isReporting: false })
+      this.#replicas.push({
+        life: new LifeCycle(replicaMachine),
+        moves: 0,
+        drops: 0,
+        isOutdated: false,
+        isHandedOver: false,
+        isGivenUp: false,
+        isReporting: false,
+      })
     return this.#replicas[shard]!
   }
 
@@ -102,7 +119,9 @@ export class ShardReplicas {
       if (![...ready, ...learning, ...partial].includes(membership.number)) return []
       const { fetched: bytesFetched, all: bytesAll } = fetcher.progress.get(shard) ?? { fetched: 0, all: 0 }
       const behind = workers.holds(shard) ? Math.max(0, log.end(shard) - workers.receivedTo(shard)) : 0
-      const isDamaged = workers.losses.uncovered.some((loss) => loss.shard === shard && loss.isImport !== true)
+      const isDamaged = workers.losses.uncovered.some(
+        (loss) => loss.shard === shard && loss.isImport !== true && !isGap(loss),
+      )
       return [{ node: membership.number, shard, behind, bytesFetched, bytesAll, isDamaged }]
     })
   }
@@ -175,6 +194,11 @@ export class ShardReplicas {
     return this.#of(shard).moves
   }
 
+  /** Like `movesOf`, for a query that also reads replicas while they are being replaced. */
+  dropsOf(shard: ShardId): number {
+    return this.#of(shard).drops
+  }
+
   #roleIn({ ready, learning, partial = [] }: TableRow, held: Held): Role {
     const { membership } = this.#deps
     const { number } = membership
@@ -211,15 +235,58 @@ export class ShardReplicas {
       if (owes(row, membership.number) && !isDiverged && (held === 'nothing' || this.isInUse(shard)))
         this.#report(shard)
       if (this.isMoving(shard)) return
-      const { life } = this.#of(shard)
+      const replica = this.#of(shard)
+      const { life } = replica
       const role = this.#roleIn(row, held)
+      if (role === 'ready') replica.isGivenUp = row.verified !== undefined
       // In a large hive, a node has nothing to do with most shards, so skip the work below for such shards.
       if (role === 'none' && held === 'nothing') return
       const moving = [...this.#replicas.keys()].filter((other) => this.isMoving(other))
       const isNew = role === 'learning' && held === 'nothing'
+      const mayDrop = role === 'none' && this.#mayDrop(shard)
+      const isLastResort = held === 'outdated' && this.#isLastResort(shard)
+      // An outdated replica that can be neither replaced nor dropped has nothing to do after its hand-over
+      const isKept = role === 'none' ? !mayDrop : role !== 'ready' && this.#sources(shard).length === 0
+      if (held === 'outdated' && replica.isHandedOver && isKept && !isLastResort && !owes(row, membership.number))
+        return
       const mayCopy = moving.length < transfersAtOnceMax && (!isNew || this.#room.admits(shard, moving))
-      if (life.send({ type: 'reconcile', role, held, mayCopy })) this.#enter(shard, life.state as Work)
+      if (life.send({ type: 'reconcile', role, held, mayCopy, mayDrop, isLastResort }))
+        this.#enter(shard, life.state as Work)
     })
+  }
+
+  /** Covers what no change of the table announces. */
+  readonly #checkIdle = (): void => {
+    const { membership, workers } = this.#deps
+    if (membership.isPartitioned) return
+    // A replica learns from its next record that its log was replaced. In an idle shard, none may come
+    for (const shard of membership.table.rows.keys())
+      if (this.#held(shard) === 'former' && !this.followsLog(shard) && !this.isMoving(shard))
+        void workers.followAgain(shard)
+    this.#poll()
+  }
+
+  /** Whether to delete a replica that the table does not list. */
+  #mayDrop(shard: ShardId): boolean {
+    const { membership } = this.#deps
+    if (!mayDelete(membership, shard, { kind: 'surplus', inSync: this.#sources(shard) })) return false
+    return this.#of(shard).isGivenUp || this.#room.isShort || !mayBeHandedBack(membership)
+  }
+
+  /** Whether an outdated replica must continue, as the only in-sync replica or as a partial one. */
+  #isLastResort(shard: ShardId): boolean {
+    const { table, number } = this.#deps.membership
+    const row = table.rows[shard]!
+    if (row.ready.includes(number)) return row.ready.length === 1
+    // One of a lost log is only read as a stale replica, because it may have samples to hand over
+    const isOnlyBehind = this.followsLog(shard) && divergenceOf(row, number) === null
+    return isOnlyBehind && row.partial?.includes(number) === true && this.#sources(shard).length === 0
+  }
+
+  /** The other live nodes that the table lists with an in-sync replica. */
+  #sources(shard: ShardId): NodeId[] {
+    const { membership } = this.#deps
+    return membership.table.rows[shard]!.ready.filter((node) => node !== membership.number && membership.isAlive(node))
   }
 
   /**
@@ -250,6 +317,7 @@ export class ShardReplicas {
         // Other work can interrupt `yielding`. That work then sends `done` itself.
         if (replica.life.state !== state) return
         if (!workers.holds(shard)) replica.isOutdated = false
+        replica.isHandedOver &&= replica.isOutdated
         replica.life.send({ type: 'done' })
         this.#poll()
       })
@@ -262,7 +330,9 @@ export class ShardReplicas {
       case 'renewing':
         return this.#renew(shard)
       case 'demoting':
-        return this.#deps.membership.demote(shard)
+        return this.#demote(shard)
+      case 'resuming':
+        return this.#resume(shard)
       case 'startingPartial':
         return this.#startPartial(shard)
       case 'yielding':
@@ -270,6 +340,22 @@ export class ShardReplicas {
       case 'dropping':
         return this.#dropSpare(shard)
     }
+  }
+
+  async #demote(shard: ShardId): Promise<void> {
+    const { membership, workers, clock } = this.#deps
+    while (membership.isPartitioned && !this.#stopped) await clock.sleep(slowRetryMs)
+    if (!this.#stopped && !(workers.holds(shard) && this.#isLastResort(shard))) await membership.demote(shard)
+  }
+
+  async #resume(shard: ShardId): Promise<void> {
+    const { workers, logger } = this.#deps
+    this.#of(shard).isOutdated = false
+    await workers.followAgain(shard)
+    logger.warn(
+      { shard },
+      'No node with an in-sync replica of a shard is available: this node continues its older replica after a gap',
+    )
   }
 
   /**
@@ -291,11 +377,11 @@ export class ShardReplicas {
 
   /**
    * Removes the partial replica from the table if an in-sync replica has caught up and responds. The state `dropping`
-   * then deletes the files.
+   * then deletes the files, once the shard has all its replicas.
    */
   async #dropPartial(shard: ShardId): Promise<void> {
     const { membership, clock, logger } = this.#deps
-    if (!(await this.#isInSyncElsewhere(shard))) return clock.sleep(slowRetryMs)
+    if ((await this.#inSyncElsewhere(shard)).length === 0) return clock.sleep(slowRetryMs)
     logger.info({ shard }, 'A node with an in-sync replica of a shard responds again')
     await membership.dropPartial(shard)
   }
@@ -322,8 +408,8 @@ export class ShardReplicas {
       })
   }
 
-  /** Whether a live node's in-sync replica has reached the end of the log, and all records of the local replica. */
-  async #isInSyncElsewhere(shard: ShardId): Promise<boolean> {
+  /** The other nodes whose in-sync replica has reached the end of the log, and all records of the local replica. */
+  async #inSyncElsewhere(shard: ShardId): Promise<NodeId[]> {
     const { membership, peers, hiveLog, workers } = this.#deps
     const { end } = await hiveLog.status.refresh(shard)
     // NATS reports a lost log as empty, so the local replica may be further ahead.
@@ -335,12 +421,15 @@ export class ShardReplicas {
       isLookedUp: false,
       isLastAttempt: false,
     }
-    for (const node of membership.table.rows[shard]!.ready.filter((one) => membership.isAlive(one))) {
-      const request = operationRequest(operations.status, null, about)
-      const response = await peers.request(node, request, requestDeadlineMs).catch(() => null)
-      if (response !== null) return true
-    }
-    return false
+    const request = operationRequest(operations.lacking, null, about)
+    const nodes = this.#sources(shard)
+    const outcomes = await Promise.allSettled(nodes.map((node) => peers.request(node, request, requestDeadlineMs)))
+    return nodes.filter((_, i) => outcomes[i]!.status === 'fulfilled')
+  }
+
+  async #hasSkippedRecords(shard: ShardId): Promise<boolean> {
+    const { workers } = this.#deps
+    return workers.holds(shard) && (await workers.requestAbout([shard], operations.lacking, null)).flat().length > 0
   }
 
   async #copy(shard: ShardId): Promise<void> {
@@ -351,47 +440,52 @@ export class ShardReplicas {
     const startMs = clock.monotonicMs()
     const replica = this.#of(shard)
     const { isOutdated } = replica
-    const isPartial =
-      workers.holds(shard) && (await workers.requestAbout([shard], operations.lacking, null)).flat().length > 0
-    const isNew = !workers.holds(shard) || isPartial
+    const isPartial = await this.#hasSkippedRecords(shard)
+    const gaps = gapsIn(workers.losses.all, shard)
+    const isNew = !workers.holds(shard) || beginsWithGap(gaps)
     let until = 0
-    if (isNew || isOutdated) {
-      const sources = membership.table.rows[shard]!.ready.filter(
-        (node) => node !== membership.number && membership.isAlive(node),
-      )
+    if (isNew || isPartial || isOutdated) {
+      const sources = this.#sources(shard)
       // A source needs some disk space to prepare the transfer.
       const from = sources.find((node) => !diskSpaceOf(membership).isFull(node)) ?? sources[0]
       if (from === undefined)
         throw new PromhiveError('UNAVAILABLE', `no node that has shard ${shard} is alive`, { shard })
       const clear = async (): Promise<void> => {
-        if (isOutdated) await this.#drop(shard, !isPartial)
-        else if (isPartial) await this.#dropSpare(shard)
-        replica.isOutdated = false
+        // `hold` waits until the new replica has caught up with the known end of the log, so update that end. If NATS
+        // has failed during the download, the old replica stays.
+        await log.refresh(shard)
+        if (isPartial && !isOutdated) await this.#checkLogHasRecords(shard)
+        if (workers.holds(shard)) await this.#drop(shard, { kind: 'replaced' })
+        replica.isOutdated = replica.isHandedOver = false
       }
       // The source must know of its damage before its files replace local files that may be intact.
-      if (isOutdated) await this.#deps.peers.request(from, { kind: 'scrub', shard }, transferDeadlineMs)
-      const made = await fetcher.make(shard, from, clear, !isPartial)
+      if (isOutdated || !isNew) await this.#deps.peers.request(from, { kind: 'scrub', shard }, transferDeadlineMs)
+      const made = await fetcher.make(shard, from, clear, !isPartial || gaps.length > 0)
       try {
-        // `hold` opens the replica and waits until it has caught up with the known end of the log, so update that end
-        // first.
-        await log.refresh(shard)
         await workers.hold(shard)
       } finally {
         await made.release()
       }
+      // The next attempt must wait, because it gets the same files until the source has written a snapshot.
+      if (replica.isOutdated)
+        throw new PromhiveError('UNAVAILABLE', `the copy of shard ${shard} cannot continue in its log`, { shard })
       until = made.until
     } else await this.#catchUp(shard)
     // If the log was replaced or the shard has split since the copy began, this replica must not become an in-sync one.
     if (!this.isInUse(shard) || replica.isOutdated) return
+    // The sources may have failed meanwhile, and a partial replica reaches the end of the log by skipping records.
+    const isListedAsPartial = membership.table.rows[shard]!.partial?.includes(membership.number) === true
+    if (isListedAsPartial && (await this.#hasSkippedRecords(shard))) return
     // The source node had received the log up to `until`. Its files may end earlier, and NATS may have lost the records
     // in between. A replica without these records must not become in-sync, because the source could then drop the only
     // replica that has them.
     if (workers.receivedTo(shard) < until) {
-      await this.#drop(shard, true)
+      await this.#drop(shard, { kind: 'incomplete' })
       throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that another node has`, { shard })
     }
-    if (isNew && !(await this.#deps.diskRoom.keeps(shard)) && (await this.#isInSyncElsewhere(shard))) {
-      await this.#dropSpare(shard)
+    if (isNew && !(await this.#deps.diskRoom.keeps(shard)) && (await this.#inSyncElsewhere(shard)).length > 0) {
+      await this.#checkLogHasRecords(shard)
+      await this.#drop(shard, { kind: 'oversized' })
       throw new PromhiveError('STORAGE_FULL', `the replica of shard ${shard} does not fit within the retention size`, {
         shard,
       })
@@ -427,13 +521,16 @@ export class ShardReplicas {
   async #renew(shard: ShardId): Promise<void> {
     const { membership, workers, handOver, logger } = this.#deps
     while (membership.isPartitioned && !this.#stopped) await this.#deps.clock.sleep(slowRetryMs)
-    await membership.demote(shard)
+    // The table may have changed meanwhile. `#poll` then selects other work.
+    if (this.#stopped || this.#isLastResort(shard) || membership.table.rows[shard]!.ready.includes(membership.number))
+      return
+    const replica = this.#of(shard)
     const position = workers.positionOf(shard)
     if (position === null)
       throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} is not open yet`, { shard })
     const diverged = divergenceOf(membership.table.rows[shard]!, membership.number)
     const offset = Math.min(sharedUntil(membership.table.rows[shard]!, position), diverged?.from ?? Infinity)
-    if (offset < position.offset) {
+    if (offset < position.offset && (!replica.isHandedOver || owes(membership.table.rows[shard]!, membership.number))) {
       const {
         samples,
         fromMs,
@@ -451,30 +548,38 @@ export class ShardReplicas {
       )
     }
     await membership.changeLogs!(shard, (row) => withBrought(row, membership.number))
-    const { ready, learning } = membership.table.rows[shard]!
-    if ([...ready, ...learning].includes(membership.number)) return this.#copy(shard)
-    await this.#drop(shard, false)
+    replica.isHandedOver = true
+
+    const { learning, partial = [] } = membership.table.rows[shard]!
+    if (learning.includes(membership.number)) return this.#copy(shard)
+    if (partial.includes(membership.number)) return this.#dropPartial(shard)
+    if (this.#mayDrop(shard)) await this.#dropSpare(shard)
   }
 
-  /**
-   * Drops a partial or unassigned replica, but only if the log has all its records: otherwise the replica may hold the
-   * only copy of some records.
-   */
+  /** Drops a replica that the table does not list, once enough other nodes have confirmed that they are in sync. */
   async #dropSpare(shard: ShardId): Promise<void> {
+    const { membership, clock } = this.#deps
+    const removal = { kind: 'surplus', inSync: await this.#inSyncElsewhere(shard) } as const
+    if (!this.#of(shard).isHandedOver) await this.#checkLogHasRecords(shard)
+    if (mayDelete(membership, shard, removal)) await this.#drop(shard, removal)
+    else await clock.sleep(slowRetryMs)
+  }
+
+  /** Throws if the replica may hold the only copy of some records. */
+  async #checkLogHasRecords(shard: ShardId): Promise<void> {
     const { workers, hiveLog } = this.#deps
     const { end } = await hiveLog.status.refresh(shard)
     if (end < workers.receivedTo(shard) || !this.isInUse(shard))
       throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that this node has`, { shard })
-    await this.#drop(shard, false)
   }
 
-  async #drop(shard: ShardId, keepsBlocks: boolean): Promise<void> {
+  async #drop(shard: ShardId, removal: Removal): Promise<void> {
     const { membership, workers, hiveLog, logger } = this.#deps
-    const { ready } = membership.table.rows[shard]!
-    assert(
-      keepsBlocks || ready.length !== 1 || ready[0] !== membership.number,
-      `the last in-sync replica of shard ${shard} is dropped`,
-    )
+    assert(mayDelete(membership, shard, removal), `a needed replica of shard ${shard} is deleted as ${removal.kind}`)
+
+    // The next copy reuses the blocks
+    const keepsBlocks = removal.kind === 'replaced' || removal.kind === 'incomplete'
+    this.#of(shard).drops++
     await workers.drop(shard, keepsBlocks)
     hiveLog.forget(shard)
     logger.info(
@@ -500,6 +605,6 @@ export class ShardReplicas {
 
   stop(): void {
     this.#stopped = true
-    this.#unwatch()
+    for (const stop of this.#stops) stop()
   }
 }

@@ -17,7 +17,7 @@ import type { HintRequest, SpooledId } from '../../../protocols/bus/peer-message
 import type { SendToPeer } from '../../../protocols/bus/peer-responses.ts'
 import { operations, type HintedRecord, type RecordId } from '../../storage/shared/operations.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
-import type { Membership } from '../../../actors/membership/membership.ts'
+import { nodesWithFiles, type Membership } from '../../../actors/membership/membership.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
 import { skippedBefore } from '../writing/shard-writer.ts'
 import { backlogRecordsMin, type Spool } from './spool.ts'
@@ -93,10 +93,13 @@ export class HintSender {
     this.#timer?.cancel()
   }
 
-  /** The nodes with an in-sync or partial replica of a shard. */
+  /** The nodes that queries read: those with an in-sync or partial replica, or with any replica if these are down. */
   #holders(shard: ShardId): number[] {
-    const { ready, partial = [] } = this.#deps.membership.table.rows[shard]!
-    return [...ready, ...partial]
+    const { membership } = this.#deps
+    const { ready, partial = [] } = membership.table.rows[shard]!
+    const listed = [...ready, ...partial]
+    if (!listed.every((node) => membership.isTakenOver(node))) return listed
+    return [...new Set([...listed, ...nodesWithFiles(membership, shard)])]
   }
 
   /** The shards with spooled records that replicas have yet to apply from the log. */

@@ -4,14 +4,14 @@
 // offset.
 //
 // While the trimming node is down, no other node takes over: the down node's replica will need the log to catch up,
-// unless the planner replaces that replica.
+// until it counts as lost and the planner makes another node the leader.
 import { smallest } from '../../base/extremes.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import type { Bus, SharedLog } from '../../../cluster/ports.ts'
 import { subjects, type NeededOffsets } from '../../../protocols/bus/subjects.ts'
 import { publish, subscribe } from '../../../cluster/messaging.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import { abandonedMs, housekeepingEveryMs } from '../../../actors/membership/timers.ts'
+import { abandonedMs, housekeepingEveryMs, lostMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 
 export type TrimmingDependencies = Readonly<{
@@ -42,11 +42,10 @@ export function trimLogs({ bus, clock, membership, log, needed }: TrimmingDepend
     hear({ node: number, needs })
     publish(bus, subjects.neededOffsets, { node: number, needs })
     for (const [shard, { ready: listed, learning, verified }] of table.rows.entries()) {
-      // A node that is down stays listed while the other replicas cannot be verified. Ignore such a node after a while,
-      // or its untrimmed log would fill the NATS servers.
-      const ready = listed.filter(
-        (node) => verified === undefined || node === number || membership.sinceHeartbeatMs(node) < abandonedMs,
-      )
+      // A node that is down stays listed until its replica is replaced, and its untrimmed log would fill the NATS
+      // servers. The wait is longer during a replacement, which may find that the other replicas are damaged.
+      const waitMs = learning.length > 0 || verified !== undefined ? abandonedMs : lostMs
+      const ready = listed.filter((node) => node === number || membership.sinceHeartbeatMs(node) < waitMs)
       const before = smallest([...ready, ...learning].map((node) => byNode.get(node)?.get(shard) ?? 0))
       if (before <= log.first(shard)) continue
       if (ready[0] === number) void log.trim(shard, before)

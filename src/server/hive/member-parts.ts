@@ -14,6 +14,7 @@ import type { Bus, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
 import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
 import { broughtBlocksReceiver, distributeBroughtBlocks } from '../../replication/older-releases/brought-blocks.ts'
 import { ReplicaResponder } from '../../replication/reading/replica-responder.ts'
+import { UnsentSpools } from '../../replication/reading/unsent-spools.ts'
 import { ReplicaFetcher } from '../../replication/replicas/replica-fetcher.ts'
 import { DiskRoom } from '../../replication/disk/disk-room.ts'
 import { Availability } from '../../replication/maintenance/availability.ts'
@@ -113,6 +114,8 @@ export type MemberParts = Readonly<{
   unsettled(): string[]
   /** Tests the replicas of all nodes. */
   nodeReports(): Promise<StopFacts['reports']>
+  /** Describes the samples that the hive has lost. */
+  lossWarnings(): string[]
   stop(): void
 }>
 
@@ -135,7 +138,8 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
 
   // Queries, also while NATS is down. `own` reads this node's replicas, and `holders` chooses a replica for each shard
   const own = new ReplicaResponder({ ...deps, replicas })
-  const holders: HiveHolders = new HiveHolders({ membership, own, peers, clock })
+  const unsentSpools = new UnsentSpools({ membership, own, peers, clock })
+  const holders: HiveHolders = new HiveHolders({ membership, own, peers, clock, unsentSpools })
   // Queries assume for a while that other nodes have spooled records: NATS may have been down together with this node,
   // and their reports have not arrived yet
   holders.noteBacklog(absentPeerMs)
@@ -203,9 +207,11 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     },
     unsettled: () => [...lossReports.texts(), ...splitter.progress(), ...unsettledLogs(deps, replicas)],
     nodeReports: () => nodeReports({ membership, own, peers }),
+    lossWarnings: () => lossReports.warnings(),
     stop() {
       isStopped = true
-      for (const part of [replicas, hints, responder, splitter, autoSplit, repair, lossReports, diskRoom]) part?.stop()
+      for (const part of [replicas, unsentSpools, hints, responder, splitter, autoSplit, repair, lossReports, diskRoom])
+        part?.stop()
       for (const stop of stops) stop()
     },
   }
@@ -234,7 +240,7 @@ function unsettledLogs(
     ...(shardsLackingSamples === 0
       ? []
       : [`${shardsLackingSamples} shards lack samples that other nodes may have, and wait for them`]),
-    ...(outdated === 0 ? [] : [`${outdated} copies of this node give the new logs what only they have`]),
+    ...(outdated === 0 ? [] : [`${outdated} replicas of this node have missed records, and wait to be updated`]),
     ...(recordsSpooled === 0 ? [] : [`${recordsSpooled} records wait on this node’s disk for the NATS servers`]),
   ]
 }

@@ -273,10 +273,10 @@ export class MemberStorage implements HivePart {
     return membership.table.rows[shard]?.partial?.includes(membership.number) === true
   }
 
-  /** Called if the log lacks records that a replica needs. Rebuilds the replica; false if no other node has one. */
+  /** Called if the log lacks records that a replica needs. Rebuilds the replica; false if it is the only in-sync one. */
   isCopiedAnew(shard: ShardId): boolean {
     const { membership, logger } = this.#deps
-    if (membership.table.rows[shard]!.ready.every((node) => node === membership.number)) return false
+    if (isAlone(membership.table.rows[shard]!, membership.number)) return false
     logger.warn(
       { shard },
       'The log no longer contains the records that the replica of a shard lacks: the replica is replaced',
@@ -427,9 +427,13 @@ export class MemberStorage implements HivePart {
 
   warnings(): string[] {
     const { server } = this.#slowServers
+    const losses = this.#parts?.lossWarnings() ?? []
     return server === null
-      ? []
-      : [`The NATS server ${server} was slow in the last ten minutes, and was asked to hand over its streams`]
+      ? losses
+      : [
+          ...losses,
+          `The NATS server ${server} was slow in the last ten minutes, and was asked to hand over its streams`,
+        ]
   }
 
   metrics(): MetricFamily[] {

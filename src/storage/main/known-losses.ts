@@ -2,7 +2,7 @@
 // that found it.
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { Gaps } from '../shared/gaps.ts'
-import { affecting, spansOf } from '../shared/losses.ts'
+import { affecting, isGap, spansOf } from '../shared/losses.ts'
 
 export class KnownLosses {
   #ofWorkers: (readonly Loss[])[] = []
@@ -11,7 +11,7 @@ export class KnownLosses {
   readonly #watchers = new Set<Map<string, Loss>>()
   #onNew: (() => void) | null = null
   all: readonly Loss[] = []
-  /** The number of losses since the start, without pending imports. */
+  /** The number of losses since the start, without pending imports and gaps, which are no sign of damage. */
   found = 0
 
   /** The losses that affect reads. */
@@ -41,7 +41,7 @@ export class KnownLosses {
   #update(losses: readonly Loss[]): void {
     const known = new Set(this.all.map(keyOf))
     const added = losses.filter((loss) => !known.has(keyOf(loss)))
-    this.found += added.filter(({ isImport }) => isImport !== true).length
+    this.found += added.filter((loss) => loss.isImport !== true && !isGap(loss)).length
     this.all = this.#ofWorkers.flat()
     for (const seen of this.#watchers)
       for (const loss of losses) if (seen.get(keyOf(loss))?.isCovered !== false) seen.set(keyOf(loss), loss)

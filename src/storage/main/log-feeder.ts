@@ -166,6 +166,25 @@ export class LogFeeder {
     this.#follow(owner, log, shard, owner.shards.get(shard)!.applied + 1)
   }
 
+  /** In a hive: continues a replica that has stopped following its log, or that waits in a replaced one. */
+  async followAgain(owner: FedWorker, shard: number): Promise<void> {
+    const log = await this.#log!
+    const held = owner.shards.get(shard)
+    if (held?.state.kind !== 'open' || held.replay !== null || held.splitsFrom !== null) return
+
+    const isCurrentLog = this.#options.others!.isInUse(shard, held.log!)
+    const last = Math.max(held.applied, held.followedTo)
+    if (!isCurrentLog) {
+      unfollow(held)
+      owner.outbox.sendDeferred([shard])
+      void this.#rejoinLog(owner, log, shard, last)
+    } else if (held.cancelFollow === null) {
+      // The gap has grown. If NATS has lost the log meanwhile, no skip would record that
+      send(owner, { kind: 'stalled', shard })
+      this.#follow(owner, log, shard, last + 1)
+    }
+  }
+
   /**
    * In a hive, when a replica's log is lost or replaced: finds out where the replica continues, and follows the log
    * from there.
@@ -284,6 +303,7 @@ export class LogFeeder {
     }
     // The replica will be replaced by a copy from another node, so it stops following the log
     if (why.kind === 'truncated' && others?.isCopiedAnew(shard) === true) {
+      send(owner, { kind: 'stalled', shard })
       endReplay(held)
       return
     }

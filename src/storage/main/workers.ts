@@ -396,7 +396,7 @@ export class StorageWorkers {
       held.log = inLog
       held.applied = inLog - 1
       // the skip marks the records of earlier logs as missing, and must precede the snapshot that `replaced` writes
-      this.#send(running, { kind: 'skip', shard, until: inLog - 1, cause: 'partialReplica' })
+      this.#send(running, { kind: 'skip', shard, until: inLog - 1, cause: 'formerLog' })
       this.#send(running, { kind: 'replaced', shard, first: inLog })
     }
     await this.#feeder.catchUp(running, shard, opened)
@@ -419,6 +419,12 @@ export class StorageWorkers {
     const gone = new Promise<void>((resolve) => running.leaving.set(shard, resolve))
     this.#send(running, { kind: 'abandon', shard, keepsBlocks })
     await gone
+  }
+
+  /** Lets a replica that stands still find out again where it continues, as after a restart. */
+  async followAgain(shard: number): Promise<void> {
+    while (this.#replacing !== null) await this.#replacing
+    await this.#feeder.followAgain(this.#workerOf(shard), shard)
   }
 
   /** Sends the deferred records of these shards to their workers now. */

@@ -2,7 +2,7 @@
 // the samples that can be read, rather than an error, when some replicas are down, behind or damaged.
 import { largest, smallest } from '../../base/extremes.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
-import { printSpan } from './losses.ts'
+import { isGap, printSpan } from './losses.ts'
 
 export type GapsOptions = Readonly<{
   /** The start of the range that is read: missing samples before it are not gaps. */
@@ -33,6 +33,7 @@ export class Gaps {
   readonly #logLost = new Set<number>()
   readonly #forgotten = new Set<number>()
   readonly #spooled = new Set<number>()
+  readonly #stale = new Set<number>()
   readonly #losses: Loss[] = []
 
   constructor({ startMs, needsWholeRange = false, isOfRule = false }: GapsOptions) {
@@ -73,6 +74,11 @@ export class Gaps {
     this.#spooled.add(shard)
   }
 
+  /** The shard was read from a replica that has missed a part of the log. */
+  lacksMissed(shard: number): void {
+    this.#stale.add(shard)
+  }
+
   /** No replica that responds has all samples of this range. */
   lacksSpan(loss: Loss): void {
     this.#losses.push(loss)
@@ -86,6 +92,7 @@ export class Gaps {
         this.#from.size +
         this.#logLost.size +
         this.#forgotten.size +
+        this.#stale.size +
         this.#spooled.size ===
       0
     )
@@ -122,16 +129,24 @@ export class Gaps {
       texts.push(
         `partial response: in ${share(this.#spooled.size)}, samples are missing that wait on the disk of a node for the NATS servers`,
       )
-    for (const [isImport, losses] of Map.groupBy(this.#losses, (loss) => loss.isImport === true)) {
+    if (this.#stale.size > 0)
+      texts.push(
+        `partial response: in ${share(this.#stale.size)}, samples may be missing, because the only node that answers has not caught up since it was down`,
+      )
+    for (const [why, losses] of Map.groupBy(this.#losses, reasonOf)) {
       const span = {
         startMs: smallest(losses.map(({ startMs }) => startMs)),
         endMs: largest(losses.map(({ endMs }) => endMs)),
       }
-      const why = isImport ? 'blocks have yet to be imported' : 'files are damaged, and no intact copy is available'
       texts.push(`partial response: samples ${printSpan(span)} may be missing, because ${why}`)
     }
     return texts
   }
+}
+
+function reasonOf(loss: Loss): string {
+  if (loss.isImport === true) return 'blocks have yet to be imported'
+  return isGap(loss) ? 'the replicas that had them are gone' : 'files are damaged, and no intact copy is available'
 }
 
 function time(ms: number): string {

@@ -3,6 +3,30 @@
 import type { Loss, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 import { PromhiveError } from '../../base/errors.ts'
 
+const gapPrefix = 'gap after '
+
+/** The id of the loss of a hive's replica that cannot get the records after `offset`. */
+export function gapId(offset: number): string {
+  return `${gapPrefix}${offset}`
+}
+
+/**
+ * Whether a loss is a gap in the records of a hive's replica, rather than damage. An in-sync replica has a gap only if
+ * the shard had no better one. So it is reported, but rules, uploads and moves of replicas do not wait for a repair.
+ */
+export function isGap({ id }: Pick<Loss, 'id'>): boolean {
+  return id.startsWith(gapPrefix)
+}
+
+export function gapsIn(losses: readonly Loss[], shard: number): Loss[] {
+  return losses.filter((loss) => loss.shard === shard && isGap(loss))
+}
+
+/** Whether a replica with these gaps has begun in the middle of the log, without any older samples. */
+export function beginsWithGap(gaps: readonly TimeSpan[]): boolean {
+  return gaps.some(({ startMs }) => startMs === -Infinity)
+}
+
 export function overlaps(a: TimeSpan, b: TimeSpan): boolean {
   return a.startMs <= b.endMs && b.startMs <= a.endMs
 }

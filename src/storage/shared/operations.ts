@@ -202,8 +202,11 @@ export const operations = {
   /** The number of a shard's series that count for the series limits; 0 if it is not on this node. */
   activeSeries: operation<Readonly<{ shard: number }>, number>('activeSeries'),
   limitUsage: operation<SeriesLimits, LimitUsage>('limitUsage'),
-  /** For each replica that has skipped records of the log: the time in ms before which samples may be missing. */
-  lacking: operation<null, readonly (readonly [shard: number, untilMs: number])[]>('lacking'),
+  /**
+   * For each replica that has skipped records of the log: the time in ms before which samples may be missing, and
+   * whether it has the samples from before these records.
+   */
+  lacking: operation<null, readonly (readonly [shard: number, untilMs: number, hasHistory?: boolean])[]>('lacking'),
   /** meta.json of every block. */
   blocks: operation<null, readonly Readonly<Record<string, unknown>>[]>('blocks'),
   resizeExemplars: operation<Readonly<{ capacity: number }>, null>('resizeExemplars'),

@@ -124,7 +124,8 @@ export type WorkerRecord = Readonly<{
   bytes: Uint8Array
 }>
 
-export type SkipCause = 'damage' | 'partialReplica'
+/** `formerLog`: a new partial replica skips the logs before the current one. `replaced` follows. */
+export type SkipCause = 'damage' | 'partialReplica' | 'formerLog'
 
 export type ToWorker =
   | Readonly<{ kind: 'records'; records: readonly WorkerRecord[] }>
@@ -133,6 +134,8 @@ export type ToWorker =
    * them.
    */
   | Readonly<{ kind: 'skip'; shard: number; until: number; cause: SkipCause }>
+  /** In a hive: the log no longer has the shard's next record, so the replica stands still until it is replaced. */
+  | Readonly<{ kind: 'stalled'; shard: number }>
   /** The log has lost records that the shard has applied: new records get the offsets after `last`. */
   | Readonly<{ kind: 'regressed'; shard: number; last: number }>
   /** A new log has replaced the one before: it begins at offset `first`, after all records that the shard has now. */

@@ -58,6 +58,10 @@ it.each([
   ['builds two replicas at a time on a node', '1 1 1', { count: 2 }, '1+2 1+2 1'],
   ['counts the replicas that a node is building already', '1+2 1 1', { count: 2 }, '1+2 1+2 1'],
   ['keeps replicas that are down until their learners are in-sync', '134+2', { count: 4, down: [3, 4] }, null],
+  ['keeps a lost replica that no node can replace, but not as the leader', '21 12 12', { count: 2, down: [2] }, '12 12 12'],
+  ['gives it no leadership back', '12 12 12', { count: 2, down: [2] }, null],
+  ['keeps it while fewer than all are replaced', '1234', { count: 4, copies: 3, down: [3, 4] }, null],
+  ['removes it once it is replaced', '123', { down: [2] }, '13'],
   ['removes surplus replicas evenly', '123 123 123', {}, '12 13 23'],
   ['has the remaining replicas verified before it removes one', '123', { reads: 3 }, '123?'],
   ['waits for all of them', '123?13', { reads: 3 }, null],
@@ -183,7 +187,8 @@ describe('disk space', () => {
 
 // prettier-ignore
 it.each([
-  ['ignores a shard that never had a replica', '+1', {}, null],
+  ['serves a shard whose replicas have all lost their disks', '+1', {}, '+1~2'],
+  ['then makes that replica an in-sync one', '+1~2', {}, '2'],
   ['waits while no node is alive', '1', { down: [1, 2, 3] }, null],
   ['avoids draining nodes', '1', { down: [1], draining: [2] }, '1~3'],
   ['avoids learners', '1+2 3 3', { down: [1] }, '1+2~3 3 3'],

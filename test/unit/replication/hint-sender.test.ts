@@ -36,7 +36,7 @@ function hive(recordBytes = 10) {
         return addHints(workersOf(node), request)
       },
     },
-    membership: { number: 1, table: { rows: [{ ready: [1, 2, 3] }] }, isAlive: () => true },
+    membership: { number: 1, table: { rows: [{ ready: [1, 2, 3] }] }, isTakenOver: () => false, isAlive: () => true },
   })
   const send = async () => {
     const fromMs = clock.nowMs()
@@ -109,7 +109,12 @@ it('sends the records of other shards although a node has no replica yet of one 
       requestOwner: async (shard, _, { records }) =>
         shard === 1 && seen.push(...records.map(({ sequence }) => sequence)) >= 0,
     },
-    membership: { number: 1, table: { rows: [{ ready: [1] }, { ready: [1] }] }, isAlive: () => true },
+    membership: {
+      number: 1,
+      table: { rows: [{ ready: [1] }, { ready: [1] }] },
+      isTakenOver: () => false,
+      isAlive: () => true,
+    },
   })
   await Promise.all([sender.send(1), clock.advance(100)])
   expect(seen).toEqual([1, 2, 3])
@@ -137,7 +142,7 @@ function spooler(rows, sizes) {
     unapplied: (shard, after) => recordsOf(shard).slice(after),
     unappliedRange: (shard) => ({ first: 1, last: sizes[shard].length }),
   }
-  const membership = { number: 1, table: { rows }, isAlive: () => world.isAlive }
+  const membership = { number: 1, table: { rows }, isTakenOver: () => false, isAlive: () => world.isAlive }
   const logger = { ...silentLogger, warn: vi.fn(), info: vi.fn() }
   return { clock, world, logger, sender: new HintSender({ clock, logger, spool, peers: { request }, membership }) }
 }

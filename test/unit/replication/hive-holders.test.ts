@@ -76,6 +76,8 @@ function hive({
       return world.cutOff.has(1)
     },
     slowPartOf: () => undefined,
+    sinceHeartbeatMs: () => 0,
+    diskOf: () => undefined,
     isAlive: (node) => !world.dead.has(node),
     isTakenOver: (node) => world.dead.has(node),
     onChange: () => () => {},
@@ -94,7 +96,7 @@ function hive({
       return request.kind === 'look' ? poll(node, request.shards) : ask(node, request.operation, request)
     },
   }
-  const holders = new HiveHolders({ membership, own, peers, clock })
+  const holders = new HiveHolders({ membership, own, peers, clock, unsentSpools: { isEmpty: true } })
   const query = async (gaps) => {
     const answer = holders.requestAll(operations.series, null, undefined, gaps).catch((thrown) => thrown)
     await clock.advance(1_000)

@@ -166,7 +166,7 @@ it('keeps a foreign block that the transfer of another shard has placed meanwhil
   expect(disk.list('/data')).toEqual([a, 'promhive'])
 })
 
-const loss = { startMs: 19, endMs: 30 }
+const loss = { id: 'block', startMs: 19, endMs: 30 }
 
 // prettier-ignore
 it.each([

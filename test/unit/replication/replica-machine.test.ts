@@ -5,10 +5,12 @@ import { replicaMachine } from '../../../src/replication/replicas/replica-machin
 import { transitionTable } from '../../support/hive/transition-table.ts'
 
 const roles = ['ready', 'learning', 'partial', 'spare', 'none']
-const tableOf = (held, mayCopy = true) =>
+const tableOf = (held, facts = {}) =>
   transitionTable(
     replicaMachine,
-    Object.fromEntries(roles.map((role) => [role, { type: 'reconcile', role, held, mayCopy }])),
+    Object.fromEntries(
+      roles.map((role) => [role, { type: 'reconcile', role, held, mayCopy: true, mayDrop: true, ...facts }]),
+    ),
   )
 /** Leaves out the states in which nothing happens. */
 const changesOf = (table) => table.replaceAll(/\n\w+( +\.)+$/gm, '')
@@ -30,8 +32,16 @@ yielding         .      copying   .        .         dropping`)
 it('with an outdated replica', () => {
   expect(changesOf(tableOf('outdated'))).toBe(`
                  ready     learning  partial   spare     none
-idle             renewing  renewing  renewing  renewing  renewing
-yielding         renewing  renewing  renewing  renewing  renewing`)
+idle             demoting  renewing  renewing  renewing  renewing
+yielding         demoting  renewing  renewing  renewing  renewing`)
+})
+
+it('continues an outdated replica that is the last resort', () => {
+  expect(tableOf('outdated', { isLastResort: true })).toMatch(/^idle( +resuming){5}$/m)
+})
+
+it('drops no replica that the shard needs', () => {
+  expect(tableOf('current', { mayDrop: false })).not.toMatch(/ dropping/)
 })
 
 it('leaves a replica of a former log alone', () => {
@@ -39,7 +49,8 @@ it('leaves a replica of a former log alone', () => {
 })
 
 it('starts no transfer above the limit', () => {
-  for (const held of ['nothing', 'current', 'outdated']) expect(tableOf(held, false)).not.toMatch(/ (copying|renewing)/)
+  for (const held of ['nothing', 'current', 'outdated'])
+    expect(tableOf(held, { mayCopy: false })).not.toMatch(/ (copying|renewing)/)
 })
 
 it('is idle after any work', () => {
@@ -49,6 +60,7 @@ idle             .
 copying          idle
 renewing         idle
 demoting         idle
+resuming         idle
 startingPartial  idle
 yielding         idle
 dropping         idle`)

@@ -2,7 +2,7 @@
 // a replica is never in-sync before it is complete, nor dropped before others have its records. shard-replicas.test.ts
 // covers which work is selected.
 import { expect, it } from 'vitest'
-import { slowRetryMs } from '../../../actors/membership/timers.ts'
+import { housekeepingEveryMs, slowRetryMs } from '../../../actors/membership/timers.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import { afterPromises } from '../../../src/ports/node/turn.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
@@ -33,7 +33,8 @@ function node(row, replica?, given = {}) {
   const world = { ...defaults, ...given, held: structuredClone(given.held ?? [replica]) }
   const table = {
     rows: [{ learning: [], partial: [], ...row }],
-    nodes: [1, 2, 3].map((number) => ({ number })),
+    nodes: [1, 2, 3].map((number) => ({ number, state: number === given.drained ? 'left' : 'member' })),
+    copies: given.copies ?? 1,
     ...given.table,
   }
   const steps = []
@@ -75,6 +76,7 @@ function node(row, replica?, given = {}) {
     awaitsSplit: () => world.awaitsSplit ?? false,
     hold: (_, log) => step('open', () => open(log)),
     drop: (_, keepsBlocks) => step(keepsBlocks ? 'drop head' : 'drop all', () => (world.held[0] = undefined)),
+    followAgain: () => step('follow'),
     requestAbout: async () => [world.isPartial ? [[0, 1]] : []],
   }
   const make = async (_, from, clear, reusesBlocks) => {
@@ -108,7 +110,8 @@ function node(row, replica?, given = {}) {
 
 const opening = ['refresh', 'open', 'release']
 const copying = ['fetch from 1', ...opening, 'promote']
-const renewing = ['scrub', 'fetch from 1', 'drop head', ...opening, 'promote']
+const replacing = ['refresh', 'drop head', 'open', 'release', 'promote']
+const renewing = ['scrub', 'fetch from 1', ...replacing]
 const learner = { ready: [1, 3], learning: [2] }
 const outdated = { isOutdated: true }
 const gone = { records: 12, fromMs: 0, toMs: 5_000 }
@@ -119,13 +122,13 @@ const inSecond = { log: second, offset: second + 5 }
 // prettier-ignore
 it.each([
   ['a new replica', learner, undefined, {}, copying],
-  ['a learner’s partial replica', learner, current, { isPartial: true }, ['fetch all from 1', 'drop all', ...opening, 'promote']],
+  ['a learner’s partial replica', learner, current, { isPartial: true }, ['scrub', 'fetch all from 1', ...replacing]],
   ['an outdated replica', { ready: [1, 2] }, current, outdated, ['demote', 'table', ...renewing]],
   [
     'an outdated partial replica', { ready: [1, 2] }, current, { ...outdated, isPartial: true },
-    ['demote', 'table', 'scrub', 'fetch all from 1', 'drop all', ...opening, 'promote'],
+    ['demote', 'table', 'scrub', 'fetch all from 1', ...replacing],
   ],
-  ['an unassigned replica of a lost log', lostLog, current, outdated, ['demote', 'hand over after 40', 'table', 'table', 'drop all']],
+  ['an unassigned replica of a lost log', lostLog, current, outdated, ['hand over after 40', 'table', 'table', 'drop all']],
   ['a diverged replica', diverged([1, 2], [2]), inSecond, {}, ['demote', 'hand over after 40', 'table', 'table', 'table', ...renewing]],
   ['a missing partial replica', { ready: [4], partial: [2] }, undefined, {}, ['open']],
   ['a spare partial replica', { ready: [1], partial: [2] }, current, {}, ['yield', 'drop all']],
@@ -135,7 +138,8 @@ it.each([
   expect(await node(row, replica, given).after()).toEqual(expected)
   for (const [failsAt, name] of expected.entries()) {
     const { after, logger } = node(row, replica, { ...given, failsAt })
-    const cleanUp = ['refresh', 'open'].includes(name) ? expected.filter((one) => one === 'release') : []
+    // Until the files are in place, the fetcher releases the transfer itself
+    const cleanUp = name === 'open' ? expected.filter((one) => one === 'release') : []
     expect(await after()).toEqual([...expected.slice(0, failsAt + 1), ...cleanUp])
     expect(logger.lines.flatMap(({ err }) => err ?? [])).toEqual(name === 'yield' ? [] : [`cannot ${name}`])
   }
@@ -152,6 +156,14 @@ it.each([
   ['does not promote a replica of a replaced log', learner, undefined, { opened: { log: second } }, copying.slice(0, -1)],
   ['does not yield to a replica that is down', { ready: [1], partial: [2] }, current, { alive: [2] }, []],
   ['keeps an unassigned replica with records that the log lacks', { ready: [1] }, current, { end: 49 }, []],
+  ['keeps an unassigned replica while the shard has too few', { ready: [1] }, current, { copies: 2 }, []],
+  ['keeps an outdated one too', { ready: [1] }, current, { ...outdated, copies: 2 }, ['table']],
+  ['counts no replica that is down', { ready: [1, 3] }, current, { copies: 2, alive: [1, 2] }, []],
+  ['counts no replica that has not caught up', { ready: [1, 3] }, current, { copies: 2, responsive: [1] }, []],
+  ['drops it when the shard has enough', { ready: [1, 3] }, current, { copies: 2 }, ['drop all']],
+  ['drops it after a drain', { ready: [1] }, current, { copies: 2, drained: 2 }, ['drop all']],
+  ['continues an outdated replica that is the only in-sync one', { ready: [2] }, current, outdated, ['follow']],
+  ['continues an outdated replica as a partial one', { ready: [4], partial: [2] }, current, outdated, ['follow']],
   ['does not yield to a replica that is behind the log', { ready: [1], partial: [2] }, current, { end: 60, othersEnd: 59 }, []],
   ['does not yield to a replica that is behind its own', { ready: [1], partial: [2] }, current, { end: 0, othersEnd: 49 }, []],
   ['yields to any in-sync replica', { ready: [1, 3], partial: [2] }, current, { responsive: [3] }, ['yield', 'drop all']],
@@ -176,14 +188,14 @@ it.each([
 })
 
 it.each([
-  ['of a lost log', lostLog, current, 2],
-  ['that has diverged', diverged([1, 2], [2]), inSecond, 7],
-])('reduces the recorded loss when it has handed over a replica %s', async (_, given, replica, records) => {
+  ['of a lost log', lostLog, current, 2, 1],
+  ['that has diverged', diverged([1, 2], [2]), inSecond, 7, 2],
+])('reduces the recorded loss when it has handed over a replica %s', async (_, given, replica, records, moves) => {
   const { after, world, row, replicas, logger } = node(given, replica, outdated)
   await after()
   expect(logger.lines[0]).toMatchObject({ samples: 1, from: '1970-01-01T00:00:01.000Z' })
   expect(row.logs).toEqual([{ first: second, base: 40, gone: { records, fromMs: 2_000, toMs: 5_000 } }])
-  expect([world.wasWanted, world.isForgotten, replicas.outdated, replicas.movesOf(0)]).toEqual([true, true, 0, 1])
+  expect([world.wasWanted, world.isForgotten, replicas.outdated, replicas.movesOf(0)]).toEqual([true, true, 0, moves])
 })
 
 it.each([
@@ -209,7 +221,7 @@ it('does not promote a replica that becomes outdated while it catches up', async
   const { after, replicas } = node(learner, current, { end: 51 })
   await after(5)
   replicas.renew(0)
-  expect(await after(20)).toEqual(['demote'])
+  expect(await after(20)).toEqual(['table'])
 })
 
 it.each([
@@ -231,7 +243,7 @@ it('removes the files of an earlier replica before it creates a partial one', as
 it.each([
   ['a partition', learner, undefined, { isPartitioned: true }, []],
   ['the start of a partial replica', { ready: [4], partial: [2] }, undefined, {}, []],
-  ['a hand-over', lostLog, current, outdated, ['demote', 'hand over after 40']],
+  ['a hand-over', lostLog, current, outdated, ['hand over after 40']],
   ['a step that fails', learner, undefined, { failsAt: 0 }, ['fetch from 1']],
 ])('does nothing more if it is stopped during %s', async (_, row, replica, given, expected) => {
   const { after, replicas, world, clock, logger, handlers } = node(row, replica, given)
@@ -268,16 +280,25 @@ it('starts the work that has waited for its replica to follow the current log', 
   expect(await after()).toEqual(['drop all'])
 })
 
+it('makes a replica leave a replaced log in which no record arrives', async () => {
+  const { after } = node({ ...learner, logs: [{ first: second, base: 0 }] }, { log: 1, offset: 0 })
+  expect(await after(housekeepingEveryMs)).toEqual(['follow'])
+})
+
+it('pauses before it copies again a replica that cannot follow the log', async () => {
+  const { after, replicas } = node(learner)
+  await after(25)
+  replicas.renew(0)
+  expect(await after()).toEqual(['release'])
+})
+
 it('checks every two seconds whether it can yield, serves queries meanwhile, and lets other work interrupt that', async () => {
   const { after, world, replicas, clock } = node({ ready: [1], partial: [2] }, current, { responsive: [] })
   await after(1_995)
-  expect([replicas.isMoving(0), replicas.movesOf(0), clock.pending]).toEqual([false, 0, 1])
+  expect([replicas.isMoving(0), replicas.movesOf(0), clock.pending]).toEqual([false, 0, 2])
   world.responsive = [1]
   replicas.renew(0)
-  expect([await after(), replicas.movesOf(0)]).toEqual([
-    ['demote', 'table', 'drop all', 'open', 'yield', 'drop all'],
-    3,
-  ])
+  expect([await after(), replicas.movesOf(0)]).toEqual([['table', 'yield', 'table', 'drop all'], 2])
 })
 
 const splitting = { table: { split: { from: 1, to: 2 } } }
@@ -318,7 +339,7 @@ it.each([
     name: 'the lag of a damaged replica',
     row: { ready: [2] },
     replica: { ...current, offset: 45 },
-    losses: [{ shard: 0 }],
+    losses: [{ shard: 0, id: 'block' }],
     expected: [{ node: 2, shard: 0, behind: 5, isDamaged: true }],
   },
   {
@@ -337,7 +358,7 @@ it.each([
 
 it('stops a hand-over if its replica is gone', async () => {
   const { after, world } = node(lostLog, current, outdated)
-  await after(15)
+  await after(5)
   world.held[0] = undefined
   await after(5)
   expect(world.wasWanted).toBe(false)

@@ -124,8 +124,8 @@ it('makes an outdated replica anew', async () => {
 })
 
 it('releases a transfer if the new replica cannot be opened', async () => {
-  const log = { end: () => 5, refresh: () => Promise.reject(new Error('NATS is down')) }
-  const { clock, done } = node([{ ready: [2], learning: [1] }], [], { log })
+  const { clock, done, workers } = node([{ ready: [2], learning: [1] }], [])
+  workers.hold = () => Promise.reject(new Error('the worker has ended'))
   await clock.advance(100)
   expect(done).toEqual(['fetch 0 from 2', 'release 0'])
 })

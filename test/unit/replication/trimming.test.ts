@@ -1,6 +1,6 @@
 // A log is trimmed by one node, and only up to the first record that any replica still needs.
 import { expect, it } from 'vitest'
-import { abandonedMs, housekeepingEveryMs } from '../../../actors/membership/timers.ts'
+import { abandonedMs, housekeepingEveryMs, lostMs } from '../../../actors/membership/timers.ts'
 import { embeddedBus } from '../../../cluster/embedded/bus.ts'
 import { afterPromises } from '../../../src/ports/node/turn.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
@@ -40,7 +40,9 @@ it.each([
   ['nothing until each replica has reported', { ready: [1, 2] }, [20, undefined], {}, []],
   ['nothing by the report of a fenced process', { ready: [1, 2] }, [20, 30], { fenced: 2 }, []],
   ['nothing while its first node is down', { ready: [1, 2] }, [20, 30], { stopped: 1 }, []],
-  ['nothing that a listed node may need when it returns', { ready: [1, 2] }, [20], { downMs: { 2: abandonedMs } }, []],
+  ['nothing that a listed node may need when it returns', { ready: [1, 2] }, [20], { downMs: { 2: lostMs - 1 } }, []],
+  ['without a lost node that stays listed', { ready: [1, 2] }, [20], { downMs: { 2: lostMs } }, ['1 trims to 20']],
+  ['nothing while that node is being replaced', { ready: [1, 2], learning: [3] }, [20, undefined, 20], { downMs: { 2: lostMs } }, []],
   ['nothing for ten minutes if that node awaits a verification', unverified, [20], { downMs: { 2: abandonedMs - 1 } }, []],
   ['without that node afterwards', unverified, [20], { downMs: { 1: abandonedMs, 2: abandonedMs } }, ['1 trims to 20']],
 ])('trims %s', async (_, row, needs, events, expected) => {

@@ -10,6 +10,7 @@ import { keepingReserve } from '../../../ports/disk-reserve.ts'
 import { linkBlock } from '../../../tsdb/block/directory.ts'
 import { blockHints, byPrecedence, newCompaction, repairHint, writeMeta } from '../../../tsdb/block/meta.ts'
 import { PageCache } from '../../../tsdb/block/pages.ts'
+import { blockNames } from '../../../tsdb/block/directory.ts'
 import { BlockReader } from '../../../tsdb/block/reader.ts'
 import { Tombstones, writeTombstones } from '../../../tsdb/block/tombstones.ts'
 import { derivedUlid, lateBlockUlid } from '../../../tsdb/block/ulid.ts'
@@ -106,6 +107,22 @@ export function* install(state: WorkerState, shard: Shard, { id, path, rest }: I
   else manifests.change(shard.id, { losses: losses.map((one) => (one === loss ? { ...loss, ...rest } : one)) })
   manifests.save(shard.id)
   compaction.start()
+}
+
+export async function saveHead(state: WorkerState, shard: Shard, directory: string): Promise<void> {
+  const { disk } = state.ports
+  const span = { startMs: headFromMs(shard), endMs: shard.maxTime }
+  if (span.startMs > span.endMs) return
+
+  const ledgerLength = state.manifests.of(shard.id).ledger.length
+  const modulus = Math.max(shard.modulus, state.setup.shardsTotal)
+  try {
+    await extractFromReplica(state, shard, { shard: shard.id, modulus, span, directory })
+    for (const name of blockNames(disk, directory))
+      addBlock(state, shard, `${directory}/${name}`, { ...span, id: 'head', cause: '', ledgerLength, deletions: [] })
+  } finally {
+    disk.remove(directory)
+  }
 }
 
 function addBlock(state: WorkerState, shard: Shard, path: string, loss: StoredLoss): void {

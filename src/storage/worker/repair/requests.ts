@@ -7,7 +7,7 @@ import type { RequestOf, ResponseOf } from '../../shared/operations.ts'
 import type { repairOperations } from '../../shared/repair-operations.ts'
 import { foreignBlocksWorker } from '../../shared/worker-protocol.ts'
 import { isForeign } from '../block-owners.ts'
-import { countSamples, extractFromForeign, extractFromReplica, headFromMs, install } from './repair-blocks.ts'
+import { countSamples, extractFromForeign, extractFromReplica, headFromMs, install, saveHead } from './repair-blocks.ts'
 import { importSizes } from './import-sizes.ts'
 import type { Shard } from '../shard.ts'
 import type { RequestHandler, WorkerState } from '../state.ts'
@@ -45,6 +45,7 @@ export function repairRequests(state: WorkerState): RepairHandlers {
     extractForeign: async (request) => ({ body: await scrub.run(extractFromForeign(state, request.key, request)) }),
     install: (request) =>
       withShard(request.shard, (found) => scrub.run(install(state, found, request)).then(() => null)),
+    saveHead: ({ shard, directory }) => withShard(shard, (found) => saveHead(state, found, directory).then(() => null)),
     endLosses(losses) {
       for (const loss of losses.filter(({ shard }) => shards.has(shard))) {
         manifests.expire(loss.shard, loss.endMs + 1)

@@ -181,7 +181,7 @@ describe('a gap in the log', () => {
     ['a damaged record is lost', damaged, undefined, ['2', 'skip 3 damage', '4'], [1, 1]],
     ['records that no node has are lost', trimmed, {}, ['skip 3 damage', '4'], [2, 0]],
     ['a partial replica begins where the log does', trimmed, { isPartial: yes }, ['skip 3 partialReplica', '4'], [0, 0]],
-    ['a replica that is copied anew stops', trimmed, { isCopiedAnew: yes }, ['caughtUp'], [0, 0]],
+    ['a replica that is copied anew stops', trimmed, { isCopiedAnew: yes }, ['stalled', 'caughtUp'], [0, 0]],
     ['damage is a loss for these too', damaged, { isPartial: yes, isCopiedAnew: yes }, ['2', 'skip 3 damage', '4'], [1, 1]],
   ])('%s', async (_, fault, others, expected, losses) => {
     const world = await feeding({ records: 4, applied: 1, others })

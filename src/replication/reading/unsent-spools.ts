@@ -1,0 +1,59 @@
+// Remembers what the other nodes have spooled while this node was down together with NATS. If such a node stops before
+// it has sent its spool, as in a series of reboots, neither the log nor a poll shows that samples are missing here.
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { pollEveryMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
+import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
+import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
+import { hasLeft, otherNodes } from '../../../protocols/http/node-states.ts'
+import type { NodeId, ShardId } from '../../model/ids.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Peers } from '../peers/peers.ts'
+import type { OwnReplicas } from './replica-responder.ts'
+
+type UnsentSpoolsDependencies = Readonly<{
+  membership: Pick<Membership, 'table' | 'number'>
+  own: Pick<OwnReplicas, 'lacks'>
+  peers: Pick<Peers, 'request'>
+  clock: Clock
+}>
+
+export class UnsentSpools {
+  readonly #deps: UnsentSpoolsDependencies
+  /** By node: its newest spooled record of each shard. */
+  readonly #newest = new Map<NodeId, readonly SpooledId[]>()
+  #isStopped = false
+
+  constructor(deps: UnsentSpoolsDependencies) {
+    this.#deps = deps
+    for (const { number } of otherNodes(deps.membership.table, deps.membership.number)) void this.#watch(number)
+  }
+
+  get isEmpty(): boolean {
+    return this.#newest.size === 0
+  }
+
+  /** The shards whose local replica has not received these records. */
+  lackingShards(): Promise<ShardId[]> {
+    return this.#deps.own.lacks([...this.#newest.values()].flat())
+  }
+
+  stop(): void {
+    this.#isStopped = true
+  }
+
+  /** Polls a node until its spool is empty, or it has left the hive. */
+  async #watch(node: NodeId): Promise<void> {
+    const { membership, peers, clock } = this.#deps
+    while (!this.#isStopped && !hasLeft(nodeOf(membership.table, node))) {
+      const { rows, revision } = membership.table
+      const request = { kind: 'look', shards: [...rows.keys()], revision } as const
+      const view = await peers.request(node, request, viewDeadlineMs).catch(() => null)
+
+      const newest = view?.kept ?? this.#newest.get(node) ?? []
+      if (newest.length === 0) break
+      this.#newest.set(node, newest)
+      await clock.sleep(pollEveryMs)
+    }
+    this.#newest.delete(node)
+  }
+}
