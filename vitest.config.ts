@@ -5,6 +5,7 @@ import { filesByTier } from './test/support/runner/tiers.ts'
 
 /** Files that take long, the longest first. A clean clone has no durations of an earlier run to go by. */
 const longest = [
+  'twin/reboots',
   'e2e/hive-paging',
   'twin/twin',
   'e2e/hive-split',

@@ -189,7 +189,7 @@ export class WorkerShards {
     manifests.addLoss(id, { ...span, id: `log ${this.#startedMs}`, cause: 'records of the log are damaged or missing' })
   }
 
-  /** Like `recordSkipAsLoss`, for the replica of a hive. The gap of a replica that stands still grows with each call. */
+  /** Like `recordSkipAsLoss`, in a hive. The gap of a replica that stands still grows with each call. */
   #recordGap({ id, applied, minValidMs, maxTime }: Shard): void {
     const { clock, manifests } = this.#deps
     const loss = {

@@ -17,6 +17,7 @@ import { watchOwners } from './owners.ts'
 import type { HivePlan } from './plan.ts'
 import { isExcused, judge } from './guarantees.ts'
 import { Receiver } from './receiver.ts'
+import { watchReplicaRemovals } from './replica-removals.ts'
 import { watchSurvivors } from './survivors.ts'
 import { clients, moreClients, Workload, type Broken } from './workload.ts'
 
@@ -84,10 +85,11 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
       if (kind.includes('cut off') || (expectations !== undefined && absenceKinds.includes(kind)))
         workload.watch(who, atMs, atMs + forMs)
 
-    // These three collect problems while the clock advances
+    // These collect problems while the clock advances
     const unmet = scheduleExpectations(world, workload, expectations ?? [])
     const brokenByOwners = work === 'writes' ? [] : watchOwners(world, plan)
     const brokenBySurvivors = watchSurvivors(world, workload, given)
+    const brokenByRemovals = watchReplicaRemovals(world)
 
     await world.clock.advance(plan.healedMs)
     world.say('---- everything has healed')
@@ -97,6 +99,7 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
 
     appendAll(broken, brokenByOwners)
     appendAll(broken, brokenBySurvivors)
+    appendAll(broken, brokenByRemovals)
     for (const [{ statement, atMs }, problem] of unmet)
       broken.push({ promise: `${statement}, at ${atMs / 1000}: ${problem}`, atMs })
     appendAll(broken, [

@@ -121,6 +121,8 @@ export type HiveWorldOptions = Readonly<{
   ) => Promise<HistoryQueries>
 }>
 
+type RemovalListener = (name: string, path: string, membership: NodeMembership) => void
+
 const startAgainMs = 2_000
 /** A node that takes longer to shut down is killed. */
 const endMsMax = 10_000
@@ -174,6 +176,7 @@ export class HiveWorld {
   readonly #cloned = new Set<string>()
   /** The identity of the hive that the first node has founded. */
   #hive: string | undefined
+  readonly #removalListeners: RemovalListener[] = []
 
   constructor(rng: Rng, options: HiveWorldOptions) {
     this.#rng = rng
@@ -225,6 +228,11 @@ export class HiveWorld {
 
   alertmanager(host: string): OpenAlertmanager | null {
     return this.#alertmanagers.get(host)?.running ?? null
+  }
+
+  /** Calls the listener before the storage of a node removes a file or directory. */
+  beforeRemoval(listener: RemovalListener): void {
+    this.#removalListeners.push(listener)
   }
 
   /** Adds a line to `log`, with the virtual time in seconds. */
@@ -474,7 +482,11 @@ export class HiveWorld {
 
     // Each hive has its own streams, so the logs can be connected only now that the node knows its hive
     const wired = { ...wire(connection.streamsOf(scopeOf(membership.table))), bus: membership.bus }
-    const deps = { ...wired, ...ports }
+    const remove = (path: string): void => {
+      if (!machine.isDead) for (const listener of this.#removalListeners) listener(name, path, membership)
+      ports.disk.remove(path)
+    }
+    const deps = { ...wired, ...ports, disk: { ...ports.disk, remove } }
     const member = new MemberStorage({
       ...deps,
       ...oldOffsets(this.#options.countersNear),
@@ -496,7 +508,7 @@ export class HiveWorld {
       hive: member.gossip,
       incidents: incidents.recorder,
     })
-    const storage = await this.#openStorage(ports, member)
+    const storage = await this.#openStorage(deps, member)
     incidents.open()
     const history = await openHistory?.({ machine, logger, storage, member, membership, bus: wired.bus })
 

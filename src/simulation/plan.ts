@@ -80,10 +80,12 @@ const machinesEvery = 7
 const machinesSeed = 0x3ac1 * 2 ** 32
 /** Long enough for an outage to page, and then to be resolved. */
 const machineLostMs = 150_000
+const rebootsEvery = 3 * machinesEvery
 
 /** @param hours virtual time with faults; default: about a minute, or three for some seeds. */
 export function planOf(seed: number, hours = 0): HivePlan {
   if (hours > 0) return planOfLength(seed, hours * 3_600_000)
+  if (seed % rebootsEvery === 0) return rebootsPlan(seed)
   if (seed % machinesEvery === 0) return machinesPlan(seed)
 
   const usual = seededRng(seed + absencesSeed).chance(absencesShare) ? absencesPlan(seed) : planOfLength(seed)
@@ -246,6 +248,39 @@ export function machinesPlan(seed: number): HivePlan {
     healedMs,
     endMs: healedMs + longQuietMs,
     ...countersOf(seed),
+  }
+}
+
+/**
+ * An impatient operator reboots each machine in turn, for long enough that it counts as lost, and begins with the next
+ * one within seconds of its return. In half of the plans, the logs are trimmed so soon that it cannot catch up from
+ * them, as after days.
+ */
+export function rebootsPlan(seed: number): HivePlan {
+  const rng = seededRng(seed + machinesSeed)
+  const nodes = nodeNames.slice(0, 2 + rng.below(2))
+  const first = rng.below(nodes.length)
+
+  let atMs = 50_000 + rng.below(10_000)
+  const faults = nodes.map((_, i): Fault => {
+    const who = nodes[(first + i) % nodes.length]!
+    const fault = { atMs, forMs: 75_000 + rng.below(30_000), who, other: '', shard: 0, degree: rng.next() }
+    atMs += fault.forMs + Math.round(200 * 25 ** rng.next())
+    return { kind: 'a machine dies', ...fault }
+  })
+
+  return {
+    seed,
+    nodes,
+    replicas: rng.chance(0.7) ? 3 : 2,
+    shards: rng.chance(0.5) ? 1 : 8,
+    chunkRangeMs: 240_000,
+    ...(rng.chance(0.5) && { snapshotEveryMs: 15_000 }),
+    isEmbedded: true,
+    faults,
+    outages: faults.map((fault, i) => ({ host: hosts[i]!, fromMs: fault.atMs + rng.below(15_000), toMs: Infinity })),
+    healedMs: atMs,
+    endMs: atMs + longQuietMs,
   }
 }
 

@@ -250,7 +250,7 @@ export class ReplicaResponder implements OwnReplicas {
     return { shards, verify }
   }
 
-  /** Like `prepare`, for replicas that cannot catch up. They are readable even while their replacement is downloaded. */
+  /** Like `prepare`, for replicas that cannot catch up. They stay readable while their replacement is downloaded. */
   #prepareStale({ shards, total }: ReadOptions): LocalRead {
     const { replicas, workers, membership } = this.#deps
     const drops = shards.map((shard) => replicas.dropsOf(shard))

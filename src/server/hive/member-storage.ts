@@ -273,7 +273,7 @@ export class MemberStorage implements HivePart {
     return membership.table.rows[shard]?.partial?.includes(membership.number) === true
   }
 
-  /** Called if the log lacks records that a replica needs. Rebuilds the replica; false if it is the only in-sync one. */
+  /** Called if the log lacks records that a replica needs. Rebuilds it; false if it is the only in-sync one. */
   isCopiedAnew(shard: ShardId): boolean {
     const { membership, logger } = this.#deps
     if (isAlone(membership.table.rows[shard]!, membership.number)) return false

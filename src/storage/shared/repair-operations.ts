@@ -38,7 +38,7 @@ export const repairOperations = {
   /** Like `extract`, from the foreign block with this key. */
   extractForeign: operation<Extraction & Readonly<{ key: string }>, readonly TimeSpan[]>('extractForeign'),
   install: operation<Installation, null>('install'),
-  /** Adds the samples of a replica's head to its blocks, so that they outlast it. `directory` is for temporary files. */
+  /** Adds the samples of a replica's head to its blocks, which outlast it. `directory` is for temporary files. */
   saveHead: operation<OfShard & Readonly<{ directory: string }>, null>('saveHead'),
   /** Ends losses that no longer matter, because retention has passed them. */
   endLosses: operation<readonly Loss[], null>('endLosses'),

@@ -18,6 +18,7 @@ export type Row = Readonly<{
   recoveryMs: number
   problems: readonly string[]
 }>
+type Notified = Pick<Row, 'page' | 'resolution' | 'problems'>
 /** A notification that is due. */
 type Change = Readonly<{ alert: string; status: Status; sinceMs: number }>
 
@@ -37,24 +38,20 @@ export async function compareDuring(site: Site, event: MachineEvent): Promise<Ro
 
   const startMs = Date.now()
   site.note(`event: ${event.name}`)
-  const repair = await event.begin(site)
+  const problems: string[] = []
+  const faults: Notified[] = []
+  let repairMs = startMs
+  for (const begin of [event.begin, ...(event.next ?? [])]) {
+    const repair = await begin(site)
+    const hasLasted = sleep(event.lastsMs ?? 0)
+    faults.push(await compareNotifications(site, event))
+    await hasLasted
+    problems.push(...faults.at(-1)!.problems, ...((await event.check?.(site)) ?? []))
 
-  const { pages, resolutions } = await causeOutages(site, event)
-
-  const hasHeartbeat = (): boolean => hive.heartbeatsMs().at(-1)! > resolutions.at(-1)!.sinceMs
-  const problems = await remaining(() => (hasHeartbeat() ? [] : ['the heartbeat has stopped']), laterMsMax)
-
-  // These are judged before the repair, because a notification that comes only afterwards does not count
-  const page = slowest(site, pages)
-  const resolution = slowest(site, resolutions)
-  problems.push(...checkDelays(site, [...pages, ...resolutions], laterMsMax))
-  // The pair loses a page if it has forgotten to resolve the previous one. That is no excuse for the hive
-  if (page.hiveMs === Infinity) problems.push('the hive has not sent all pages')
-  if (pages.every((one) => delayMs(pair, one) === Infinity)) problems.push('the pair has sent no page to compare with')
-
-  const repairMs = Date.now()
-  site.note('repair')
-  await repair()
+    site.note('repair')
+    repairMs = Date.now()
+    await repair()
+  }
   problems.push(...(await recover(site, startMs)))
 
   const endMs = Date.now()
@@ -65,7 +62,28 @@ export async function compareDuring(site: Site, event: MachineEvent): Promise<Ro
   if (heartbeatGap.hiveMs > heartbeatGap.pairMs + laterMsMax)
     problems.push(`no heartbeat for ${seconds(heartbeatGap.hiveMs)}`)
   if (!blindsAServer) problems.push(...checkFalsePages(site, startMs))
+  const [page, resolution] = (['page', 'resolution'] as const).map((kind) => ({
+    hiveMs: Math.max(...faults.map((fault) => fault[kind].hiveMs)),
+    pairMs: Math.max(...faults.map((fault) => fault[kind].pairMs)),
+  }))
   return { page, resolution, heartbeatGap, recoveryMs: endMs - repairMs, problems }
+}
+
+/** To be called before the repair, because a notification that comes only afterwards does not count. */
+async function compareNotifications(site: Site, event: MachineEvent): Promise<Notified> {
+  const { laterMsMax = usualLaterMsMax } = event
+  const { hive, pair } = site.pagers
+  const { pages, resolutions } = await causeOutages(site, event)
+
+  const hasHeartbeat = (): boolean => hive.heartbeatsMs().at(-1)! > resolutions.at(-1)!.sinceMs
+  const problems = await remaining(() => (hasHeartbeat() ? [] : ['the heartbeat has stopped']), laterMsMax)
+
+  const page = slowest(site, pages)
+  problems.push(...checkDelays(site, [...pages, ...resolutions], laterMsMax))
+  // The pair loses a page if it has forgotten to resolve the previous one. That is no excuse for the hive
+  if (page.hiveMs === Infinity) problems.push('the hive has not sent all pages')
+  if (pages.every((one) => delayMs(pair, one) === Infinity)) problems.push('the pair has sent no page to compare with')
+  return { page, resolution: slowest(site, resolutions), problems }
 }
 
 export const seconds = (ms: number): string => (ms === Infinity ? 'never' : `${Math.round(ms / 1000)} s`)
@@ -83,7 +101,7 @@ async function prepare(site: Site): Promise<void> {
 async function causeOutages(site: Site, event: MachineEvent): Promise<Record<'pages' | 'resolutions', Change[]>> {
   const { laterMsMax = usualLaterMsMax, buildUpMs = 0, restartsAll = false } = event
   const builtUpMs = Date.now() + buildUpMs
-  const earlier = setOutage(site, 'earlier', 'resolved')
+  const earlier = site.targets.outages.has('earlier') ? setOutage(site, 'earlier', 'resolved') : []
   const resolutions = restartsAll ? [] : earlier
   const pages: Change[] = []
 

@@ -10,6 +10,12 @@ import { recordedSeries } from './workload.ts'
 export type MachineEvent = Readonly<{
   name: string
   begin: (site: Site) => Promise<Repair>
+  /** Further faults. Each begins as soon as the previous one is repaired, and has an outage of its own. */
+  next?: readonly MachineEvent['begin'][]
+  /** The least duration of each fault. */
+  lastsMs?: number
+  /** Returns further problems, before each repair. */
+  check?: (site: Site) => Promise<string[]>
   /** How much later than the pair the hive may notify; by default 30 s. */
   laterMsMax?: number
   /** The time until the fault has its full effect. Outages are repeated until one begins after it. */

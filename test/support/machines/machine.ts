@@ -2,6 +2,7 @@
 // services.
 import { appendFileSync, mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { slowDisk } from '../../../src/cli/chaos/slow-disk.ts'
 import { Child } from '../../../src/cli/hive/children.ts'
 import { Process } from '../processes.ts'
@@ -11,6 +12,7 @@ import { Namespace } from './namespace.ts'
 export type Repair = () => Promise<void>
 export type MachineOptions = Readonly<{ name: string; address: string; directory: string; diskMegabytes: number }>
 
+const stopMsMax = 90_000
 const refillEveryMs = 200
 const filler = new Uint8Array(1 << 20)
 const firewall = `table ip faults {
@@ -102,6 +104,14 @@ export class Machine {
     await this.unplug()
     await this.#killAll()
     return () => this.boot()
+  }
+
+  /** Ends the services in order, as a service manager does, and switches the machine off. */
+  async shutDown(): Promise<Repair> {
+    const running = [...this.#services.values()].map(({ child }) => child).filter((child) => child.running)
+    for (const child of running) process.kill(child.pid, 'SIGTERM')
+    await Promise.race([Promise.all(running.map(({ ended }) => ended)), sleep(stopMsMax, null, { ref: false })])
+    return this.die()
   }
 
   /** Starts the services that are not running. */

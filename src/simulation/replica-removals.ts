@@ -1,0 +1,27 @@
+// Checks each deletion of a replica in a simulation against the rule of replica-removal.ts. It judges by the disks of
+// all machines, and not by what the deleting node believes.
+import { nodeOf } from '../../protocols/bus/cluster-table.ts'
+import { shardDirectory } from '../storage/shared/shard-files.ts'
+import type { HiveWorld } from './hive-world.ts'
+import type { Broken } from './workload.ts'
+
+/** Returns the list of violations, which fills as the clock advances. */
+export function watchReplicaRemovals(world: HiveWorld): readonly Broken[] {
+  const broken: Broken[] = []
+  world.beforeRemoval((name, path, { table, number, fence }) => {
+    const shard = table.rows.findIndex((_, one) => shardDirectory('/data', one) === path)
+    const hasReplica = (machine: string): boolean => world.disk(machine)?.exists(path) === true
+    // A fenced node saves its replicas as blocks
+    if (shard < 0 || !hasReplica(name) || fence !== null) return
+
+    const elsewhere = world.names.filter((other) => other !== name && hasReplica(other)).length
+    const isReplaced = world.disk(name)!.exists(`/data/promhive/incoming/${shard}/shard`)
+    const isDrained = nodeOf(table, number)?.state !== 'member'
+    if (isReplaced || elsewhere >= (isDrained ? 1 : table.copies)) return
+    broken.push({
+      promise: `${name} deletes its replica of shard ${shard}, which only ${elsewhere} other nodes have`,
+      atMs: world.clock.monotonicMs(),
+    })
+  })
+  return broken
+}
