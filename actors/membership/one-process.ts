@@ -16,7 +16,12 @@ export async function checkIsOnly(bus: Bus, identity: Identity, directory: strin
     if (thrown instanceof PromhiveError) return
     throw thrown
   }
-  throw new PromhiveError(
+  throw alreadyRunning(identity, directory, address)
+}
+
+/** The error for a process whose node responds at another address. */
+export function alreadyRunning(identity: Identity, directory: string, address: string): PromhiveError {
+  return new PromhiveError(
     'CONFIG_INVALID',
     `cannot join hive ${identity.called}: the node that ${directory} belongs to runs already, at ${address}. If the directory is a copy of that node's, use an empty one: the node then gets its samples from the others`,
   )

@@ -1,6 +1,6 @@
 // A server grows into a hive that runs NATS itself. managed-nats.long.test.ts has the failures.
 import { once } from 'node:events'
-import { existsSync, readFileSync, statSync } from 'node:fs'
+import { cpSync, existsSync, readFileSync, statSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { connect as connectTls } from 'node:tls'
@@ -77,6 +77,15 @@ it.skipIf(natsMissing !== '')(
       code: 0,
       log: expect.stringContaining('It is OK to stop c'),
     })
+
+    // A clone needs only these files to pass for its original
+    const clone = hive.home('clone')
+    for (const file of ['cluster/roster.json', 'promhive/member.json', 'promhive/table.json'])
+      cpSync(join(home.dataDirectory, file), join(clone.dataDirectory, file))
+    const copy = clone.spawn(await hive.listenFlag('clone'), `--cluster.secret-file=${hive.secretFile}`)
+    expect(await copy.exited, copy.log).toBe(2)
+    expect(copy.log).toContain(`runs already, at 127.0.0.1:${hive.peerPorts.b}`)
+    expect(existsSync(join(clone.dataDirectory, 'cluster/nats'))).toBe(false)
 
     const crashed = hive.natsPid('c')!
     process.kill(crashed, 'SIGKILL')

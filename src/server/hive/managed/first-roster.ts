@@ -6,6 +6,7 @@
 import { readIdentity } from '../../../../actors/membership/identity.ts'
 import { randomHex } from '../../../../actors/membership/joining.ts'
 import { readSavedTable } from '../../../../actors/membership/local-table.ts'
+import { alreadyRunning } from '../../../../actors/membership/one-process.ts'
 import { checkPortsAreFree } from '../../../../cluster/nats/managed/node-ports.ts'
 import { findNatsServer } from '../../../../cluster/nats/managed/program.ts'
 import { locally } from '../../../../cluster/nats/managed/supervisor.ts'
@@ -13,7 +14,7 @@ import { serverOn } from '../../../../cluster/placement/plan-nats.ts'
 import { backOffMs, type RestartPolicy } from '../../../base/back-off.ts'
 import { PromhiveError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
-import type { Address } from '../../../model/net/address.ts'
+import { printAddress, type Address } from '../../../model/net/address.ts'
 import type { Clock } from '../../../ports/clock.ts'
 import type { Disk } from '../../../ports/disk.ts'
 import type { Random } from '../../../ports/random.ts'
@@ -22,6 +23,7 @@ import type { Settings } from '../../prometheus/settings.ts'
 import { addressOf, checkApplicant, checkPorts, findMember } from './admission.ts'
 import type { MemberClient } from './member-client.ts'
 import type { NodeOptions } from './node-options.ts'
+import { findOriginal } from './original-node.ts'
 import { contactsIn, readRoster, type RosterState } from './roster.ts'
 
 export type StartDependencies = Readonly<{
@@ -50,8 +52,11 @@ export async function firstRoster(deps: StartDependencies): Promise<Start> {
   const stored = readRoster(disk, directory)
   const identity = readIdentity(disk, `${settings.dataDirectory}/promhive`)
   if (identity !== null) {
-    const state = stored ?? rebuildRoster(identity.number, deps)
-    return { role: 'member', state: { ...state, own: { ...state.own, node: identity.number } } }
+    const roster = stored ?? rebuildRoster(identity.number, deps)
+    const state = { ...roster, own: { ...roster.own, node: identity.number } }
+    const original = await findOriginal(state, deps.client)
+    if (original !== null) throw alreadyRunning(identity, settings.dataDirectory, printAddress(original))
+    return { role: 'member', state }
   }
 
   await findNatsServer()

@@ -1,0 +1,46 @@
+// Keeps a copy of a data directory, such as a cloned machine, from starting while its original runs. The check through
+// NATS (actors/membership/one-process.ts) comes too late for a hive that manages NATS: by then, the copy has announced
+// its address and started a second NATS server of the same name.
+import type { Greeting } from '../../../../protocols/bus/member-messages.ts'
+import { relationOf } from '../../../../protocols/bus/nats-generation.ts'
+import { printAddress, type Address } from '../../../model/net/address.ts'
+import type { MemberClient } from './member-client.ts'
+import type { RosterState } from './roster.ts'
+
+/** The original may be busy. A restart on the same machine does not wait, because its own port refuses at once. */
+const originalTimeoutMs = 5_000
+/** Short, because a dead machine delays every start by this time. */
+const otherTimeoutMs = 1_000
+
+/**
+ * The address at which another process responds as this node; null if none does. Must be called before this process
+ * opens its own peer port.
+ */
+export async function findOriginal(stored: RosterState, client: Pick<MemberClient, 'send'>): Promise<Address | null> {
+  const { own, contacts, generation } = stored
+  // Like that of a joining node, this greeting says nothing about any member
+  const greeting = {
+    node: 0,
+    generation,
+    contacts: [],
+    preparation: null,
+    problem: '',
+    targetsDigest: '',
+    routesDigest: '',
+  }
+  const greet = async (address: Address, timeoutMs: number): Promise<Greeting | null> => {
+    const response = await client.send(address, 'greet', { greeting, dialed: '' }, timeoutMs).catch(() => null)
+    if (response === null) return null
+    const relation = relationOf(response.greeting.generation, generation)
+    return relation === 'foreign' || relation === 'diverged' ? null : response.greeting
+  }
+
+  // The original may have moved since the copy was made
+  const others = contacts.filter(({ node }) => node !== own.node)
+  const responses = await Promise.all(others.map((other) => greet(other, otherTimeoutMs)))
+  const remembered = responses.flatMap((response) => response?.contacts ?? []).filter(({ node }) => node === own.node)
+  const addresses = [...new Map([own, ...remembered].map((contact) => [printAddress(contact), contact])).values()]
+
+  const found = await Promise.all(addresses.map((address) => greet(address, originalTimeoutMs)))
+  return addresses.find((_, i) => found[i]?.node === own.node) ?? null
+}
