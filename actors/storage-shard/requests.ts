@@ -339,7 +339,13 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       return done
     },
     snapshotTo: async ({ directory, skipHead }) => {
-      await cuts.snapshotTo(directory, skipHead ? [] : [...shards.values()])
+      const hints = state.hinted.hold()
+      try {
+        if (skipHead) await cuts.snapshotTo(directory, [], { ...hints, heads: [] })
+        else await cuts.snapshotTo(directory, [...shards.values()], hints)
+      } finally {
+        hints.release()
+      }
       return done
     },
     // Hinted records are refused unless the replica has the earlier records that `after` lists

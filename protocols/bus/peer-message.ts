@@ -219,6 +219,8 @@ export type AdminOrder =
   | Readonly<{
       kind: 'startBackup'
       name: string
+      /** The client will be told that the backup lacks samples, so it need not have all shards. */
+      isIncomplete?: boolean
       withState?: boolean
       stateFolders?: readonly string[]
       origin?: StorageOrigin | null

@@ -46,4 +46,8 @@ export type Backup = Readonly<{
   name: string
   parts: readonly BackupPart[]
   skipped?: readonly Readonly<{ node: string; why: string }>[]
+  /**
+   * Set if queries had warnings. `isComplete`: these only concern what a node that counts as dead may have written.
+   */
+  gaps?: Readonly<{ warnings: readonly string[]; isComplete: boolean }> | undefined
 }>

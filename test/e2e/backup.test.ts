@@ -73,9 +73,9 @@ it.skipIf(missing)(`a backup of a hive has every sample once ${missing}`, { time
   mkdirSync(incomplete)
   expect(await backUp(b, incomplete)).toEqual([
     1,
-    expect.stringMatching(/cannot send a request to a|no living node has shard/),
+    expect.stringMatching(/^The backup is incomplete.* of \d+ shards are missing/),
   ])
-  expect(readdirSync(incomplete)).toEqual([])
+  expect(readdirSync(incomplete)).toContainEqual(expect.stringMatching(/^\w{26}$/))
 
   const totals = (server: Server) =>
     Promise.all(['count', 'sum'].map((what) => server.value(`sum(${what}_over_time(m[6h]))`, endMs)))

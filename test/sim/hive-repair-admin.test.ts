@@ -61,12 +61,11 @@ it.each([
     warnings[0],
     expect.stringMatching(/^b: .* may lack samples/),
   ])
-  await expect(world.run(admin.startBackup())).rejects.toThrow('may lack samples')
+  await expect(world.run(admin.startBackup(true))).rejects.toThrow('may lack samples')
 })
 
-it('the backup of a single server can be imported by a hive with other shards', async () => {
-  const old = await hiveOf('a')
-  const { name, parts } = await old.world.run(adminsOf(old, true)[0].startBackup())
+/** Imports the part of node a into a new hive with other shards, and compares that with the samples of the old one. */
+async function restored(old, { name, parts }) {
   const hive = await new StoredHive(1, { shards: 4 }).start('a', 'b', 'c')
   onTestFinished(() => hive.world.end())
   for (const [key, state] of old.samples) hive.samples.set(key, state)
@@ -76,7 +75,69 @@ it('the backup of a single server can be imported by a hive with other shards', 
   }
   await hive.maintain()
   await hive.settle()
-  expect(await hive.readReplicas()).toMatchObject(equal)
+  return hive.readReplicas()
+}
+
+it('the backup of a single server can be imported by a hive with other shards', async () => {
+  const old = await hiveOf('a')
+  expect(await restored(old, await old.world.run(adminsOf(old, true)[0].startBackup()))).toMatchObject(equal)
+})
+
+/** Node b dies with NATS, and node a then spools this many windows. */
+async function survivor(windows: number) {
+  const hive = await hiveOf('ab', { shards: 2 })
+  hive.world.crash('b')
+  hive.world.nats.setDown(true)
+  await hive.wait(30)
+  await hive.write(windows)
+  for (const key of hive.samples.keys()) hive.samples.set(key, 'stored')
+  return hive
+}
+
+// After two windows, hinted samples move to blocks
+it.each([1, 6])('the backup of a survivor has its %i spooled windows', async (windows) => {
+  const hive = await survivor(windows)
+  const backup = await hive.world.run(adminsOf(hive)[0].startBackup())
+  expect(backup.gaps).toEqual({ isComplete: true, warnings: [expect.stringContaining('cut off')] })
+  expect(await restored(hive, backup)).toMatchObject(equal)
+})
+
+it('the backup of a survivor that has missed records has its history, and is incomplete', async () => {
+  const hive = await hiveOf('ab', { snapshotEveryMs: 20_000 })
+  const { world, nextMs } = hive
+  await world.run(world.stopNode('a'))
+  await hive.wait(70)
+  await hive.write(1)
+  await hive.wait(60)
+  world.crash('b')
+  world.startNode('a')
+  await hive.wait(30)
+
+  const backup = await world.run(adminsOf(hive)[0].startBackup(true))
+  expect(backup.gaps).toMatchObject({ isComplete: false })
+  for (const key of hive.samples.keys()) if (Number(key.split(',')[1]) >= nextMs) hive.samples.set(key, 'maybe')
+  expect(await restored(hive, backup)).toMatchObject(equal)
+})
+
+it('a backup is incomplete while the replicas lack the spool of a node', async () => {
+  const hive = await hiveOf('abc')
+  const { world } = hive
+  expect((await world.run(adminsOf(hive)[0].startBackup())).gaps).toBeUndefined()
+
+  world.nats.setDown(true)
+  for (const name of 'ab') {
+    const { workers } = world.node(name).storage
+    const request = workers.requestOwner.bind(workers)
+    workers.requestOwner = async (shard, operation, ...rest) =>
+      operation !== operations.addHints && request(shard, operation, ...rest)
+  }
+  await hive.write(1, world.node('c'))
+  await hive.wait(10)
+
+  await expect(world.run(adminsOf(hive)[0].startBackup(false))).rejects.toThrow('cannot create a complete backup')
+  const { gaps, parts } = await world.run(adminsOf(hive)[0].startBackup(true))
+  expect(gaps).toEqual({ isComplete: false, warnings: [expect.stringContaining('wait on the disk of a node')] })
+  expect(parts[0].files).not.toEqual([])
 })
 
 it.each([0, 1])('a deletion on node %i reaches the foreign block of a node without replicas', async (index) => {

@@ -18,7 +18,7 @@ export interface AdminBackend {
   /** Returns the name of the new directory in `snapshots` of the data directory, and what the snapshot may lack. */
   snapshot(skipHead: boolean): Promise<Readonly<{ name: string; warnings: readonly string[] }>>
   /** Takes a snapshot on every node, and keeps it for `readBackup` until `endBackup`. */
-  startBackup(): Promise<Backup>
+  startBackup(allowsGaps: boolean): Promise<Backup>
   readBackup(name: string, node: string, path: string, position: number): Promise<Uint8Array>
   endBackup(name: string): Promise<void>
   verify(action: VerificationAction): Promise<Verification>

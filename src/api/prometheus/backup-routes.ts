@@ -2,10 +2,17 @@
 // /api/promhive/verification: makes all nodes check their files.
 import { PromhiveError } from '../../base/errors.ts'
 import { success } from '../edge/envelope.ts'
+import type { Form } from '../edge/form.ts'
 import type { Handler, Route } from '../edge/routes.ts'
 import type { Edge } from './backend.ts'
 import { invalidParameter } from './parameters.ts'
 import { demanded } from './target-routes.ts'
+
+function isSet(form: Form, name: string): boolean {
+  const value = form.first(name)
+  if (!['', 'true', 'false'].includes(value)) throw invalidParameter(name, 'it must be true or false')
+  return value === 'true'
+}
 
 export function backupRoutes({ backend, options }: Edge): Route[] {
   const route = (method: string, path: string, handler: Handler): Route => ({
@@ -24,7 +31,9 @@ export function backupRoutes({ backend, options }: Edge): Route[] {
     },
   })
   return [
-    route('POST', 'backups/start', async () => success(await backend.admin.startBackup())),
+    route('POST', 'backups/start', async ({ form }) =>
+      success(await backend.admin.startBackup(isSet(form, 'allow_gaps'))),
+    ),
     route('GET', 'backups/file', async ({ form }) => {
       const position = form.first('position') || '0'
       if (!/^\d{1,15}$/.test(position)) throw invalidParameter('position', 'it must be a number of bytes')
@@ -42,9 +51,7 @@ export function backupRoutes({ backend, options }: Edge): Route[] {
     }),
     route('GET', 'verification', async () => success(await backend.admin.verify('status'))),
     route('POST', 'verification', async ({ form }) => {
-      const accepts = form.first('accept_losses')
-      if (!['', 'true', 'false'].includes(accepts)) throw invalidParameter('accept_losses', 'it must be true or false')
-      return success(await backend.admin.verify(accepts === 'true' ? 'acceptLosses' : 'start'))
+      return success(await backend.admin.verify(isSet(form, 'accept_losses') ? 'acceptLosses' : 'start'))
     }),
   ]
 }

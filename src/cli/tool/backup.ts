@@ -22,8 +22,8 @@ export type Block = Readonly<{ name: string; node: string; files: readonly Backu
 type Download = Readonly<{ node: string; files: readonly BackupFile[]; directory: string }>
 export type BackupDependencies = Readonly<{ client: ApiClient; disk: Disk; progress: ProgressBar }>
 
-/** The blocks that were written, and the nodes that were left out. */
-type Written = Readonly<{ blocks: Block[] }> & Required<Pick<Backup, 'skipped'>>
+/** The blocks that were written, the nodes that were left out, and what the backup may lack. */
+type Written = Readonly<{ blocks: Block[] }> & Required<Pick<Backup, 'skipped' | 'gaps'>>
 
 export async function backUp(destination: string, deps: BackupDependencies): Promise<Written> {
   try {
@@ -39,7 +39,8 @@ export async function backUp(destination: string, deps: BackupDependencies): Pro
 function backUpOnce(destination: string, deps: BackupDependencies): Promise<Written> {
   const { client, disk } = deps
   return fillDirectory(disk, destination, 'write a backup', async (directory) => {
-    const backup = (await client.request('POST', `${path}/start`, [], startTimeoutMs)).data as Backup
+    const backup = (await client.request('POST', `${path}/start`, [['allow_gaps', 'true']], startTimeoutMs))
+      .data as Backup
     try {
       const blocks = distinctBlocks(backup)
       const states = backup.parts.map(({ node, state = [] }, i) => ({
@@ -58,7 +59,7 @@ function backUpOnce(destination: string, deps: BackupDependencies): Promise<Writ
         directory,
       )
       disk.remove(`${directory}/nodes`)
-      return { blocks, skipped: backup.skipped ?? [] }
+      return { blocks, skipped: backup.skipped ?? [], gaps: backup.gaps }
     } finally {
       // If this fails, the nodes remove their parts after a while
       await client.request('POST', `${path}/end`, [['name', backup.name]]).catch(() => {})

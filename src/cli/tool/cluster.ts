@@ -228,19 +228,24 @@ class Hive {
     return exitCodes.success
   }
 
+  /** Fails if the backup lacks samples, but keeps what it has. */
   async backUp(directory: string): Promise<ExitCode> {
-    const { blocks, skipped } = await backUp(directory, {
+    const { blocks, skipped, gaps } = await backUp(directory, {
       client: this.#client,
       disk: toolPorts.disk,
       progress: progressBar(this.#io),
     })
-    for (const { node, why } of skipped)
-      this.#io.print(`Left out ${node || 'the node at --url'}, whose shards others have: ${why}`)
+    const remark = gaps?.isComplete === false ? '' : ', whose shards others have'
+    for (const { node, why } of skipped) this.#io.print(`Left out ${node || 'the node at --url'}${remark}: ${why}`)
     const size = megabytes(bytesOf(blocks.flatMap(({ files }) => files)))
     this.#io.print(
       `Wrote ${blocks.length} blocks, ${size}. To use them: promhive cluster restore-backup ${directory} DATA_DIRECTORY`,
     )
-    return exitCodes.success
+
+    if (gaps === undefined) return exitCodes.success
+    const verdict = gaps.isComplete ? 'The backup has all samples of the running nodes' : 'The backup is incomplete'
+    this.#io.print(`${verdict}. Queries warn: ${gaps.warnings.join('; ')}`)
+    return gaps.isComplete ? exitCodes.success : exitCodes.failure
   }
 
   /** Fails unless all nodes are intact in the end. */

@@ -12,7 +12,8 @@ import type { Peers } from './peers.ts'
 /**
  * Returns the responses by node name. By default, it skips unresponsive nodes and throws if a node fails. Exceptions:
  * - `cleanTombstones` must erase deleted samples from every disk, so it fails while a node is down.
- * - A snapshot or backup fails unless the live nodes, this one included, have all shards between them.
+ * - A snapshot or backup fails unless the live nodes, this one included, have all shards between them. A backup
+ *   that is known to be incomplete needs only this node's part.
  * - A backup or verification tolerates nodes that fail: the result has the error in place of the node's response.
  * - A verification also returns an error for each node that is down.
  * @param only the name of the only node that gets the request, even if it is unresponsive. Used to read the files of a
@@ -36,6 +37,7 @@ export async function orderOthers<Order extends AdminOrder>(
 
   const checkAllShardsCovered = (): void => {
     if (order.kind !== 'snapshot' && order.kind !== 'startBackup') return
+    if (order.kind === 'startBackup' && order.isIncomplete === true && !failures.has(membership.number)) return
     // One node must have the shard both before and after the command. Nodes take their snapshots at different times, so
     // a shard that moves may reach its new node after that node's snapshot, and leave the old node before the old
     // node's.

@@ -24,11 +24,12 @@ import type { Random } from '../../ports/random.ts'
 import { BackupFiles } from '../../data-directory/backup-files.ts'
 import { copyIncidents, copyState } from '../storage/backup-state.ts'
 import { awaitDeletions } from '../../storage/main/pending-deletions.ts'
+import { backupGaps } from '../../replication/maintenance/backup-gaps.ts'
 import { StorageVerification } from '../../replication/repair/verification.ts'
 import type { Verification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
 import type { PeerResponse } from '../../../protocols/bus/peer-responses.ts'
 import type { ReplicaRepair } from '../../replication/repair/replica-repair.ts'
-import { printLoss } from '../../storage/shared/losses.ts'
+import { isGap, printLoss } from '../../storage/shared/losses.ts'
 import type { Deleting } from '../../history/service/deleting.ts'
 import { ulidFrom } from '../../tsdb/block/ulid.ts'
 import { originOf } from '../../data-directory/origin.ts'
@@ -148,12 +149,18 @@ export class Admin implements AdminBackend {
     return { name, warnings }
   }
 
-  async startBackup(): ReturnType<AdminBackend['startBackup']> {
+  /** @param allowsGaps whether the client checks `gaps`. Older ones would take any backup for a complete one. */
+  async startBackup(allowsGaps: boolean): ReturnType<AdminBackend['startBackup']> {
     const name = this.#newName()
     const origin = await originOf(this.#deps, this.#deps.holders)
+    const gaps = this.#deps.orderOthers === null ? undefined : await backupGaps(this.#deps.holders)
+    const isIncomplete = gaps?.isComplete === false
+    if (isIncomplete && !allowsGaps)
+      throw new PromhiveError('UNAVAILABLE', `cannot create a complete backup: ${gaps.warnings.join('; ')}`)
+
     try {
       const responses = [
-        ...(await this.#everywhere({ kind: 'startBackup', name, withState: true, stateFolders, origin })),
+        ...(await this.#everywhere({ kind: 'startBackup', name, isIncomplete, withState: true, stateFolders, origin })),
       ]
       const parts = responses.flatMap(([node, all]) => {
         if (all instanceof Error) return []
@@ -165,6 +172,7 @@ export class Admin implements AdminBackend {
       return {
         name,
         parts,
+        gaps,
         skipped: responses.flatMap(([node, error]) => (error instanceof Error ? [{ node, why: error.message }] : [])),
       }
     } catch (thrown) {
@@ -206,7 +214,9 @@ export class Admin implements AdminBackend {
       case 'startBackup':
         // Only shard leaders apply records at once. Other replicas catch up, in case the leader's part of the backup
         // fails
-        await this.#deps.catchUp?.()
+        await this.#deps.catchUp?.().catch((thrown: unknown) => {
+          if (order.isIncomplete !== true) throw thrown
+        })
         return this.#backups.add(order.name, (await this.#writeSnapshot(order)).directory)
       case 'readBackup':
         return this.#backups.read(order.name, order.path, order.position)
@@ -262,6 +272,9 @@ export class Admin implements AdminBackend {
       )
 
       const lacking = lossesSeen.filter((loss) => {
+        // `backupGaps` reports a gap in a replica's records, unless another replica has them
+        if (isBackup && isGap(loss)) return false
+
         // A loss is covered if a foreign block on this node has its samples, which the snapshot then includes
         if (!loss.isCovered) return true
 

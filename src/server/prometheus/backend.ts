@@ -95,7 +95,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
       },
       cleanTombstones: () => deps.admin().cleanTombstones(),
       snapshot: (skipHead) => deps.admin().snapshot(skipHead),
-      startBackup: () => deps.admin().startBackup(),
+      startBackup: (allowsGaps) => deps.admin().startBackup(allowsGaps),
       readBackup: (name, node, path, position) => deps.admin().readBackup(name, node, path, position),
       endBackup: (name) => deps.admin().endBackup(name),
       verify: (action) => deps.admin().verify(action),

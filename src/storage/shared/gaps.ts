@@ -98,6 +98,12 @@ export class Gaps {
     )
   }
 
+  /** Whether no sample is known to be missing, and only the ends of logs could not be confirmed. */
+  get isOnlyUnconfirmed(): boolean {
+    const reasons = [this.#from, this.#forgotten].filter(({ size }) => size > 0)
+    return this.warnings().length === reasons.length
+  }
+
   /** Describes what is missing, with one warning for each reason. */
   warnings(): string[] {
     const share = (size: number): string => `${size} of ${this.shards} shards`

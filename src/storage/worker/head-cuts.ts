@@ -18,6 +18,7 @@ import { headBytes } from '../../tsdb/head/series-usage.ts'
 import { BlockCut, type Destination } from './block-cut.ts'
 import type { BlockDeletions } from './block-deletions.ts'
 import type { BlockMetrics } from './block-metrics.ts'
+import type { HeldHints } from './hints/hinted-records.ts'
 import type { Shard } from './shard.ts'
 import { windowSteps, type Window } from './window-block.ts'
 import type { WorkerBlocks } from './blocks.ts'
@@ -355,14 +356,14 @@ export class HeadCuts {
 
   /**
    * Makes a TSDB snapshot in `directory`: writes the heads as one block, and hard-links all blocks, including those cut
-   * meanwhile.
+   * meanwhile. While the log of a hive is down, the newest samples are only in `hints`.
    */
-  snapshotTo(directory: string, heads: readonly Shard[]): Promise<void> {
+  snapshotTo(directory: string, heads: readonly Shard[], hints: HeldHints): Promise<void> {
     const closing = new PromhiveError('UNAVAILABLE', 'cannot make a snapshot: the storage is closing')
-    return this.#deps.jobs.promised(`snapshot ${directory}`, closing, this.#snapshotSteps(directory, heads))
+    return this.#deps.jobs.promised(`snapshot ${directory}`, closing, this.#snapshotSteps(directory, heads, hints))
   }
 
-  *#snapshotSteps(directory: string, heads: readonly Shard[]): Steps {
+  *#snapshotSteps(directory: string, heads: readonly Shard[], hints: HeldHints): Steps {
     // The head's block counts as linked, because a storage that was restored from a snapshot may have one of that name
     const linked = new Set([yield* this.#cut.whole(heads, directory)])
     for (;;) {
@@ -376,6 +377,14 @@ export class HeadCuts {
       linkBlock(this.#deps.disk, block.path, `${directory}/${block.meta.ulid}`)
       yield
     }
+
+    for (const { path, meta } of hints.blocks) {
+      // A displaced node may have written the same block from its spool
+      if (!this.#deps.disk.exists(`${directory}/${meta.ulid}`))
+        linkBlock(this.#deps.disk, path, `${directory}/${meta.ulid}`)
+      yield
+    }
+    yield* this.#headSteps(directory, hints.heads)
     this.#deps.disk.syncDirectory(directory)
   }
 

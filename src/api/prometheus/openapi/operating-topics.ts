@@ -165,6 +165,7 @@ export const backups: ApiTopic = {
       needs: adminApi,
       summary: 'Start a backup',
       description: 'Takes a snapshot on all nodes, and lists its files.',
+      parameters: [optional('allow_gaps', 'With `true`, an incomplete backup is no error: check `gaps`.', flag)],
       response: data(typeNamed('Backup')),
     },
     {

@@ -27,6 +27,8 @@ import { hintsDirectory, ShardHints, type ShardHintsDependencies } from './shard
 export type HintedRecordsDependencies = Omit<ShardHintsDependencies, 'cut' | 'newFolder' | 'onDamage'> &
   Readonly<{ setup: Pick<WorkerSetup, 'blockSegmentBytesMax'> }>
 
+export type HeldHints = Readonly<{ heads: readonly Shard[]; blocks: readonly BlockReader[] }>
+
 export class HintedRecords {
   readonly #deps: HintedRecordsDependencies
   readonly #shards = new Map<number, ShardHints>()
@@ -111,6 +113,17 @@ export class HintedRecords {
 
   blocks(): BlockReader[] {
     return this.#hintsOf(null).flatMap(({ blocks }) => blocks)
+  }
+
+  /** The present heads and blocks. They stay readable until `release`, even if the log delivers their records. */
+  hold(): HeldHints & Readonly<{ release: () => void }> {
+    const all = this.#hintsOf(null)
+    const releases = all.map((hints) => hints.hold())
+    return {
+      heads: all.flatMap(({ heads }) => heads),
+      blocks: this.blocks(),
+      release: () => releases.forEach((release) => release()),
+    }
   }
 
   /** The heads and blocks of hints, as sources that a query can merge. */

@@ -179,7 +179,7 @@ it('writes heads alone, or with all blocks as a snapshot', async () => {
   cuts.finish(shard)
   const [names] = await Promise.all([cuts.writeHeads('/copy', [shard, start().shard]), runJobs()])
   expect([names.length, durable('/copy')]).toEqual([1, [1]])
-  await Promise.all([cuts.snapshotTo('/copy', [shard]), runJobs()])
+  await Promise.all([cuts.snapshotTo('/copy', [shard], { heads: [], blocks: [] }), runJobs()])
   expect(durable('/copy')).toEqual([1, 1])
 })
 
