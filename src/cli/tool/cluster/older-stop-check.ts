@@ -5,11 +5,11 @@ import {
   type ClusterStatus,
   type ReplicaStatus,
   type StopCheck,
-} from '../../../protocols/http/cluster-responses.ts'
-import { findNode } from '../../../protocols/http/node-states.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { stopObstacles, type NodeReport } from '../../replication/maintenance/stop-obstacles.ts'
-import type { ApiClient } from './api-client.ts'
+} from '../../../../protocols/http/cluster-responses.ts'
+import { findNode } from '../../../../protocols/http/node-states.ts'
+import { PromhiveError } from '../../../base/errors.ts'
+import { stopObstacles, type NodeReport } from '../../../replication/maintenance/stop-obstacles.ts'
+import type { ApiClient } from '../api-client.ts'
 
 /** Under load, some records are always on their way to a replica. */
 const recordsBehindMax = 20

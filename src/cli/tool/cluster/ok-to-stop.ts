@@ -1,13 +1,13 @@
 // `promhive cluster ok-to-stop`: asks a node whether the hive can do without a node, once or until it can.
-import type { StopCheck } from '../../../protocols/http/cluster-responses.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { parseDuration } from '../../model/duration.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { ApiClient } from './api-client.ts'
-import { exitCodes, type ExitCode } from './check/io.ts'
+import type { StopCheck } from '../../../../protocols/http/cluster-responses.ts'
+import { PromhiveError } from '../../../base/errors.ts'
+import { parseDuration } from '../../../model/duration.ts'
+import type { Clock } from '../../../ports/clock.ts'
+import type { ApiClient } from '../api-client.ts'
+import { exitCodes, type ExitCode } from '../check/io.ts'
 import { readClusterStatus } from './cluster-status.ts'
 import { olderStopCheck } from './older-stop-check.ts'
-import type { ToolIo } from './tool-io.ts'
+import type { ToolIo } from '../tool-io.ts'
 
 export type OkToStopDependencies = Readonly<{ client: ApiClient; io: ToolIo; clock: Clock }>
 
