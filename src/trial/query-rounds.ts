@@ -8,12 +8,14 @@ import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
 import { isDifference, type Comparison, type Outcome, type Remark, type Verdict } from '../../protocols/http/trial.ts'
 import type { DashboardsBackend } from '../api/prometheus/dashboards/read-routes.ts'
 import { appendAll } from '../base/append-all.ts'
+import { messageOf } from '../base/errors.ts'
 import type { Clock } from '../ports/clock.ts'
 import { compareExpression, notCompared, type Engines } from './comparing/expressions.ts'
 import { panelQueries, type NamedQuery } from './comparing/panels.ts'
 import { atInstant } from './engines.ts'
 import { dashboardObstacles } from './obstacles.ts'
 import type { Reloads } from './reloads.ts'
+import { evaluationTimeOf } from './source/evaluation-time.ts'
 import type { Pace } from './source/pace.ts'
 import type { Prometheus } from './source/prometheus.ts'
 
@@ -55,7 +57,7 @@ export class QueryRounds {
     const { scrapeIntervalMs, evaluationIntervalMs } = deps.reloads.facts
     // Queries end a little in the past, because scrapes and rules write their samples after their timestamps
     const timeMs = (await prometheus.nowMs()) - Math.min(60_000, scrapeIntervalMs + evaluationIntervalMs)
-    const ofRules = ruleQueries(groups).map((rule) => ({ ...rule, range: atInstant(timeMs) }))
+    const ofRules = await readRules(groups, timeMs, deps)
     const panels = await readPanels(timeMs, Math.min(60_000, 4 * scrapeIntervalMs), deps)
 
     this.obstacles = panels.obstacles
@@ -75,6 +77,27 @@ export class QueryRounds {
 
 export const ruleQueries = (groups: readonly RuleGroupStatus[]): Pick<NamedQuery, 'name' | 'query'>[] =>
   groups.flatMap((group) => group.rules.map(({ name, query }) => ({ name: `${group.name} › ${name}`, query })))
+
+/** Each rule is compared at a timestamp of its own group. */
+async function readRules(
+  groups: readonly RuleGroupStatus[],
+  untilMs: number,
+  { prometheus, pace }: RoundDependencies,
+): Promise<NamedQuery[]> {
+  const queries: NamedQuery[] = []
+  for (const group of groups) {
+    let timing: Pick<NamedQuery, 'range' | 'problem'> = { range: atInstant(untilMs) }
+    await pace.run(async () => {
+      try {
+        timing = { range: atInstant(await evaluationTimeOf(group, untilMs, prometheus)) }
+      } catch (thrown) {
+        timing = { ...timing, problem: `The timestamps of its group are unknown: ${messageOf(thrown)}` }
+      }
+    })
+    for (const rule of ruleQueries([group])) queries.push({ ...rule, ...timing })
+  }
+  return queries
+}
 
 async function compareQuery(
   { query, range, problem }: NamedQuery,

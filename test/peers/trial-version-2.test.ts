@@ -42,6 +42,9 @@ const pages = {
 
 const rules = (bound) => [
   { alert: 'Plain', expr: 'plain > 9' },
+  { record: 'plain:sum', expr: 'sum(plain)' },
+  // The range is the group's interval, so version 2 finds two samples, and version 3 one
+  { alert: 'Edge', expr: 'delta(plain:sum[1s]) > 9' },
   { alert: 'Name', expr: 'queue_length > 9' },
   { alert: 'Label', expr: 'sum by (http_method) (calls) > 9' },
   { alert: 'EmptyUntilOutage', expr: '(queue_length{state="stuck"} or vector(0)) > 9' },
@@ -113,7 +116,7 @@ describe.skipIf(skipped !== '')(`a trial beside Prometheus 2 ${skipped}`, { time
     ])
     await until(
       'it has samples',
-      async () => (await data(`${theirUrl}/api/v1/query?query=queue:max offset 3s`)).result.length > 0,
+      async () => (await data(`${theirUrl}/api/v1/query?query=queue:max offset 5s`)).result.length > 0,
       60_000,
       300,
     )
@@ -153,6 +156,7 @@ describe.skipIf(skipped !== '')(`a trial beside Prometheus 2 ${skipped}`, { time
 
     await eventually(comparisons).toMatchObject({
       ...affected,
+      'rule Edge': { verdict: 'version', detail: expect.stringContaining('range') },
       'rule LineBreak': changed('[^\\n]'),
       'target untyped': changed('fallback_scrape_protocol'),
       'rule Plain': equal,

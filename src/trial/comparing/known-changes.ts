@@ -34,8 +34,8 @@ export const knownChanges: readonly KnownChange[] = [
   {
     ...changed('openRanges'),
     // Since Prometheus 3, a range excludes a sample exactly at its start. These arbitrary odd numbers of milliseconds
-    // move the starts away from all samples and steps
-    shiftMs: -59,
+    // move the starts away from all samples and steps, and keep the samples at both edges within the range
+    shiftMs: 59,
     avoid(node) {
       if ((node.kind !== 'matrix' && node.kind !== 'subquery') || node.range.kind !== 'constant') return node
       const ms = node.range.ms + 137
