@@ -92,6 +92,7 @@ const tenantFlags: ReadonlySet<string> = new Set([
   'alertmanager.web.config.file',
   'alertmanager.web.external-url',
   'alertmanager.web.listen-address',
+  'alertmanager.web.route-prefix',
 ])
 
 type Edge = EdgeOf<Readonly<{ status: StatusBackend; language: QueryLanguage }>>

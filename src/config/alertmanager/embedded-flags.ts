@@ -13,6 +13,10 @@ export const embeddedAlertmanagerFlagTable = onlyIn('server', {
   ),
   'alertmanager.web.listen-address': texts(':9093', "Address of the embedded Alertmanager's API. May be repeated."),
   'alertmanager.web.external-url': text('', 'URL under which users reach the embedded Alertmanager.'),
+  'alertmanager.web.route-prefix': text(
+    '',
+    "Prefix of the embedded Alertmanager's routes. Default: the path of --alertmanager.web.external-url.",
+  ),
   'alertmanager.web.cors.origin': text(
     '',
     'Regular expression of allowed CORS origins for the embedded Alertmanager, anchored at both ends. Empty: none.',

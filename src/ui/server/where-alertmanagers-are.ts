@@ -28,7 +28,8 @@ export function ownAlertmanager(flags: Flags): string {
   const external = flags['alertmanager.web.external-url'] ?? ''
   if (external !== '') return external.replace(/\/$/, '')
   const port = /:(\d+)\]?$/.exec(flags['alertmanager.web.listen-address'] ?? '')?.[1] ?? '9093'
-  return `${location.protocol}//${location.hostname}:${port}`
+  const prefix = (flags['alertmanager.web.route-prefix'] ?? '').split('/').filter(Boolean)
+  return [`${location.protocol}//${location.hostname}:${port}`, ...prefix].join('/')
 }
 
 /**
