@@ -26,6 +26,7 @@ export const manualTopics = {
   hiveProblems: 'runbook',
   trial: 'trial',
   migration: 'migration',
+  finishMigration: 'migration#finishing',
 } as const
 
 export type ManualTopic = (typeof manualTopics)[keyof typeof manualTopics]

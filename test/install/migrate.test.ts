@@ -120,6 +120,14 @@ describe.skipIf(isSkipped)("Debian's packages (skipped unless run by npm run tes
     expect(await contents(lastingFiles)).toBe(filesBefore)
     expect(await shell('find /var/lib/prometheus -newer /etc/promhive/promhive.env')).toBe('')
 
+    await expect(shell('systemctl restart prometheus-alertmanager')).rejects.toThrow('Assertion failed')
+    expect(await shell('systemctl status prometheus || true')).toContain(
+      'promhive.service has replaced prometheus.service',
+    )
+    // An upgrade of the old packages must still succeed
+    await shell('apt-get install --reinstall prometheus prometheus-alertmanager </dev/null')
+    await expectServices('promhive')
+
     const expectTwoPeriods = await samplesSoFar()
     await followManual()
     const returnSecond = Date.now() / 1000
@@ -157,6 +165,28 @@ describe.skipIf(isSkipped)("Debian's packages (skipped unless run by npm run tes
     await report('Killed at each step')
     expect(site.pagesOf('lasting')).toEqual(['firing'])
     expect(site.pagesOf('planned')).toEqual([])
+  })
+
+  it('copies again if the old services have run during an interruption, and goes back after --finish', async () => {
+    await site.killAt(move, '==> Compare')
+    await site.outage('interrupted')
+    const expectThoseOfPromhive = await samplesSoFar()
+    await site.shell('systemctl disable --now promhive; systemctl start prometheus prometheus-alertmanager')
+    await site.outage('meanwhile')
+    await site.silencedOutage('planned-meanwhile')
+    const expectThoseOfPrometheus = await samplesSoFar()
+
+    expect(await site.shell(move)).toMatch(/add Promhive's data[^]*As before/)
+    await expectThoseOfPromhive()
+    await expectThoseOfPrometheus()
+
+    expect(await site.shell('promhive migrate --finish', 'yes\n')).toContain('is finished')
+    expect(await site.shell('ls /var/lib/prometheus/metrics2')).not.toMatch(/^(0|wal)/m)
+    await site.shell(back)
+    await site.outage('finished')
+    await expectThoseOfPromhive()
+    await expectThoseOfPrometheus()
+    expect(site.pagesOf('planned-meanwhile')).toEqual([])
   })
 
   it('goes back from an interrupted move', async () => {
@@ -224,6 +254,8 @@ User=${name}
 Environment=GOMAXPROCS=2 "REGION=far north"
 WorkingDirectory=/mnt/data
 ExecStart=/usr/local/bin/${name} ${flags}
+ExecStartPre=mkdir -p /mnt/data/${name}
+RuntimeDirectory=${name}
 Restart=always
 MemoryDenyWriteExecute=true
 PrivateUsers=true
@@ -244,7 +276,10 @@ WantedBy=multi-user.target
       site.write('/etc/systemd/system/prometheus.service', unit('prometheus', flags.join(' \\\n')))
       site.write(
         '/etc/systemd/system/alertmanager.service',
-        unit('alertmanager', '--cluster.listen-address= --storage.path=/mnt/data/alertmanager'),
+        unit(
+          'alertmanager',
+          '--cluster.listen-address= --storage.path=/mnt/data/alertmanager --web.route-prefix=/ --web.external-url=http://ansible/alerts',
+        ),
       )
       site.write('/etc/prometheus/web.yml', `basic_auth_users: { admin: '${hashSync('secret', 4)}' }\n`)
       site.write('/srv/client.yml', 'basic_auth: { username: admin, password: secret }\n')
@@ -256,7 +291,7 @@ WantedBy=multi-user.target
       cd /etc/prometheus
       sed -i 's|site: test }|site: "\${REGION}" }, query_log_file: /var/log/prometheus/queries|' prometheus.yml
       sed -i 's|url:|http_config: { authorization: { credentials_file: token } }, &|' alertmanager.yml
-      echo token > token; chown alertmanager: token alertmanager.yml; chmod 600 token; chmod 640 alertmanager.yml
+      echo token > token; chown alertmanager: token alertmanager.yml; chmod 600 token alertmanager.yml
       systemctl enable --now prometheus alertmanager`)
       await site.outage('lasting')
     }, timeout)
@@ -273,7 +308,10 @@ WantedBy=multi-user.target
       expect(await site.killAt(moveWithLogin, '==> Stop', 'HUP')).toContain('Promhive runs at')
       await expectServices('promhive')
       await site.shell('promhive tool check service')
-      expect(await site.api('status/flags')).toMatchObject({ 'web.page-title': String.raw`Kim's "shop" $1 a\.b` })
+      expect(await site.api('status/flags')).toMatchObject({
+        'storage.tsdb.path': '/mnt/data/promhive',
+        'web.page-title': String.raw`Kim's "shop" $1 a\.b`,
+      })
       await site.silencedOutage('planned')
       await site.outage('first')
 
@@ -282,8 +320,21 @@ WantedBy=multi-user.target
       await expectServices('prometheus', 'alertmanager')
       await site.outage('second')
       await expectSamples()
+      expect(await site.shell('stat -c %a /etc/prometheus/alertmanager.yml')).toBe('600\n')
       expect(site.pagesOf('lasting')).toEqual(['firing'])
       expect(site.pagesOf('planned')).toEqual([])
+    })
+
+    it('lets the old services start after the removal of the package, which warns', async () => {
+      await site.shell(moveWithLogin)
+      const removal = await site.shell('apt-get remove promhive')
+      expect(removal).toContain('NOTHING MONITORS')
+      await site.shell(/systemctl enable.*service/.exec(removal)![0])
+      await site.outage('removed')
+
+      await site.shell(`apt-get install ./promhive_*.deb; ${back}`)
+      await expectServices('prometheus', 'alertmanager')
+      await site.outage('reinstalled')
     })
 
     it('refuses to replace an Alertmanager that gets alerts by its old API', async () => {

@@ -4,11 +4,10 @@ import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { decodeNotification, notificationKey } from '../../../protocols/alertmanager/notification.ts'
 import { decodeSilence } from '../../../protocols/alertmanager/silence.ts'
 import { makeDurableDirectory, replaceFile } from '../../ports/disk.ts'
-import { toolPorts } from '../tool/tool-io.ts'
+import type { Context } from './context.ts'
 import type { OldService } from './plan.ts'
-import { asUser } from './system.ts'
 
-const { disk } = toolPorts
+export const stateFiles = ['silences', 'nflog'] as const
 
 /** Entries with the same `key` are versions of one silence or notification. `atNs` is the time of this version. */
 type Version = Readonly<{ key: string; atNs: bigint }>
@@ -47,16 +46,17 @@ export function mergeEntries(
   return { bytes: Buffer.concat(Array.from(newest.values(), ({ whole }) => whole)), isDamaged }
 }
 
-export function transferAlertmanagerState(from: Side, to: Side, warn: (line: string) => void): void {
-  for (const name of ['silences', 'nflog'] as const) {
+export function transferAlertmanagerState(context: Context, from: Side, to: Side): void {
+  const { disk, say } = context
+  for (const name of stateFiles) {
     const read = ({ account, dataDirectory }: Side): Uint8Array => {
       const path = `${dataDirectory}/${name}`
-      return asUser(account, () => (disk.exists(path) ? disk.read(path) : new Uint8Array()))
+      return context.asUser(account, () => (disk.exists(path) ? disk.read(path) : new Uint8Array()))
     }
     const { bytes, isDamaged } = mergeEntries(name, [read(to), read(from)])
-    if (isDamaged) warn(`WARNING: the end of the file ${name} is damaged, and is left out`)
+    if (isDamaged) say(`WARNING: the end of the file ${name} is damaged, and is left out`)
 
-    asUser(to.account, () => {
+    context.asUser(to.account, () => {
       makeDurableDirectory(disk, to.dataDirectory)
       replaceFile(disk, `${to.dataDirectory}/${name}`, bytes)
     })

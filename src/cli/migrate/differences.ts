@@ -3,7 +3,7 @@
 import type { Observation } from './plan.ts'
 
 /** A target or a rule. Its health is `up` or `down` for a target, `ok` or `err` for a rule, and at first `unknown`. */
-type Part = Observation['targets'][number]
+type Part = Readonly<{ name: string; health: string; error: string }>
 
 /** A sentence for each difference. A target or rule that already failed before the move may still fail. */
 export function differencesOf(before: Observation, after: Observation): string[] {
@@ -11,13 +11,15 @@ export function differencesOf(before: Observation, after: Observation): string[]
   const lostSilences = before.silences.filter(({ id, isExpired }) => !isExpired && !silenceIds.has(id))
   const results = new Set(after.oldResults)
   const jobsNow = new Map(after.selectors.map(({ selector, jobs }) => [selector, jobs]))
+  // The last samples of a slow job may have left the lookback before Promhive's first scrape
+  const unscrapedJobs = new Set(after.targets.filter(({ health }) => health === 'unknown').map(({ job }) => job))
 
   return [
     ...compareParts('target', before.targets, after.targets),
     ...compareParts('rule', before.rules, after.rules),
     ...before.selectors.flatMap(({ selector, jobs }) =>
       jobs
-        .filter((job) => !jobsNow.get(selector)?.includes(job))
+        .filter((job) => !unscrapedJobs.has(job) && !jobsNow.get(selector)?.includes(job))
         .map((job) => `A rule needs ${selector}, which job ${job} no longer has.`),
     ),
     ...lostSilences.map(({ id }) => `The silence ${id} is missing.`),

@@ -3,7 +3,6 @@ import { resolve } from 'node:path'
 import { alertmanagerFlagTable } from '../../config/alertmanager/alertmanager-flags.ts'
 import { embeddedAlertmanagerFlagNames } from '../../config/alertmanager/embedded-flags.ts'
 import { parseFlags } from '../../config/flag-parser.ts'
-import { dataDirectory } from '../init/setup.ts'
 import { refusal } from './plan.ts'
 import type { RunningService } from './running-services.ts'
 
@@ -99,7 +98,7 @@ export function readFlags({
 }
 
 /** Unknown flags are passed on, and `check service` then refuses them. */
-export function translatePrometheus(flags: readonly Flag[], configFile: string): Translation {
+export function translatePrometheus(flags: readonly Flag[], configFile: string, dataDirectory: string): Translation {
   const features = featuresOf(flags)
   if (hasFlag(flags, 'agent') || features.includes('agent'))
     throw refusal('Prometheus runs as an agent. Use `promhive serve --agent`')
@@ -145,7 +144,7 @@ export function translateAlertmanager(
     if (flag.name === 'storage.path') continue
     const name = embeddedAlertmanagerFlagNames.find((embedded) => embedded === `alertmanager.${flag.name}`)
     if (name !== undefined) words.push(wordOf({ ...flag, name }))
-    else if (needlessInAlertmanager.has(flag.name) || repeatsDefault(flag, flags)) dropped.push(wordOf(flag))
+    else if (needlessInAlertmanager.has(flag.name) || repeatsDefault(flag)) dropped.push(wordOf(flag))
     else
       throw refusal(`the embedded Alertmanager has no ${wordOf(flag)}. With --keep-alertmanager, yours keeps running`)
   }
@@ -157,10 +156,7 @@ export function translateAlertmanager(
 }
 
 /** Whether Alertmanager would behave the same without this flag. */
-function repeatsDefault(flag: Flag, flags: readonly Flag[]): boolean {
-  if (flag.name === 'web.route-prefix')
-    return routePrefixOf(flags) === routePrefixOf(flags.filter((other) => other !== flag))
-
+function repeatsDefault(flag: Flag): boolean {
   const valuesOf = (argv: string[]): string | null => {
     const parsed = parseFlags(alertmanagerFlagTable, argv)
     return parsed.kind === 'flags' ? JSON.stringify(parsed.flags) : null

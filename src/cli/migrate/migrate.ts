@@ -6,10 +6,16 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { toolPorts } from '../tool/tool-io.ts'
-import { backSteps, checkWayBack, cleanUp, enterPhaseIfPossible, hasPromhiveRun } from './back.ts'
-import { moveSteps } from './move.ts'
+import { isRunning } from '../../ports/systemd.ts'
+import { backSteps, checkWayBack, cleanUp, enterPhaseIfPossible } from './back.ts'
+import type { Context } from './context.ts'
+import { hasPromhiveRun } from './directories.ts'
+import { finish } from './finish.ts'
+import { mergeStep, moveSteps } from './move.ts'
+import { isCopyCurrent } from './old-data.ts'
 import {
+  backCommand,
+  finishCommand,
   oldServices,
   oldUnitsText,
   ownUnit,
@@ -19,28 +25,26 @@ import {
   type Migration,
   type OldService,
 } from './plan.ts'
-import { prepare, refuseExistingSetup } from './preparation.ts'
+import { prepare } from './preparation.ts'
+import { missingProtections } from './protections.ts'
+import { confirm, runSteps } from './steps.ts'
 import { startOld, startPromhive, stopOld, stopPromhive } from './switching.ts'
-import { isRunning } from './system.ts'
-import { confirm, outliveTerminal, runSteps, say } from './terminal.ts'
 
-const backCommand = 'sudo promhive migrate --back'
-
-export async function migrate(options: MigrateFlags): Promise<void> {
-  if (!existsSync('/run/systemd/system'))
+export async function migrate(context: Context, options: MigrateFlags): Promise<void> {
+  if (!context.systemd.isBooted())
     throw refusal('systemd is not running. For containers and other setups, see docs/migration.md')
-  if (process.getuid!() !== 0) throw refusal('run this command with sudo')
-  // The service must be able to read new files, whatever root's umask is
-  process.umask(0o022)
+  if (!context.isSuperuser) throw refusal('run this command with sudo')
 
-  const lock = toolPorts.disk.lock('/run/promhive-migrate.lock')
+  const lock = context.disk.lock(`${context.root}/run/promhive-migrate.lock`)
   try {
     await lock.settled
     // Null unless an earlier command has begun a migration
-    const recorded = readMigration()
+    const recorded = readMigration(context)
     updateLogin(recorded?.plan.prometheus, options['http.config.file'])
     updateLogin(recorded?.plan.alertmanager, options['alertmanager.http.config.file'])
-    await (options.back ? goBack(recorded, options) : move(recorded, options))
+    if (options.back) await goBack(context, recorded, options)
+    else if (options.finish) await finish(context, recorded, options)
+    else await move(context, recorded, options)
   } finally {
     lock.release()
   }
@@ -55,39 +59,42 @@ function updateLogin(service: OldService | undefined, given: string | undefined)
 }
 
 /** Replaces the old services, or continues an interrupted attempt. If a step fails, the old services run again. */
-async function move(recorded: Migration | null, options: MigrateFlags): Promise<void> {
-  if (recorded?.phase === 'moved') {
-    if (!(await isRunning(ownUnit)))
-      throw refusal(`the move is complete, but ${ownUnit} does not run. Start it, or run: ${backCommand}`)
-    return say(`Promhive has already replaced ${oldUnitsText(recorded.plan)}. To return: ${backCommand}`)
-  }
+async function move(context: Context, recorded: Migration | null, options: MigrateFlags): Promise<void> {
+  const chosen = options['storage.tsdb.path']
+  if (recorded !== null && chosen && resolve(chosen) !== recorded.plan.dataDirectory)
+    throw refusal(`the data has gone to ${recorded.plan.dataDirectory}. To choose again, first run: ${backCommand}`)
+
+  if (recorded?.phase === 'moved') return confirmMoved(context, recorded, options)
   if (recorded?.phase === 'returning') throw refusal(`the way back is not complete. Run: ${backCommand}`)
   if (recorded?.phase === 'returned') {
-    say('The way back to the old services was interrupted, and has to be completed first.')
-    await goBack(recorded, options)
+    context.say('The way back to the old services was interrupted, and has to be completed first.')
+    await goBack(context, recorded, options)
     if (options.dryRun) return
     throw refusal('the old services run again. Repeat the command for a new attempt')
   }
 
-  // Only `copying` and `checking` remain. Once Promhive has run, it has data of its own, so skip the copying
-  const hasNewData = recorded !== null && (hasPromhiveRun() || (await isRunning(ownUnit)))
-  const migration =
-    recorded !== null && hasNewData
-      ? { ...recorded, phase: 'checking' as const }
-      : await fromTheStart(recorded, options)
-  if (recorded !== null) say('Continuing the interrupted migration.')
+  // Only `copying` and `checking` remain. Once Promhive has run, it has data of its own, which a copy must not replace
+  const hasNewData =
+    recorded !== null && (hasPromhiveRun(context, recorded.plan) || (await isRunning(context.systemd, ownUnit)))
+  const migration = hasNewData ? recorded : await fromTheStart(context, recorded, options)
+  if (recorded !== null) context.say('Continuing the interrupted migration.')
 
-  const steps = moveSteps(migration, options)
-  if (!(await confirm(steps, options))) return
+  const needsMerge = hasNewData && !(await isCopyCurrent(context, migration))
+  if (needsMerge) {
+    await checkWayBack(context, migration.plan)
+    migration.phase = 'copying'
+  }
+  const steps = [...(needsMerge ? [mergeStep(context, migration)] : []), ...moveSteps(context, migration, options)]
+  if (!(await confirm(context, steps, options))) return
 
   // From here on, a closed terminal must not leave the machine without monitoring
-  outliveTerminal()
+  context.outliveTerminal()
   try {
-    await runSteps(steps)
+    await runSteps(context, steps)
   } catch (thrown) {
-    say(`${messageOf(thrown)}\n\nGoing back.`)
+    context.say(`${messageOf(thrown)}\n\nGoing back.`)
     // If Promhive ran before this command, it may have days of samples and silences, which the old services must get
-    await (hasNewData ? returnWithData(migration) : abandon(migration))
+    await (hasNewData ? returnWithData(context, migration) : abandon(context, migration))
     throw new PromhiveError(
       'UNAVAILABLE',
       `The migration failed. Running again: ${oldUnitsText(migration.plan)}.`,
@@ -95,36 +102,47 @@ async function move(recorded: Migration | null, options: MigrateFlags): Promise<
       thrown,
     )
   }
-  say(
+  context.say(
     `\nPromhive runs at ${migration.plan.prometheus.url}. Reload it with: sudo systemctl reload promhive\nTo return: ${backCommand}`,
   )
+  context.say(`To free the space of the old data: ${finishCommand}`)
+}
+
+/** Responds to a repeated command after a completed move. */
+async function confirmMoved(context: Context, migration: Migration, options: MigrateFlags): Promise<void> {
+  if (!(await isRunning(context.systemd, ownUnit)))
+    throw refusal(
+      `the move is complete, but ${ownUnit} does not run. Stop ${oldUnitsText(migration.plan)} and start it, or run: ${backCommand}`,
+    )
+  context.say(`Promhive has already replaced ${oldUnitsText(migration.plan)}. To return: ${backCommand}`)
+
+  const steps = missingProtections(context, migration)
+  if (steps.length > 0 && (await confirm(context, steps, options))) await runSteps(context, steps)
 }
 
 /**
  * A migration in its first phase. The plan is made anew, because the flags of the old services may have changed since
  * an interruption. Planning needs these services to run, so if one of them is down, the recorded plan is used.
  */
-async function fromTheStart(recorded: Migration | null, options: MigrateFlags): Promise<Migration> {
-  if (recorded === null) {
-    refuseExistingSetup()
-  } else {
+async function fromTheStart(context: Context, recorded: Migration | null, options: MigrateFlags): Promise<Migration> {
+  if (recorded !== null) {
     for (const { unit } of oldServices(recorded.plan))
-      if (!(await isRunning(unit))) return { ...recorded, phase: 'copying' }
+      if (!(await isRunning(context.systemd, unit))) return { ...recorded, phase: 'copying' }
   }
 
-  return { version: 1, phase: 'copying', ...(await prepare(options)) }
+  return { version: 1, phase: 'copying', copied: [], ...(await prepare(context, options, recorded?.plan)) }
 }
 
 /** Starts the old services after a failed move, without giving them any of Promhive's data. */
-async function abandon(migration: Migration): Promise<void> {
-  await stopPromhive()
+async function abandon(context: Context, migration: Migration): Promise<void> {
+  await stopPromhive(context)
 
   // The data of the failed attempt is only set aside. The phase `returned` keeps a later --back from handing it to the
   // old services
-  const keepsData = hasPromhiveRun()
-  if (keepsData) enterPhaseIfPossible(migration, 'returned')
+  const keepsData = hasPromhiveRun(context, migration.plan)
+  if (keepsData) enterPhaseIfPossible(context, migration, 'returned')
   try {
-    await startOld(migration.plan)
+    await startOld(context, migration.plan)
   } catch (thrown) {
     throw new PromhiveError(
       'UNAVAILABLE',
@@ -133,10 +151,10 @@ async function abandon(migration: Migration): Promise<void> {
       thrown,
     )
   }
-  await cleanUp(migration.plan, { keepsData })
+  await cleanUp(context, migration.plan, { keepsData })
 }
 
-async function goBack(migration: Migration | null, options: MigrateFlags): Promise<void> {
+async function goBack(context: Context, migration: Migration | null, options: MigrateFlags): Promise<void> {
   if (migration === null)
     throw refusal('no migration is on record on this machine. docs/migration.md has the manual way back')
   const { plan } = migration
@@ -144,28 +162,31 @@ async function goBack(migration: Migration | null, options: MigrateFlags): Promi
   if (migration.phase === 'returned') {
     // No data is left to hand over, but an earlier command has ended before the cleanup
     const steps = [
-      { title: 'Make sure that the old services run', run: () => stopPromhive().then(() => startOld(plan)) },
+      {
+        title: 'Make sure that the old services run',
+        run: () => stopPromhive(context).then(() => startOld(context, plan)),
+      },
     ]
-    if (!(await confirm(steps, options))) return
-    await runSteps(steps)
-    await cleanUp(plan, { keepsData: true })
+    if (!(await confirm(context, steps, options))) return
+    await runSteps(context, steps)
+    await cleanUp(context, plan, { keepsData: true })
   } else {
-    await checkWayBack(plan)
-    if (!(await confirm(backSteps(migration), options))) return
-    outliveTerminal()
-    await returnWithData(migration)
+    await checkWayBack(context, plan)
+    if (!(await confirm(context, backSteps(context, migration), options))) return
+    context.outliveTerminal()
+    await returnWithData(context, migration)
   }
-  say(`\nRunning again: ${oldUnitsText(plan)}.`)
+  context.say(`\nRunning again: ${oldUnitsText(plan)}.`)
 }
 
 /** Hands Promhive's data to the old services and starts them. If they do not work, starts Promhive again. */
-async function returnWithData(migration: Migration): Promise<void> {
+async function returnWithData(context: Context, migration: Migration): Promise<void> {
   const { plan } = migration
   try {
-    await runSteps(backSteps(migration))
+    await runSteps(context, backSteps(context, migration))
   } catch (thrown) {
-    say(messageOf(thrown))
-    const outcome = (await restartPromhive(migration))
+    context.say(messageOf(thrown))
+    const outcome = (await restartPromhive(context, migration))
       ? 'Promhive runs again'
       : 'Promhive does not start either: MONITORING IS DOWN'
     throw new PromhiveError(
@@ -182,20 +203,20 @@ async function returnWithData(migration: Migration): Promise<void> {
       'UNAVAILABLE',
       `The old services run, but lack data. Correct the problem above, and run: ${backCommand}`,
     )
-  await cleanUp(plan, { keepsData: true })
+  await cleanUp(context, plan, { keepsData: true })
 }
 
 /** Returns whether Promhive has started. If not, tries the old services once more: one of them is better than none. */
-async function restartPromhive(migration: Migration): Promise<boolean> {
+async function restartPromhive(context: Context, migration: Migration): Promise<boolean> {
   try {
-    await stopOld(migration.plan)
-    await startPromhive(migration.plan)
-    enterPhaseIfPossible(migration, 'moved')
+    await stopOld(context, migration.plan)
+    await startPromhive(context, migration.plan)
+    enterPhaseIfPossible(context, migration, 'moved')
     return true
   } catch (thrown) {
-    say(messageOf(thrown))
-    await stopPromhive()
-    await startOld(migration.plan).catch(() => {})
+    context.say(messageOf(thrown))
+    await stopPromhive(context)
+    await startOld(context, migration.plan).catch(() => {})
     return false
   }
 }

@@ -4,18 +4,19 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { PromhiveError } from '../../base/errors.ts'
-import { dataDirectory } from '../init/setup.ts'
-import { sleep, toolPorts } from '../tool/tool-io.ts'
+import { blockNames } from '../../tsdb/block/directory.ts'
 import { transferAlertmanagerState } from './alertmanager-state.ts'
+import { handOver } from './back.ts'
+import type { Context } from './context.ts'
 import { differencesOf, untriedCount } from './differences.ts'
+import { setAside, stateDirectory } from './directories.ts'
 import { observe } from './observation.ts'
+import { listOldData, markAsCopy } from './old-data.ts'
 import { enterPhase, oldUnitsText, ownUnit, type MigrateFlags, type Migration, type Plan } from './plan.ts'
 import { copyBlocks, copyRest } from './samples.ts'
-import { startPromhive, stopOld } from './switching.ts'
-import { asUser, run } from './system.ts'
-import { say, type Step } from './terminal.ts'
+import type { Step } from './steps.ts'
+import { enableOld, startPromhive, stopOld, stopPromhive } from './switching.ts'
 
-const { clock } = toolPorts
 const discoveryMs = 20_000
 const comparisonMsMax = 3 * 60_000
 /** After a longer interruption, differences are more likely to be real changes than faults of the move. */
@@ -23,17 +24,18 @@ const observationAgeMsMax = 3_600_000
 const shownDifferencesMax = 20
 
 /** The steps that remain in this phase. */
-export function moveSteps(migration: Migration, options: MigrateFlags): Step[] {
+export function moveSteps(context: Context, migration: Migration, options: MigrateFlags): Step[] {
   const { plan } = migration
-  const { prometheus, alertmanager, account } = plan
+  const { prometheus, alertmanager, account, dataDirectory } = plan
 
   const copying: Step[] = [
     {
       title: `Copy the blocks to ${dataDirectory}`,
       async run() {
-        enterPhase(migration, 'copying')
-        await run(['install', '-d', '-m', '750', '-o', String(account.uid), '-g', String(account.gid), dataDirectory])
-        asUser(account, () => copyBlocks(prometheus.dataDirectory, dataDirectory))
+        enterPhase(context, migration, 'copying')
+        const owner = ['-o', String(account.uid), '-g', String(account.gid)]
+        await context.run(['install', '-d', '-m', '750', ...owner, stateDirectory(context), dataDirectory])
+        context.asUser(account, () => copyBlocks(context.disk, prometheus.dataDirectory, dataDirectory))
       },
     },
     {
@@ -41,20 +43,23 @@ export function moveSteps(migration: Migration, options: MigrateFlags): Step[] {
       async run() {
         // Observe again, because the confirmation and the copying may have taken long. After an interruption the
         // services may be down, and the earlier observation stays
-        migration.before = await observe(plan).catch(() => migration.before)
+        migration.before = await observe(context, plan).catch(() => migration.before)
         // The phase is the same, but this saves the observation
-        enterPhase(migration, 'copying')
-        await stopOld(plan)
+        enterPhase(context, migration, 'copying')
+        await stopOld(context, plan)
       },
     },
     {
       title: `Copy the newest samples${alertmanager ? ', the silences and the notification log' : ''}`,
-      run() {
-        asUser(account, () => copyRest(prometheus.dataDirectory, dataDirectory))
+      async run() {
+        // Listed first, so that a change during the copy does not count as copied
+        migration.copied = listOldData(context.disk, plan)
+        context.asUser(account, () => copyRest(context.disk, prometheus.dataDirectory, dataDirectory))
         if (alertmanager)
-          transferAlertmanagerState(alertmanager, { account, dataDirectory: `${dataDirectory}/alertmanager` }, say)
-        writeFiles(plan)
-        enterPhase(migration, 'checking')
+          transferAlertmanagerState(context, alertmanager, { account, dataDirectory: `${dataDirectory}/alertmanager` })
+        await markAsCopy(context, plan, dataDirectory)
+        writeFiles(context, plan)
+        enterPhase(context, migration, 'checking')
       },
     },
   ]
@@ -62,39 +67,70 @@ export function moveSteps(migration: Migration, options: MigrateFlags): Step[] {
   const checking: Step[] = [
     {
       title: `Start ${ownUnit}, and enable it instead of the old services`,
-      run: () => startPromhive(plan),
+      run: () => startPromhive(context, plan),
     },
     {
       title: 'Compare targets, rules, silences and old samples; if they differ, start the old services again',
       async run() {
-        await compare(migration, options)
-        enterPhase(migration, 'moved')
+        await compare(context, migration, options)
+        enterPhase(context, migration, 'moved')
       },
     },
   ]
   if (migration.phase === 'copying') return [...copying, ...checking]
-  return [{ title: 'Make sure that the old services are stopped', run: () => stopOld(plan) }, ...checking]
+  return [{ title: 'Make sure that the old services are stopped', run: () => stopOld(context, plan) }, ...checking]
 }
 
-function writeFiles({ files }: Plan): void {
-  for (const { path, text, mode } of files) {
-    mkdirSync(dirname(path), { recursive: true })
-    writeFileSync(path, text, { mode, flush: true })
-    toolPorts.disk.syncDirectory(dirname(path))
+/**
+ * Precedes a new copy if both sides have stored data since the last one. Promhive cannot take over a head that is older
+ * than its own samples, so both are merged as on the way back.
+ */
+export function mergeStep(context: Context, migration: Migration): Step {
+  const { disk } = context
+  const { plan } = migration
+  return {
+    title: "Stop all services, and add Promhive's data to the old directories, which may have changed since the copy",
+    async run() {
+      await enableOld(context, plan)
+      await stopPromhive(context)
+      migration.before = await observe(context, plan).catch(() => migration.before)
+      enterPhase(context, migration, 'copying')
+      await handOver(context, plan)
+
+      const ownBlocks = blockNames(disk, plan.dataDirectory).filter(
+        (ulid) => !disk.exists(`${plan.prometheus.dataDirectory}/${ulid}`),
+      )
+      // Once `promhive` has moved, a repeated command takes the directory for a mere copy
+      const names = ['promhive', ...ownBlocks].filter((name) => disk.exists(`${plan.dataDirectory}/${name}`))
+      context.say(`The storage of the interrupted attempt is in ${setAside(context, plan, names)}.`)
+    },
   }
 }
 
-async function compare({ plan, before }: Migration, { acceptDifferences }: MigrateFlags): Promise<void> {
+function writeFiles(context: Context, { files }: Plan): void {
+  for (const { path, text, mode } of files) {
+    mkdirSync(dirname(path), { recursive: true })
+    writeFileSync(path, text, { mode, flush: true })
+    context.disk.syncDirectory(dirname(path))
+  }
+}
+
+async function compare(
+  context: Context,
+  { plan, before }: Migration,
+  { acceptDifferences }: MigrateFlags,
+): Promise<void> {
+  const { clock, say } = context
   // Two intervals, so that one failed scrape does not undo the move
   const waitMs = Math.min(discoveryMs + 2 * before.intervalMsMax, comparisonMsMax)
   say(`Promhive is monitoring. Waiting up to ${Math.ceil(waitMs / 1000)} s for its first scrapes and evaluations.`)
   const deadlineMs = clock.monotonicMs() + waitMs
 
-  let after = await observe(plan, before)
+  let after = await observe(context, plan, before)
   // A target shows its health shortly before its samples are visible, so the result must hold twice in a row
   for (let agreements = 0; agreements < 2 && clock.monotonicMs() < deadlineMs;) {
-    await sleep(2_000)
-    after = await observe(plan, before)
+    await context.sleep(2_000)
+    after = await observe(context, plan, before)
     agreements = differencesOf(before, after).length + untriedCount(after) === 0 ? agreements + 1 : 0
   }
 

@@ -4,20 +4,25 @@ import { closeSync, constants, existsSync, openSync, readFileSync } from 'node:f
 import { dirname, resolve } from 'node:path'
 import { ifUsable } from '../../base/file-errors.ts'
 import { decodeText } from '../../base/text-file.ts'
+import type { Host } from '../../ports/host.ts'
+import type { Account } from '../../ports/systemd.ts'
 import { parseYaml, type YamlNode } from '../../yaml/tree.ts'
-import { refusal, type Account } from './plan.ts'
-import { asUser } from './system.ts'
+import { refusal } from './plan.ts'
 
 export type NamedFile = Readonly<{ key: string; path: string }>
 type Service = Readonly<{ configFile: string; account: Account }>
 
-/** Other keys that end in `_file` may be labels, or logs that do not exist yet. */
+/** Other keys that end in `_file` may be logs that do not exist yet. */
 const secretKey = /(^|_)(username|password|credentials|token|secret|key|cert|ca|kubeconfig)_file$/
 
-/** The values of all keys that end in `_file`. */
+/** The keys of these maps are names that the user chooses, such as those of labels, and not settings. */
+const freeFormMap =
+  /^((external_)?labels|(endpoint_)?params|((source|target)_)?match(_re)?|attributes|claims|details|fields|headers|node_meta|payload|proxy_connect_header)$/
+
+/** The values of all settings that end in `_file`. */
 export function namedFiles(configFile: string): NamedFile[] {
   const within = (node: YamlNode | null, key: string): NamedFile[] => {
-    if (node === null) return []
+    if (node === null || freeFormMap.test(key)) return []
     if (node.kind === 'list') return node.items.flatMap((item) => within(item, key))
     if (node.kind === 'map') return node.pairs.flatMap((pair) => within(pair.value, pair.key.text))
     return key.endsWith('_file') && node.text !== '' ? [{ key, path: resolve(dirname(configFile), node.text) }] : []
@@ -29,9 +34,12 @@ export function namedFiles(configFile: string): NamedFile[] {
  * Throws unless the new service can read the files of its configuration: all that the old service can read, and all
  * secrets that the old configuration does not name.
  */
-export function checkNamedFiles(before: Service, after: Service): void {
+export function checkNamedFiles(host: Pick<Host, 'asUser'>, before: Service, after: Service): void {
   const canRead = (account: Account, path: string): boolean =>
-    asUser(account, () => ifUsable(() => closeSync(openSync(path, constants.O_RDONLY | constants.O_NONBLOCK))) !== null)
+    host.asUser(
+      account,
+      () => ifUsable(() => closeSync(openSync(path, constants.O_RDONLY | constants.O_NONBLOCK))) !== null,
+    )
 
   const oldPaths = new Set(namedFiles(before.configFile).map(({ path }) => path))
   for (const { key, path } of namedFiles(after.configFile)) {

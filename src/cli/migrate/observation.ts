@@ -7,12 +7,12 @@ import { largest } from '../../base/extremes.ts'
 import { decodeJsonText } from '../../base/text-file.ts'
 import { parseDuration } from '../../model/duration.ts'
 import { labelsFromObject, printLabels } from '../../model/labels.ts'
+import type { Host } from '../../ports/host.ts'
 import { allFeatures, parseExpr } from '../../promql/parse/parse.ts'
 import { selectorText } from '../../rules/selectors/diagnosis.ts'
 import { exactName, needOf, selectorNeeds } from '../../rules/selectors/needs.ts'
 import { nodeConfigFiles } from '../../server/prometheus/config-files.ts'
 import { ApiClient, secondsText } from '../tool/api-client.ts'
-import { toolPorts } from '../tool/tool-io.ts'
 import type { Observation, OldService, Plan } from './plan.ts'
 
 type Query = Readonly<Record<string, string>>
@@ -21,8 +21,8 @@ type Sample = Readonly<{ metric: Record<string, string>; value: [number, string]
 /** Queries that show whether the samples have moved. The last one reads a block, and the others Prometheus' head. */
 const oldQueries = ['timestamp(up)', 'up', 'up offset 4h']
 
-export async function getText(service: OldService, path: string, query: Query = {}): Promise<string> {
-  const client = new ApiClient({ ...service, headers: {} }, toolPorts.http, nodeConfigFiles)
+export async function getText(host: Host, service: OldService, path: string, query: Query = {}): Promise<string> {
+  const client = new ApiClient({ ...service, headers: {} }, host.http, nodeConfigFiles)
   try {
     return decodeJsonText(await client.download(path, query))
   } catch (thrown) {
@@ -32,33 +32,38 @@ export async function getText(service: OldService, path: string, query: Query = 
   }
 }
 
-export async function getJson<T>(service: OldService, path: string, query: Query = {}): Promise<T> {
-  return JSON.parse(await getText(service, path, query)) as T
+export async function getJson<T>(host: Host, service: OldService, path: string, query: Query = {}): Promise<T> {
+  return JSON.parse(await getText(host, service, path, query)) as T
 }
 
-export async function getData<T>(prometheus: OldService, path: string, query: Query = {}): Promise<T> {
-  return (await getJson<{ data: T }>(prometheus, `/api/v1/${path}`, query)).data
+export async function getData<T>(host: Host, prometheus: OldService, path: string, query: Query = {}): Promise<T> {
+  return (await getJson<{ data: T }>(host, prometheus, `/api/v1/${path}`, query)).data
 }
 
-async function evaluate(prometheus: OldService, query: Query): Promise<Sample[]> {
-  return (await getData<{ result: Sample[] }>(prometheus, 'query', query)).result
+async function evaluate(host: Host, prometheus: OldService, query: Query): Promise<Sample[]> {
+  return (await getData<{ result: Sample[] }>(host, prometheus, 'query', query)).result
 }
 
-export async function readAlertmanagerUrls(prometheus: OldService): Promise<string[]> {
-  const { activeAlertmanagers } = await getData<{ activeAlertmanagers: { url: string }[] }>(prometheus, 'alertmanagers')
+export async function readAlertmanagerUrls(host: Host, prometheus: OldService): Promise<string[]> {
+  const { activeAlertmanagers } = await getData<{ activeAlertmanagers: { url: string }[] }>(
+    host,
+    prometheus,
+    'alertmanagers',
+  )
   return activeAlertmanagers.map(({ url }) => url)
 }
 
 /** @param before the observation to compare with, whose queries are repeated. */
 export async function observe(
+  host: Host,
   { prometheus, alertmanager }: Pick<Plan, 'prometheus' | 'alertmanager'>,
   before?: Observation,
 ): Promise<Observation> {
-  const atMs = Math.floor(toolPorts.clock.nowMs())
-  const { activeTargets } = await getData<TargetsData>(prometheus, 'targets', { state: 'active' })
-  const { groups } = await getData<RulesData>(prometheus, 'rules')
+  const atMs = Math.floor(host.clock.nowMs())
+  const { activeTargets } = await getData<TargetsData>(host, prometheus, 'targets', { state: 'active' })
+  const { groups } = await getData<RulesData>(host, prometheus, 'rules')
   const silences = alertmanager
-    ? await getJson<{ id: string; status: { state: string } }[]>(alertmanager, '/api/v2/silences')
+    ? await getJson<{ id: string; status: { state: string } }[]>(host, alertmanager, '/api/v2/silences')
     : []
 
   const longestMs = (key: 'scrapeInterval' | 'scrapeTimeout'): number =>
@@ -80,21 +85,26 @@ export async function observe(
     intervalMsMax: largest([longestMs('scrapeInterval'), ...groups.map(({ interval }) => Math.ceil(interval * 1000))]),
     targets: activeTargets.map(({ labels, health, lastError }) => ({
       name: printLabels(labelsFromObject(labels)),
+      job: labels['job'] ?? '',
       health,
       error: lastError,
     })),
     rules,
-    selectors: await readSelectors(prometheus, before?.selectors.map(({ selector }) => selector) ?? selectorsOf(rules)),
+    selectors: await readSelectors(
+      host,
+      prometheus,
+      before?.selectors.map(({ selector }) => selector) ?? selectorsOf(rules),
+    ),
     silences: silences.map(({ id, status }) => ({ id, isExpired: status.state === 'expired' })),
-    oldResults: await readOldResults(prometheus, pastMs),
-    alertmanagerUrls: await readAlertmanagerUrls(prometheus),
+    oldResults: await readOldResults(host, prometheus, pastMs),
+    alertmanagerUrls: await readAlertmanagerUrls(host, prometheus),
   }
 }
 
-async function readOldResults(prometheus: OldService, pastMs: number): Promise<string[]> {
+async function readOldResults(host: Host, prometheus: OldService, pastMs: number): Promise<string[]> {
   const results: string[] = []
   for (const query of oldQueries)
-    for (const { metric, value } of await evaluate(prometheus, { query, time: secondsText(pastMs) }))
+    for (const { metric, value } of await evaluate(host, prometheus, { query, time: secondsText(pastMs) }))
       results.push(`${query}: ${printLabels(labelsFromObject(metric))} ${value[1]}`)
   return results
 }
@@ -117,13 +127,17 @@ function selectorsOf(rules: Observation['rules']): string[] {
  * metric has another name now. The servers' own metrics do not count, because many of these appear only after the first
  * event of their kind.
  */
-async function readSelectors(prometheus: OldService, selectors: readonly string[]): Promise<Observation['selectors']> {
+async function readSelectors(
+  host: Host,
+  prometheus: OldService,
+  selectors: readonly string[],
+): Promise<Observation['selectors']> {
   const latestScrapeTimes = 'timestamp(up) unless on (job, instance) (prometheus_build_info or alertmanager_build_info)'
   const found: Observation['selectors'] = []
   for (const selector of selectors) {
     // A sample is from its target's latest scrape if it has the same timestamp as that target's `up`
     const query = `count by (job) (timestamp(${selector}) == on (job, instance) group_left () max by (job, instance) (${latestScrapeTimes}))`
-    const jobs = (await evaluate(prometheus, { query })).map(({ metric }) => metric['job'] ?? '')
+    const jobs = (await evaluate(host, prometheus, { query })).map(({ metric }) => metric['job'] ?? '')
     if (jobs.length > 0) found.push({ selector, jobs })
   }
   return found

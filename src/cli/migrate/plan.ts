@@ -10,28 +10,32 @@ import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { PromhiveError } from '../../base/errors.ts'
 import { count, fail, flag, list, object, text, textOf, withDefault, type Shape } from '../../base/shape.ts'
+import type { Host } from '../../ports/host.ts'
 import { readState, writeState } from '../../ports/state-file.ts'
-import { toolPorts } from '../tool/tool-io.ts'
+import { dataDirectory } from '../init/setup.ts'
 
 export type MigrateFlags = Readonly<{
   back?: true
+  finish?: true
   yes?: true
   dryRun?: true
   acceptDifferences?: true
   keepAlertmanager?: true
   prometheusUnit?: string
   alertmanagerUnit?: string
+  'storage.tsdb.path'?: string
   'config.file'?: string
   'http.config.file'?: string
   'alertmanager.http.config.file'?: string
 }>
 
 export const ownUnit = 'promhive.service'
+export const backCommand = 'sudo promhive migrate --back'
+export const finishCommand = 'sudo promhive migrate --finish'
 /** Outside the directories of the package, because the way back must survive a purge. Only root may read it. */
-const recordFile = '/var/lib/promhive-migration/state.json'
+const recordFile = ({ root }: Host): string => `${root}/var/lib/promhive-migration/state.json`
 
 const accountShape = object({ uid: count, gid: count, groups: list(count) })
-export type Account = ReturnType<typeof accountShape>
 
 const serviceShape = object({
   unit: text,
@@ -49,6 +53,10 @@ const planShape = object({
   alertmanager: withDefault<OldService | undefined>(serviceShape, undefined),
   /** Promhive runs as Prometheus' user, so that it can read the same secrets and share the blocks. */
   account: accountShape,
+  /** Promhive's. Release 0.7 always used the default. */
+  dataDirectory: withDefault(text, dataDirectory),
+  /** The Alertmanager's files that are opened to its group, as they were before (private-files.ts). */
+  privateFiles: withDefault(list(object({ path: text, gid: count, mode: count })), []),
   /** The files to write for Promhive's service. */
   files: list(object({ path: text, text, mode: count })),
 })
@@ -61,7 +69,7 @@ const observationShape = object({
   pastMs: count,
   /** The longest interval of any target or rule group. */
   intervalMsMax: count,
-  targets: list(object({ name: text, health: text, error: text })),
+  targets: list(object({ name: text, job: withDefault(text, ''), health: text, error: text })),
   rules: list(object({ name: text, health: text, error: text, query: text })),
   /** The selectors of the rules, with the jobs in which they find series. */
   selectors: list(object({ selector: text, jobs: list(text) })),
@@ -72,6 +80,10 @@ const observationShape = object({
 })
 export type Observation = ReturnType<typeof observationShape>
 
+/** A block, a folder of the head, or a file of the Alertmanager (old-data.ts). */
+const entryShape = object({ path: text, fingerprint: text })
+export type DataEntry = ReturnType<typeof entryShape>
+
 const phases = ['copying', 'checking', 'moved', 'returning', 'returned'] as const
 type Phase = (typeof phases)[number]
 
@@ -81,6 +93,8 @@ const format = {
     phase: textOf((value) => phases.includes(value as Phase), 'a phase') as Shape<Phase>,
     plan: planShape,
     before: observationShape,
+    /** The old data that Promhive has got. Empty after `--finish`, and missing in records of release 0.7. */
+    copied: withDefault<DataEntry[] | undefined>(list(entryShape), undefined),
   }),
 }
 export type Migration = ReturnType<typeof format.shape>
@@ -96,20 +110,20 @@ export const oldUnitsText = (plan: Plan): string =>
     .map(({ unit }) => unit)
     .join(' and ')
 
-export function readMigration(): Migration | null {
-  const migration = readState(toolPorts.disk, recordFile, format)
+export function readMigration(host: Host): Migration | null {
+  const migration = readState(host.disk, recordFile(host), format)
   if (typeof migration === 'string')
-    throw refusal(`${recordFile} is unusable (${migration}). docs/migration.md has the manual steps`)
+    throw refusal(`${recordFile(host)} is unusable (${migration}). docs/migration.md has the manual steps`)
   return migration
 }
 
-export function enterPhase(migration: Migration, phase: Phase): void {
+export function enterPhase(host: Host, migration: Migration, phase: Phase): void {
   migration.phase = phase
-  mkdirSync(dirname(recordFile), { recursive: true, mode: 0o700 })
-  toolPorts.disk.syncDirectory(dirname(dirname(recordFile)))
-  writeState(toolPorts.disk, recordFile, format, migration)
+  mkdirSync(dirname(recordFile(host)), { recursive: true, mode: 0o700 })
+  host.disk.syncDirectory(dirname(dirname(recordFile(host))))
+  writeState(host.disk, recordFile(host), format, migration)
 }
 
-export function forgetMigration(): void {
-  toolPorts.disk.remove(dirname(recordFile))
+export function forgetMigration(host: Host): void {
+  host.disk.remove(dirname(recordFile(host)))
 }

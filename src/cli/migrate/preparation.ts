@@ -4,13 +4,16 @@ import { existsSync, readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { messageOf } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
+import { parseServeFlags } from '../../config/serve-flags.ts'
 import { applicableChanges } from '../../config/version-changes/applicable.ts'
 import { isBefore } from '../../config/version-changes/changes.ts'
 import { nodeSockets } from '../../ports/node/sockets.ts'
 import { reachable } from '../init/addresses.ts'
-import { checkProgramCanServe, program, unitFile } from '../init/service.ts'
-import { dataDirectory, flagsFile } from '../init/setup.ts'
+import { program, unitFile } from '../init/service.ts'
+import { flagsFile } from '../init/setup.ts'
 import { sendsAlertsTo } from './alert-destination.ts'
+import type { Context } from './context.ts'
+import { checkDataDirectory, defaultDataDirectory, ownEntries, stateDirectory } from './directories.ts'
 import {
   featuresOf,
   hasFlag,
@@ -25,11 +28,16 @@ import {
 import { checkNamedFiles, namedFiles } from './named-files.ts'
 import { getData, getJson, getText, observe } from './observation.ts'
 import { refusal, type MigrateFlags, type Observation, type OldService, type Plan } from './plan.ts'
+import { grantCommands, privateFilesOf } from './private-files.ts'
 import { findService, type RunningService } from './running-services.ts'
-import { checkSpace, ownEntries } from './samples.ts'
-import { run } from './system.ts'
-import { say } from './terminal.ts'
-import { checkUnits, dropInFile, serviceFilesFor, sharedEnvironment } from './unit-settings.ts'
+import { checkSpaceForMove } from './space.ts'
+import {
+  checkTemporaryDirectories,
+  checkUnits,
+  dropInFile,
+  serviceFilesFor,
+  sharedEnvironment,
+} from './unit-settings.ts'
 
 /** A running service with its parsed flags. `service` is the part that the plan records. */
 type Found = RunningService & Readonly<{ flags: readonly Flag[]; service: OldService }>
@@ -42,31 +50,41 @@ const kinds = {
 
 const readText = (path: string): string => decodeText(readFileSync(path))
 
-export function refuseExistingSetup(): void {
-  const existing = [flagsFile, unitFile, dropInFile].find((path) => existsSync(path))
+function refuseExistingSetup({ root }: Context): void {
+  const existing = [flagsFile, unitFile, dropInFile].find((path) => existsSync(root + path))
   if (existing !== undefined)
     throw refusal(`Promhive is already set up: ${existing} exists. Stop it, and move that file away`)
-  if (ownEntries().length > 0) throw refusal(`${dataDirectory} is not empty. Move its contents away`)
 }
 
-/** Prints its findings. Returns the plan and `before`, the state with which Promhive is compared after the move. */
-export async function prepare(options: MigrateFlags): Promise<Readonly<{ plan: Plan; before: Observation }>> {
-  checkProgramCanServe()
-  const prometheus = await find('prometheus', options)
+/**
+ * Prints its findings. Returns the plan and `before`, the state with which Promhive is compared after the move.
+ * @param interrupted the plan of an earlier attempt, which may have left files.
+ */
+export async function prepare(
+  context: Context,
+  options: MigrateFlags,
+  interrupted: Plan | undefined,
+): Promise<Readonly<{ plan: Plan; before: Observation }>> {
+  if (interrupted === undefined) refuseExistingSetup(context)
+  context.checkProgramCanServe()
+  const prometheus = await find(context, 'prometheus', options)
   if (prometheus === null)
     throw refusal('no systemd service runs Prometheus. For containers and other setups, see docs/migration.md')
-  const alertmanager = options.keepAlertmanager ? null : await find('alertmanager', options)
+  const alertmanager = options.keepAlertmanager ? null : await find(context, 'alertmanager', options)
   const found = alertmanager === null ? [prometheus] : [prometheus, alertmanager]
   checkUnits(found)
+  for (const one of found) checkTemporaryDirectories(one, settingsOf(one))
+  const oldDirectory = prometheus.service.dataDirectory
+  const dataDirectory = interrupted?.dataDirectory ?? (await newDataDirectory(context, oldDirectory, options))
 
   // Translate the flags of both programs into `words`, the arguments of `promhive serve`
   const configFile = resolve(options['config.file'] ?? valueOf(prometheus.flags, 'config.file'))
-  const translations = [translatePrometheus(prometheus.flags, configFile)]
+  const translations = [translatePrometheus(prometheus.flags, configFile, dataDirectory)]
   const services = { prometheus: prometheus.service, alertmanager: alertmanager?.service }
-  const before = await observe(services)
-  if (alertmanager !== null) translations.push(await embeddedAlertmanagerFlags(alertmanager, before))
+  const before = await observe(context, services)
+  if (alertmanager !== null) translations.push(await embeddedAlertmanagerFlags(context, alertmanager, before))
   const words = translations.flatMap((translation) => translation.words)
-  await checkVersion(prometheus, configFile, before)
+  await checkVersion(context, prometheus, configFile, before)
 
   // Promhive runs as Prometheus' user with the groups of both services, so that it can read the secrets of both
   const account = {
@@ -75,44 +93,87 @@ export async function prepare(options: MigrateFlags): Promise<Readonly<{ plan: P
   }
   const environment = sharedEnvironment(found)
 
-  await checkPromhiveWouldStart(words, { account, environment, oldDirectory: prometheus.service.dataDirectory })
+  const privateFiles =
+    alertmanager === null
+      ? []
+      : privateFilesOf(valueOf(alertmanager.flags, 'config.file'), alertmanager.account, account)
+  if (privateFiles.length === 0) {
+    await checkPromhiveWouldStart(context, words, { account, environment, oldDirectory })
+  } else {
+    // Until the move, only root can read the files of both services
+    await checkPromhiveWouldStart(context, translations[0]!.words, { account, environment, oldDirectory })
+    await checkPromhiveWouldStart(context, words, { account: { ...account, uid: 0 }, environment, oldDirectory })
+  }
   for (const one of found) {
     const old = { configFile: valueOf(one.flags, 'config.file'), account: one.account }
-    checkNamedFiles(old, { configFile: one === prometheus ? configFile : old.configFile, account })
+    checkNamedFiles(context, old, { configFile: one === prometheus ? configFile : old.configFile, account })
   }
-  say(await checkSpace(prometheus.service.dataDirectory, dataDirectory))
+  for (const line of await checkSpaceForMove(context, oldDirectory, dataDirectory, retentionBytesOf(words)))
+    context.say(line)
 
-  printSettings(found, translations)
+  printSettings(context, found, translations)
+  for (const { path } of privateFiles) context.say(`The Alertmanager's group will be allowed to read ${path}.`)
 
   // The unit must allow writes to the directories of log files, such as `query_log_file`
   const logFiles = namedFiles(configFile).filter(
     ({ key, path }) => key.endsWith('_log_file') && !path.startsWith('/dev/'),
   )
-  const files = serviceFilesFor(found, { account, words, logDirectories: logFiles.map(({ path }) => dirname(path)) })
-  return { plan: { ...services, account, files }, before }
+  const writableDirectories = [dataDirectory, ...logFiles.map(({ path }) => dirname(path))].filter(
+    (path) => path !== stateDirectory(context),
+  )
+  const commands = grantCommands({ ...services, privateFiles })
+  const files = serviceFilesFor(found, { account, words, writableDirectories, commands }).map((file) => ({
+    ...file,
+    path: context.root + file.path,
+  }))
+  return { plan: { ...services, account, dataDirectory, privateFiles, files }, before }
 }
 
-type CheckContext = Readonly<{ account: Plan['account']; environment: Record<string, string>; oldDirectory: string }>
+/** The values of a service's flags, and its configuration files without comments. */
+function settingsOf({ flags }: Found): string[] {
+  const files = ['config.file', 'web.config.file'].map((name) => valueOf(flags, name)).filter(Boolean)
+  return [...flags.map(({ value }) => value ?? ''), ...files.map((path) => readText(path).replace(/^\s*#.*/gm, ''))]
+}
+
+async function newDataDirectory(context: Context, oldDirectory: string, options: MigrateFlags): Promise<string> {
+  const directory = resolve(options['storage.tsdb.path'] || (await defaultDataDirectory(context, oldDirectory)))
+  checkDataDirectory(context, directory)
+  if (directory === `${oldDirectory}/promhive`)
+    throw refusal(`the name ${directory} is reserved within a data directory. Choose another one`)
+  if (ownEntries(context, directory).length > 0)
+    throw refusal(
+      `${directory} is not empty. Choose another directory with --storage.tsdb.path, or move its contents away`,
+    )
+  return directory
+}
+
+function retentionBytesOf(words: readonly string[]): number {
+  const parsed = parseServeFlags(words, { program: 'promhive serve', version: '' })
+  return parsed.kind === 'flags' ? parsed.flags['storage.tsdb.retention.size'] : 0
+}
+
+type CheckOptions = Readonly<{ account: Plan['account']; environment: Record<string, string>; oldDirectory: string }>
 
 /**
  * Runs `check service` with these arguments as the future service's user. That user cannot enter the new data directory
  * yet, so the check gets Prometheus' directory instead.
  */
 async function checkPromhiveWouldStart(
+  context: Context,
   words: readonly string[],
-  { account, environment, oldDirectory }: CheckContext,
+  { account, environment, oldDirectory }: CheckOptions,
 ): Promise<void> {
   const checkedWords = words.filter((word) => !word.startsWith('--storage.tsdb.path='))
   const check = [...program, 'tool', 'check', 'service', '--', ...checkedWords, `--storage.tsdb.path=${oldDirectory}`]
-  const { stderr } = await run(check, { account, environment }).catch((thrown: unknown) => {
+  const { stderr } = await context.run(check, { account, environment }).catch((thrown: unknown) => {
     throw refusal(`Promhive would not start with these flags and files.\n${messageOf(thrown)}`)
   })
-  say(`\n${stderr.trim()}`)
+  context.say(`\n${stderr.trim()}`)
 }
 
 /** Finds the running service of this kind, with the URL of its API. Null if none runs. */
-async function find(kind: keyof typeof kinds, options: MigrateFlags): Promise<Found | null> {
-  const running = await findService(kind, options[`${kind}Unit`])
+async function find(context: Context, kind: keyof typeof kinds, options: MigrateFlags): Promise<Found | null> {
+  const running = await findService(context, kind, options[`${kind}Unit`])
   if (running === null) return null
 
   const { unit, executable, account, properties } = running
@@ -140,12 +201,13 @@ async function find(kind: keyof typeof kinds, options: MigrateFlags): Promise<Fo
     url: `${hasTls ? 'https' : 'http'}://${reachable(valueOf(flags, 'web.listen-address') || address)}${routePrefixOf(flags)}`,
     httpConfigFile: loginFile === undefined ? '' : resolve(loginFile),
   }
-  say(`Found ${unit} at ${service.url}, with its data in ${service.dataDirectory}.`)
+  context.say(`Found ${unit} at ${service.url}, with its data in ${service.dataDirectory}.`)
   return { ...running, flags, service }
 }
 
 /** Returns the flags for the embedded Alertmanager. Throws if it cannot replace the running one. */
 async function embeddedAlertmanagerFlags(
+  context: Context,
   { service, flags }: Found,
   { alertmanagerUrls }: Observation,
 ): Promise<Translation> {
@@ -155,13 +217,13 @@ async function embeddedAlertmanagerFlags(
       `Prometheus sends no alerts to the address of ${service.unit}. With --keep-alertmanager, only Prometheus is replaced`,
     )
 
-  if (/^alertmanager_alerts_received_total\{.*version="v1"\} [1-9]/m.test(await getText(service, '/metrics')))
+  if (/^alertmanager_alerts_received_total\{.*version="v1"\} [1-9]/m.test(await getText(context, service, '/metrics')))
     throw refusal(
       `${service.unit} has received alerts by /api/v1/, which Promhive refuses. ` +
         'Change their sender to /api/v2/ and restart the Alertmanager, or give --keep-alertmanager',
     )
 
-  const { cluster } = await getJson<{ cluster: { peers?: unknown[] } }>(service, '/api/v2/status')
+  const { cluster } = await getJson<{ cluster: { peers?: unknown[] } }>(context, service, '/api/v2/status')
   // The list of peers includes this Alertmanager itself
   return translateAlertmanager(flags, { hasPeers: (cluster.peers?.length ?? 0) > 1 })
 }
@@ -170,12 +232,21 @@ async function embeddedAlertmanagerFlags(
  * Checks that Prometheus could start again after `migrate --back`, and prints the relevant changes of behaviour since
  * its version.
  */
-async function checkVersion({ service, flags }: Found, configFile: string, { rules }: Observation): Promise<void> {
-  const { reloadConfigSuccess } = await getData<{ reloadConfigSuccess: boolean }>(service, 'status/runtimeinfo')
+async function checkVersion(
+  context: Context,
+  { service, flags }: Found,
+  configFile: string,
+  { rules }: Observation,
+): Promise<void> {
+  const { reloadConfigSuccess } = await getData<{ reloadConfigSuccess: boolean }>(
+    context,
+    service,
+    'status/runtimeinfo',
+  )
   if (!reloadConfigSuccess)
     throw refusal(`the last reload of ${service.unit} failed, so it might not start again. Correct its files first`)
 
-  const { version } = await getData<{ version: string }>(service, 'status/buildinfo')
+  const { version } = await getData<{ version: string }>(context, service, 'status/buildinfo')
   // The way back exports overlapping blocks, which Prometheus accepts by default only since 2.39
   if (isBefore(version, 2, 39) && !hasFlag(flags, 'storage.tsdb.allow-overlapping-blocks'))
     throw refusal(
@@ -189,19 +260,21 @@ async function checkVersion({ service, flags }: Found, configFile: string, { rul
     queries: rules,
   })
   if (changes.length === 0) return
-  say(`\nChanges since Prometheus ${version} that may concern you:`)
-  for (const { name, detail, remedy } of changes) say(`  - ${name}: ${detail}\n    ${remedy}`)
-  say(
+  context.say(`\nChanges since Prometheus ${version} that may concern you:`)
+  for (const { name, detail, remedy } of changes) context.say(`  - ${name}: ${detail}\n    ${remedy}`)
+  context.say(
     'To use such a copy, put it beside prometheus.yml, and give it with --config.file. `promhive try` shows whether you need one.',
   )
 }
 
-function printSettings(found: readonly Found[], translations: readonly Translation[]): void {
-  say(`\nPromhive will run as the user ${found[0]!.properties['User'] || 'root'}, with these flags in ${flagsFile}:`)
-  for (const word of translations.flatMap(({ words }) => words)) say(`  ${word}`)
+function printSettings(context: Context, found: readonly Found[], translations: readonly Translation[]): void {
+  context.say(
+    `\nPromhive will run as the user ${found[0]!.properties['User'] || 'root'}, with these flags in ${flagsFile}:`,
+  )
+  for (const word of translations.flatMap(({ words }) => words)) context.say(`  ${word}`)
 
   const variables = Object.keys(sharedEnvironment(found))
-  if (variables.length > 0) say(`It also gets the variables ${variables.join(', ')}.`)
+  if (variables.length > 0) context.say(`It also gets the variables ${variables.join(', ')}.`)
 
   // The resource limits that the old services have, and that Promhive will not get
   const limits = found.flatMap(({ properties, environment }) =>
@@ -209,6 +282,9 @@ function printSettings(found: readonly Found[], translations: readonly Translati
       (name) => (properties[name] ?? environment[name] ?? 'infinity') !== 'infinity',
     ),
   )
-  const dropped = new Set([...translations.flatMap((translation) => translation.dropped), ...limits])
-  if (dropped.size > 0) say(`Not carried over: ${[...dropped].join(', ')}.`)
+  const unitSettings = ['ExecStartPre', 'ExecStartPost', 'RuntimeDirectory'].filter((name) =>
+    found.some(({ properties }) => properties[name]),
+  )
+  const dropped = new Set([...translations.flatMap((translation) => translation.dropped), ...limits, ...unitSettings])
+  if (dropped.size > 0) context.say(`Not carried over: ${[...dropped].join(', ')}.`)
 }

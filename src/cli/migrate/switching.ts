@@ -1,81 +1,76 @@
 // Switches systemd between the old services (Prometheus and Alertmanager) and Promhive (`ownUnit`), for `promhive
 // migrate`. One side is enabled before the other is disabled, so a reboot during a migration brings a server back.
-import { existsSync } from 'node:fs'
 import { PromhiveError } from '../../base/errors.ts'
+import type { Host } from '../../ports/host.ts'
 import { nodeConfigFiles } from '../../server/prometheus/config-files.ts'
 import { serverOf } from '../tool/api-client.ts'
-import { sleep, toolPorts } from '../tool/tool-io.ts'
+import { blockOldUnits, unblockOldUnits } from './blocked-units.ts'
+import type { Context } from './context.ts'
 import { oldServices, ownUnit, type OldService, type Plan } from './plan.ts'
-import { run, systemctl, unitProperties } from './system.ts'
-import { say } from './terminal.ts'
 
-const { clock } = toolPorts
 /**
  * How long a server may take to listen. It then responds with 503 while it replays its log, for up to `replayMsMax`.
  */
 const listenMsMax = 2 * 60_000
 const replayMsMax = 30 * 60_000
-const stopMsMax = 10 * 60_000
 const pollMs = 250
 
-export async function stopOld(plan: Plan): Promise<void> {
-  for (const { unit } of oldServices(plan)) await stop(unit)
+const unitsOf = (services: readonly OldService[]): string[] => services.map(({ unit }) => unit)
+
+export async function stopOld({ systemd }: Host, plan: Plan): Promise<void> {
+  for (const { unit } of oldServices(plan)) await systemd.stop(unit)
 }
 
-export async function startOld(plan: Plan): Promise<void> {
+/** Makes the old services the side that starts with the machine, as far as they did before. */
+export async function enableOld({ systemd }: Host, plan: Plan): Promise<void> {
+  await systemd.setEnabled(unitsOf(oldServices(plan).filter(({ isEnabled }) => isEnabled)), true)
+  if ((await systemd.properties(ownUnit))['LoadState'] === 'loaded') await systemd.setEnabled([ownUnit], false)
+}
+
+export async function startOld(context: Context, plan: Plan): Promise<void> {
   // The Alertmanager comes first, because Prometheus sends alerts to it
   const services = oldServices(plan).toReversed()
-  // Both are started before anything else can fail
-  await start(services.map(({ unit }) => unit))
-  for (const { unit, isEnabled } of services) if (isEnabled) await systemctl('enable', '--no-reload', unit)
-  if ((await unitProperties(ownUnit))['LoadState'] === 'loaded') await systemctl('disable', '--no-reload', ownUnit)
-  await systemctl('daemon-reload')
-  for (const service of services) await untilReady(service.unit, service)
+  // The services must start even if something else fails, as on a full disk
+  const failures: unknown[] = []
+  const note = (thrown: unknown): void => void failures.push(thrown)
+  await enableOld(context, plan).catch(note)
+  await unblockOldUnits(context, plan).catch(note)
+  await context.systemd.start(unitsOf(services)).catch(note)
+  if (failures.length > 0) throw failures[0]
+
+  for (const service of services) await untilReady(context, service.unit, service)
 }
 
-export const stopPromhive = (): Promise<void> => stop(ownUnit)
+export const stopPromhive = ({ systemd }: Host): Promise<void> => systemd.stop(ownUnit)
 
-export async function startPromhive(plan: Plan): Promise<void> {
-  await systemctl('enable', ownUnit)
-  await start([ownUnit])
-  await run(['systemctl', 'disable', ...oldServices(plan).map(({ unit }) => unit)])
-  for (const service of oldServices(plan)) await untilReady(ownUnit, service)
+export async function enablePromhive(host: Host, plan: Plan): Promise<void> {
+  const { systemd } = host
+  await blockOldUnits(host, plan)
+  await systemd.setEnabled([ownUnit], true)
+  // An old unit may have been removed since the move
+  for (const { unit } of oldServices(plan))
+    if ((await systemd.properties(unit))['UnitFileState'] === 'enabled') await systemd.setEnabled([unit], false)
 }
 
-async function start(units: readonly string[]): Promise<void> {
-  // After several failures, systemd refuses further starts
-  for (const unit of units)
-    if ((await unitProperties(unit))['ActiveState'] === 'failed') await systemctl('reset-failed', unit)
-  await run(['systemctl', 'start', ...units])
-}
-
-async function stop(unit: string): Promise<void> {
-  const { ActiveState, MainPID } = await unitProperties(unit)
-  if (ActiveState !== 'inactive' && ActiveState !== 'failed') await systemctl('stop', unit)
-
-  // Debian's units give up after 20 seconds, and leave the process running
-  const deadlineMs = clock.monotonicMs() + stopMsMax
-  while (existsSync(`/proc/${MainPID}`)) {
-    if (clock.monotonicMs() > deadlineMs)
-      throw new PromhiveError('UNAVAILABLE', `process ${MainPID} of ${unit} does not end`)
-    await sleep(pollMs)
-  }
+export async function startPromhive(context: Context, plan: Plan): Promise<void> {
+  await enablePromhive(context, plan)
+  await context.systemd.start([ownUnit])
+  for (const service of oldServices(plan)) await untilReady(context, ownUnit, service)
 }
 
 /** Waits until `unit` is ready at the URL of `service`. Promhive listens at the addresses of the old services. */
-async function untilReady(unit: string, service: OldService): Promise<void> {
-  const { InvocationID } = await unitProperties(unit)
-  const failure = async (what: string): Promise<PromhiveError> => {
-    const log = await run(['journalctl', '--quiet', '--output=cat', '--lines=10', `--unit=${unit}`]).catch(() => null)
-    return new PromhiveError('UNAVAILABLE', `${unit} ${what}. The end of its log:\n${log?.stdout.trimEnd() ?? ''}`)
-  }
+async function untilReady(context: Context, unit: string, service: OldService): Promise<void> {
+  const { systemd, clock, say } = context
+  const { InvocationID } = await systemd.properties(unit)
+  const failure = async (what: string): Promise<PromhiveError> =>
+    new PromhiveError('UNAVAILABLE', `${unit} ${what}. The end of its log:\n${await systemd.log(unit, 10)}`)
 
   const startMs = clock.monotonicMs()
   let hasResponded = false
   for (let polls = 1; ; polls++) {
-    await sleep(pollMs)
-    const status = await readinessOf(service)
-    const now = await unitProperties(unit)
+    await context.sleep(pollMs)
+    const status = await readinessOf(context, service)
+    const now = await systemd.properties(unit)
     // With Restart=, a program that fails at each start seems to run most of the time
     if (now['SubState'] !== 'running' || now['InvocationID'] !== InvocationID) throw await failure('has ended')
     // 401 counts as ready, because the password may have changed since the move, which must not block the way back
@@ -89,9 +84,9 @@ async function untilReady(unit: string, service: OldService): Promise<void> {
 }
 
 /** The status of /-/ready; null without a response. */
-async function readinessOf(service: OldService): Promise<number | null> {
+async function readinessOf(context: Context, service: OldService): Promise<number | null> {
   const { base, options } = serverOf(service, nodeConfigFiles)
-  const client = toolPorts.http.client(options)
+  const client = context.http.client(options)
   const response = await client
     .request({ method: 'GET', url: `${base}/-/ready`, timeoutMs: 5_000, bodyBytesMax: 1 << 20 })
     .catch(() => null)

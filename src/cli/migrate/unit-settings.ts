@@ -2,10 +2,12 @@
 //
 // The old units are the systemd services of Prometheus and Alertmanager that `promhive migrate` replaces. Their
 // `properties` are the output of `systemctl show`, with a line for each value of a repeated setting.
+import type { Account } from '../../ports/systemd.ts'
 import { argumentsText, inFile } from '../init/local-service.ts'
 import { unitFiles } from '../init/service.ts'
 import { flagsFile } from '../init/setup.ts'
-import { ownUnit, refusal, type Account, type Plan } from './plan.ts'
+import { isTemporary } from './directories.ts'
+import { ownUnit, refusal, type Plan } from './plan.ts'
 import type { RunningService } from './running-services.ts'
 
 export const dropInFile = `/etc/systemd/system/${ownUnit}.d/migration.conf`
@@ -23,8 +25,12 @@ const unsupportedSettings = [
   'PrivateNetwork',
   'RootDirectory',
   'RootImage',
-  'RuntimeDirectory',
 ]
+/**
+ * Commands that can be dropped: Promhive checks its files itself, and the directories exist by now. systemd prints a
+ * command as `{ path=… ; argv[]=… }`.
+ */
+const needlessCommand = /^\{ path=(\S*\/)?(promtool|amtool|mkdir|chown|chgrp|chmod|install ; argv\[\]=[^;]* -d) /
 /** Properties that list dependent units, which would stop with the old service or start it again. */
 const dependents = ['BoundBy', 'ConsistsOf', 'RequiredBy', 'TriggeredBy', 'UpheldBy', 'WantedBy']
 /** Settings whose values are copied from all old units to Promhive's unit. */
@@ -32,14 +38,12 @@ const inheritedLists = ['AmbientCapabilities', 'IPAddressAllow', 'IPAddressDeny'
 
 /** Variables that systemd or a shell sets, that hold the old flags, or that tune Go's runtime. */
 const unwantedVariable =
-  /^(ARGS|GO(DEBUG|GC|MAXPROCS|MEMLIMIT)|HOME|INVOCATION_ID|JOURNAL_STREAM|LANG|LOGNAME|MEMORY_PRESSURE_\w+|NOTIFY_SOCKET|PATH|PIDFILE|PWD|SHELL|SHLVL|SYSTEMD_\w+|USER|_|(CACHE|CONFIGURATION|LOGS|STATE)_DIRECTORY)$/
+  /^(ARGS|GO(DEBUG|GC|MAXPROCS|MEMLIMIT)|HOME|INVOCATION_ID|JOURNAL_STREAM|LANG|LOGNAME|MEMORY_PRESSURE_\w+|NOTIFY_SOCKET|PATH|PIDFILE|PWD|SHELL|SHLVL|SYSTEMD_\w+|USER|_|(CACHE|CONFIGURATION|LOGS|RUNTIME|STATE)_DIRECTORY)$/
 
 export function checkUnits(units: readonly Unit[]): void {
   for (const { unit, properties, environment } of units) {
     for (const name of unsupportedSettings) {
-      // Commands that run promtool or amtool can be dropped, because Promhive checks its files itself. systemd prints a
-      // command as `{ path=… }`
-      const values = (properties[name] ?? '').split('\n').filter((value) => !/^\{ path=\S+\/(prom|am)tool /.test(value))
+      const values = (properties[name] ?? '').split('\n').filter((value) => !needlessCommand.test(value))
       if (values.some((value) => value !== '' && value !== 'no'))
         throw refusal(`${unit} has ${name}=, which cannot be carried over`)
     }
@@ -62,6 +66,28 @@ export function checkUnits(units: readonly Unit[]): void {
     throw refusal('the services have different values of IPAddressDeny=. With --keep-alertmanager, they stay separate')
 }
 
+/**
+ * Throws if a service uses a temporary directory that its unit creates, because nothing would create it any more.
+ * @param settings the values of its flags, and the text of its configuration.
+ */
+export function checkTemporaryDirectories(service: Unit, settings: readonly string[]): void {
+  const { RuntimeDirectory = '', ExecStartPre = '', ExecStartPost = '' } = service.properties
+  const created = [
+    ...(RuntimeDirectory.match(/\S+/g) ?? []).map((name) => `/run/${name}`),
+    ...`${ExecStartPre} ${ExecStartPost}`.split(/\s/).filter((word) => isTemporary({ root: '' }, word)),
+  ]
+  const texts = [...settings, ...Object.values(sharedEnvironment([service]))]
+  const named = texts.flatMap((text) => text.match(/\/[^\s"',\]}]+/g) ?? [])
+  // /var/run is a link to /run
+  const asPrefix = (path: string): string => path.replace(/^\/+(var\/(?=run))?/, '/').replace(/\/*$/, '/')
+
+  const used = created.find((directory) => named.some((path) => asPrefix(path).startsWith(asPrefix(directory))))
+  if (used !== undefined)
+    throw refusal(
+      `${service.unit} uses ${used}, which only its own unit creates. Move those files to a lasting directory`,
+    )
+}
+
 /** The variables that Promhive inherits, such as proxies and cloud credentials. Throws if the units disagree. */
 export function sharedEnvironment(units: readonly Unit[]): Record<string, string> {
   const shared: Record<string, string> = {}
@@ -82,20 +108,39 @@ export function flagsText(words: readonly string[], environment: Readonly<Record
   ].join('\n')
 }
 
-/** `words` are the arguments of `promhive serve`. The service may write to `logDirectories`. */
-type NewService = Readonly<{ account: Account; words: readonly string[]; logDirectories: readonly string[] }>
+type NewService = Readonly<{
+  account: Account
+  /** The arguments of `promhive serve`. */
+  words: readonly string[]
+  /** For its data and logs. */
+  writableDirectories: readonly string[]
+  /** They run as root before each start, and may fail. */
+  commands: readonly (readonly string[])[]
+}>
 
-export function serviceFilesFor(units: readonly Unit[], { account, words, logDirectories }: NewService): Plan['files'] {
+/** In a unit, % is special. */
+const quoted = (word: string): string => JSON.stringify(word).replaceAll('%', '%%')
+
+export function serviceFilesFor(
+  units: readonly Unit[],
+  { account, words, writableDirectories, commands }: NewService,
+): Plan['files'] {
   const valuesOf = (name: string): string[] => units.map(({ properties }) => properties[name] ?? '').filter(Boolean)
+  const needsHome =
+    valuesOf('ProtectHome').some((value) => value !== 'yes') ||
+    writableDirectories.some((path) => /^\/(home|root)\//.test(path))
   const dropIn = [
     '# Written by `promhive migrate`: the service has the same access as those that it has replaced.',
+    '[Unit]',
+    ...writableDirectories.map((path) => `RequiresMountsFor=${quoted(path)}`),
     '[Service]',
     `User=${account.uid}`,
     `Group=${account.gid}`,
     `SupplementaryGroups=${account.groups.join(' ')}`,
-    ...(valuesOf('ProtectHome').every((value) => value === 'yes') ? [] : ['ProtectHome=read-only']),
+    ...(needsHome ? ['ProtectHome=read-only'] : []),
     ...inheritedLists.flatMap((name) => valuesOf(name).map((value) => `${name}=${value}`)),
-    ...logDirectories.map((path) => `ReadWritePaths=${JSON.stringify(path).replaceAll('%', '%%')}`),
+    ...writableDirectories.map((path) => `ReadWritePaths=${quoted(path)}`),
+    ...commands.map((command) => `ExecStartPre=-+/usr/bin/env ${command.map(quoted).join(' ')}`),
   ]
   return [
     ...unitFiles().map(({ path, text }) => ({ path, text, mode: 0o644 })),

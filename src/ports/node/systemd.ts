@@ -1,10 +1,11 @@
 // Controls systemd through systemctl, and reads the processes of its services from /proc.
-import { existsSync, readFileSync, readlinkSync } from 'node:fs'
+import { readFileSync, readlinkSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { PromhiveError } from '../../base/errors.ts'
 import { ifUsable } from '../../base/file-errors.ts'
 import type { Host } from '../host.ts'
 import type { MainProcess, Systemd } from '../systemd.ts'
+import { pathExists } from './exists.ts'
 
 const stopMsMax = 10 * 60_000
 const pollMs = 250
@@ -15,7 +16,7 @@ export function nodeSystemd(run: Host['run']): Systemd {
     readAssignments((await systemctl(['show', '--', unit])).split('\n'))
 
   return {
-    isBooted: () => existsSync('/run/systemd/system'),
+    isBooted: () => pathExists('/run/systemd/system'),
     properties,
 
     async mainProcesses(unit = '*.service') {
@@ -44,7 +45,7 @@ export function nodeSystemd(run: Host['run']): Systemd {
       if (ActiveState !== 'inactive' && ActiveState !== 'failed') await systemctl(['stop', unit])
 
       // Debian's units give up after 20 seconds, and leave the process running
-      for (let waitedMs = 0; existsSync(`/proc/${MainPID}`); waitedMs += pollMs) {
+      for (let waitedMs = 0; pathExists(`/proc/${MainPID}`); waitedMs += pollMs) {
         if (waitedMs > stopMsMax) throw new PromhiveError('UNAVAILABLE', `process ${MainPID} of ${unit} does not end`)
         await sleep(pollMs)
       }

@@ -29,6 +29,7 @@ import { buildInfo } from './build-info.ts'
 import { loadConfigurationSteps, sharedChecksumOf, type Loaded } from './configuration.ts'
 import { ConfigurationInUse, type Configuration } from './configuration-in-use.ts'
 import { openPairLog } from '../storage/pair-log.ts'
+import { migrationReminder } from './migration-reminder.ts'
 import { processMetrics } from './process-metrics.ts'
 import { profilesBackend } from './profiles.ts'
 import type { Roles } from './roles.ts'
@@ -61,6 +62,7 @@ import {
 const learnPausesEveryMs = 60_000
 const maintainDocumentsEveryMs = 60_000
 const checkScopeLabelEveryMs = 2_000
+const checkMigrationEveryMs = 60_000
 const checkProtectionEveryMs = 10_000
 
 /** The parts that exist once the storage is open. */
@@ -215,11 +217,18 @@ export class Server {
     this.#startHousekeeping(this.#opened)
   }
 
-  /** Starts the periodic checks of saved documents and of access control. */
+  /** Starts the periodic checks of saved documents, of an unfinished migration and of access control. */
   #startChecks(): void {
     const { flags } = this.#settings
     this.#shared.documents.maintain(this.#shared.notifications)
     this.#tasks.every(maintainDocumentsEveryMs, async () => this.#shared.documents.maintain(this.#shared.notifications))
+
+    const remind = migrationReminder(this.#settings.dataDirectory, {
+      disk: this.#shared.outside.disk,
+      notices: this.#shared.notifications,
+      logger: this.#logger,
+    })
+    this.#tasks.every(checkMigrationEveryMs, async () => remind())
 
     // The rules of tenants depend on the scope label, which can change with the access file
     if (this.#deps.access !== null)

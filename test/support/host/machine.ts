@@ -67,8 +67,17 @@ export function killAfter(
   host: Host,
   command: (host: Host) => Promise<unknown>,
 ): Promise<string | null> {
-  const killed = Promise.withResolvers<string>()
   let remaining = changes
+  return killWhen(() => remaining-- <= 0, host, command)
+}
+
+/** Like `killAfter`. `isDue` is called before each change, and must not turn false again. */
+export function killWhen(
+  isDue: () => boolean,
+  host: Host,
+  command: (host: Host) => Promise<unknown>,
+): Promise<string | null> {
+  const killed = Promise.withResolvers<string>()
 
   const guarded = <T extends object>(port: T, changing: readonly (keyof T)[], whenKilled: () => unknown): T =>
     new Proxy(port, {
@@ -76,7 +85,7 @@ export function killAfter(
         const member: unknown = port[name as keyof T]
         if (typeof member !== 'function') return member
         return (...args: unknown[]) => {
-          if (!changing.includes(name as keyof T) || remaining-- > 0) return member.apply(port, args)
+          if (!changing.includes(name as keyof T) || !isDue()) return member.apply(port, args)
           killed.resolve(`${String(name)} ${String(args[0])}`.replaceAll(host.root, ''))
           return whenKilled()
         }

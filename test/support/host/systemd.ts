@@ -118,17 +118,17 @@ export class FakeSystemd implements Systemd {
   }
 
   #assertionsHold({ AssertPathExists }: Settings): boolean {
+    const links = this.enabled.map((unit) => `/etc/systemd/system/multi-user.target.wants/${unit}`)
+    const exists = (path: string): boolean => links.includes(path) || existsSync(this.#below(path))
     return (AssertPathExists?.split('\n') ?? []).every(
-      (value) => existsSync(this.#below(value.replace(/^!/, ''))) !== value.startsWith('!'),
+      (value) => exists(value.replace(/^!/, '')) !== value.startsWith('!'),
     )
   }
 
   /** As with Type=simple, the start succeeds even if the program fails. */
-  async #execute(unit: string, { ExecStart = '', EnvironmentFile = '' }: Settings): Promise<void> {
+  async #execute(unit: string, { ExecStart = '' }: Settings): Promise<void> {
     const expand = (word: string): string[] =>
-      word === '$ARGS'
-        ? (serviceArguments({ readFile: () => readFileSync(this.#below(EnvironmentFile)) }) ?? [])
-        : [word]
+      word === '$ARGS' ? (serviceArguments({ readFile: (path) => readFileSync(this.#below(path)) }) ?? []) : [word]
     const [executable = '', ...argv] = ExecStart.split('\n').at(-1)!.split(' ').flatMap(expand)
     const process = { unit, executable, argv, workingDirectory: this.#root, environment: {}, account: ownAccount }
     try {

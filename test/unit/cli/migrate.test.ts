@@ -7,7 +7,12 @@ import { mergeEntries } from '../../../src/cli/migrate/alertmanager-state.ts'
 import { differencesOf } from '../../../src/cli/migrate/differences.ts'
 import { readFlags, translateAlertmanager, translatePrometheus, type Flag } from '../../../src/cli/migrate/flags.ts'
 import type { Observation } from '../../../src/cli/migrate/plan.ts'
-import { checkUnits, flagsText, sharedEnvironment } from '../../../src/cli/migrate/unit-settings.ts'
+import {
+  checkTemporaryDirectories,
+  checkUnits,
+  flagsText,
+  sharedEnvironment,
+} from '../../../src/cli/migrate/unit-settings.ts'
 
 const flagsOf = (line: string, help = ''): Flag[] =>
   readFlags({ argv: line.split(' '), help, workingDirectory: '/srv' })
@@ -37,7 +42,7 @@ describe('flags', () => {
       expected: '--storage.tsdb.max-block-duration=1d',
     },
   ])("translates Prometheus' $given", ({ given, expected }) => {
-    expect(translatePrometheus(flagsOf(given), '/a.yml').words).toEqual([
+    expect(translatePrometheus(flagsOf(given), '/a.yml', '/var/lib/promhive').words).toEqual([
       '--config.file=/a.yml',
       '--storage.tsdb.path=/var/lib/promhive',
       expected,
@@ -49,24 +54,25 @@ describe('flags', () => {
     { given: '--storage.tsdb.max-block-duration=2h', message: 'Thanos sidecar' },
     { given: '--web.enable-lifecycle @more', message: 'is not a flag' },
   ])("refuses Prometheus' $given", ({ given, message }) => {
-    expect(() => translatePrometheus(flagsOf(given), '/a.yml')).toThrow(message)
+    expect(() => translatePrometheus(flagsOf(given), '/a.yml', '/var/lib/promhive')).toThrow(message)
   })
 
   const listens = '--alertmanager.cluster.listen-address=0.0.0.0:9094'
   it.each([
-    { given: '--web.route-prefix=/ --web.timeout=0s', hasPeers: false, expected: [] },
+    {
+      given: '--web.route-prefix=/ --web.timeout=0s',
+      hasPeers: false,
+      expected: ['--alertmanager.web.route-prefix=/'],
+    },
     { given: '--cluster.peer=b:9094', hasPeers: false, expected: ['--alertmanager.cluster.peer=b:9094', listens] },
     { given: '--log.level=warn', hasPeers: true, expected: [listens] },
   ])("translates Alertmanager's $given", ({ given, hasPeers, expected }) => {
     expect(translateAlertmanager(flagsOf(given), { hasPeers }).words).toEqual(expected)
   })
 
-  it.each(['--web.route-prefix=/ --web.external-url=http://a/b', '--cluster.tls-config=a', '--unknown'])(
-    "refuses Alertmanager's %s",
-    (given) => {
-      expect(() => translateAlertmanager(flagsOf(given), { hasPeers: false })).toThrow('--keep-alertmanager')
-    },
-  )
+  it.each(['--cluster.tls-config=a', '--unknown'])("refuses Alertmanager's %s", (given) => {
+    expect(() => translateAlertmanager(flagsOf(given), { hasPeers: false })).toThrow('--keep-alertmanager')
+  })
 
   it('writes flags that the tools read back', () => {
     const words = [`--web.page-title=Kim's "shop" $1`, '--web.cors.origin=a\\.b\\', '--web.external-url=']
@@ -81,10 +87,21 @@ describe('units', () => {
     environment,
   })
 
-  it('accepts a check by promtool before the start, but no other command', () => {
+  it('accepts a check by promtool before the start, but no unknown command', () => {
     const check = '{ path=/usr/bin/promtool ; argv[]=/usr/bin/promtool check config a.yml }'
     expect(() => checkUnits([unit({ ExecStartPre: check })])).not.toThrow()
     expect(() => checkUnits([unit({ ExecStartPre: `${check}\n{ path=/bin/render }` })])).toThrow('ExecStartPre=')
+  })
+
+  it.each([
+    { RuntimeDirectory: 'prometheus' },
+    { ExecStartPre: '{ path=/bin/mkdir ; argv[]=/bin/mkdir -p /data /var/run/prometheus/ ; ignore_errors=no }' },
+    { ExecStartPre: '{ path=install ; argv[]=install -o a -d /run/prometheus ; ignore_errors=no }' },
+  ])('accepts %j unless the temporary directory is used', (properties) => {
+    const service = unit(properties, { RUNTIME_DIRECTORY: '/run/prometheus' })
+    expect(() => checkUnits([service])).not.toThrow()
+    expect(() => checkTemporaryDirectories(service, ['/data', '/run/prometheus-sd/a.yml'])).not.toThrow()
+    expect(() => checkTemporaryDirectories(service, ['files: [/run/prometheus/*.yml]'])).toThrow('only its own unit')
   })
 
   it('refuses if another service would start the old one again', () => {
@@ -125,7 +142,7 @@ it.each([
 })
 
 describe('the comparison', () => {
-  const target = { name: 'a', health: 'up', error: '' }
+  const target = { name: 'a', job: 'j', health: 'up', error: '' }
   const rule = { name: 'r', health: 'ok', error: '', query: 'm' }
   const before: Observation = {
     atMs: 0,
@@ -149,6 +166,13 @@ describe('the comparison', () => {
     { after: { oldResults: ['up 0'] }, expected: 'An old query lacks a result. up 1' },
   ])('reports: $expected', ({ after, expected }) => {
     expect(differencesOf(before, { ...before, ...after }).join(' ')).toBe(expected)
+  })
+
+  it('does not compare the metrics of a job that has yet to be scraped', () => {
+    const slow = { ...target, name: 'b', job: 'slow' }
+    const both = { ...before, targets: [target, slow], selectors: [{ selector: 'm', jobs: ['j', 'slow'] }] }
+    const after = { ...before, targets: [target, { ...slow, health: 'unknown' }], selectors: [] }
+    expect(differencesOf(both, after)).toEqual(['A rule needs m, which job j no longer has.'])
   })
 
   it('accepts a target that was already down, and a silence that has ended meanwhile', () => {

@@ -1,0 +1,44 @@
+// What `promhive migrate` uses of the outside world. No server runs during a part of a migration, so neither a lost
+// terminal nor a single Ctrl-C may end the command.
+import { writeSync } from 'node:fs'
+import type { Host } from '../../ports/host.ts'
+import { nodeHost } from '../../ports/node/host.ts'
+import { terminalDialog } from '../init/dialog.ts'
+import { checkProgramCanServe } from '../init/service.ts'
+import { forTerminal } from '../tool/terminal-text.ts'
+import { toolPorts } from '../tool/tool-io.ts'
+
+export type Context = Host &
+  Readonly<{
+    say: (text: string) => void
+    ask: (question: string, otherwise: string) => Promise<string>
+    outliveTerminal: () => void
+    /** Throws if a service could not run this installation of Promhive. */
+    checkProgramCanServe: () => void
+  }>
+
+export function processContext(): Context {
+  // The service must be able to read new files, whatever root's umask is
+  process.umask(0o022)
+  return { ...nodeHost(toolPorts), say, ask, outliveTerminal, checkProgramCanServe }
+}
+
+function say(text: string): void {
+  try {
+    writeSync(1, forTerminal(`${text}\n`))
+  } catch {
+    // The terminal is gone, but the migration must continue
+  }
+}
+
+function ask(question: string, otherwise: string): Promise<string> {
+  const dialog = terminalDialog(process.stdout, () => {}, 'Nothing was changed. In a script, give --yes')
+  return dialog.ask(question, otherwise).finally(() => dialog.close())
+}
+
+function outliveTerminal(): void {
+  process.on('SIGHUP', () => {})
+  process.once('SIGINT', () =>
+    say('\nTo stop now may leave you without monitoring until you repeat the command. Ctrl-C again stops it.'),
+  )
+}

@@ -1,0 +1,82 @@
+// Chooses Promhive's data directory for `promhive migrate`, finds it again later, and sets its contents aside.
+import { lstatSync, realpathSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
+import type { Host } from '../../ports/host.ts'
+import { serviceArguments } from '../init/local-service.ts'
+import { dataDirectory } from '../init/setup.ts'
+import { refusal, type Plan } from './plan.ts'
+
+/** The prefix of the folders in which `--back` leaves Promhive's data. */
+export const formerPrefix = 'former-'
+
+/** The service's working directory, and the usual place of its data. */
+export const stateDirectory = ({ root }: Host): string => root + dataDirectory
+
+/** The path itself if it exists, and otherwise the directory in which it would be created. */
+export const nearestExisting = (host: Host, path: string): string =>
+  host.disk.exists(path) ? path : nearestExisting(host, dirname(path))
+
+export async function shareMount(host: Host, a: string, b: string): Promise<boolean> {
+  const mountPointOf = (path: string): Promise<string> => host.mountPointOf(nearestExisting(host, path))
+  return (await mountPointOf(a)) === (await mountPointOf(b))
+}
+
+/** The service has its own temporary directories, and /run does not survive a reboot. */
+export const isTemporary = ({ root }: Pick<Host, 'root'>, path: string): boolean =>
+  ['/tmp/', '/var/tmp/', '/run/', '/var/run/'].some((prefix) => `${path}/`.startsWith(root + prefix))
+
+/** Keeps the data on the file system that was sized for it. */
+export async function defaultDataDirectory(host: Host, oldDirectory: string): Promise<string> {
+  const usual = stateDirectory(host)
+  const hasOwnDisk = !(await shareMount(host, usual, dirname(usual)))
+  if (hasOwnDisk || (await shareMount(host, usual, oldDirectory))) return usual
+
+  const old = realpathSync(oldDirectory)
+  // A mount point has no sibling on its file system. Within it, the name `promhive` would mark it as Promhive's own
+  return (await shareMount(host, old, dirname(old))) ? resolve(old, '../promhive') : `${old}/promhive-data`
+}
+
+/** Throws if the service could not start on this directory. */
+export function checkDataDirectory(host: Host, directory: string): void {
+  for (const path of [stateDirectory(host), directory])
+    if (lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === false)
+      throw refusal(`${path} is a symbolic link or a file. Remove it, and choose a directory with --storage.tsdb.path`)
+  if (isTemporary(host, directory))
+    throw refusal(`${directory} is temporary. Choose another directory with --storage.tsdb.path`)
+}
+
+/** What a server has left in a data directory. */
+export const ownEntries = ({ disk }: Host, directory: string): string[] =>
+  disk.list(directory).filter((name) => !name.startsWith(formerPrefix))
+
+/**
+ * Where Promhive has its data now. Its flags may have been edited since the move, and may be invalid, so they are
+ * searched instead of parsed.
+ */
+export function ownDirectories(host: Host, plan: Plan): Readonly<{ samples: string; alertmanager: string }> {
+  const given = serviceArguments({ readFile: (path) => host.disk.read(host.root + path) }) ?? []
+  // Splits `--name=value`, so that a value is always the word after its flag
+  const words = given.flatMap((word) => word.split(/=(.*)/, 2))
+  const pathOf = (flag: string, otherwise: string): string => {
+    const path = resolve(stateDirectory(host), words.find((_, i) => words[i - 1] === flag) || otherwise)
+    return host.disk.exists(path) ? path : otherwise
+  }
+  const samples = pathOf('--storage.tsdb.path', plan.dataDirectory)
+  return { samples, alertmanager: pathOf('--alertmanager.storage.path', `${samples}/alertmanager`) }
+}
+
+export const hasPromhiveRun = (host: Host, plan: Plan): boolean =>
+  host.disk.exists(`${ownDirectories(host, plan).samples}/promhive`)
+
+/** Moves these entries of the data directory, in this order, to a dated folder in it. Returns that folder. */
+export function setAside(host: Host, plan: Plan, names: readonly string[]): string {
+  const { disk, clock } = host
+  const folder = `${plan.dataDirectory}/${formerPrefix}${new Date(clock.nowMs()).toISOString().replaceAll(':', '')}`
+  host.asUser(plan.account, () => {
+    disk.makeDirectory(folder)
+    disk.makePrivate?.(folder)
+    for (const name of names) disk.rename(`${plan.dataDirectory}/${name}`, `${folder}/${name}`)
+    disk.syncDirectory(plan.dataDirectory)
+  })
+  return folder
+}

@@ -1,0 +1,102 @@
+// `promhive migrate --finish`: removes the samples from Prometheus' old directory that Promhive is known to have taken
+// over. The old units, their configuration and the record of the migration stay, so `--back` still works.
+import { migrationSourceFile } from '../../data-directory/migration-source.ts'
+import { isRunning } from '../../ports/systemd.ts'
+import { isDamaged } from '../../tsdb/block/directory.ts'
+import type { Context } from './context.ts'
+import { formerPrefix, ownDirectories } from './directories.ts'
+import { entryOf, isAmong, sampleFolders } from './old-data.ts'
+import { inferCopied } from './older-records.ts'
+import { enterPhase, ownUnit, refusal, type MigrateFlags, type Migration } from './plan.ts'
+import { headFolders } from './samples.ts'
+import { mebibytes, sharedBytes, sizeOf } from './space.ts'
+import { confirm, runSteps } from './steps.ts'
+
+/** A folder gets this name before it is removed, so that an interruption leaves no part of it under its own. */
+const trashName = 'promhive-finish.tmp'
+
+export async function finish(context: Context, migration: Migration | null, options: MigrateFlags): Promise<void> {
+  const { disk, systemd, say } = context
+  if (migration?.phase !== 'moved') throw refusal('no completed migration is on record on this machine')
+  const { plan } = migration
+  if (await isRunning(systemd, plan.prometheus.unit)) throw refusal(`${plan.prometheus.unit} runs on the old data`)
+
+  const old = plan.prometheus.dataDirectory
+  const own = ownDirectories(context, plan).samples
+  const names = takenOver(context, migration)
+  const kept = sampleFolders(disk, old).filter((name) => !names.includes(name))
+  if (kept.length > 0)
+    say(
+      `Promhive may lack the samples in these folders of ${old}, so they stay (${mebibytes(sizeOf(old, kept))}): ${kept.join(', ')}`,
+    )
+  for (const name of disk.list(own).filter((one) => one.startsWith(formerPrefix)))
+    say(`${own}/${name} is from an earlier attempt, and stays (${mebibytes(sizeOf(own, [name]))}).`)
+  if (names.length === 0 && !disk.exists(`${old}/${trashName}`) && !disk.exists(migrationSourceFile(own)))
+    return say('There is nothing to remove.')
+
+  // This is no reason to refuse, because a full disk may be why it has ended
+  if (!(await isRunning(systemd, ownUnit))) say(`WARNING: ${ownUnit} does not run.`)
+  const laterBytes = sharedBytes(old, names)
+  say(
+    `This frees ${mebibytes(sizeOf(old, names) - laterBytes)} now, and ${mebibytes(laterBytes)} as Promhive rewrites or expires the blocks that it shares.`,
+  )
+  say('Samples that Promhive has expired or deleted since the move are then gone for good.')
+
+  const step = {
+    title: `Remove the ${names.length} folders that Promhive has taken over from ${old}`,
+    // The confirmation may have taken long
+    run: () =>
+      remove(
+        context,
+        migration,
+        takenOver(context, migration).filter((name) => names.includes(name)),
+      ),
+  }
+  if (!(await confirm(context, [step], options))) return
+  await runSteps(context, [step])
+  say('\nThe migration is finished.')
+}
+
+/** The folders in Prometheus' directory that are still as they were copied. */
+function takenOver(context: Context, migration: Migration): string[] {
+  const { disk } = context
+  const old = migration.plan.prometheus.dataDirectory
+  const own = ownDirectories(context, migration.plan).samples
+  // Promhive's flags may have been changed to the old directory
+  if (disk.exists(`${old}/promhive`)) throw refusal(`a Promhive has run on ${old} itself, and may need its files`)
+  // If Promhive's directory has been emptied or replaced since the move, the old one may have the only copy
+  if (migration.copied !== undefined && !disk.exists(migrationSourceFile(own))) return []
+
+  const copied = migration.copied ?? inferCopied(context, migration)
+  const isUnchanged = (name: string): boolean => isAmong(copied, entryOf(disk, `${old}/${name}`))
+  const isCopyDamaged = (ulid: string): boolean =>
+    disk.exists(`${own}/damaged-${ulid}`) || (disk.exists(`${own}/${ulid}`) && isDamaged(disk, `${own}/${ulid}`))
+
+  const { head = [], blocks = [] } = Object.groupBy(sampleFolders(disk, old), (name) =>
+    headFolders.includes(name) ? 'head' : 'blocks',
+  )
+  // The folders of the head refer to each other, so they stay or go together
+  return [
+    ...blocks.filter((ulid) => isUnchanged(ulid) && !isCopyDamaged(ulid)),
+    ...(head.every(isUnchanged) ? head : []),
+  ]
+}
+
+/** Writes nothing before it has made room, because the disk may be full. */
+function remove(context: Context, migration: Migration, names: readonly string[]): void {
+  const { disk } = context
+  const { prometheus, account } = migration.plan
+  const trash = `${prometheus.dataDirectory}/${trashName}`
+  const marker = migrationSourceFile(ownDirectories(context, migration.plan).samples)
+
+  context.asUser(account, () => {
+    disk.remove(trash)
+    for (const name of names) {
+      disk.rename(`${prometheus.dataDirectory}/${name}`, trash)
+      disk.syncDirectory(prometheus.dataDirectory)
+      disk.remove(trash)
+    }
+    disk.remove(marker)
+  })
+  enterPhase(context, { ...migration, copied: [] }, 'moved')
+}

@@ -1,0 +1,55 @@
+// Records which data of the old services Promhive has got. That record shows whether they have stored more since, and
+// what `promhive migrate --finish` may remove.
+import { hash } from 'node:crypto'
+import { writeMigrationSource } from '../../data-directory/migration-source.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { Host } from '../../ports/host.ts'
+import { isRunning } from '../../ports/systemd.ts'
+import { blockNames } from '../../tsdb/block/directory.ts'
+import { stateFiles } from './alertmanager-state.ts'
+import { shareMount } from './directories.ts'
+import { oldServices, type DataEntry, type Migration, type Plan } from './plan.ts'
+import { headFolders } from './samples.ts'
+
+/** The names of the blocks and head folders in Prometheus' directory. */
+export const sampleFolders = (disk: Disk, directory: string): string[] => [
+  ...blockNames(disk, directory),
+  ...headFolders.filter((name) => disk.exists(`${directory}/${name}`)),
+]
+
+/** The fingerprint covers the names, sizes and modification times of all files. */
+export function entryOf(disk: Disk, path: string): DataEntry {
+  const describe = (one: string): string[] => {
+    const { isDirectory, sizeBytes, modifiedMs } = disk.stat(one)
+    return isDirectory
+      ? disk.list(one).flatMap((name) => describe(`${one}/${name}`))
+      : [`${one} ${sizeBytes} ${modifiedMs}`]
+  }
+  return { path, fingerprint: hash('sha256', describe(path).join('\n')) }
+}
+
+export function listOldData(disk: Disk, { prometheus, alertmanager }: Plan): DataEntry[] {
+  const paths = [
+    ...sampleFolders(disk, prometheus.dataDirectory).map((name) => `${prometheus.dataDirectory}/${name}`),
+    ...(alertmanager ? stateFiles.map((name) => `${alertmanager.dataDirectory}/${name}`) : []),
+  ]
+  return paths.filter((path) => disk.exists(path)).map((path) => entryOf(disk, path))
+}
+
+export const isAmong = (entries: readonly DataEntry[], { path, fingerprint }: DataEntry): boolean =>
+  entries.some((entry) => entry.path === path && entry.fingerprint === fingerprint)
+
+/** Whether the old services are known to have no data that Promhive lacks. */
+export async function isCopyCurrent(host: Host, { phase, plan, copied }: Migration): Promise<boolean> {
+  if (phase === 'copying' || copied === undefined) return false
+  for (const { unit } of oldServices(plan)) if (await isRunning(host.systemd, unit)) return false
+  return listOldData(host.disk, plan).every((entry) => isAmong(copied, entry))
+}
+
+/** Marks `directory` as the one that has got the old data. The server then reminds of `--finish`. */
+export async function markAsCopy(host: Host, { prometheus, account }: Plan, directory: string): Promise<void> {
+  const sharesDisk = await shareMount(host, prometheus.dataDirectory, directory)
+  host.asUser(account, () =>
+    writeMigrationSource(host.disk, directory, { directory: prometheus.dataDirectory, sharesDisk }),
+  )
+}

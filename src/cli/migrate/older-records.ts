@@ -1,0 +1,23 @@
+// Release 0.7 did not record what a migration had copied. This finds the part for which there is other evidence.
+import { statSync } from 'node:fs'
+import { hasTakenOver } from '../../data-directory/takeover.ts'
+import type { Host } from '../../ports/host.ts'
+import { ownDirectories } from './directories.ts'
+import { entryOf, sampleFolders } from './old-data.ts'
+import type { DataEntry, Migration } from './plan.ts'
+import { headFolders } from './samples.ts'
+
+export function inferCopied(host: Host, { plan, before }: Migration): DataEntry[] {
+  const { disk } = host
+  const old = plan.prometheus.dataDirectory
+  const own = ownDirectories(host, plan).samples
+  // Without this file, Promhive's directory has been emptied or replaced since the move
+  if (!disk.exists(`${own}/promhive/takeover.json`)) return []
+
+  // The copy was completed after the last observation, so it had every block that has not changed since then
+  const wasCopied = (name: string): boolean =>
+    headFolders.includes(name) ? hasTakenOver(disk, own, old) : statSync(`${old}/${name}`).ctimeMs < before.atMs
+  return sampleFolders(disk, old)
+    .filter(wasCopied)
+    .map((name) => entryOf(disk, `${old}/${name}`))
+}

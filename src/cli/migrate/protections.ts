@@ -1,0 +1,30 @@
+// Adds what a completed migration lacks if release 0.7 has made it, or if the package was removed and installed again.
+import type { Host } from '../../ports/host.ts'
+import { areOldUnitsBlocked } from './blocked-units.ts'
+import { ownDirectories } from './directories.ts'
+import { markAsCopy } from './old-data.ts'
+import { inferCopied } from './older-records.ts'
+import { enterPhase, oldUnitsText, type Migration } from './plan.ts'
+import type { Step } from './steps.ts'
+import { enablePromhive, stopOld } from './switching.ts'
+
+export function missingProtections(host: Host, migration: Migration): Step[] {
+  const { plan } = migration
+  const block: Step = {
+    title: `Keep ${oldUnitsText(plan)} from starting`,
+    async run() {
+      // With Restart=always, a unit may be waiting for Promhive's ports already
+      await stopOld(host, plan)
+      await enablePromhive(host, plan)
+    },
+  }
+  const remind: Step = {
+    title: 'Let Promhive remind you of the old data before the disk is full',
+    async run() {
+      migration.copied = inferCopied(host, migration)
+      await markAsCopy(host, plan, ownDirectories(host, plan).samples)
+      enterPhase(host, migration, 'moved')
+    },
+  }
+  return [...(areOldUnitsBlocked(host, plan) ? [] : [block]), ...(migration.copied === undefined ? [remind] : [])]
+}

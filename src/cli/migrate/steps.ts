@@ -1,0 +1,29 @@
+// Shows the steps of `promhive migrate`, asks for confirmation, and runs them.
+import { PromhiveError } from '../../base/errors.ts'
+import type { Context } from './context.ts'
+import type { MigrateFlags } from './plan.ts'
+
+export type Step = Readonly<{ title: string; run: () => Promise<void> | void }>
+
+/** Returns false for a dry run, and throws if the user declines. */
+export async function confirm(
+  { say, ask }: Context,
+  steps: readonly Step[],
+  { dryRun, yes, finish }: MigrateFlags,
+): Promise<boolean> {
+  say(`\nThe plan:\n${steps.map(({ title }, i) => `  ${i + 1}. ${title}\n`).join('')}`)
+  if (dryRun) say('This was a dry run: nothing was changed.')
+  if (dryRun || yes) return !dryRun
+
+  // Only --finish cannot be undone
+  const answer = await ask('Go ahead?', finish ? 'no' : 'yes')
+  if (!/^y/i.test(answer)) throw new PromhiveError('BAD_REQUEST', 'Nothing was changed.')
+  return true
+}
+
+export async function runSteps({ say }: Context, steps: readonly Step[]): Promise<void> {
+  for (const step of steps) {
+    say(`==> ${step.title}`)
+    await step.run()
+  }
+}

@@ -1,0 +1,27 @@
+// ‹data›/migrated-from.json: `promhive migrate` has filled this directory from that of a Prometheus, whose files are
+// kept until `promhive migrate --finish`. They never expire, so the server reminds of them before its disk fills.
+import { ifUsable } from '../base/file-errors.ts'
+import { flag, object, text } from '../base/shape.ts'
+import type { Disk } from '../ports/disk.ts'
+import { readState, writeState } from '../ports/state-file.ts'
+import { blockNames } from '../tsdb/block/directory.ts'
+
+const format = { shape: object({ directory: text, sharesDisk: flag }) }
+/** Leaves time before the usual alerts for a full disk, and room for merging blocks. */
+const freeShareMin = 0.2
+
+export const migrationSourceFile = (dataDirectory: string): string => `${dataDirectory}/migrated-from.json`
+
+export function writeMigrationSource(disk: Disk, dataDirectory: string, source: ReturnType<typeof format.shape>): void {
+  writeState(disk, migrationSourceFile(dataDirectory), format, source)
+}
+
+/** Whether the disk is getting full while Prometheus' old blocks are still on it. */
+export function isFinishDue(disk: Disk, dataDirectory: string): boolean {
+  const source = readState(disk, migrationSourceFile(dataDirectory), format)
+  if (source === null || typeof source === 'string' || !source.sharesDisk) return false
+
+  const { freeBytes, totalBytes } = disk.space(dataDirectory)
+  // The blocks may have been removed by hand
+  return freeBytes < freeShareMin * totalBytes && ifUsable(() => blockNames(disk, source.directory))?.length !== 0
+}

@@ -1,0 +1,25 @@
+// Reminds of `promhive migrate --finish`, on all pages and in the log.
+import { manualTopics } from '../../../protocols/http/manual-topics.ts'
+import type { Notifications } from '../../api/prometheus/notifications.ts'
+import type { Logger } from '../../base/logger.ts'
+import { isFinishDue, migrationSourceFile } from '../../data-directory/migration-source.ts'
+import type { Disk } from '../../ports/disk.ts'
+
+const reminder =
+  "The disk is filling up, and Prometheus' data from before the migration is still on it. " +
+  'To remove that data, run: sudo promhive migrate --finish'
+
+type Dependencies = Readonly<{ disk: Disk; notices: Pick<Notifications, 'add' | 'remove'>; logger: Logger }>
+
+/** Returns a check to run periodically. */
+export function migrationReminder(dataDirectory: string, { disk, notices, logger }: Dependencies): () => void {
+  let isShown = false
+  return () => {
+    if (isFinishDue(disk, dataDirectory) === isShown) return
+    isShown = !isShown
+    if (!isShown) return notices.remove(reminder)
+
+    notices.add(reminder, [], manualTopics.finishMigration)
+    logger.warn({ file: migrationSourceFile(dataDirectory) }, reminder)
+  }
+}

@@ -1,0 +1,257 @@
+// `promhive migrate`, `--back` and `--finish` on a fake machine. test/install/migrate.test.ts has the real systemd.
+import { existsSync, globSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { describe, expect, it } from 'vitest'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { enterPhase, readMigration } from '../../../src/cli/migrate/plan.ts'
+import { migrationReminder } from '../../../src/server/prometheus/migration-reminder.ts'
+import { killWhen } from '../../support/host/machine.ts'
+import { monitoredMachine, oldUnits, type MonitoredMachine } from '../../support/host/monitored-machine.ts'
+import { isLong, variants } from '../../support/long-tests.ts'
+import { writeBlock } from '../../support/tsdb/blocks.ts'
+
+const promhive = ['promhive.service']
+const back = { back: true } as const
+const finish = { finish: true, yes: true } as const
+const withFree = (gibibytes: number) => ({ freeBytes: gibibytes * 2 ** 30, totalBytes: 100 * 2 ** 30 })
+
+/** Exactly these run, would start with the machine, and have all samples and silences. */
+async function expectServices({ systemd, stored, written }: MonitoredMachine, units: string[], note = '') {
+  expect({ running: systemd.running, enabled: systemd.enabled }, note).toEqual({ running: units, enabled: units })
+  expect(await stored(), note).toEqual(written)
+}
+
+async function movedMachine(): Promise<MonitoredMachine> {
+  const machine = await monitoredMachine()
+  await machine.migrate()
+  await machine.monitor()
+  return machine
+}
+
+/** What an operator can do to get the old services back without the command. */
+async function runOldServices({ systemd, monitor }: MonitoredMachine): Promise<void> {
+  await systemd.stop('promhive.service')
+  await systemd.setEnabled(promhive, false)
+  await systemd.start(oldUnits)
+  await monitor()
+}
+
+const blockingFiles = ({ root }: MonitoredMachine): string[] => globSync(`${root}/etc/systemd/system/*/promhive.conf`)
+
+describe('the move and the way back', () => {
+  it('blocks the old units until the way back', async () => {
+    const machine = await movedMachine()
+    const { systemd } = machine
+    await expectServices(machine, promhive)
+    await expect(systemd.restart('alertmanager.service')).rejects.toThrow('Assertion failed')
+    await systemd.setEnabled(oldUnits, true)
+    await systemd.reboot()
+    expect(systemd.running).toEqual(promhive)
+
+    await machine.migrate(back)
+    await expectServices(machine, oldUnits)
+    expect(blockingFiles(machine)).toEqual([])
+    expect(globSync(`${machine.root}/var/lib/promhive/*/${machine.block}`), 'second links').toEqual([])
+  })
+
+  it('leaves a unit disabled that was disabled before', async () => {
+    const { systemd, migrate } = await monitoredMachine()
+    await systemd.setEnabled(['alertmanager.service'], false)
+    await migrate()
+    await migrate(back)
+    expect(systemd.enabled).toEqual(['prometheus.service'])
+  })
+
+  it.each([
+    { broken: 'promhive.service', from: monitoredMachine, options: {}, units: oldUnits, blocked: 0 },
+    { broken: 'prometheus.service', from: movedMachine, options: back, units: promhive, blocked: 2 },
+  ])('restores the other side if $broken does not start', async ({ broken, from, options, units, blocked }) => {
+    const machine = await from()
+    machine.systemd.programs.set(broken, () => Promise.reject(new Error('broken')))
+    await expect(machine.migrate(options)).rejects.toThrow(/(Running|runs) again/)
+    await expectServices(machine, units)
+    expect(blockingFiles(machine)).toHaveLength(blocked)
+  })
+})
+
+/** The move was killed during its comparison. Both sides have stored data since. */
+async function divergedMachine(): Promise<MonitoredMachine> {
+  const machine = await movedMachine()
+  enterPhase(machine.host, readMigration(machine.host)!, 'checking')
+  await runOldServices(machine)
+  await machine.systemd.setEnabled(oldUnits, true)
+  return machine
+}
+
+it('copies again if the old services have run since the copy, even if they are stopped now', async () => {
+  const machine = await divergedMachine()
+  await machine.systemd.shutDown()
+  await machine.migrate()
+  await expectServices(machine, promhive)
+})
+
+const commands = [
+  { name: 'the move', from: monitoredMachine, options: {}, units: promhive },
+  { name: '--back', from: movedMachine, options: back, units: oldUnits },
+  { name: '--finish', from: movedMachine, options: finish, units: promhive },
+  { name: 'a move that copies again', from: divergedMachine, options: {}, units: promhive },
+]
+
+describe.each(variants(commands, 3))(
+  `$name, killed at each ${isLong ? 'change' : 'step'}`,
+  ({ from, options, units }) => {
+    it.each(variants([true, false]))('can be repeated (reboot: %s)', async (reboots) => {
+      for (let point = 0; ; point++) {
+        const machine = await from()
+        const printed: string[] = []
+        let changes = 0
+        const isDue = (): boolean =>
+          (isLong ? ++changes : printed.filter((line) => line.startsWith('==>')).length) > point
+        const next = await killWhen(isDue, machine.host, (host) => machine.migrate(options, host, printed))
+        if (next === null) return expect(point).toBeGreaterThan(0)
+
+        if (reboots) {
+          await machine.systemd.reboot()
+          expect([oldUnits, promhive], next).toContainEqual(machine.systemd.running)
+          await machine.monitor()
+        }
+        await machine.migrate(options)
+        await expectServices(machine, units, next)
+        if (options === finish) expect(readdirSync(machine.oldDirectory), next).toEqual([])
+      }
+    })
+  },
+)
+
+describe('the data directory', () => {
+  it.each([
+    { mount: '/mnt/data', expected: '/mnt/data/promhive' },
+    { mount: '/mnt/data/prometheus', expected: '/mnt/data/prometheus/promhive-data' },
+    { mount: '/mnt/data', chosen: '/srv/new/samples', expected: '/srv/new/samples' },
+  ])('is $expected with a disk at $mount', async ({ mount, chosen, expected }) => {
+    const machine = await monitoredMachine({ dataPath: '/mnt/data/prometheus' })
+    const { root } = machine
+    machine.mounts.set(root + mount, withFree(40))
+
+    await machine.migrate(chosen ? { 'storage.tsdb.path': root + chosen } : {})
+    await machine.monitor()
+    await machine.migrate(finish)
+    expect(readdirSync(root + expected)).toContain(machine.block)
+    const quoted = `"${root}${expected}"`
+    expect(await machine.systemd.properties('promhive.service')).toMatchObject({
+      ReadWritePaths: quoted,
+      RequiresMountsFor: quoted,
+    })
+
+    await machine.migrate(back)
+    await expectServices(machine, oldUnits)
+  })
+
+  it('is a disk that was mounted for Promhive, with a warning if it is too small', async () => {
+    const { root, mounts, migrate } = await monitoredMachine({ flags: ['--storage.tsdb.retention.size=50GB'] })
+    mkdirSync(`${root}/var/lib/promhive`)
+    mounts.set(`${root}/var/lib/promhive`, withFree(1))
+    expect(await migrate({ dryRun: true })).toMatch(/^\/var\/lib\/promhive needs.*\nWARNING.*51,200 MiB/m)
+  })
+
+  it('is refused before anything stops if the service could not use it', async () => {
+    const machine = await monitoredMachine()
+    const { root, migrate } = machine
+    await expect(migrate({ 'storage.tsdb.path': machine.oldDirectory })).rejects.toThrow('is not empty')
+    await expect(migrate({ 'storage.tsdb.path': `${root}/tmp/data` })).rejects.toThrow('is temporary')
+    symlinkSync(`${root}/bin`, `${root}/var/lib/promhive`)
+    await expect(migrate()).rejects.toThrow('symbolic link')
+    await expectServices(machine, oldUnits)
+  })
+})
+
+describe('--finish', () => {
+  it('is announced with the space until then, shows what it frees, and needs a yes', async () => {
+    const { root, mounts, migrate, oldDirectory, block } = await monitoredMachine()
+    writeFileSync(`${oldDirectory}/${block}/padding`, Buffer.alloc(3 << 20))
+    mounts.set(root, withFree(66 / 1024))
+    expect(await migrate()).toMatch(/needs about 65 MiB[^]*grows to about 68 MiB.*\nWARNING/)
+
+    expect(await migrate({ ...finish, dryRun: true })).toContain('frees 1 MiB now, and 4 MiB as')
+    rmSync(`${root}/var/lib/promhive/${block}`, { recursive: true })
+    expect(await migrate({ ...finish, dryRun: true })).toContain('frees 4 MiB now, and 0 MiB as')
+    await expect(migrate({ finish: true })).rejects.toThrow('Nothing was changed')
+    expect(readdirSync(oldDirectory)).toEqual([block, 'wal'])
+  })
+
+  it('keeps what was not taken over', async () => {
+    const machine = await movedMachine()
+    const { oldDirectory, host } = machine
+    await runOldServices(machine)
+    await expect(machine.migrate(finish)).rejects.toThrow('runs on the old data')
+    await machine.systemd.shutDown()
+    const { ulid } = writeBlock(host.disk, oldDirectory, [{ labels: { a: 'b' }, samples: [[1, 1]] }], { minTime: 0 })
+    mkdirSync(`${oldDirectory}/snapshots`)
+
+    expect(await machine.migrate(finish)).toContain(`${ulid}, wal`)
+    expect(readdirSync(oldDirectory)).toEqual([ulid, 'snapshots', 'wal'])
+  })
+
+  it.each(['*', '0*/index'])('keeps the block if Promhive has lost %s', async (pattern) => {
+    const { root, systemd, migrate, oldDirectory, block } = await movedMachine()
+    await systemd.shutDown()
+    for (const path of globSync(`${root}/var/lib/promhive/${pattern}`)) rmSync(path, { recursive: true })
+    await migrate(finish)
+    expect(readdirSync(oldDirectory)).toContain(block)
+  })
+
+  it('ends the notice that appears when the disk gets full', async () => {
+    const { root, host, mounts, migrate } = await movedMachine()
+    const shown = new Set<string>()
+    const notices = { add: (text: string) => shown.add(text), remove: (text: string) => shown.delete(text) }
+    const check = migrationReminder(`${root}/var/lib/promhive`, { disk: host.disk, notices, logger: silentLogger })
+    const noticesAt = (gibibytes: number): string => {
+      mounts.set(root, withFree(gibibytes))
+      check()
+      return [...shown].join()
+    }
+
+    expect(noticesAt(21)).toBe('')
+    expect(noticesAt(19)).toContain('migrate --finish')
+    await migrate(finish)
+    expect(noticesAt(19)).toBe('')
+    expect(await migrate(finish)).toBe('There is nothing to remove.')
+  })
+})
+
+describe('a migration of release 0.7', () => {
+  async function olderMachine(): Promise<MonitoredMachine> {
+    const machine = await monitoredMachine()
+    // Files of the observation's own millisecond would not count as copied
+    await machine.host.sleep(10)
+    await machine.migrate()
+    await machine.monitor()
+    enterPhase(machine.host, { ...readMigration(machine.host)!, copied: undefined }, 'moved')
+    for (const path of [...blockingFiles(machine), `${machine.root}/var/lib/promhive/migrated-from.json`]) rmSync(path)
+    await machine.systemd.reloadUnits()
+    return machine
+  }
+
+  it('gets the protections from a repeated command', async () => {
+    const { migrate, systemd, root } = await olderMachine()
+    await migrate()
+    await expect(systemd.start(oldUnits)).rejects.toThrow('Assertion failed')
+    expect(existsSync(`${root}/var/lib/promhive/migrated-from.json`)).toBe(true)
+    expect(await migrate()).not.toContain('The plan')
+  })
+
+  it('finishes and goes back', async () => {
+    const machine = await olderMachine()
+    await machine.migrate(finish)
+    expect(readdirSync(machine.oldDirectory)).toEqual([])
+    await machine.migrate(back)
+    await expectServices(machine, oldUnits)
+  })
+
+  it('keeps a head to which Prometheus has added', async () => {
+    const machine = await olderMachine()
+    await runOldServices(machine)
+    await machine.systemd.shutDown()
+    await machine.migrate(finish)
+    expect(readdirSync(machine.oldDirectory)).toEqual(['wal'])
+  })
+})
