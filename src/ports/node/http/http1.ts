@@ -191,9 +191,8 @@ export class Connection {
       return false
     }
 
-    // The connection is reusable only without surplus bytes of the response and without unsent bytes of the request
-    if (reader.done)
-      this.#complete(exchange, reader, reader.keepAlive && taken === length && this.#socket!.writableLength === 0)
+    // The connection is reusable only without surplus bytes of the response
+    if (reader.done) this.#complete(exchange, reader, reader.keepAlive && taken === length)
     return true
   }
 
@@ -204,10 +203,23 @@ export class Connection {
     exchange.connection = null
     exchange.deadline.onOver = null
     if (usable) this.idleUntilMs = performance.now() + Math.min(idleMs(headers['keep-alive']), this.#pool.limits.idleMs)
-    this.#pool.release(this, usable)
     const response: RawResponse = { status, headers, body: body.view() }
     // The receiver decompresses the body, and then frees the buffer
     if (body === packed) response.packed = packed
+
+    // Unsent bytes of the request rule out a reuse. TLS reports a write as done only at the end of the event loop's
+    // turn, which can be after a quick response.
+    if (usable && this.#socket!.writableLength > 0)
+      setImmediate(() => this.#release(exchange, response, this.#isDrained))
+    else this.#release(exchange, response, usable)
+  }
+
+  get #isDrained(): boolean {
+    return !this.#socket!.destroyed && this.#socket!.writableLength === 0
+  }
+
+  #release(exchange: Exchange, response: RawResponse, usable: boolean): void {
+    this.#pool.release(this, usable)
     exchange.resolve(response)
   }
 }
