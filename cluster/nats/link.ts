@@ -312,6 +312,7 @@ export class NatsLink {
     this.#setConnected(true)
     void this.#watch(connection)
     if (managed !== undefined) followServers(connection, managed, generationId)
+    managed?.countMessagesBy((server) => (connection.info?.server_name === server ? connection.stats().inMsgs : 0))
   }
 
   get #currentOptions(): NatsOptions {

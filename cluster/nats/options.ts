@@ -12,6 +12,8 @@ export interface ManagedServers {
   isRetiring(): boolean
   /** Sets the function that is called when the result of `current` may have changed. */
   onChange(handler: () => void): void
+  /** Sets the source of the number of received messages; it is 0 unless the client is connected to that server. */
+  countMessagesBy(count: (server: string) => number): void
 }
 
 export type NatsOptions = Readonly<{

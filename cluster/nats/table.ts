@@ -9,7 +9,7 @@ import type { NatsLink } from './link.ts'
 import type { HiveNames } from './names.ts'
 import { Streams } from './streams.ts'
 
-/** How often a node polls the table, in case it has missed a writer's announcement. */
+/** How long after its last read a node polls the table, in case it has missed a writer's announcement. */
 const pollMs = 5000
 /** The number of old versions that are kept, for people who want to see the changes. */
 const versionsKept = 64
@@ -32,8 +32,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
   const notify = (value: TableValue): void => {
     for (const watcher of watchers) {
       const { delivered, handler } = watcher
-      // The bytes are compared too, because NATS reuses a version number after it has lost the newest value.
-      if (delivered?.version === value.version && Buffer.compare(delivered.value, value.value) === 0) continue
+      if (isSame(delivered, value)) continue
       watcher.delivered = value
       handler({ value: value.value.slice(), version: value.version })
     }
@@ -55,12 +54,22 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
       .finally(() => {
         isPolling = false
         if (mustPollAgain) poll()
-        else timer = link.options.clock.after(untilSecond(link.options.clock, pollMs), poll)
+        else pollLater()
       })
+  }
+  const pollLater = (): void => {
+    timer?.cancel()
+    timer = link.options.clock.after(untilSecond(link.options.clock, pollMs), poll)
   }
 
   return {
-    read,
+    async read() {
+      const value = await read()
+      // A read that shows the watchers to be up to date replaces a poll
+      const areCurrent = value !== null && watchers.values().every(({ delivered }) => isSame(delivered, value))
+      if (timer !== null && areCurrent) pollLater()
+      return value
+    },
     async write(value, expected) {
       const version = await write(value, expected)
       if (version !== null && link.connected) link.connection!.publish(changeSubject)
@@ -79,7 +88,13 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
     close() {
       watchers.clear()
       timer?.cancel()
+      timer = null
       unsubscribe?.()
     },
   }
+}
+
+/** The bytes are compared too, because NATS reuses a version number after it has lost the newest value. */
+function isSame(delivered: TableValue | null, { version, value }: TableValue): boolean {
+  return delivered?.version === version && Buffer.compare(delivered.value, value) === 0
 }

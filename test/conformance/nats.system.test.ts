@@ -1,10 +1,11 @@
 // The contracts of Bus, SharedLog and Table against a real nats-server.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { NatsHive } from '../../cluster/nats/hive.ts'
 import type { AppendOutcome, LogReadFailure } from '../../cluster/ports.ts'
 import { hiveNames } from '../../cluster/nats/names.ts'
 import { responseBytesMax } from '../../cluster/nats/response-parts.ts'
+import { simulatedClock } from '../../src/ports/simulated/clock.ts'
 import { natsNode, newHive } from '../support/nats/hive.ts'
 import { natsMissing, startNats, type NatsServers } from '../support/nats/server.ts'
 import { until } from '../support/processes.ts'
@@ -45,6 +46,35 @@ describe.skipIf(natsMissing !== '')(`nats-server${natsMissing === '' ? '' : ` ($
       run: (promise) => promise,
       close: () => closed(nodes),
     }
+  })
+
+  it('NATS: reads of the table replace its polls, until one shows an unannounced change', async () => {
+    const hive = newHive()
+    const writer = await natsNode(nats, hive)
+    await writer.table.write(Uint8Array.of(1), 0)
+    await settled([writer])
+
+    const clock = simulatedClock(0)
+    const reader = await natsNode(nats, hive, { clock })
+    const { table, link } = reader
+    onTestFinished(() => closed([writer, reader]))
+    const seen = []
+    table.watch(({ value }) => seen.push(value[0]))
+    await until('the watcher has the table', () => seen.length > 0)
+
+    const requests = vi.spyOn(link, 'request')
+    const readThreeTimes = async (): Promise<void> => {
+      for (let i = 0; i < 3; i++) {
+        await table.read()
+        await clock.advance(3_000)
+      }
+    }
+    await readThreeTimes()
+    expect(requests).toHaveBeenCalledTimes(3)
+
+    await writer.link.store(hiveNames(hive).tableSubject, Uint8Array.of(2))
+    await readThreeTimes()
+    await expect.poll(() => seen).toEqual([1, 2])
   })
 
   it('NATS: responses may be larger than a message, up to a limit', async () => {

@@ -18,26 +18,30 @@ import { memberName, natsCredentials, type Credentials } from './certificates.ts
 import { clientAddress, ReservedPorts, routeAddress } from './node-ports.ts'
 import { findNatsServer } from './program.ts'
 import { writeServerFiles, type ServerHost, type ServerPlan } from './server-files.ts'
+import { probeEveryMs, ServerProbes } from './server-probes.ts'
 import { ServerProcess } from './server-process.ts'
 
 export type SupervisorDependencies = ServerHost &
-  Readonly<{ memoryBytes: number; clock: Clock; random: Random; logger: Logger }>
+  Readonly<{
+    memoryBytes: number
+    /** The number of messages that this node has received; 0 unless it is connected to the server of this name. */
+    messagesFrom: (server: string) => number
+    clock: Clock
+    random: Random
+    logger: Logger
+  }>
 
-/** One run of the server's process. A probe is a test connection, and `failedProbes` counts failures in a row. */
+/** One run of the server's process. */
 type Run = {
   readonly plan: ServerPlan
   readonly server: ServerProcess
   readonly credentials: Credentials
   readonly startMs: number
-  probedMs: number
-  failedProbes: number
+  readonly probes: ServerProbes
 }
 
 const restarts: RestartPolicy = { firstMs: 500, maxMs: 15_000, quietMs: 60_000 }
 const checkEveryMs = 1_000
-const probeEveryMs = 5_000
-/** Probes are counted instead of time, so that a pause of the whole machine does not look like a hang. */
-const failedProbesMax = 5
 /** A server reads all its streams before it listens. */
 const startMsMax = 600_000
 const freeBytesMin = 32 << 20
@@ -141,8 +145,7 @@ export class NatsSupervisor {
       server,
       credentials: natsCredentials(secret, plan.generationId),
       startMs,
-      probedMs: startMs,
-      failedProbes: 0,
+      probes: new ServerProbes(startMs),
     }
     logger.info({ port: clientAddress(listen).port, generation: plan.generationId }, 'Starting nats-server')
   }
@@ -184,12 +187,9 @@ export class NatsSupervisor {
     if (server.state === 'starting')
       return nowMs - run.startMs > startMsMax ? 'nats-server does not finish its start' : null
 
-    if (nowMs - run.probedMs >= probeEveryMs) {
-      run.probedMs = nowMs
-      const responds = await greets(clientAddress(locally(this.#deps.listen)), run.credentials)
-      run.failedProbes = responds ? 0 : run.failedProbes + 1
-    }
-    return run.failedProbes >= failedProbesMax ? 'nats-server has stopped responding' : null
+    const probe = (): Promise<boolean> => greets(clientAddress(locally(this.#deps.listen)), run.credentials)
+    const isHung = await run.probes.check(nowMs, this.#deps.messagesFrom(run.plan.name), probe)
+    return isHung ? 'nats-server has stopped responding' : null
   }
 }
 

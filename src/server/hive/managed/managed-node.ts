@@ -92,6 +92,7 @@ export class ManagedNode {
   /** Caches the TLS credentials for the current generation. */
   #endpoint: ReturnType<ManagedServers['current']> | null = null
   #onServersChanged = (): void => {}
+  #messagesFrom: (server: string) => number = () => 0
   #stopPolling = (): void => {}
   #greetedMs = -Infinity
   #sharedMs = -Infinity
@@ -120,6 +121,7 @@ export class ManagedNode {
       directory: `${directory}/nats`,
       listen: node.listen,
       memoryBytes: natsMemoryBytes(flags),
+      messagesFrom: (server) => this.#messagesFrom(server),
       logger: logger.child({ child: 'nats-server' }),
     })
 
@@ -129,6 +131,7 @@ export class ManagedNode {
       // True while the hive prepares to move to other servers
       isRetiring: () => this.#member !== null && this.#member.changes.preparation !== null,
       onChange: (handler) => void (this.#onServersChanged = handler),
+      countMessagesBy: (count) => void (this.#messagesFrom = count),
     }
   }
 

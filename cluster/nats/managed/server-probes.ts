@@ -1,0 +1,39 @@
+// Decides when a NATS server is probed with a test connection, and when it counts as hung. A probe costs both sides a
+// TLS handshake, so it is rare while ordinary messages show that the server works.
+
+export const probeEveryMs = 5_000
+/** A server that works delivers heartbeats every second. */
+const silenceMsMax = 1_500
+/** Messages do not show whether the server still accepts new connections. */
+const probeDespiteMessagesMs = 60_000
+/** Probes are counted instead of time, so that a pause of the whole machine does not look like a hang. */
+const failedProbesMax = 5
+
+export class ServerProbes {
+  #probedMs: number
+  #heardMs = -Infinity
+  #messages = 0
+  /** The number of failed probes in a row. */
+  #failures = 0
+
+  constructor(startMs: number) {
+    this.#probedMs = startMs
+  }
+
+  /**
+   * To be called every second. Returns whether the server is hung.
+   * @param messages grows while messages arrive from the server.
+   * @param probe returns whether the server responds.
+   */
+  async check(nowMs: number, messages: number, probe: () => Promise<boolean>): Promise<boolean> {
+    if (messages > this.#messages) this.#heardMs = nowMs
+    this.#messages = messages
+
+    const seemsWell = this.#failures === 0 && nowMs - this.#heardMs <= silenceMsMax
+    if (nowMs - this.#probedMs >= (seemsWell ? probeDespiteMessagesMs : probeEveryMs)) {
+      this.#probedMs = nowMs
+      this.#failures = (await probe()) ? 0 : this.#failures + 1
+    }
+    return this.#failures >= failedProbesMax
+  }
+}
