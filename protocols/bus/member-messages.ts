@@ -62,8 +62,18 @@ export type TargetFile = Readonly<{ path: string; modifiedMs: number; base64: st
 export type ServiceFile = Readonly<{ path: string; base64: string; isSecret: boolean }>
 /** `skipped`: files and directories that exist, but cannot be read. */
 export type ServiceFiles = Readonly<{ files: readonly ServiceFile[]; skipped: readonly string[] }>
-/** A file of the configuration outside the service's directory, as after `promhive migrate`. It is only compared. */
+/** A file with jobs, rules or routes outside the service's directory, as after `promhive migrate`. */
 export type FileElsewhere = Readonly<{ path: string; digest: string }>
+/** The absolute paths in a server's flags and configuration. `certificates` include their keys. It writes to `logs`. */
+export type NamedPaths = Readonly<Record<'files' | 'certificates' | 'globs' | 'logs', readonly string[]>>
+
+export type ServiceConfiguration = ServiceFiles &
+  Readonly<{
+    elsewhere: readonly FileElsewhere[]
+    /** Release 0.7 sends neither of these. `outside` has the named files outside the directory, by absolute paths. */
+    named?: NamedPaths
+    outside?: ServiceFiles
+  }>
 
 /**
  * An address that the hive scrapes successfully. All but `remote` ones are on loopback, and each node needs its own.
@@ -77,7 +87,7 @@ export type MemberMessages = {
   /** Returns those ports of the node at this address to which the receiver cannot connect. */
   probe: (request: Address) => readonly number[]
   targetFiles: (request: null) => readonly TargetFile[]
-  serviceFiles: (request: null) => ServiceFiles & Readonly<{ elsewhere: readonly FileElsewhere[] }>
+  serviceFiles: (request: null) => ServiceConfiguration
   /** These two fail until the node is ready. */
   status: (request: null) => ClusterStatus
   endpoints: (request: null) => readonly Endpoint[]

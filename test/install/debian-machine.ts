@@ -17,16 +17,24 @@ const hosts = {
   second: 6,
   first: 19,
   third: 20,
-  migrated: 21,
-  partner: 22,
+  stock1: 31,
+  stock2: 32,
+  stock3: 33,
+  roles1: 34,
+  roles2: 35,
   debian: 7,
   packaged: 8,
   ansible: 9,
 }
 const addressOf = (name) => `192.0.2.${hosts[name]}`
 
-export async function bootMachine(name) {
-  const cgroup = `${process.env['DEBIAN_CGROUP']}/${name}`
+let boots = 0
+
+/** Starts systemd on the machine's files, and connects it to the network. */
+async function powerOn(name) {
+  // The control group and the link of an earlier boot may still exist
+  const boot = `${name}${++boots}`
+  const cgroup = `${process.env['DEBIAN_CGROUP']}/${boot}`
   mkdirSync(cgroup)
   const namespaces = `--mount --uts --ipc --cgroup --pid ${name === 'monitor' ? '' : '--net'}`
   const script = fileURLToPath(new URL('debian-boot.sh', import.meta.url))
@@ -38,25 +46,41 @@ export async function bootMachine(name) {
   }
   // Before systemd runs, the process still has the root directory of the host
   const pid = await until(`${name} boots`, findSystemd, 30_000, 200)
+  const names = Object.keys(hosts).map((host) => `${addressOf(host)} ${host}.example.org ${host}\n`)
+  writeFileSync(`/proc/${pid}/root/etc/hosts`, `127.0.0.1 localhost\n${names.join('')}`)
+  if (name !== 'monitor') {
+    execFileSync('ip', `link add name ${boot} up master lan type veth peer name eth0 netns ${pid}`.split(' '))
+    const input = `address add ${addressOf(name)}/24 dev eth0\nlink set eth0 address 02:00:00:00:00:${hosts[name]} up\n`
+    execFileSync('nsenter', ['--net', `--target=${pid}`, 'ip', '-batch', '-'], { input })
+  }
+  return { parent, pid }
+}
+
+export async function bootMachine(name) {
+  let running = await powerOn(name)
+  const started = () =>
+    until(`${name} has started`, () => machine.shell('systemctl is-active multi-user.target'), 60_000, 500)
   const machine = {
-    path: (path) => `/proc/${pid}/root${path}`,
-    powerOff: () => parent.stop('SIGKILL'),
+    path: (path) => `/proc/${running.pid}/root${path}`,
+    powerOff: () => running.parent.stop('SIGKILL'),
+    async reboot() {
+      // The shell may end with the machine
+      if (!running.parent.ended) await machine.shell('systemctl start --no-block poweroff.target').catch(() => {})
+      await until(`${name} has shut down`, () => running.parent.ended, 180_000, 200)
+      running = await powerOn(name)
+      await started()
+    },
     read: (path) => readFileSync(machine.path(path), 'utf8'),
     async shell(commands, input = '') {
       const bash = ['env', '-i', 'PATH=/usr/sbin:/usr/bin', 'bash', '-ec', `cd /srv; exec 2>&1; ${commands}`]
-      const running = promisify(execFile)('nsenter', ['--all', `--target=${pid}`, ...bash], { maxBuffer: 1 << 26 })
-      running.child.stdin.on('error', () => {}).end(input)
-      return (await running.catch(({ stdout, stderr }) => Promise.reject(new Error(`${commands}\n${stdout}${stderr}`))))
+      const command = promisify(execFile)('nsenter', ['--all', `--target=${running.pid}`, ...bash], {
+        maxBuffer: 1 << 26,
+      })
+      command.child.stdin.on('error', () => {}).end(input)
+      return (await command.catch(({ stdout, stderr }) => Promise.reject(new Error(`${commands}\n${stdout}${stderr}`))))
         .stdout
     },
   }
-  const names = Object.keys(hosts).map((host) => `${addressOf(host)} ${host}.example.org ${host}\n`)
-  writeFileSync(machine.path('/etc/hosts'), `127.0.0.1 localhost\n${names.join('')}`)
-  if (name !== 'monitor') {
-    execFileSync('ip', `link add name ${name} up master lan type veth peer name eth0 netns ${pid}`.split(' '))
-    const input = `address add ${addressOf(name)}/24 dev eth0\nlink set eth0 up\n`
-    execFileSync('nsenter', ['--net', `--target=${pid}`, 'ip', '-batch', '-'], { input })
-  }
-  await until(`${name} has started`, () => machine.shell('systemctl is-active multi-user.target'), 60_000, 500)
+  await started()
   return machine
 }

@@ -6,7 +6,7 @@
 #   DEBIAN_MIRROR   instead of debootstrap's default
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-tests=(tutorial variables migrate hive)
+tests=(tutorial variables migrate hive readme)
 if [ -e "test/install/${1:-}.test.ts" ]; then
   tests=("$1")
   shift

@@ -1,9 +1,8 @@
 // Follows docs/hive.md on three Debian machines.
 import { readFileSync } from 'node:fs'
-import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
+import { afterAll, describe, expect, it } from 'vitest'
 import { until } from '../support/processes.ts'
 import { bootMachine } from './debian-machine.ts'
-import { startSite } from './migration-site.ts'
 
 const page = readFileSync(new URL('../../docs/hive.md', import.meta.url), 'utf8')
 const [invite, join, pull, drain] = page.matchAll(/^```sh\n([^]*?)\n```\n(?:\n```text\n([^]*?)\n```)?/gm)
@@ -160,44 +159,3 @@ describe.skipIf(isSkipped)(
     })
   },
 )
-
-describe.skipIf(isSkipped)('a migrated Prometheus (skipped unless run by npm run test:debian)', () => {
-  it('grows into a hive whose second machine pages', { timeout: 900_000 }, async () => {
-    const site = await startSite('migrated')
-    onTestFinished(() => site.close())
-    site.write('/etc/default/prometheus-alertmanager', 'ARGS="--cluster.listen-address="\n')
-    await site.shell(`cd /etc/prometheus; echo token > token; chown root:prometheus token; chmod 640 token
-      sed -i 's|url:|http_config: { authorization: { credentials_file: token } }, &|' alertmanager.yml`)
-    await site.shell('systemctl start prometheus prometheus-alertmanager')
-    await site.outage('lasting')
-    await site.silencedOutage('planned')
-    await site.shell('promhive migrate --yes')
-
-    const invitation = await site.shell(invite[1])
-    const secret = /[\da-f]{64}/.exec(invitation)![0]
-    expect(invitation).toContain('copy /etc/prometheus to the new machine')
-    await site.outage('as a hive')
-
-    const partner = await bootMachine('partner')
-    onTestFinished(async () => void (await partner.powerOff()))
-    await partner.shell('apt-get install ./promhive_*.deb')
-    const copy = async (paths: string) =>
-      partner.shell('base64 -d | tar -x --no-same-owner -C /etc', await site.shell(`tar -c -C /etc ${paths} | base64`))
-
-    await copy('prometheus/{prometheus,alertmanager}.yml')
-    await expect(partner.shell('promhive join migrated', secret)).rejects.toThrow('of /etc/prometheus/rules.yml')
-    await copy('prometheus')
-    await expect(partner.shell('promhive join migrated', secret)).rejects.toThrow('cannot read /etc/prometheus/token')
-    await partner.shell('chgrp promhive /etc/prometheus/token')
-    expect(await partner.shell('promhive join migrated', secret)).toContain('partner has joined')
-
-    await site.shell('echo "# a note" >> /etc/prometheus/rules.yml')
-    expect(await partner.shell('promhive cluster pull migrated')).toContain('of /etc/prometheus/rules.yml')
-
-    await site.shell('systemctl stop promhive')
-    await site.outage('without the first machine')
-    expect((await query(partner, 'up{job="old"}[1d]'))[0].values).toHaveLength(60)
-    expect(site.pagesOf('lasting')).toEqual(['firing'])
-    expect(site.pagesOf('planned')).toEqual([])
-  })
-})

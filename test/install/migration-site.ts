@@ -6,7 +6,7 @@ import { json } from 'node:stream/consumers'
 import { until } from '../support/processes.ts'
 import { bootMachine } from './debian-machine.ts'
 
-type Page = Readonly<{ status: string; commonLabels: Readonly<{ part: string }> }>
+type Page = Readonly<{ status: string; commonLabels: Readonly<{ part: string; alertname: string; member?: string }> }>
 type Matrix = { result: { values: [number, string][] }[] }
 export type Site = Awaited<ReturnType<typeof startSite>>
 
@@ -28,7 +28,7 @@ receivers: [{ name: pager, webhook_configs: [{ url: 'http://chat:8000/page' }] }
 }
 
 /** Debian's packages are installed and stopped. Their data directory has a block from four hours ago. */
-export async function startSite(name: string) {
+export async function startSite(name: string, configuration: Record<string, string> = files) {
   const shop = { brokenParts: new Set(['lasting']), usesDots: false }
   const pages: Page[] = []
   const server = createServer((request, response) => {
@@ -46,7 +46,7 @@ export async function startSite(name: string) {
   await shell(
     'apt-get install prometheus prometheus-alertmanager ./promhive_*.deb; systemctl stop prometheus prometheus-alertmanager',
   )
-  for (const [file, text] of Object.entries(files)) write(`/etc/prometheus/${file}`, text)
+  for (const [file, text] of Object.entries(configuration)) write(`/etc/prometheus/${file}`, text)
 
   const firstSecond = Math.floor(Date.now() / 1000) - 4 * 3600 - 300
   const oldSamples = Array.from({ length: 60 }, (_, minute) => `up{job="old"} 1 ${firstSecond + 60 * minute}\n`)
@@ -63,7 +63,9 @@ export async function startSite(name: string) {
     pages.filter(({ commonLabels }) => commonLabels.part === part).map(({ status }) => status)
 
   return {
+    machine,
     shop,
+    pages,
     shell,
     write,
     api,

@@ -86,4 +86,5 @@ export const steps: readonly Step[] = [
   onDebian('debian-variables', 'variables'),
   onDebian('debian-hive', 'hive'),
   onDebian('migration', 'migrate'),
+  onDebian('readme', 'readme'),
 ]

@@ -109,7 +109,7 @@ async function setUpService(setup: Setup, flags: InitFlags, dialog: Dialog, io: 
   if (!flags.yes && !/^y/i.test(await dialog.ask('Write them and start the service?', 'yes')))
     throw new PromhiveError('BAD_REQUEST', 'Nothing was written.')
   dialog.close()
-  installService(files)
+  await installService(files)
   await startService(localUrl(setup), io)
   io.print(`Open ${loginOf(setup)}`)
   if (isLoopback(setup.address) && setup.externalUrl === urlOf(setup.address))

@@ -1,5 +1,5 @@
-// Writes a set of files completely or not at all, and overwrites one only in `replaceWhole`.
-import { chmodSync, chownSync, existsSync, lstatSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+// Writes a set of files completely or not at all, and overwrites none.
+import { chmodSync, chownSync, existsSync, lstatSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { PromhiveError } from '../../base/errors.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
@@ -52,22 +52,5 @@ export function writeAll(files: readonly NewFile[], groupId: number | null, chec
   } catch (thrown) {
     for (const path of created.reverse()) rmSync(path, { recursive: true })
     throw thrown
-  }
-}
-
-/** A server that reads the file meanwhile gets either its old or its new content. */
-export function replaceWhole(
-  path: string,
-  content: string | Buffer,
-  { mode, gid }: Readonly<{ mode: number; gid: number }>,
-): void {
-  const draft = `${dirname(path)}/.draft-${process.pid}`
-  try {
-    writeFileSync(draft, content, { flag: 'wx', mode: 0o600, flush: true })
-    chownSync(draft, -1, gid)
-    chmodSync(draft, mode)
-    renameSync(draft, path)
-  } finally {
-    rmSync(draft, { force: true })
   }
 }

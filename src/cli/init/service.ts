@@ -6,6 +6,9 @@ import { fileURLToPath } from 'node:url'
 import { shellWord } from '../../base/escapes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { defaultHttpClientOptions } from '../../model/http-options.ts'
+import type { Host } from '../../ports/host.ts'
+import { nodeHost } from '../../ports/node/host.ts'
+import type { Account } from '../../ports/systemd.ts'
 import { sleep, toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { refuseExisting, writeAll, type NewFile } from './new-files.ts'
 import {
@@ -110,20 +113,23 @@ export function run(command: readonly string[], options: SpawnSyncOptions = {}):
   return stdout
 }
 
-/**
- * Creates the service's user, data directory and files. The files are removed again if `check` throws. The default
- * check loads the configuration as that user.
- */
-export function installService(files: readonly NewFile[], check?: () => void): void {
-  if (spawnSync('id', [user]).status !== 0)
-    run(['useradd', '--system', '--user-group', '--home-dir', dataDirectory, '--shell', '/usr/sbin/nologin', user])
-  const uid = Number(run(['id', '-u', user]))
-  const gid = Number(run(['id', '-g', user]))
-  run(['install', '-d', '-m', '750', '-o', user, '-g', String(gid), dataDirectory])
+/** Creates the service's user and its data directory, unless they exist. */
+export async function createServiceUser(host: Host): Promise<Account> {
+  const add = ['useradd', '--system', '--user-group', '--home-dir', dataDirectory, '--shell', '/usr/sbin/nologin', user]
+  await host.run(['id', user]).catch(() => host.run(add))
 
+  const idOf = async (option: string): Promise<string> => (await host.run(['id', option, user])).stdout.trim()
+  const gid = await idOf('-g')
+  await host.run(['install', '-d', '-m', '750', '-o', user, '-g', gid, host.root + dataDirectory])
+  return { uid: Number(await idOf('-u')), gid: Number(gid), groups: (await idOf('-G')).split(' ').map(Number) }
+}
+
+/** Creates the service's user, data directory and files. The files are removed again if that user cannot load them. */
+export async function installService(files: readonly NewFile[]): Promise<void> {
+  const { uid, gid } = await createServiceUser(nodeHost(toolPorts))
   const checkConfig = (): unknown =>
     run([...program, 'tool', 'check', 'config', `${serviceDirectory}/prometheus.yml`], { uid, gid, cwd: '/' })
-  writeAll(files, gid, check ?? checkConfig)
+  writeAll(files, gid, checkConfig)
 }
 
 /** @param url where the server will respond. */

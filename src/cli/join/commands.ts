@@ -1,10 +1,11 @@
 // The command lines of `promhive join`, `promhive cluster invite` and `promhive cluster pull`. Exit codes: 0 success, 1
 // failure.
-import { Command } from 'commander'
+import { Command, Option } from 'commander'
 import type { ToolIo } from '../tool/tool-io.ts'
+import type { InviteFlags } from './invite.ts'
 import type { JoinFlags } from './join.ts'
+import type { CommandDependencies } from './node-service.ts'
 import type { PullFlags } from './pull.ts'
-import type { NodeChoices } from './service-flags.ts'
 
 const withNodeChoices = (command: Command): Command =>
   command
@@ -12,6 +13,18 @@ const withNodeChoices = (command: Command): Command =>
     .option('--cluster.zone <zone>', 'its rack or site. Replicas and NATS servers are placed in different zones')
     .option('--cluster.address <host[:port]>', 'where other nodes reach it, default the address that they see')
     .option('--cluster.listen-address <[host]:port>', 'the first of its three ports, default :7090')
+
+const copyInto = (): Option =>
+  new Option(
+    '--copy-into <directory>',
+    'also copy the files that the configuration names in this directory, without asking; can be repeated',
+  ).argParser((directory, earlier?: string[]) => [...(earlier ?? []), directory])
+
+/** @param advice the message if a question gets no answer. */
+async function run(io: ToolIo, advice: string, command: (deps: CommandDependencies) => Promise<void>): Promise<void> {
+  const deps = (await import('./this-machine.ts')).thisMachine(io, advice)
+  await command(deps).finally(() => deps.dialog.close())
+}
 
 export function joinCommand(io: ToolIo): Command {
   return withNodeChoices(new Command('promhive join'))
@@ -24,9 +37,15 @@ export function joinCommand(io: ToolIo): Command {
     .showHelpAfterError('Try --help.')
     .option('--secret-file <file>', 'read the secret from this file')
     .option('--yes', 'give an installed blackbox exporter the settings of the hive without asking')
+    .addOption(copyInto())
     .option('--force', 'join even if this machine lacks files, or cannot reach targets')
     .option('--no-wait', 'do not wait until the copies are complete')
-    .action(async (member: string, flags: JoinFlags) => (await import('./join.ts')).join(member, flags, io))
+    .action(async (member: string, flags: JoinFlags) => {
+      const { join } = await import('./join.ts')
+      await run(io, 'Nothing was written. In a script, give --secret-file and --yes.', (deps) =>
+        join(member, flags, deps),
+      )
+    })
 }
 
 export function addServiceVerbs(cluster: Command, io: ToolIo): void {
@@ -40,7 +59,11 @@ export function addServiceVerbs(cluster: Command, io: ToolIo): void {
     .description(
       'As root: makes the service on this machine a hive, unless it is in one, and prints what another machine needs to join.',
     )
-    .action(async (choices: NodeChoices) => (await import('./invite.ts')).invite(choices, io))
+    .option('--yes', 'end `promhive migrate --back` without confirmation')
+    .action(async (flags: InviteFlags) => {
+      const { invite } = await import('./invite.ts')
+      await run(io, 'Nothing was changed.', (deps) => invite(flags, deps))
+    })
 
   cluster
     .command('pull <node>')
@@ -49,6 +72,10 @@ export function addServiceVerbs(cluster: Command, io: ToolIo): void {
       'As root: fetches the configuration of another node, shows the changes, checks them and reloads. The old files are kept.',
     )
     .option('--yes', 'apply the changes without confirmation')
+    .addOption(copyInto())
     .option('--dry-run', 'only show the changes')
-    .action(async (node: string, flags: PullFlags) => (await import('./pull.ts')).pull(node, flags, io))
+    .action(async (node: string, flags: PullFlags) => {
+      const { pull } = await import('./pull.ts')
+      await run(io, 'Nothing was changed. In a script, give --yes.', (deps) => pull(node, flags, deps))
+    })
 }

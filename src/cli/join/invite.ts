@@ -2,89 +2,132 @@
 //
 // The service is this machine's systemd service. `words` are its command-line arguments, and `flags` their parsed
 // values. The command can be repeated: on an existing node, it prints the same invitation.
-import { existsSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
-import { dirname } from 'node:path'
 import { checkPortsAreFree, defaultPeerPort } from '../../../cluster/nats/managed/node-ports.ts'
-import { findNatsServer } from '../../../cluster/nats/managed/program.ts'
-import { newSecret, readSecret } from '../../../cluster/nats/managed/secret.ts'
+import { newSecret } from '../../../cluster/nats/managed/secret.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { serviceDirectory, serviceSecretFile } from '../../config/init-layout.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
+import { needsOneWorker } from '../../data-directory/worker-count.ts'
 import { printAddress } from '../../model/net/address.ts'
 import { MemberClient } from '../../server/hive/managed/member-client.ts'
 import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
-import { isElsewhere } from '../../server/hive/managed/service-files.ts'
-import { replaceWhole, writeAll, type NewFile } from '../init/new-files.ts'
-import { run } from '../init/service.ts'
+import { hiveRulesFile } from '../../server/hive/shipped-rules.ts'
+import type { NewFile } from '../init/new-files.ts'
 import { flagsFile } from '../init/setup.ts'
-import type { ToolIo } from '../tool/tool-io.ts'
-import * as service from './node-service.ts'
-import { flagsOf, nodeWords, type NodeChoices } from './service-flags.ts'
+import { readMigration } from '../migrate/plan.ts'
+import { spaceProblem } from './founding-space.ts'
+import { dataOf, nodeFiles, serviceUnit, type CommandDependencies, type NodeService } from './node-service.ts'
+import { flagsOf, joinedWords, nodeWords, withArguments, type NodeChoices } from './service-flags.ts'
+
+export type InviteFlags = NodeChoices & Readonly<{ yes?: true }>
 
 const rulesDirectory = `${serviceDirectory}/rules`
-const rulesSource = new URL('../../../examples/hive-rules.yml', import.meta.url)
 const initFlag = '--cluster.init'
+const oneShardFlag = '--cluster.shards=1'
 
 const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot invite: ${why}`)
 
-export async function invite(choices: NodeChoices, io: ToolIo): Promise<void> {
-  const before = service.serviceWords('invite', io)
+export async function invite(options: InviteFlags, deps: CommandDependencies): Promise<void> {
+  const { service, io } = deps
+  const before = service.readWords('invite')
   if (before === null) throw refusal('this machine has no service, so run `sudo promhive init --service` first')
   if (flagsOf(before)['cluster.nats'] !== '')
     throw refusal('this hive has external NATS servers, so give new nodes the same --cluster.nats')
 
   const isNode = flagsOf(before)['cluster.secret-file'] !== ''
-  const words = isNode ? before : [...before, ...nodeWords(choices), initFlag]
+  const words = isNode ? before : [...before, ...nodeWords(options), ...foundingWords(before, service)]
   const flags = flagsOf(words)
 
   // An existing node keeps its arguments, so options that differ from them would be ignored
-  const changed = nodeWords(choices).filter((word) => !words.includes(word))
+  const changed = nodeWords(options).filter((word) => !words.includes(word))
   if (changed.length > 0)
     throw refusal(`this service is a node already, so put ${changed.join(' ')} into ${flagsFile} yourself`)
 
-  const secret = isNode || existsSync(serviceSecretFile) ? readSecret(serviceSecretFile) : newSecret()
-  const client = new MemberClient(secret)
-  if (isNode) {
-    // An earlier attempt may have been interrupted before its restart
-    service.controlService(service.isMember(flags) ? 'start' : 'restart')
-    await service.nodeStatus(client, flags)
+  const secret = isNode || service.files.exists(serviceSecretFile) ? service.readSecret() : newSecret()
+  if (!isNode) await checkFounding(words, options, deps)
+
+  // This also continues an attempt that was interrupted after it had written the flags
+  if (!isNode || (flags['cluster.init'] && !service.isMember(flags))) {
+    await foundHive(words, secret, deps)
   } else {
-    await foundHive(words, secret, client, io)
+    await (service.isMember(flags) ? service.start() : service.restart())
+    await service.status(new MemberClient(secret), flags)
   }
 
-  service.letServiceWriteTargets(flags)
-  // With this flag, the service would found a second hive if it lost its disk
-  if (words.includes(initFlag)) service.writeArguments(words.filter((word) => word !== initFlag))
+  service.allowWritingTargets(flags)
+  // With --cluster.init, the service would found a second hive if it lost its disk
+  if (words.includes(initFlag)) service.writeWords(words.filter((word) => word !== initFlag && word !== oneShardFlag))
   printInvitation(flags, secret, io)
 }
 
-/** Restarts the service as the first node. If that fails before the hive exists, restores the single server. */
-async function foundHive(words: readonly string[], secret: string, client: MemberClient, io: ToolIo): Promise<void> {
-  const flags = flagsOf(words)
-  await findNatsServer()
-  await checkPortsAreFree(nodeOptionsOf(flags).listen)
+function foundingWords(before: readonly string[], { host, files }: NodeService): string[] {
+  const flags = flagsOf(before)
+  const words = [initFlag]
 
-  const original = readFileSync(flagsFile)
-  const files = [...service.nodeFiles(secret), ...ruleFiles(io)].filter(({ path }) => !existsSync(path))
-  writeAll(files, service.groupOf(flags), () => run(service.checkCommand))
+  // Each shard has its own log, which every node syncs. More shards only pay if several workers share them
+  const hasChosenShards = before.some((word) => word.startsWith('--storage.shards'))
+  if (!hasChosenShards && needsOneWorker(host.disk, files.locate(dataOf(flags)))) words.push(oneShardFlag)
+
+  // The files of `init` have a job for each node, and load the rules that `foundHive` adds
+  const isFromInit = flags['config.file'] === `${serviceDirectory}/prometheus.yml` && files.exists(rulesDirectory)
+  if (!isFromInit) words.push('--cluster.self-monitoring')
+  return words
+}
+
+/** Throws if the server cannot or should not become a hive. Changes nothing. */
+async function checkFounding(words: readonly string[], { yes }: InviteFlags, deps: CommandDependencies): Promise<void> {
+  const { host, files } = deps.service
+  const flags = flagsOf(words)
+  await deps.checkNats()
+  await checkPortsAreFree(nodeOptionsOf(flags).listen)
+  const problem = spaceProblem(host.disk, files.locate(dataOf(flags)), words.includes(oneShardFlag))
+  if (problem !== null) throw refusal(problem)
+
+  const migration = readMigration(host)
+  if (migration === null) return
+  if (migration.phase !== 'moved') throw refusal('`promhive migrate` was interrupted, so repeat that command first')
+  deps.io.print(
+    'This ends `promhive migrate --back`. From a hive, the way to Prometheus leads through a backup: see docs/hive-settings.md.',
+  )
+  if (yes || !deps.isInteractive) return
+  const answer = await deps.dialog.ask('Go ahead?', 'yes').finally(() => deps.dialog.close())
+  if (!/^y/i.test(answer)) throw new PromhiveError('BAD_REQUEST', 'Nothing was changed.')
+}
+
+/** Restarts the service as the first node. If that fails before the hive exists, restores the single server. */
+async function foundHive(
+  words: readonly string[],
+  secret: string,
+  { service, io }: CommandDependencies,
+): Promise<void> {
+  const { files } = service
+  const flags = flagsOf(words)
+  const original = { text: singleServerText(service), access: files.stat(flagsFile) }
+  const added = [...nodeFiles(secret), ...ruleFiles(flags)].filter(({ path }) => !files.exists(path))
+  await files.createAll(added, service.groupOf(flags), () => service.check())
   io.print('Restarting the service as the first node of a hive …')
   io.flush()
 
   try {
-    service.writeArguments(words)
-    service.controlService('restart')
-    await service.nodeStatus(client, flags)
+    service.writeWords(words)
+    await service.restart()
+    await service.status(new MemberClient(secret), flags)
   } catch (thrown) {
     // Stop it first: an automatic restart could found the hive while its files are being restored
-    run(['systemctl', 'stop', 'promhive'])
+    await service.host.systemd.stop(serviceUnit)
     const isFounded = service.isMember(flags)
-    if (!isFounded) {
-      for (const { path } of files) rmSync(path)
-      replaceWhole(flagsFile, original, statSync(flagsFile))
+    try {
+      if (!isFounded) {
+        // The flags come first, because those of a node need the secret
+        files.replace(flagsFile, original.text, original.access)
+        for (const { path } of added) files.remove(path)
+      }
+    } finally {
+      await service.start()
     }
 
-    service.controlService('start')
     const outcome = isFounded
       ? 'The hive is founded. Remove the cause, and repeat this command.'
       : 'It was started again as a single server.'
@@ -92,17 +135,20 @@ async function foundHive(words: readonly string[], secret: string, client: Membe
   }
 }
 
-function ruleFiles(io: ToolIo): NewFile[] {
-  if (existsSync(rulesDirectory))
-    return [
-      { path: `${rulesDirectory}/hive.yml`, purpose: 'alerts for the hive', text: readFileSync(rulesSource, 'utf8') },
-    ]
-
-  io.printError(`For alerts about the hive, add ${rulesSource.pathname} to rule_files, and scrape all nodes.`)
-  return []
+/** The file with the flags, without those that an interrupted attempt has added. */
+function singleServerText(service: NodeService): string | Buffer {
+  const content = service.files.readFile(flagsFile)
+  const words = joinedWords(service.readWords('invite')!)
+  const remaining = words.filter((word) => !/^--(no-)?cluster\./.test(word))
+  return remaining.length === words.length ? content : withArguments(String(content), remaining)
 }
 
-function printInvitation(flags: ServeFlags, secret: string, io: ToolIo): void {
+function ruleFiles(flags: ServeFlags): NewFile[] {
+  if (flags['cluster.self-monitoring']) return []
+  return [{ path: `${rulesDirectory}/hive.yml`, purpose: 'alerts for the hive', text: readFileSync(hiveRulesFile) }]
+}
+
+function printInvitation(flags: ServeFlags, secret: string, io: CommandDependencies['io']): void {
   const { advertised, listen } = nodeOptionsOf(flags)
   const { host, port } = advertised ?? { host: hostname(), port: listen.port }
 
@@ -111,12 +157,10 @@ function printInvitation(flags: ServeFlags, secret: string, io: ToolIo): void {
   io.print('It asks for this secret, which gives access to all data and configuration:\n')
   io.print(`  ${secret}`)
 
-  const elsewhere = [flags['config.file'], flags['alertmanager.config.file']].filter(isElsewhere)
-  const directories = [...new Set(elsewhere.map((path) => dirname(path)))]
-  if (directories.length > 0)
-    io.print(
-      `\nBefore that, copy ${directories.join(' and ')} to the new machine: join copies only ${serviceDirectory}.`,
+  if (flags['alertmanager.config.file'] === '')
+    io.printError(
+      '\nThe hive has no Alertmanager of its own. Make sure that `alerting` names one that outlives this machine.',
     )
   if (!flags['web.enable-admin-api'])
-    io.printError(`\nTo drain a node later, you will need --web.enable-admin-api in ${flagsFile}.`)
+    io.printError(`\nFor backups, and to drain a node, you will need --web.enable-admin-api in ${flagsFile}.`)
 }

@@ -3,55 +3,47 @@
 //
 // The command can be repeated: a machine that is set up already keeps its files. `words` are the command-line arguments
 // of the service, and `flags` their parsed values.
-import { spawnSync } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
-import { dirname } from 'node:path'
+import { closeSync, constants, openSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
 import { parsePeerAddress } from '../../../cluster/nats/managed/node-ports.ts'
-import { findNatsServer } from '../../../cluster/nats/managed/program.ts'
 import { parseSecret, readSecret } from '../../../cluster/nats/managed/secret.ts'
+import type { ServiceFile } from '../../../protocols/bus/member-messages.ts'
 import { findNode, hasLeft } from '../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../base/errors.ts'
+import { ifUsable } from '../../base/file-errors.ts'
 import { serviceDirectory, serviceSecretFile } from '../../config/init-layout.ts'
+import { pathsToRead } from '../../server/hive/managed/named-paths.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
-import { printAddress, splitHostPort, type Address } from '../../model/net/address.ts'
-import { addressOf, checkApplicant, checkPorts, findMember } from '../../server/hive/managed/admission.ts'
+import { printAddress, type Address } from '../../model/net/address.ts'
+import type { Account } from '../../ports/systemd.ts'
+import { addressOf, checkApplicant, checkPorts, findMember, tableOf } from '../../server/hive/managed/admission.ts'
 import { MemberClient } from '../../server/hive/managed/member-client.ts'
 import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import { isFree } from '../free-port.ts'
-import { terminalDialog, type Dialog } from '../init/dialog.ts'
 import type { NewFile } from '../init/new-files.ts'
-import { blackbox, checkProgramCanServe, installService, run, unitFiles } from '../init/service.ts'
+import { blackbox, createServiceUser, unitFiles } from '../init/service.ts'
 import { dataDirectory, flagsFile } from '../init/setup.ts'
-import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
-import {
-  contentOf,
-  differencesElsewhere,
-  fetchFiles,
-  missingFiles,
-  neededFiles,
-  type MemberFiles,
-} from './member-files.ts'
-import * as service from './node-service.ts'
+import type { MachineFiles } from './machine-files.ts'
+import { contentOf, fetchFiles, remainingProblems, type MemberFiles } from './member-files.ts'
+import { nodeFiles, serviceUnit, targetPaths, type CommandDependencies, type NodeService } from './node-service.ts'
+import { planOutside, type OutsideOptions } from './outside-files.ts'
 import { followJoin } from './progress.ts'
-import { flagsOf, inheritedWords, nodeWords, withArguments, type NodeChoices } from './service-flags.ts'
+import { flagsOf, inheritedWords, nodeWords, webPortsOf, withArguments, type NodeChoices } from './service-flags.ts'
 import { unreachedTargets } from './target-check.ts'
+import { creatableLogs, unitSettingsFor } from './unit-access.ts'
 
 /** `yes` skips the question about the blackbox exporter, and `force` accepts missing files and unreachable targets. */
-export type JoinFlags = NodeChoices & Readonly<{ secretFile?: string; yes?: true; force?: true; wait: boolean }>
+export type JoinFlags = NodeChoices & OutsideOptions & Readonly<{ secretFile?: string; force?: true; wait: boolean }>
 
 const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot join: ${why}`)
 
-export async function join(member: string, options: JoinFlags, io: ToolIo): Promise<void> {
+export async function join(member: string, options: JoinFlags, deps: CommandDependencies): Promise<void> {
+  const { service, io } = deps
   const seed = parsePeerAddress(member, JSON.stringify(member))
   // Null if this machine has no service yet
-  const existingWords = service.serviceWords('join', io)
-  const dialog = terminalDialog(
-    process.stdout,
-    () => io.flush(),
-    'Nothing was written. In a script, give --secret-file and --yes.',
-  )
-  const words = existingWords ?? (await setUp(seed, options, dialog, io).finally(() => dialog.close()))
+  const existingWords = service.readWords('join')
+  const words = existingWords ?? (await setUp(seed, options, deps))
   const flags = flagsOf(words)
   // Only a service that was set up as a node of a hive uses this secret file
   if (flags['cluster.secret-file'] !== serviceSecretFile)
@@ -59,7 +51,7 @@ export async function join(member: string, options: JoinFlags, io: ToolIo): Prom
       `this machine has a service of its own, so stop that and move ${serviceDirectory} away; its samples then join the hive`,
     )
 
-  const client = new MemberClient(readSecret(serviceSecretFile))
+  const client = new MemberClient(service.readSecret())
   if (existingWords !== null) {
     // Throws if the seed has another secret: a repeated command must not report success for another hive
     await findMember(client, seed)
@@ -67,7 +59,7 @@ export async function join(member: string, options: JoinFlags, io: ToolIo): Prom
     // `isMember` is false if the data directory has not joined yet, or was lost. The node then gets this seed, because
     // its earlier one may be gone
     const wordsWithoutSeed = existingWords.filter((word) => !/^--cluster\.(init$|join=)/.test(word))
-    if (!service.isMember(flags)) service.writeArguments([...wordsWithoutSeed, `--cluster.join=${printAddress(seed)}`])
+    if (!service.isMember(flags)) service.writeWords([...wordsWithoutSeed, `--cluster.join=${printAddress(seed)}`])
   }
 
   io.print(
@@ -75,101 +67,118 @@ export async function join(member: string, options: JoinFlags, io: ToolIo): Prom
   )
   io.flush()
   // Nodes exchange the target files of `promhive add`
-  service.letServiceWriteTargets(flags)
+  service.allowWritingTargets(flags)
+  await service.host.systemd.setEnabled([serviceUnit], true)
   // A running member is left alone. Any other service must restart to read its new arguments
-  service.controlService(service.isMember(flags) ? 'start' : 'restart')
-  run(['systemctl', 'enable', 'promhive'])
+  if (service.isMember(flags)) {
+    await service.start()
+  } else {
+    await service.restartProber()
+    await service.restart()
+  }
 
   // A drained node joins again only at its start
-  const { nodes, node } = await service.nodeStatus(client, flags)
-  if (hasLeft(findNode(nodes, node))) service.controlService('restart')
-  await followJoin(() => service.nodeStatus(client, flags), options.wait, io)
+  const { nodes, node } = await service.status(client, flags)
+  if (hasLeft(findNode(nodes, node))) await service.restart()
+  await followJoin(() => service.status(client, flags), options.wait, deps)
 }
 
 /** Checks this machine, and writes its files. Returns the arguments of the service. */
-async function setUp(seed: Address, options: JoinFlags, dialog: Dialog, io: ToolIo): Promise<string[]> {
-  checkProgramCanServe()
-  await findNatsServer()
+async function setUp(seed: Address, options: JoinFlags, deps: CommandDependencies): Promise<string[]> {
+  const { service, io, dialog } = deps
+  deps.checkProgram()
+  await deps.checkNats()
   const { secretFile } = options
   const secret =
     secretFile === undefined
       ? parseSecret(await dialog.askSecret('Secret of the hive'), 'this text')
       : readSecret(secretFile)
 
-  const { fetched, words } = await checkMachine(new MemberClient(secret), seed, options, io)
+  const { fetched, outside, words } = await checkMachine(new MemberClient(secret), seed, options, deps)
   io.print('This machine has passed all checks.')
 
-  const setsUpProber = await maySetUpProber(fetched, options, dialog)
-  const files = [
-    ...service.nodeFiles(secret),
+  const setsUpProber = await maySetUpProber(fetched, options, deps)
+  // While the dialog is open, Ctrl-C does not end the command
+  dialog.close()
+  const files = withoutWritten(service.files, [
+    ...nodeFiles(secret, unitSettingsFor(fetched.named, webPortsOf(flagsOf(words)))),
     ...unitFiles(),
     ...(setsUpProber ? [blackbox.dropIn] : []),
-    ...copiesOf(fetched, words),
-  ]
-  installService(withoutWritten(files), () => {
-    if (options.force !== true) checkServiceCanRead(neededFiles(fetched))
-    run(service.checkCommand)
-  })
-  io.print(`Copied the configuration to ${serviceDirectory}.`)
+    ...copiesOf([...outside, ...fetched.files]),
+    ...targetPaths.map((path) => ({ path, purpose: 'added targets', text: null })),
+  ])
 
-  if (setsUpProber && existsSync(blackbox.program)) {
-    run(['systemctl', 'daemon-reload'])
-    run(['systemctl', 'try-restart', 'prometheus-blackbox-exporter'])
-  }
+  const account = await createServiceUser(service.host)
+  for (const path of creatableLogs(fetched.named))
+    if (service.files.entry(path) === null) service.files.replace(path, '', { ...account, mode: 0o640 })
+
+  await service.files.createAll(files, account.gid, async () => {
+    if (options.force !== true) checkServiceCanRead(pathsToRead(fetched.named, service.files), account, service)
+    // The flags come last, because their presence marks the machine as set up
+    const text = withArguments(String(contentOf(fetched.flags)), words)
+    const flags = { path: flagsFile, purpose: 'the flags of the server', text, isSecret: fetched.flags.isSecret }
+    await service.files.createAll(withoutWritten(service.files, [flags]), account.gid, () => service.check())
+  })
+  const directories = new Set([serviceDirectory, ...outside.map(({ path }) => dirname(path))])
+  io.print(`Copied the configuration to ${[...directories].join(', ')}.`)
   return words
 }
 
-/** Throws if this machine cannot join. Returns the member's files, and the arguments for the new service. */
-async function checkMachine(client: MemberClient, seed: Address, options: JoinFlags, io: ToolIo) {
-  const { clock, disk } = toolPorts
+/**
+ * Throws if this machine cannot join. Returns the member's files, those of them to write outside the service's
+ * directory, and the arguments for the new service.
+ */
+async function checkMachine(client: MemberClient, seed: Address, options: JoinFlags, deps: CommandDependencies) {
+  const { service, io } = deps
+  const { files } = service
+  const { clock, disk } = service.host
   const node = nodeOptionsOf(flagsOf(nodeWords(options)))
   const member = await findMember(client, seed)
   // The member describes its hive: the table, and its own release, time and disk usage
   const introduction = await client.send(member, 'introduce', { dialed: member.host })
 
-  const { freeBytes } = disk.space(existsSync(dataDirectory) ? dataDirectory : dirname(dataDirectory))
+  const { freeBytes } = disk.space(files.locate(files.exists(dataDirectory) ? dataDirectory : dirname(dataDirectory)))
   checkApplicant({ ...node, release: buildInfo.version, nowMs: clock.nowMs(), freeBytes }, introduction)
   await checkPorts(client, node, introduction)
 
-  const fetched = await fetchFiles(client, member, io)
-  // Take over the member's flags, with this machine's host in the listen addresses
-  const inherited = inheritedWords(fetched.words, addressOf(node, introduction).host)
+  const fetched = await fetchFiles(client, member, deps)
+  const memberHosts = [
+    ...tableOf(introduction).nodes.map(({ name }) => name),
+    ...introduction.greeting.contacts.map(({ host }) => host),
+  ]
+  const inherited = inheritedWords(fetched.words, addressOf(node, introduction).host, memberHosts)
   const words = [...inherited, ...nodeWords(options), `--cluster.join=${printAddress(seed)}`]
   if (service.isMember(flagsOf(words))) throw refusal(`${dataDirectory} has the data of a former node, so move it away`)
   await checkWebPorts(flagsOf(words))
 
   // --force turns these problems into warnings
-  const missing = missingFiles(fetched)
+  const plan = await planOutside(fetched, new Set(), options, deps)
   const problems = [
-    differencesElsewhere(fetched),
-    missing.length === 0 ? null : `the configuration needs ${missing.join(', ')}, so copy that from a member`,
+    ...plan.problems,
+    ...remainingProblems(fetched, plan.writes, files),
     await unreachedTargets(await client.send(member, 'endpoints', null)),
   ]
   for (const problem of problems.filter((one) => one !== null)) {
     if (options.force !== true) throw refusal(`${problem}, or give --force`)
     io.printError(`Warning: ${problem}.`)
   }
-  return { fetched, words }
+  for (const warning of plan.warnings) io.printError(`Warning: ${warning}.`)
+  return { fetched, outside: plan.writes, words }
 }
 
-/** Files that were copied by hand may still belong to the user of the other machine. */
-function checkServiceCanRead(paths: readonly string[]): void {
-  const canRead = (path: string): boolean =>
-    spawnSync('runuser', ['-u', 'promhive', '--', 'test', '-r', path]).status === 0
+/** Files and directories that this machine had before may belong to another user. */
+function checkServiceCanRead(paths: readonly string[], account: Account, { host, files }: NodeService): void {
+  const open = (path: string): void =>
+    closeSync(openSync(files.locate(path), constants.O_RDONLY | constants.O_NONBLOCK))
+  const canRead = (path: string): boolean => host.asUser(account, () => ifUsable(() => open(path)) !== null)
   const unreadable = paths.filter((path) => !canRead(path))
   if (unreadable.length > 0)
     throw refusal(`the user promhive cannot read ${unreadable.join(', ')}, so let its group read that, or give --force`)
 }
 
 async function checkWebPorts(flags: ServeFlags): Promise<void> {
-  const ofAlertmanager = flags['alertmanager.config.file'] === '' ? [] : flags['alertmanager.web.listen-address']
-  for (const address of [
-    ...flags['web.listen-address'],
-    ...ofAlertmanager,
-    ...flags['pushgateway.web.listen-address'],
-  ]) {
-    const port = Number(splitHostPort(address).port)
-    if (port > 0 && !(await isFree(port)))
+  for (const port of webPortsOf(flags)) {
+    if (!(await isFree(port)))
       throw refusal(`another program has the port ${port}, which all nodes use, so stop that program`)
   }
 }
@@ -178,35 +187,30 @@ async function checkWebPorts(flags: ServeFlags): Promise<void> {
  * Whether to give the blackbox exporter the hive's settings, so that all nodes probe sites alike. Asks first if the
  * exporter is installed already, because other programs may rely on its settings.
  */
-async function maySetUpProber({ files }: MemberFiles, { yes }: JoinFlags, dialog: Dialog): Promise<boolean> {
+async function maySetUpProber(
+  { files }: MemberFiles,
+  { yes }: JoinFlags,
+  { dialog, service }: CommandDependencies,
+): Promise<boolean> {
   const hasModules = files.some(({ path }) => `${serviceDirectory}/${path}` === blackbox.modulesFile)
-  if (!hasModules || !existsSync('/etc/debian_version')) return false
-  if (yes === true || !existsSync(blackbox.program)) return true
+  if (!hasModules || !service.files.exists('/etc/debian_version')) return false
+  if (yes === true || !service.files.exists(blackbox.program)) return true
   return /^y/i.test(await dialog.ask("Give the blackbox exporter the hive's modules, and keep it on loopback?", 'yes'))
 }
 
-/**
- * The member's files, the directories for added targets, and the flags file. The flags file is written last, because
- * its presence marks the machine as set up.
- */
-function copiesOf({ files, flags }: MemberFiles, words: readonly string[]): NewFile[] {
-  const purpose = 'a copy from the hive'
-  return [
-    ...files.map((file) => ({
-      path: `${serviceDirectory}/${file.path}`,
-      purpose,
-      text: contentOf(file),
-      isSecret: file.isSecret,
-    })),
-    ...service.targetPaths.map((path) => ({ path, purpose, text: null })),
-    { path: flagsFile, purpose, text: withArguments(String(contentOf(flags)), words), isSecret: flags.isSecret },
-  ]
+function copiesOf(files: readonly ServiceFile[]): NewFile[] {
+  return files.map((file) => ({
+    path: resolve(serviceDirectory, file.path),
+    purpose: 'a copy from the hive',
+    text: contentOf(file),
+    isSecret: file.isSecret,
+  }))
 }
 
 /** Leaves out the files that an interrupted attempt has written. Throws if an existing file has other content. */
-function withoutWritten(files: readonly NewFile[]): NewFile[] {
-  const present = files.filter(({ path }) => existsSync(path))
-  const differing = present.filter(({ path, text }) => text !== null && !readFileSync(path).equals(Buffer.from(text)))
+function withoutWritten(own: MachineFiles, files: readonly NewFile[]): NewFile[] {
+  const present = files.filter(({ path }) => own.entry(path) !== null)
+  const differing = present.filter(({ path, text }) => text !== null && !own.hasContent(path, text))
   if (differing.length > 0)
     throw refusal(`it would overwrite ${differing.map(({ path }) => path).join(', ')}, so move that away`)
   return files.filter((file) => !present.includes(file))

@@ -1,25 +1,29 @@
-// Fetches the configuration directory of a hive's member for `join` and `cluster pull`, and finds the files outside of
-// it that this machine needs too. The files are written as root, so the paths that the member sends are checked.
-import { existsSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
-import type { FileElsewhere, ServiceFile } from '../../../protocols/bus/member-messages.ts'
+// Fetches the configuration of a hive's member for `join` and `cluster pull`, and finds what this machine would still
+// lack. The files are written as root, so the paths that the member sends are checked.
+import { basename, join, resolve } from 'node:path'
+import type { FileElsewhere, NamedPaths, ServiceFile, ServiceFiles } from '../../../protocols/bus/member-messages.ts'
 import { PromhiveError } from '../../base/errors.ts'
+import type { ConfigFiles } from '../../config/config-files.ts'
 import { serviceDirectory } from '../../config/init-layout.ts'
+import { namedPaths } from '../../server/hive/managed/named-paths.ts'
 import type { Address } from '../../model/net/address.ts'
 import type { MemberClient } from '../../server/hive/managed/member-client.ts'
-import { digestOf, isCopied } from '../../server/hive/managed/service-files.ts'
-import { serviceArguments } from '../init/local-service.ts'
-import { flagsFile } from '../init/setup.ts'
-import { namedFiles } from '../migrate/named-files.ts'
-import type { ToolIo } from '../tool/tool-io.ts'
-import { sharedWords } from './service-flags.ts'
+import { digestOf, isCopied, isElsewhere } from '../../server/hive/managed/service-files.ts'
+import { readEnvironmentFile, serviceArguments } from '../init/local-service.ts'
+import { flagsFile, variablesFile } from '../init/setup.ts'
+import type { MachineFiles } from './machine-files.ts'
+import type { CommandDependencies } from './node-service.ts'
+import { flagsOf } from './service-flags.ts'
 
 export type MemberFiles = Readonly<{
   /** Paths are relative to `serviceDirectory`. Lacks the file with the flags, which differs between machines. */
   files: readonly ServiceFile[]
   /** Paths that the member could not read. */
   skipped: readonly string[]
-  /** Paths and digests of the member's configuration files outside that directory. These files are not copied. */
+  named: NamedPaths
+  /** The named files outside that directory. Null if the member runs release 0.7, which does not send them. */
+  outside: ServiceFiles | null
+  /** Those of them that must be equal on all nodes. */
   elsewhere: readonly FileElsewhere[]
   /** The file with the member's flags. */
   flags: ServiceFile
@@ -33,11 +37,13 @@ export const isFlagsFile = ({ path }: ServiceFile): boolean => path === basename
 export async function fetchFiles(
   client: MemberClient,
   member: Address,
-  io: Pick<ToolIo, 'printError'>,
+  { io, service }: CommandDependencies,
 ): Promise<MemberFiles> {
   const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot copy the configuration: ${why}`)
-  const { files, skipped, elsewhere } = await client.send(member, 'serviceFiles', null)
-  const forbidden = files.find(({ path }) => !isCopied(path))
+  const { files, skipped, elsewhere, named, outside = null } = await client.send(member, 'serviceFiles', null)
+  const forbidden =
+    files.find(({ path }) => !isCopied(path)) ??
+    outside?.files.find(({ path }) => path !== resolve(path) || !isElsewhere(path))
   if (forbidden !== undefined) throw refusal(`the member has sent the forbidden path ${JSON.stringify(forbidden.path)}`)
 
   const flags = files.find(isFlagsFile)
@@ -47,39 +53,46 @@ export async function fetchFiles(
 
   for (const path of skipped)
     io.printError(`${join(serviceDirectory, path)} is not copied: the member cannot read it as a file.`)
-  return { files: files.filter((file) => file !== flags), skipped, elsewhere, flags, words }
+
+  const readFile = (path: string): Buffer => {
+    const sent = files.find((file) => join(serviceDirectory, file.path) === path)
+    return sent === undefined ? service.files.readFile(path) : contentOf(sent)
+  }
+  return {
+    files: files.filter((file) => file !== flags),
+    skipped,
+    named: named ?? namedByService(words, { readFile, glob: service.files.glob }),
+    outside,
+    elsewhere,
+    flags,
+    words,
+  }
 }
 
-/** Names the files of `elsewhere` that are missing or different on this machine, and the remedy; null if none. */
-export function differencesElsewhere({ elsewhere }: MemberFiles): string | null {
-  const differing = elsewhere.filter(({ path, digest }) => digestOf(path) !== digest).map(({ path }) => path)
-  if (differing.length === 0) return null
-
-  const directories = [...new Set(differing.map((path) => dirname(path)))]
-  return `only ${serviceDirectory} is copied, and this machine lacks the member's version of ${differing.join(', ')}, so copy ${directories.join(', ')} from there`
-}
-
-/** Files that the flags or the configuration name, and that are not copied. */
-export function neededFiles({ files, elsewhere, words }: MemberFiles): string[] {
-  const yamlWithoutComments = files
-    .filter(({ path }) => /\.ya?ml$/.test(path))
-    .map((file) => String(contentOf(file)).replace(/(^|\s)#.*/g, ''))
-  // Absolute paths under keys such as `password_file`. Log files are left out, because the server creates them
-  const inFiles = Array.from(
-    yamlWithoutComments.join('\n').matchAll(/(?<!_log)_file["']?: +["']?(\/[^\s"',}]+)/g),
-    ([, path]) => path!,
+export function namedByService(words: readonly string[], files: ConfigFiles): NamedPaths {
+  const variables = new Map(
+    [flagsFile, variablesFile].flatMap((path) => [...readEnvironmentFile(path, files).variables]),
   )
-
-  // Likewise for flags such as `--web.config.file`, without the file in which the Pushgateway stores its metrics
-  const inFlags = sharedWords(words).flatMap((word) => /(?<!persistence)[.-]file=(\/.*)/.exec(word)?.[1] ?? [])
-
-  // Configuration files outside the directory may name secrets, whose absence would show only at the first page
-  const inFilesElsewhere = elsewhere
-    .flatMap(({ path }) => (inFlags.includes(path) && digestOf(path) !== '' ? namedFiles(path) : []))
-    .flatMap(({ key, path }) => (key.endsWith('_log_file') ? [] : path))
-
-  const copied = new Set(files.map(({ path }) => join(serviceDirectory, path)))
-  return [...new Set([...inFlags, ...inFiles, ...inFilesElsewhere])].filter((path) => !copied.has(path))
+  return namedPaths(flagsOf(words), files, (name) => variables.get(name))
 }
 
-export const missingFiles = (fetched: MemberFiles): string[] => neededFiles(fetched).filter((path) => !existsSync(path))
+/** What would be wrong on this machine after these writes outside the service's directory, each with its remedy. */
+export function remainingProblems(fetched: MemberFiles, writes: readonly ServiceFile[], own: MachineFiles): string[] {
+  const { files, named, elsewhere } = fetched
+  const written = new Set([...files, ...writes].map(({ path }) => resolve(serviceDirectory, path)))
+  // The member has no digest of a file that was removed after its last reload
+  const compared = elsewhere.filter(({ path, digest }) => !written.has(path) && digest !== '')
+  const problems: string[] = []
+
+  const differing = compared.filter(({ path, digest }) => own.exists(path) && digestOf(own.locate(path)) !== digest)
+  if (differing.length > 0)
+    problems.push(
+      `this machine has its own version of ${differing.map(({ path }) => path).join(', ')}, which is not overwritten, so move that away`,
+    )
+
+  // The absence of a secret would show only at the first page
+  const needed = new Set([...named.files, ...named.certificates, ...compared.map(({ path }) => path)])
+  const missing = [...needed].filter((path) => !written.has(path) && !own.exists(path))
+  if (missing.length > 0) problems.push(`the configuration needs ${missing.join(', ')}, so copy that from a member`)
+  return problems
+}

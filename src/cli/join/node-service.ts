@@ -1,26 +1,40 @@
-// Configures and controls this machine's systemd service as a node of a hive, for `join`, `cluster invite` and `cluster
-// pull`. `words` are the service's command-line arguments, and `flags` their parsed values.
-import { spawnSync } from 'node:child_process'
-import { chmodSync, chownSync, constants, existsSync, readFileSync, statSync } from 'node:fs'
+// This machine's systemd service, as `join`, `cluster invite` and `cluster pull` configure and control it. `words` are
+// the service's command-line arguments, and `flags` their parsed values.
+import { chmodSync, chownSync, constants } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { readSecret } from '../../../cluster/nats/managed/secret.ts'
 import { locally } from '../../../cluster/nats/managed/supervisor.ts'
 import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { serviceDirectory, serviceSecretFile, targetDirectories } from '../../config/init-layout.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
+import type { Host } from '../../ports/host.ts'
 import { hasOtherSecret, type MemberClient } from '../../server/hive/managed/member-client.ts'
 import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
+import type { Dialog } from '../init/dialog.ts'
 import { serviceArguments } from '../init/local-service.ts'
-import { replaceWhole, type NewFile } from '../init/new-files.ts'
-import { program, run } from '../init/service.ts'
+import type { NewFile } from '../init/new-files.ts'
+import { blackbox, program } from '../init/service.ts'
 import { dataDirectory, flagsFile } from '../init/setup.ts'
-import { sleep, type ToolIo } from '../tool/tool-io.ts'
+import type { ToolIo } from '../tool/tool-io.ts'
+import { MachineFiles } from './machine-files.ts'
 import { flagsOf, withArguments } from './service-flags.ts'
 
+/** What the three commands work with. */
+export type CommandDependencies = Readonly<{
+  service: NodeService
+  io: Pick<ToolIo, 'print' | 'printError' | 'flush'>
+  dialog: Dialog
+  /** Whether a person can answer questions that a script would not expect. */
+  isInteractive: boolean
+  /** These two throw if the installation cannot run as a service, or lacks a NATS server. */
+  checkProgram: () => void
+  checkNats: () => Promise<unknown>
+}>
+
+export const serviceUnit = 'promhive.service'
 const pollEveryMs = 1_000
 export const targetPaths = Object.values(targetDirectories).map((path) => join(serviceDirectory, path))
-
-export const checkCommand = [...program, 'tool', 'check', 'service']
 
 const dropIn = `[Service]
 # The node stops its NATS server itself, after its last writes
@@ -29,68 +43,108 @@ KillMode=mixed
 ReadWritePaths=${targetPaths.map((path) => `-${path}`).join(' ')}
 `
 
-export const nodeFiles = (secret: string): NewFile[] => [
+/** @param unitSettings further lines for the unit. */
+export const nodeFiles = (secret: string, unitSettings: readonly string[] = []): NewFile[] => [
   { path: serviceSecretFile, purpose: 'the secret of the hive', text: `${secret}\n`, isSecret: true },
   {
-    path: '/etc/systemd/system/promhive.service.d/hive.conf',
+    path: `/etc/systemd/system/${serviceUnit}.d/hive.conf`,
     purpose: 'settings of the unit for a hive',
-    text: dropIn,
+    text: dropIn + unitSettings.map((line) => `${line}\n`).join(''),
   },
 ]
 
-/** The flags of the service; null if there is none yet. @param verb completes "cannot …". */
-export function serviceWords(verb: string, io: ToolIo): string[] | null {
-  if (process.getuid?.() !== 0) throw new PromhiveError('BAD_REQUEST', `cannot ${verb}: run this command with sudo`)
-  if (!existsSync('/run/systemd/system'))
-    throw new PromhiveError(
-      'BAD_REQUEST',
-      `cannot ${verb}: systemd is not running, so see "Without a service" in docs/hive.md`,
-    )
-  return serviceArguments(io)
-}
+export const dataOf = (flags: ServeFlags): string => resolve(dataDirectory, flags['storage.tsdb.path'])
 
-const dataOf = (flags: ServeFlags): string => resolve(dataDirectory, flags['storage.tsdb.path'])
-/** The group id of the service, which owns its data directory. */
-export const groupOf = (flags: ServeFlags): number => statSync(dataOf(flags)).gid
-/** Whether the data directory has already founded or joined a hive. */
-export const isMember = (flags: ServeFlags): boolean => existsSync(join(dataOf(flags), 'promhive/member.json'))
+export class NodeService {
+  readonly host: Host
+  readonly files: MachineFiles
 
-export function letServiceWriteTargets(flags: ServeFlags): void {
-  for (const path of targetPaths.filter((one) => existsSync(one))) {
-    chownSync(path, -1, groupOf(flags))
-    chmodSync(path, 0o775)
+  constructor(host: Host) {
+    this.host = host
+    this.files = new MachineFiles(host)
   }
-}
 
-export function writeArguments(words: readonly string[]): void {
-  // The service's group must be able to read this file, because the node sends it to machines that join
-  const access = { mode: statSync(flagsFile).mode | constants.S_IRGRP, gid: groupOf(flagsOf(words)) }
-  replaceWhole(flagsFile, withArguments(readFileSync(flagsFile, 'utf8'), words), access)
-}
+  /** Null if there is no service yet. @param verb completes "cannot …". */
+  readWords(verb: string): string[] | null {
+    const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot ${verb}: ${why}`)
+    if (!this.host.isSuperuser) throw refusal('run this command with sudo')
+    if (!this.host.systemd.isBooted())
+      throw refusal('systemd is not running, so see "Without a service" in docs/hive.md')
+    return serviceArguments(this.files)
+  }
 
-export function controlService(verb: 'start' | 'restart'): void {
-  run(['systemctl', 'daemon-reload'])
-  run(['systemctl', verb, 'promhive'])
-}
+  writeWords(words: readonly string[]): void {
+    const { files } = this
+    // The service's group must be able to read this file, because the node sends it to machines that join
+    const access = { mode: files.stat(flagsFile).mode | constants.S_IRGRP, gid: this.groupOf(flagsOf(words)) }
+    files.replace(flagsFile, withArguments(String(files.readFile(flagsFile)), words), access)
+  }
 
-/** Waits until the node is ready, for as long as the service runs: opening a large storage has no time limit. */
-export async function nodeStatus(client: MemberClient, flags: ServeFlags): Promise<ClusterStatus> {
-  for (;;) {
-    const status = await client
-      .send(locally(nodeOptionsOf(flags).listen), 'status', null, 2 * pollEveryMs)
-      .catch((thrown: unknown) => {
-        if (!hasOtherSecret(thrown)) return null
-        throw new PromhiveError(
-          'CONFIG_INVALID',
-          `The service runs with another secret than ${serviceSecretFile} has now: sudo systemctl restart promhive`,
-        )
-      })
-    if (status !== null) return status
+  readSecret(): string {
+    return readSecret(this.files.locate(serviceSecretFile))
+  }
 
-    if (spawnSync('systemctl', ['is-active', '--quiet', 'promhive']).status !== 0) {
-      const { stdout } = spawnSync('journalctl', ['--unit=promhive', '--lines=5', '--output=cat'], { encoding: 'utf8' })
-      throw new PromhiveError('UNAVAILABLE', `The service does not run. Its log ends with:\n${stdout.trimEnd()}`)
+  /** The group id of the service, which owns its data directory. */
+  groupOf(flags: ServeFlags): number {
+    return this.files.stat(dataOf(flags)).gid
+  }
+
+  /** Whether the data directory has already founded or joined a hive. */
+  isMember(flags: ServeFlags): boolean {
+    return this.files.exists(join(dataOf(flags), 'promhive/member.json'))
+  }
+
+  allowWritingTargets(flags: ServeFlags): void {
+    for (const path of targetPaths.filter((one) => this.files.exists(one))) {
+      chownSync(this.files.locate(path), -1, this.groupOf(flags))
+      chmodSync(this.files.locate(path), 0o775)
     }
-    await sleep(pollEveryMs)
+  }
+
+  /** Throws unless the service could load its flags and files. */
+  async check(): Promise<void> {
+    await this.host.run([...program, 'tool', 'check', 'service'])
+  }
+
+  async start(): Promise<void> {
+    await this.host.systemd.reloadUnits()
+    await this.host.systemd.start([serviceUnit])
+  }
+
+  /** This is one job of systemd, so the service does not stay down if the command is killed meanwhile. */
+  async restart(): Promise<void> {
+    await this.host.systemd.reloadUnits()
+    await this.host.systemd.restart(serviceUnit)
+  }
+
+  /** Gives a running blackbox exporter the hive's modules, if it is set up to use them. */
+  async restartProber(): Promise<void> {
+    if (!this.files.exists(blackbox.dropIn.path) || !this.files.exists(blackbox.program)) return
+    await this.host.systemd.reloadUnits()
+    await this.host.systemd.restart('prometheus-blackbox-exporter.service', 'try-restart')
+  }
+
+  /** Waits until the node is ready, for as long as the service runs: opening a large storage has no time limit. */
+  async status(client: MemberClient, flags: ServeFlags): Promise<ClusterStatus> {
+    const { systemd } = this.host
+    for (;;) {
+      const status = await client
+        .send(locally(nodeOptionsOf(flags).listen), 'status', null, 2 * pollEveryMs)
+        .catch((thrown: unknown) => {
+          if (!hasOtherSecret(thrown)) return null
+          throw new PromhiveError(
+            'CONFIG_INVALID',
+            `The service runs with another secret than ${serviceSecretFile} has now: sudo systemctl restart promhive`,
+          )
+        })
+      if (status !== null) return status
+
+      const { ActiveState } = await systemd.properties(serviceUnit)
+      if (ActiveState !== 'active' && ActiveState !== 'reloading') {
+        const log = await systemd.log(serviceUnit, 5)
+        throw new PromhiveError('UNAVAILABLE', `The service does not run. Its log ends with:\n${log}`)
+      }
+      await this.host.sleep(pollEveryMs)
+    }
   }
 }

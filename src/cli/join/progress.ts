@@ -2,13 +2,17 @@
 // (`machineLoss`) on whether the hive would survive the loss of a machine.
 import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
-import { sleep, type ToolIo } from '../tool/tool-io.ts'
+import type { CommandDependencies } from './node-service.ts'
 
 const pollEveryMs = 1_000
 /** Further polls to wait for a better verdict, which lags behind changes of the NATS servers. */
 const verdictPollsMax = 25
 
-export async function followJoin(fetchStatus: () => Promise<ClusterStatus>, waits: boolean, io: ToolIo): Promise<void> {
+export async function followJoin(
+  fetchStatus: () => Promise<ClusterStatus>,
+  waits: boolean,
+  { io, service }: CommandDependencies,
+): Promise<void> {
   let status = await fetchStatus()
   if (!waits)
     return io.print(`${status.node} has joined. To see the progress of its copies: sudo promhive cluster status`)
@@ -20,7 +24,7 @@ export async function followJoin(fetchStatus: () => Promise<ClusterStatus>, wait
     if (line !== printed && !isComplete(status)) io.print(line)
     printed = line
     io.flush()
-    await sleep(pollEveryMs)
+    await service.host.sleep(pollEveryMs)
     status = await fetchStatus()
   }
 

@@ -1,44 +1,52 @@
 // `promhive cluster pull`: makes the configuration of this machine's service equal to that of another node.
 //
-// It shows the changes, backs up the old files, writes and checks the new ones, and reloads the service. Only files in
-// `serviceDirectory` are copied. `words`, the service's command-line arguments, are merely compared.
+// It shows the changes, backs up the old files, writes and checks the new ones, and reloads the service. `words`,
+// the service's command-line arguments, are merely compared.
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { dirname, isAbsolute, join, resolve } from 'node:path'
 import { parsePeerAddress } from '../../../cluster/nats/managed/node-ports.ts'
-import { readSecret } from '../../../cluster/nats/managed/secret.ts'
 import { locally } from '../../../cluster/nats/managed/supervisor.ts'
 import type { ServiceFile } from '../../../protocols/bus/member-messages.ts'
 import { findNode } from '../../../protocols/http/node-states.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { localDirectory, serviceDirectory, serviceSecretFile } from '../../config/init-layout.ts'
+import { pathsToRead } from '../../server/hive/managed/named-paths.ts'
 import { findMember } from '../../server/hive/managed/admission.ts'
 import { MemberClient } from '../../server/hive/managed/member-client.ts'
 import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
-import { readServiceFiles } from '../../server/hive/managed/service-files.ts'
-import { terminalDialog } from '../init/dialog.ts'
-import { replaceWhole, writeAll } from '../init/new-files.ts'
-import { blackbox, run } from '../init/service.ts'
-import { flagsFile } from '../init/setup.ts'
-import type { ToolIo } from '../tool/tool-io.ts'
+import { readOutsideFiles, readServiceFiles } from '../../server/hive/managed/service-files.ts'
+import type { Dialog } from '../init/dialog.ts'
+import { serviceVariables } from '../init/local-service.ts'
+import { blackbox } from '../init/service.ts'
+import { flagsFile, variablesFile } from '../init/setup.ts'
+import { modeOf, type Access, type MachineFiles } from './machine-files.ts'
 import {
   contentOf,
-  differencesElsewhere,
   fetchFiles,
   isFlagsFile,
-  missingFiles,
+  namedByService,
+  remainingProblems,
   type MemberFiles,
 } from './member-files.ts'
-import { checkCommand, groupOf, serviceWords } from './node-service.ts'
+import { serviceUnit, type CommandDependencies, type NodeService } from './node-service.ts'
+import { planOutside, type OutsideOptions, type OutsidePlan } from './outside-files.ts'
 import { flagsOf, sharedWords } from './service-flags.ts'
 
-export type PullFlags = Readonly<{ yes?: true; dryRun?: true }>
+export type PullFlags = OutsideOptions & Readonly<{ dryRun?: true }>
 
-/** `before` is undefined for a new file, and `after` for a removed one. */
+/**
+ * `before` is undefined for a new file, and `after` for a removed one. `path` is relative within the service's
+ * directory, and absolute outside of it.
+ */
 type Change = Readonly<{ path: string; before: ServiceFile | undefined; after: ServiceFile | undefined }>
 
-export async function pull(node: string, options: PullFlags, io: ToolIo): Promise<void> {
-  const words = serviceWords('pull', io) ?? []
+const absolute = (path: string): string => resolve(serviceDirectory, path)
+
+export async function pull(node: string, options: PullFlags, deps: CommandDependencies): Promise<void> {
+  const { service, io } = deps
+  const { files, host } = service
+  const words = service.readWords('pull') ?? []
   const flags = flagsOf(words)
   if (flags['cluster.secret-file'] !== serviceSecretFile)
     throw new PromhiveError(
@@ -47,37 +55,37 @@ export async function pull(node: string, options: PullFlags, io: ToolIo): Promis
     )
 
   // The local service translates the node's name to an address. If the service is down, `node` is taken as a host
-  const client = new MemberClient(readSecret(serviceSecretFile))
+  const client = new MemberClient(service.readSecret())
   const status = await client.send(locally(nodeOptionsOf(flags).listen), 'status', null).catch(() => null)
   const address = parsePeerAddress(findNode(status?.nodes ?? [], node)?.address ?? node, JSON.stringify(node))
-  const fetched = await fetchFiles(client, await findMember(client, address), io)
+  const fetched = await fetchFiles(client, await findMember(client, address), deps)
 
-  warnOfUncopiedDifferences(words, fetched, io)
-  const changes = changesTo(fetched)
+  const used = new Set(pathsToRead(namedByService(words, files), files))
+  const plan = await planOutside(fetched, used, options, deps)
+  warnOfFlags(words, fetched, deps)
+  for (const warning of [...plan.problems, ...remainingProblems(fetched, plan.writes, files), ...plan.warnings])
+    io.printError(`Warning: ${warning}.`)
+
+  const changes = [...changesTo(fetched, files), ...changesOutside(plan, host.root)]
   if (changes.length === 0) return io.print(`${serviceDirectory} is the same as on ${node}.`)
-  for (const change of changes) io.print(describe(change))
+  for (const change of changes) io.print(describe(change, files))
   if (options.dryRun) return
-  if (!options.yes) await confirm(io)
+  if (!options.yes) await confirm(deps.dialog)
 
-  const backupDirectory = keepOldFiles(changes)
-  applyChecked(changes, groupOf(flags))
-  if (existsSync(backupDirectory)) io.print(`The old files are in ${backupDirectory}.`)
-  restartProber(changes)
-  run(['systemctl', 'reload-or-restart', 'promhive'])
-  io.print('Reloaded.')
+  const backupDirectory = keepOldFiles(changes, service)
+  await applyChecked(changes, service.groupOf(flags), service)
+  if (files.exists(backupDirectory)) io.print(`The old files are in ${backupDirectory}.`)
+
+  // Probes with a new module would otherwise fail
+  if (changes.some(({ path, after }) => after && absolute(path) === blackbox.modulesFile)) await service.restartProber()
+  // A process gets its variables only at its start
+  const needsRestart = changes.some(({ path }) => absolute(path) === variablesFile)
+  await host.systemd.restart(serviceUnit, needsRestart ? 'restart' : 'reload-or-restart')
+  io.print(needsRestart ? 'Restarted, because variables have changed.' : 'Reloaded.')
 }
 
-/** Restarts the blackbox exporter if its modules have changed. Probes with a new module would otherwise fail. */
-function restartProber(changes: readonly Change[]): void {
-  const hasNewModules = changes.some(
-    ({ path, after }) => after && join(serviceDirectory, path) === blackbox.modulesFile,
-  )
-  if (hasNewModules && existsSync(blackbox.dropIn.path) && existsSync(blackbox.program))
-    run(['systemctl', 'try-restart', 'prometheus-blackbox-exporter'])
-}
-
-/** Warns of the differences that a pull does not remove. Flags are named without their values, which may be secret. */
-function warnOfUncopiedDifferences(words: readonly string[], fetched: MemberFiles, io: ToolIo): void {
+/** Flags and variables are named without their values, which may be secret. */
+function warnOfFlags(words: readonly string[], fetched: MemberFiles, { io, service }: CommandDependencies): void {
   // Flags and addresses that are specific to a machine are expected to differ
   const differing = new Set(sharedWords(words)).symmetricDifference(new Set(sharedWords(fetched.words)))
   const names = new Set(
@@ -86,17 +94,20 @@ function warnOfUncopiedDifferences(words: readonly string[], fetched: MemberFile
   if (names.size > 0)
     io.printError(`Warning: flags are not copied, and these differ in ${flagsFile}: ${[...names].join(' ')}`)
 
-  const differences = differencesElsewhere(fetched)
-  if (differences !== null) io.printError(`Warning: ${differences}.`)
-  for (const path of missingFiles(fetched))
-    io.printError(`Warning: the configuration needs ${path}, which this machine lacks.`)
+  const own = serviceVariables(service.files)
+  const theirs = serviceVariables({ readFile: () => contentOf(fetched.flags) })
+  const variables = [...new Set([...own.keys(), ...theirs.keys()])].filter(
+    (name) => name !== 'ARGS' && own.get(name) !== theirs.get(name),
+  )
+  if (variables.length > 0)
+    io.printError(`Warning: the variables in ${flagsFile} are not copied, and these differ: ${variables.join(' ')}`)
 }
 
 /** The changes that make this machine's files equal to the other node's. */
-function changesTo({ files, skipped }: MemberFiles): Change[] {
+function changesTo({ files, skipped }: MemberFiles, machine: MachineFiles): Change[] {
   const byPath = (all: readonly ServiceFile[]) =>
     new Map(all.filter((file) => !isFlagsFile(file)).map((file) => [file.path, file]))
-  const own = byPath(readServiceFiles(serviceDirectory).files)
+  const own = byPath(readServiceFiles(machine.locate(serviceDirectory)).files)
   const theirs = byPath(files)
   // `skipped` are files and directories that the other node could not read. They must not count as removed
   const isComparable = (path: string): boolean => !skipped.some((other) => `${path}/`.startsWith(`${other}/`))
@@ -108,12 +119,21 @@ function changesTo({ files, skipped }: MemberFiles): Change[] {
     .filter(({ before, after }) => before?.base64 !== after?.base64)
 }
 
-function describe({ path, before, after }: Change): string {
+function changesOutside({ writes, removals }: OutsidePlan, root: string): Change[] {
+  const changeOf = (path: string, after?: ServiceFile): Change => ({
+    path,
+    before: readOutsideFiles([path], root, Infinity).files[0],
+    after,
+  })
+  return [...writes.map((file) => changeOf(file.path, file)), ...removals.map((path) => changeOf(path))]
+}
+
+function describe({ path, before, after }: Change, files: MachineFiles): string {
   if (after === undefined) return `Removed: ${path}`
   if (before === undefined) return `New: ${path}`
   if (before.isSecret || after.isSecret) return `Changed: ${path} (not shown, because it has secrets)`
 
-  const { stdout } = spawnSync('diff', ['-u', join(serviceDirectory, path), '-'], {
+  const { stdout } = spawnSync('diff', ['-u', files.locate(absolute(path)), '-'], {
     input: contentOf(after),
     encoding: 'utf8',
   })
@@ -121,41 +141,44 @@ function describe({ path, before, after }: Change): string {
   return [`Changed: ${path}`, ...(stdout ?? '').split('\n').slice(2, -1)].join('\n  ')
 }
 
-async function confirm(io: ToolIo): Promise<void> {
-  const dialog = terminalDialog(process.stdout, () => io.flush(), 'Nothing was changed. In a script, give --yes.')
+async function confirm(dialog: Dialog): Promise<void> {
   const answer = await dialog.ask('Apply these changes?', 'yes').finally(() => dialog.close())
   if (!/^y/i.test(answer)) throw new PromhiveError('BAD_REQUEST', 'Nothing was changed.')
 }
 
 /** Backs up the files that will change. Returns the backup's directory, which is created only if there are any. */
-function keepOldFiles(changes: readonly Change[]): string {
+function keepOldFiles(changes: readonly Change[], { files, host }: NodeService): string {
   const parent = join(serviceDirectory, localDirectory)
-  const backupDirectory = join(parent, `before-pull-${new Date().toISOString().replaceAll(':', '')}`)
-  if (!existsSync(parent)) run(['install', '-d', parent])
+  const backupDirectory = join(parent, `before-pull-${new Date(host.clock.nowMs()).toISOString().replaceAll(':', '')}`)
+  files.makeDirectory(parent)
 
   for (const { path, before } of changes) {
     if (before === undefined) continue
-    mkdirSync(dirname(join(backupDirectory, path)), { recursive: true, mode: 0o700 })
-    writeFileSync(join(backupDirectory, path), contentOf(before), { mode: 0o600, flush: true })
+    const copy = files.locate(join(backupDirectory, path))
+    mkdirSync(dirname(copy), { recursive: true, mode: 0o700 })
+    writeFileSync(copy, contentOf(before), { mode: 0o600, flush: true })
   }
   return backupDirectory
 }
 
 /** Writes the changes, and undoes them if the service could not load the result. */
-function applyChecked(changes: readonly Change[], gid: number): void {
-  const write = (relative: string, file: ServiceFile | undefined): void => {
-    const path = join(serviceDirectory, relative)
-    if (file === undefined) return rmSync(path, { force: true })
-
-    writeAll([{ path: dirname(path), purpose: 'its directory', text: null }], gid)
-    replaceWhole(path, contentOf(file), { mode: file.isSecret ? 0o640 : 0o644, gid })
+async function applyChecked(changes: readonly Change[], gid: number, service: NodeService): Promise<void> {
+  const { files } = service
+  // Other programs may write the files outside the service's directory too, so these keep their owners
+  const oldAccess = new Map(changes.map(({ path }) => [path, isAbsolute(path) ? files.entry(path) : null]))
+  const write = (path: string, file: ServiceFile | undefined, access?: Access | null): void => {
+    if (file !== undefined) files.replace(absolute(path), contentOf(file), access ?? { mode: modeOf(file), gid })
+    else if (files.entry(absolute(path))?.isDirectory() === false) files.remove(absolute(path))
   }
 
   try {
-    for (const { path, after } of changes) write(path, after)
-    run(checkCommand)
+    for (const { path, before, after } of changes) {
+      const kept = after?.isSecret && !before?.isSecret ? null : oldAccess.get(path)
+      write(path, after, kept)
+    }
+    await service.check()
   } catch (thrown) {
-    for (const { path, before } of changes) write(path, before)
+    for (const { path, before } of changes) write(path, before, oldAccess.get(path))
     throw new PromhiveError('CONFIG_INVALID', `${messageOf(thrown)}\nThe old files are back in place.`)
   }
 }

@@ -14,7 +14,7 @@ export type NodeChoices = Readonly<Partial<Record<`cluster.${'name' | 'zone' | '
 
 /** Flags that a new node must not inherit from a member. */
 const perMachineFlag =
-  /^--(cluster\.(init|join|name|zone|address|listen-address|secret-file)|storage\.tsdb\.path|alertmanager\.storage\.path)(=|$)/
+  /^--(cluster\.(init|join|name|zone|address|listen-address|secret-file)|storage\.tsdb\.path|alertmanager\.(storage\.path|cluster\.advertise-address))(=|$)/
 /** `ARGS=` with a double-quoted, single-quoted or bare value, which may span lines. */
 const argsAssignment = /^[ \t]*ARGS *= *(?:"(?:\\[^]|[^"\\])*"|'[^']*'|(?:\\\r?\n|.)*)/gm
 
@@ -41,22 +41,47 @@ export function nodeWords(choices: NodeChoices): string[] {
   return Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : `--cluster.${name}=${value}`))
 }
 
-/** The flags that all nodes should have, each as one word. */
-export function sharedWords(words: readonly string[]): string[] {
-  // Turns `--name value` into `--name=value`
+/** Turns `--name value` into `--name=value`. */
+export function joinedWords(words: readonly string[]): string[] {
   const joined: string[] = []
   for (const word of words) joined.push(word.startsWith('-') ? word : `${joined.pop()}=${word}`)
-  return joined.filter((word) => !perMachineFlag.test(word))
+  return joined
 }
 
-/** A member's flags for a new machine. Where the member listens on its own address, the new one listens on `host`. */
-export function inheritedWords(words: readonly string[], host: string): string[] {
-  const moved = sharedWords(words).map((word) => {
-    const [, flag, address = ''] = /^(--[\w.]*listen-address)=(.+)$/.exec(word) ?? []
-    // Other flags have no address here. The empty host counts as a wildcard, so they stay unchanged
+/** The flags that all nodes should have, each as one word. */
+export const sharedWords = (words: readonly string[]): string[] =>
+  joinedWords(words).filter((word) => !perMachineFlag.test(word))
+
+export function webPortsOf(flags: ServeFlags): number[] {
+  const ofAlertmanager = flags['alertmanager.config.file'] === '' ? [] : flags['alertmanager.web.listen-address']
+  const addresses = [...flags['web.listen-address'], ...ofAlertmanager, ...flags['pushgateway.web.listen-address']]
+  return addresses.map((address) => Number(splitHostPort(address).port)).filter((port) => port > 0)
+}
+
+/**
+ * A member's flags for a new machine, which has its own `host` wherever the member has named itself.
+ * @param memberHosts the names and addresses of the hive's machines.
+ */
+export function inheritedWords(words: readonly string[], host: string, memberHosts: readonly string[] = []): string[] {
+  const flags = flagsOf(words)
+
+  const ownAddress = (address: string): string => {
     const { host: before, port } = splitHostPort(address)
-    return isWildcard(before) || isLoopback(address) ? word : `${flag}=${printAddress({ host, port })}`
-  })
+    return isWildcard(before) || isLoopback(address) ? address : printAddress({ host, port })
+  }
+
+  const ownUrl = (text: string): string => {
+    const [, address = '', path = ''] = /^http:\/\/([^/]+:\d+)(.*)$/.exec(text) ?? []
+    const { host: before, port } = splitHostPort(address)
+    const namesMember = memberHosts.some((name) => `${before}.`.startsWith(`${name}.`))
+    // Another port is that of a proxy. Certificates and single sign-on are tied to the old name
+    const isDirect = webPortsOf(flags).includes(Number(port)) && flags['web.access.file'] === ''
+    return namesMember && isDirect ? `http://${ownAddress(address)}${path}` : text
+  }
+
+  const moved = sharedWords(words).map((word) =>
+    word.replace(/(?<=^--[\w.]*listen-address=).+/, ownAddress).replace(/(?<=^--[\w.]*external-url=).+/, ownUrl),
+  )
   return [`--storage.tsdb.path=${dataDirectory}`, ...moved]
 }
 

@@ -1,22 +1,14 @@
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { ownerOf, targetItem } from '../../../cluster/placement/work-owner.ts'
 import { TargetFiles } from '../../../src/cli/add/target-files.ts'
 import { serviceArguments } from '../../../src/cli/init/local-service.ts'
-import { differencesElsewhere, fetchFiles, missingFiles } from '../../../src/cli/join/member-files.ts'
-import { inheritedWords, withArguments } from '../../../src/cli/join/service-flags.ts'
+import { fetchFiles } from '../../../src/cli/join/member-files.ts'
+import { flagsOf, inheritedWords, withArguments } from '../../../src/cli/join/service-flags.ts'
+import { namedPaths } from '../../../src/server/hive/managed/named-paths.ts'
 import { scrapedEndpoints } from '../../../src/server/hive/managed/scraped-endpoints.ts'
-import { filesElsewhere, readServiceFiles } from '../../../src/server/hive/managed/service-files.ts'
+import { readServiceFiles } from '../../../src/server/hive/managed/service-files.ts'
 import { SharedTargets } from '../../../src/server/hive/managed/shared-targets.ts'
 import { nodeConfigFiles } from '../../../src/server/prometheus/config-files.ts'
 import { ServerHome } from '../../support/server.ts'
@@ -101,29 +93,43 @@ describe('the files of a service', () => {
     },
   )
 
+  it.each(['relative', '/etc/prometheus/../cron.d/a', '/etc/promhive/cluster.secret'])(
+    'cannot include %s as a file in another directory',
+    async (path) => {
+      const client = { send: async () => ({ files: [], skipped: [], outside: { files: [{ path }] } }) }
+      await expect(fetchFiles(client, {}, {})).rejects.toThrow('forbidden path')
+    },
+  )
+
   it('name what they need from elsewhere', () => {
-    const text = 'ca_file: "/absent/ca"\n# key_file: /absent/key\nquery_log_file: /absent/log\n'
-    const words = ['--config.file=/etc/promhive/a.yml', '--web.config.file', '/absent/web']
-    expect(missingFiles({ files: [{ path: 'a.yml', base64: btoa(text) }], elsewhere: [], words })).toEqual([
-      '/absent/web',
-      '/absent/ca',
-    ])
+    const root = directoryWith({
+      'main.yml': `\ufeffglobal: { query_log_file: /logs/queries, external_labels: { log_file: /label } }\r
+# key_file: /comment\r
+scrape_config_files: [jobs/*.yml]\r
+remote_write: [{ tls_config: { ca_file: "\${env:CA}", cert_file: /own.pem, key_file: null } }]`,
+      'jobs/a.yml':
+        'scrape_configs: [{ file_sd_configs: [{ files: [../sd/*.json] }], http_headers: { A: { files: [a] } } }]',
+    })
+    const flags = flagsOf([`--config.file=${root}/main.yml`, '--config.expand-env', '--web.config.file', '/absent/web'])
+
+    expect(namedPaths(flags, nodeConfigFiles, () => '/absent/ca')).toEqual({
+      files: [`${root}/main.yml`, '/absent/ca', '/absent/web', `${root}/jobs/a.yml`, `${root}/jobs/a`],
+      certificates: ['/own.pem'],
+      globs: [`${root}/jobs/*.yml`, `${root}/sd/*.json`],
+      logs: ['/logs/queries'],
+    })
   })
 
-  it('are compared if they are in another directory', () => {
-    const root = directoryWith({ 'routes.yml': 'url_file: token\nquery_log_file: log\n', 'rules.yml': 'groups: []' })
-    const rules = join(root, 'rules.yml')
-    const elsewhere = filesElsewhere([join(root, 'routes.yml'), rules, '/etc/promhive/a.yml', ''])
-    const fetched = { files: [], elsewhere, words: [`--alertmanager.config.file=${root}/routes.yml`] }
-
-    expect(elsewhere).toHaveLength(2)
-    expect(differencesElsewhere(fetched)).toBe(null)
-    expect(missingFiles(fetched)).toEqual([join(root, 'token')])
-
-    writeFileSync(rules, '')
-    expect(differencesElsewhere(fetched)).toContain(`version of ${rules}, so copy ${root} from there`)
-    rmSync(rules)
-    expect(differencesElsewhere(fetched)).toContain(rules)
+  it.each([
+    { url: 'http://first.example.org:9090/a', expected: 'http://10.0.0.2:9090/a' },
+    { url: 'http://10.0.0.1:9090', expected: 'http://10.0.0.2:9090' },
+    { url: 'http://10.0.0.11:9090' },
+    { url: 'http://balancer:9090' },
+    { url: 'http://first:8080' },
+    { url: 'https://first:9090' },
+  ])('link to the new machine only in place of a member: $url', ({ url, expected = url }) => {
+    const words = inheritedWords([`--web.external-url=${url}`], '10.0.0.2', ['first', '10.0.0.1'])
+    expect(words).toContain(`--web.external-url=${expected}`)
   })
 
   it('get the flags of the new machine, and keep their other lines', () => {
@@ -151,10 +157,13 @@ it('a new machine tests only what works, and what it would have to scrape', () =
     { scrapePool: 'a', scrapeUrl: 'http://dead:1/metrics', health: 'down' },
     { scrapePool: 'a', scrapeUrl: 'http://127.0.0.1:9187/metrics', health: 'up' },
     { scrapePool: 'a', scrapeUrl: 'http://127.0.0.1:9115/probe?target=a', health: 'up' },
+    { scrapePool: 'node', scrapeUrl: 'http://localhost:9100/', health: 'up', labels: ['instance', 'localhost:9100'] },
+    { scrapePool: 'node', scrapeUrl: 'http://127.0.0.1:9100/', health: 'up', labels: ['instance', 'first:9100'] },
   ])
   expect(endpoints).toEqual([
     { host: 'db', port: 443, kind: 'remote' },
     { host: '127.0.0.1', port: 9115, kind: 'prober' },
+    { host: '127.0.0.1', port: 9100, kind: 'nodeExporter' },
   ])
 })
 

@@ -8,14 +8,14 @@ import { dirname, resolve } from 'node:path'
 import type { Greeting } from '../../../../protocols/bus/member-messages.ts'
 import { PromhiveError } from '../../../base/errors.ts'
 import { ifUsable } from '../../../base/file-errors.ts'
-import { serviceDirectory, serviceSecretFile } from '../../../config/init-layout.ts'
+import { serviceSecretFile } from '../../../config/init-layout.ts'
 import { processEnvironment } from '../../../config/node/environment.ts'
 import { variableValuesIn } from '../../../yaml/environment.ts'
 import type { StartDependencies } from './first-roster.ts'
 import type { Greetings } from './greetings.ts'
 import type { PeerPort } from './peer-port.ts'
 import type { Roster } from './roster.ts'
-import { filesElsewhere, readServiceFiles } from './service-files.ts'
+import { readConfiguration } from './service-files.ts'
 import { SharedTargets } from './shared-targets.ts'
 
 type Dependencies = StartDependencies & Readonly<{ port: PeerPort; roster: Roster; greetings: Greetings }>
@@ -47,10 +47,8 @@ export class ConfigSharing {
     port.handle('targetFiles', () => this.#targets.scan())
     port.handle('serviceFiles', () => {
       // Only a service's directory is served. That of any other server may hold anything, such as a user's home
-      if (settings.flags['cluster.secret-file'] === serviceSecretFile) {
-        const elsewhere = filesElsewhere([...this.loadedFiles, settings.flags['alertmanager.config.file']])
-        return { ...readServiceFiles(serviceDirectory), elsewhere }
-      }
+      if (settings.flags['cluster.secret-file'] === serviceSecretFile)
+        return readConfiguration(settings.flags, this.loadedFiles)
       throw new PromhiveError(
         'BAD_REQUEST',
         'that member is not a service that `cluster invite` or `join` has set up, so copy its files yourself, and use `promhive serve --cluster.join`',

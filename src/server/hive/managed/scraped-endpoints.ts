@@ -2,18 +2,20 @@
 // to scrape them too.
 import type { Endpoint } from '../../../../protocols/bus/member-messages.ts'
 import type { ActiveTarget } from '../../../../protocols/bus/status.ts'
+import { labelValue } from '../../../model/labels.ts'
 import { parseAddress } from '../../../model/net/address.ts'
 import { isLoopbackUrl, isProbeUrl } from '../../../model/net/url.ts'
 
-export type ScrapedTarget = Pick<ActiveTarget, 'scrapePool' | 'scrapeUrl' | 'health'>
+export type ScrapedTarget = Pick<ActiveTarget, 'scrapePool' | 'scrapeUrl' | 'health' | 'labels'>
 
 const endpointsMax = 256
 
 /** Every machine needs its own prober and node exporter. Null for other loopback targets, which it does not need. */
-function kindOf({ scrapePool, scrapeUrl }: ScrapedTarget): Endpoint['kind'] | null {
+function kindOf({ scrapePool, scrapeUrl, labels }: ScrapedTarget): Endpoint['kind'] | null {
   if (!isLoopbackUrl(scrapeUrl)) return 'remote'
   if (isProbeUrl(scrapeUrl)) return 'prober'
-  return scrapePool === 'node' ? 'nodeExporter' : null
+  // Debian's `localhost:9100` names no machine, so only the first node scrapes it (own-machine.ts)
+  return scrapePool === 'node' && !isLoopbackUrl(`http://${labelValue(labels, 'instance')}`) ? 'nodeExporter' : null
 }
 
 export function scrapedEndpoints(targets: readonly ScrapedTarget[]): Endpoint[] {

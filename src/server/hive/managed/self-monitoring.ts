@@ -1,6 +1,5 @@
 // --cluster.self-monitoring: adds a job for this node's metrics, and the alerts about the hive, to a configuration.
 // After `promhive migrate`, the files belong to Prometheus' package or to Ansible, which would undo an edit.
-import { fileURLToPath } from 'node:url'
 import { assert } from '../../../base/assert.ts'
 import { utf8Bytes, utf8Text } from '../../../base/bytes.ts'
 import { crc32c } from '../../../base/crc32c.ts'
@@ -16,8 +15,7 @@ import { ownMetricsJob } from '../../../scrape/own-metrics.ts'
 import { nodeConfigFiles } from '../../prometheus/config-files.ts'
 import { ruleChecks } from '../../prometheus/rule-checks.ts'
 import type { Settings } from '../../prometheus/settings.ts'
-
-export const hiveRulesFile = fileURLToPath(new URL('../../../../examples/hive-rules.yml', import.meta.url))
+import { hiveRulesFile } from '../shipped-rules.ts'
 
 export function withSelfMonitoring(loaded: Loaded, nodeName: string, settings: Settings): Loaded {
   const { config, groups } = loaded

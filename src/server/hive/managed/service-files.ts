@@ -1,13 +1,21 @@
 // The configuration of a service, as `promhive join` and `promhive cluster pull` copy it from one machine to another.
 import { hash } from 'node:crypto'
-import { readdirSync, readFileSync, statSync } from 'node:fs'
-import { basename, join, resolve } from 'node:path'
-import type { FileElsewhere, ServiceFile, ServiceFiles } from '../../../../protocols/bus/member-messages.ts'
+import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { basename, dirname, join, resolve } from 'node:path'
+import type { ServiceConfiguration, ServiceFile, ServiceFiles } from '../../../../protocols/bus/member-messages.ts'
 import { PromhiveError } from '../../../base/errors.ts'
 import { ifUsable } from '../../../base/file-errors.ts'
+import type { ConfigFiles } from '../../../config/config-files.ts'
 import { localDirectory, serviceDirectory, serviceSecretFile, targetDirectories } from '../../../config/init-layout.ts'
+import { namedPaths, pathsToRead } from './named-paths.ts'
+import { processEnvironment } from '../../../config/node/environment.ts'
+import type { ServeFlags } from '../../../config/serve-flags.ts'
+import { nodeConfigFiles } from '../../prometheus/config-files.ts'
 
+/** In base64, both together fit into a response of the peer port. */
 const bytesMax = 32 << 20
+const outsideBytesMax = 14 << 20
+const searchableByAll = 0o001
 const readableByAll = 0o004
 /** Running nodes exchange their targets themselves (shared-targets.ts). */
 const notCopied = [basename(serviceSecretFile), localDirectory, ...Object.values(targetDirectories)]
@@ -16,15 +24,63 @@ const notCopied = [basename(serviceSecretFile), localDirectory, ...Object.values
 export const isCopied = (path: string): boolean =>
   path.split('/').every((name) => /^[^.]/.test(name)) && !notCopied.some((other) => `${path}/`.startsWith(`${other}/`))
 
-/** Whether a file is outside the service's directory. Such files are not copied, only compared by their digests. */
+/** Whether a file is outside the service's directory. */
 export const isElsewhere = (path: string): boolean => path !== '' && !resolve(path).startsWith(`${serviceDirectory}/`)
 
 /** '' unless the path leads to a readable file. */
 export const digestOf = (path: string): string =>
   ifUsable(() => (statSync(path).isFile() ? hash('sha256', readFileSync(path)) : null)) ?? ''
 
-export const filesElsewhere = (paths: readonly string[]): FileElsewhere[] =>
-  paths.filter(isElsewhere).map((path) => ({ path: resolve(path), digest: digestOf(path) }))
+/** @param root the prefix of all paths on the disk, as in src/ports/host.ts. */
+export const configFilesBelow = (root: string): ConfigFiles => ({
+  readFile: (path) => nodeConfigFiles.readFile(root + path),
+  glob: (pattern, warn) =>
+    nodeConfigFiles
+      .glob(root + pattern, (warning, path) => warn?.(warning, path.slice(root.length)))
+      .map((path) => path.slice(root.length)),
+})
+
+/** @param loadedFiles the main file of the configuration, and those with its jobs and rules. */
+export function readConfiguration(flags: ServeFlags, loadedFiles: readonly string[], root = ''): ServiceConfiguration {
+  const elsewhere = [...loadedFiles, flags['alertmanager.config.file']]
+    .filter(isElsewhere)
+    .map((path) => ({ path: resolve(path), digest: digestOf(root + path) }))
+
+  const source = configFilesBelow(root)
+  const named = namedPaths(flags, source, processEnvironment)
+  // The files in a directory that cannot be read must not count as removed
+  const unlisted: string[] = []
+  const paths = pathsToRead(named, { glob: (pattern) => source.glob(pattern, (_, path) => unlisted.push(path)) })
+  const { files, skipped } = readOutsideFiles(paths.filter(isElsewhere), root, outsideBytesMax)
+
+  const outside = { files, skipped: [...skipped, ...unlisted.filter(isElsewhere)] }
+  return { ...readServiceFiles(root + serviceDirectory), elsewhere, named, outside }
+}
+
+/** Leaves out directories. Files that cannot be read, or that do not fit into `roomBytes`, are listed as skipped. */
+export function readOutsideFiles(paths: readonly string[], root: string, roomBytes: number): ServiceFiles {
+  const isOpenToAll = (directory: string): boolean =>
+    directory === '/' || ((statSync(root + directory).mode & searchableByAll) !== 0 && isOpenToAll(dirname(directory)))
+  const files: ServiceFile[] = []
+  const skipped: string[] = []
+  let bytes = 0
+
+  for (const path of paths) {
+    const stat = ifUsable(() => statSync(root + path))
+    if (stat?.isDirectory()) continue
+    const fits = stat !== null && stat.isFile() && bytes + stat.size <= roomBytes
+    const base64 = fits ? ifUsable(() => readFileSync(root + path, 'base64')) : null
+    if (stat === null || base64 === null) {
+      skipped.push(path)
+      continue
+    }
+
+    bytes += stat.size
+    const realDirectory = dirname(realpathSync(root + path)).slice(root.length)
+    files.push({ path, base64, isSecret: (stat.mode & readableByAll) === 0 || !isOpenToAll(realDirectory || '/') })
+  }
+  return { files, skipped }
+}
 
 /** Unreadable paths are listed as skipped. A file is secret unless all users may read it and its parent folders. */
 export function readServiceFiles(root: string): ServiceFiles {

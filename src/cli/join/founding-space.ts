@@ -1,0 +1,32 @@
+// Estimates the disk space that a single server needs to become the first node of a hive.
+import { largest } from '../../base/extremes.ts'
+import { ifUsable } from '../../base/file-errors.ts'
+import { spareBytes } from '../../ports/disk-reserve.ts'
+import type { Disk } from '../../ports/disk.ts'
+import { isForeign } from '../../storage/worker/block-owners.ts'
+import { blockNames } from '../../tsdb/block/directory.ts'
+import { readMeta } from '../../tsdb/block/meta.ts'
+import { sharedBytes, sizeOf } from '../migrate/space.ts'
+
+/** For NATS and the spool. */
+const logBytes = 64e6
+
+/** Describes a lack of space, and its remedy; null if there is enough. */
+export function spaceProblem(disk: Disk, directory: string, getsOneShard: boolean): string | null {
+  // The heads may be written as blocks
+  const headBytes = sizeOf(directory, ['promhive/shards', 'promhive/log'])
+
+  // Several shards rewrite the blocks of a Prometheus, one at a time. Removing the original frees nothing while it has
+  // a second link in the directory that `promhive migrate` has left
+  const isRewritten = (name: string): boolean =>
+    !getsOneShard && ifUsable(() => isForeign(readMeta(disk, `${directory}/${name}`))) === true
+  const blocks = blockNames(disk, directory).filter(isRewritten)
+  const linkedBytes = sharedBytes(directory, blocks)
+  const unlinkedSizes = blocks.map((name) => sizeOf(directory, [name], ({ nlink }) => nlink === 1))
+  const rewrittenBytes = linkedBytes + largest([0, ...unlinkedSizes])
+
+  const missingBytes = logBytes + headBytes + rewrittenBytes - spareBytes(disk, directory)
+  if (missingBytes <= 0) return null
+  const remedy = linkedBytes > 0 ? 'run `sudo promhive migrate --finish`, or make room' : 'make room'
+  return `a hive needs ${Math.ceil(missingBytes / 1e6)} MB more than ${directory} has free, so ${remedy}`
+}

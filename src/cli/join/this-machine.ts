@@ -1,0 +1,18 @@
+// Connects `join`, `cluster invite` and `cluster pull` to the real machine and its terminal.
+import { findNatsServer } from '../../../cluster/nats/managed/program.ts'
+import { nodeHost } from '../../ports/node/host.ts'
+import { terminalDialog } from '../init/dialog.ts'
+import { checkProgramCanServe } from '../init/service.ts'
+import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
+import { NodeService, type CommandDependencies } from './node-service.ts'
+
+export function thisMachine(io: ToolIo, unanswered: string): CommandDependencies {
+  return {
+    service: new NodeService(nodeHost(toolPorts)),
+    io,
+    dialog: terminalDialog(process.stdout, () => io.flush(), unanswered),
+    isInteractive: process.stdin.isTTY && process.stdout.isTTY,
+    checkProgram: checkProgramCanServe,
+    checkNats: findNatsServer,
+  }
+}

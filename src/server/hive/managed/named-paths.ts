@@ -1,0 +1,86 @@
+// Finds all files that a server's flags and configuration name. It reads the YAML without its schemas, so it also works
+// on a configuration that is invalid, or of a newer release.
+import { dirname, isAbsolute, resolve } from 'node:path'
+import type { NamedPaths } from '../../../../protocols/bus/member-messages.ts'
+import { ifUsable } from '../../../base/file-errors.ts'
+import { finishSteps } from '../../../base/steps.ts'
+import { decodeText } from '../../../base/text-file.ts'
+import { expandEnvironment, type Environment } from '../../../yaml/environment.ts'
+import { isNull } from '../../../yaml/scalar.ts'
+import { parseYaml, type YamlNode } from '../../../yaml/tree.ts'
+import type { ConfigFiles } from '../../../config/config-files.ts'
+import type { ServeFlags } from '../../../config/serve-flags.ts'
+
+const yamlFlags = [
+  'config.file',
+  'alertmanager.config.file',
+  'web.config.file',
+  'alertmanager.web.config.file',
+  'pushgateway.web.config.file',
+  'web.access.file',
+  'storage.limits.file',
+  'objstore.config-file',
+  'kubernetes.monitors.kubeconfig-file',
+] as const
+const directoryFlags = ['web.console.templates', 'web.console.libraries', 'web.user-assets', 'web.dashboards'] as const
+
+/** Maps whose keys are the user's own: a label `log_file` names no file. */
+const freeFormKey = /(^|_)(labels|annotations|params|details|fields|match|match_re|payload|users)$|^headers$/
+
+type Setting = Readonly<{ parent: string; key: string; text: string }>
+
+export function namedPaths(flags: ServeFlags, source: ConfigFiles, env: Environment): NamedPaths {
+  const found: Record<keyof NamedPaths, string[]> = { files: [], certificates: [], globs: [], logs: [] }
+  // Relative paths in flags lead into the data directory of a service
+  const valuesOf = (names: readonly (keyof ServeFlags)[]): string[] =>
+    names
+      .flatMap((name) => [flags[name]].flat().map(String))
+      .filter(isAbsolute)
+      .map((path) => resolve(path))
+
+  // Iteration also visits the included files that it adds
+  const yamlFiles = new Set(valuesOf(yamlFlags))
+  for (const file of yamlFiles) {
+    found.files.push(file)
+    const written = parseYaml(ifUsable(() => decodeText(source.readFile(file))) ?? '', file)
+    const { root } = flags['config.expand-env'] ? finishSteps(expandEnvironment(written, { file, env })) : written
+
+    for (const setting of settingsIn(root, '', '')) {
+      const kind = kindOf(setting)
+      if (kind === null) continue
+      const path = resolve(dirname(file), setting.text)
+      found[kind].push(path)
+      if (setting.key === 'scrape_config_files') for (const included of source.glob(path)) yamlFiles.add(included)
+    }
+  }
+
+  return {
+    files: [...new Set(found.files)],
+    certificates: [...new Set(found.certificates)],
+    globs: [...new Set([...found.globs, ...valuesOf(directoryFlags).map((path) => `${path}/**/*`)])],
+    logs: [...new Set(found.logs)].filter((path) => !path.startsWith('/dev/')),
+  }
+}
+
+/** All that the server reads. These paths need not exist, and a glob may also match directories. */
+export function pathsToRead({ files, certificates, globs }: NamedPaths, { glob }: Pick<ConfigFiles, 'glob'>): string[] {
+  return [...new Set([...files, ...certificates, ...globs.flatMap((pattern) => glob(pattern))])]
+}
+
+function kindOf({ parent, key }: Setting): keyof NamedPaths | null {
+  if (['rule_files', 'scrape_config_files', 'templates'].includes(key)) return 'globs'
+  if (key === 'files') return parent === 'file_sd_configs' ? 'globs' : 'files'
+  if (key === 'cert_file' || key === 'key_file') return 'certificates'
+  if (key.endsWith('_log_file')) return 'logs'
+  return key.endsWith('_file') ? 'files' : null
+}
+
+function* settingsIn(node: YamlNode, parent: string, key: string): Iterable<Setting> {
+  if (node.kind === 'scalar') {
+    if (node.text !== '' && !isNull(node)) yield { parent, key, text: node.text }
+  } else if (node.kind === 'list') {
+    for (const item of node.items) yield* settingsIn(item, parent, key)
+  } else if (!freeFormKey.test(key)) {
+    for (const pair of node.pairs) yield* settingsIn(pair.value, key, pair.key.text)
+  }
+}

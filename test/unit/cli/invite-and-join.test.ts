@@ -1,0 +1,296 @@
+// `cluster invite`, `join` and `cluster pull` on the files that `promhive migrate` leaves. test/install/ runs them with
+// real servers and systemd.
+import { chmodSync, linkSync, rmSync, truncateSync } from 'node:fs'
+import { describe, expect, it } from 'vitest'
+import { argumentsText } from '../../../src/cli/init/local-service.ts'
+import { unitFiles } from '../../../src/cli/init/service.ts'
+import { flagsFile } from '../../../src/cli/init/setup.ts'
+import { enterPhase } from '../../../src/cli/migrate/plan.ts'
+import { writeWorkerCount } from '../../../src/data-directory/worker-count.ts'
+import { hiveMachine, type HiveMachine } from '../../support/host/hive-machine.ts'
+import { killAfter } from '../../support/host/machine.ts'
+
+const timeout = 60_000
+const data = '/mnt/data/promhive'
+const mainFile = '/etc/prometheus/prometheus.yml'
+const rulesFile = '/etc/prometheus/rules/a.rules'
+const tokenFile = '/etc/alertmanager/token'
+const configuration = {
+  [mainFile]: `global: { query_log_file: /var/log/prometheus/queries }
+rule_files: [/etc/prometheus/rules/*.rules]
+scrape_configs: [{ job_name: a, file_sd_configs: [{ files: [sd/*.yml] }] }]`,
+  [rulesFile]: 'groups: []',
+  '/etc/prometheus/sd/a.yml': '[]',
+  '/etc/alertmanager/main.yml': "templates: ['*.tmpl']\nreceivers: [{ webhook_configs: [{ url_file: token }] }]",
+  '/etc/alertmanager/a.tmpl': 'a template',
+  [tokenFile]: 'secret',
+}
+
+async function server({ files = {}, configFile = mainFile, words = [] as string[] } = {}): Promise<HiveMachine> {
+  const machine = await hiveMachine('first')
+  const all = [
+    `--config.file=${configFile}`,
+    `--storage.tsdb.path=${data}`,
+    '--web.listen-address=127.0.0.1:0',
+    '--alertmanager.config.file=/etc/alertmanager/main.yml',
+    '--alertmanager.web.listen-address=127.0.0.1:0',
+    ...words,
+  ]
+  const contents = { ...configuration, [flagsFile]: argumentsText(all), [`${data}/promhive/lock`]: '', ...files }
+  for (const [path, text] of Object.entries(contents)) machine.write(path, text)
+  for (const { path, text } of unitFiles()) machine.write(path, text)
+  for (const path of [tokenFile, flagsFile]) chmodSync(machine.root + path, 0o600)
+  await machine.systemd.setEnabled(['promhive.service'], true)
+  await machine.systemd.reboot()
+  return machine
+}
+
+async function twoMachines(options?: Parameters<typeof server>[0]) {
+  const first = await server(options)
+  await first.invite()
+  return { first, second: await hiveMachine('second') }
+}
+
+async function expectToRunAfterReboot({ systemd }: HiveMachine, step = ''): Promise<void> {
+  await systemd.reboot()
+  expect(systemd.running, `${step} ${await systemd.log('promhive.service')}`).toEqual(['promhive.service'])
+}
+
+describe('invite', { timeout }, () => {
+  const makeBusy = ({ host, root }: HiveMachine): void => writeWorkerCount(host.disk, root + data, 4, console)
+
+  it('founds a hive of one shard that monitors itself, and edits no configuration', async () => {
+    const first = await server()
+    const before = first.snapshot('/etc/prometheus')
+    await first.invite()
+
+    expect(first.state.firstWords).toEqual(expect.arrayContaining(['--cluster.init', '--cluster.shards=1']))
+    expect(first.words()).toContain('--cluster.self-monitoring')
+    expect(first.read(flagsFile)).not.toMatch(/cluster\.(init|shards)/)
+    expect(first.snapshot('/etc/prometheus')).toEqual(before)
+  })
+
+  it('gives the files of init a rule file instead', async () => {
+    const configFile = '/etc/promhive/prometheus.yml'
+    const { first } = await twoMachines({ configFile, files: { [configFile]: '', '/etc/promhive/rules/a.yml': '' } })
+    expect(first.read('/etc/promhive/rules/hive.yml')).toContain('HiveNodeDown')
+    expect(first.words()).not.toContain('--cluster.self-monitoring')
+  })
+
+  it('keeps the shards of a busy server, and those that the operator has chosen', async () => {
+    const busy = await server()
+    makeBusy(busy)
+    for (const machine of [busy, await server({ words: ['--storage.shards', '4'] })]) {
+      await machine.invite()
+      expect(machine.state.firstWords.filter((word) => /cluster\.(init|shards)/.test(word))).toEqual(['--cluster.init'])
+    }
+  })
+
+  it('refuses to rewrite blocks that their old links would keep on a disk that is 60 % full', async () => {
+    const first = await server()
+    const { root, write, mounts } = first
+    makeBusy(first)
+    mounts.set(root, { totalBytes: 1500e6, freeBytes: 600e6 })
+    for (const digit of '123') {
+      const ulid = digit.padStart(26, '0')
+      const meta = { ulid, minTime: 0, maxTime: 1, stats: {}, compaction: { level: 1, sources: [ulid] }, version: 1 }
+      write(`${data}/${ulid}/meta.json`, JSON.stringify(meta))
+      write(`/mnt/data/old/${digit}`, '')
+      truncateSync(`${root}/mnt/data/old/${digit}`, 300e6)
+      linkSync(`${root}/mnt/data/old/${digit}`, `${root}${data}/${ulid}/index`)
+    }
+
+    const before = first.snapshot()
+    await expect(first.invite()).rejects.toThrow(/needs 515 MB more.*migrate --finish/)
+    expect(first.snapshot()).toEqual(before)
+    rmSync(`${root}/mnt/data/old`, { recursive: true })
+    await first.invite()
+    expect(first.state.output).toContain('sudo promhive join')
+  })
+
+  it('waits for a migration to end, and asks before it ends the way back', async () => {
+    const first = await server()
+    const account = { uid: 1, gid: 1, groups: [] }
+    const prometheus = {
+      unit: '',
+      isEnabled: true,
+      executable: '',
+      account,
+      dataDirectory: '',
+      url: '',
+      httpConfigFile: '',
+    }
+    const lists = { targets: [], rules: [], selectors: [], silences: [], oldResults: [], alertmanagerUrls: [] }
+    const before = { atMs: 0, pastMs: 0, intervalMsMax: 0, ...lists }
+    const migration = { version: 1, plan: { prometheus, account, files: [] }, before }
+
+    enterPhase(first.host, migration, 'checking')
+    await expect(first.invite()).rejects.toThrow('was interrupted')
+    enterPhase(first.host, migration, 'moved')
+    first.state.answer = 'no'
+    await expect(first.invite()).rejects.toThrow('Nothing was changed')
+    expect(first.state.output).toContain('This ends `promhive migrate --back`')
+    expect(first.read(flagsFile)).not.toContain('--cluster')
+  })
+
+  it('leaves the server as it was if the node does not start', async () => {
+    const first = await server()
+    const before = first.snapshot()
+    first.state.failsAsNode = true
+
+    await expect(first.invite()).rejects.toThrow(/NATS does not start\n.*single server/)
+    expect(first.snapshot()).toEqual(before)
+    expect(first.systemd.running).toEqual(['promhive.service'])
+  })
+
+  it.each([false, true])('continues after it was killed at each step (with a reboot: %s)', async (reboots) => {
+    for (let changes = 0; ; changes++) {
+      const first = await server()
+      const step = await killAfter(changes, first.host, first.invite)
+      if (step === null) return expect(changes).toBeGreaterThan(5)
+      expect(first.systemd.running, step).toEqual(['promhive.service'])
+      if (reboots) await expectToRunAfterReboot(first, step)
+
+      await first.invite()
+      expect(first.state.firstWords, step).toContain('--cluster.shards=1')
+      expect(first.words(), step).not.toContain('--cluster.init')
+      expect(await first.systemd.properties('promhive.service'), step).toMatchObject({ KillMode: 'mixed' })
+    }
+  })
+
+  it('returns to the single server after it was killed at each step of a failure', async () => {
+    for (let changes = 0; ; changes++) {
+      const first = await server()
+      const words = first.words()
+      first.state.failsAsNode = true
+      const step = await killAfter(changes, first.host, (host) => first.invite(host).catch(() => {}))
+      if (step === null) return expect(changes).toBeGreaterThan(10)
+
+      await expect(first.invite(), step).rejects.toThrow('single server')
+      expect(first.words(), step).toEqual(words)
+      expect(first.systemd.running, step).toEqual(['promhive.service'])
+    }
+  })
+})
+
+describe('join', { timeout }, () => {
+  it('brings the named files and no others, without what belongs to the first machine', async () => {
+    const words = ['--alertmanager.cluster.advertise-address=192.0.2.1:9094']
+    const { first, second } = await twoMachines({ words, files: { '/etc/prometheus/snmp.yml': 'not ours' } })
+    await second.join(first)
+
+    for (const [path, text] of Object.entries(configuration)) expect(second.read(path), path).toBe(text)
+    expect(second.snapshot()[tokenFile]).toBe('100640 secret')
+    expect(second.read('/etc/prometheus/snmp.yml')).toBe(null)
+    expect(second.read(flagsFile)).not.toMatch(/192\.0\.2\.1|\/mnt\/data|name=first/)
+    expect(second.words()).toContain('--cluster.self-monitoring')
+    expect(second.read('/var/log/prometheus/queries')).toBe('')
+    expect((await second.systemd.properties('promhive.service'))['ReadWritePaths']).toContain('/var/log/prometheus')
+  })
+
+  it.each([
+    { path: mainFile, refusal: `has its own version of ${mainFile}` },
+    { path: '/etc/prometheus/rules/other.rules', refusal: 'would also load /etc/prometheus/rules/other.rules' },
+  ])("does not touch another program's $path", async ({ path, refusal }) => {
+    const { first, second } = await twoMachines()
+    second.write(path, '# theirs')
+    const before = second.snapshot()
+
+    await expect(second.join(first)).rejects.toThrow(refusal)
+    expect(second.snapshot()).toEqual(before)
+    await second.join(first, { force: true })
+    expect(second.read(path)).toBe('# theirs')
+  })
+
+  it('writes to an unusual directory only with consent', async () => {
+    const configFile = '/opt/monitoring/main.yml'
+    const { first, second } = await twoMachines({ configFile, files: { [configFile]: '{}' } })
+    await expect(second.join(first, { yes: true })).rejects.toThrow('give --copy-into=/opt/monitoring')
+    second.state.answer = 'no'
+    await expect(second.join(first, { copyInto: ['/opt/mon'] })).rejects.toThrow('--copy-into')
+    expect(second.snapshot('')).toEqual({})
+
+    second.state.answer = 'yes'
+    await second.join(first)
+    const third = await hiveMachine('third')
+    await third.join(second, { copyInto: ['/opt'] })
+    expect(third.read(configFile)).toBe('{}')
+  })
+
+  it('removes its copies if the service could not load them', async () => {
+    const { first, second } = await twoMachines()
+    first.write(rulesFile, 'typo: 1')
+    await expect(second.join(first)).rejects.toThrow('a.rules:1')
+    expect(second.snapshot()).toEqual({})
+  })
+
+  it('names the files to copy from a member of release 0.7', async () => {
+    const { first, second } = await twoMachines()
+    first.state.send = ({ files, skipped, elsewhere }) => ({ files, skipped, elsewhere })
+    await expect(second.join(first)).rejects.toThrow(`${rulesFile}, so copy that from a member`)
+
+    for (const [path, text] of Object.entries(configuration)) if (path !== tokenFile) second.write(path, text)
+    await expect(second.join(first)).rejects.toThrow(`needs ${tokenFile}`)
+    second.write(tokenFile, 'secret')
+    await second.join(first)
+    await expectToRunAfterReboot(second)
+  })
+
+  it('continues after it was killed at each step', async () => {
+    const { first, second: undisturbed } = await twoMachines()
+    await undisturbed.join(first)
+    const filesOf = (machine: HiveMachine) =>
+      JSON.parse(JSON.stringify(machine.snapshot('')).replace(machine.address, ''))
+
+    for (let changes = 0; ; changes++) {
+      const second = await hiveMachine('second')
+      const step = await killAfter(changes, second.host, (host) => second.join(first, {}, host))
+      if (step === null) return expect(changes).toBeGreaterThan(15)
+
+      await second.join(first)
+      expect(filesOf(second), step).toEqual(filesOf(undisturbed))
+      expect(second.systemd.enabled, step).toEqual(['promhive.service'])
+    }
+  })
+})
+
+describe('pull', { timeout }, () => {
+  it('adds, changes and removes named files, unless the result is invalid', async () => {
+    const { first, second } = await twoMachines()
+    await second.join(first)
+    const before = second.snapshot('/etc/{prometheus,alertmanager}')
+    rmSync(first.root + rulesFile)
+    first.write(tokenFile, 'rotated')
+    first.write('/etc/prometheus/rules/b.rules', 'typo: 1')
+    await expect(second.pull(first)).rejects.toThrow('old files are back')
+    expect(second.snapshot('/etc/{prometheus,alertmanager}')).toEqual(before)
+
+    first.write('/etc/prometheus/rules/b.rules', 'groups: []')
+    await second.pull(first)
+    expect(Object.keys(second.snapshot('/etc/prometheus/rules'))).toEqual(['/etc/prometheus/rules/b.rules'])
+    expect(second.snapshot()[tokenFile]).toBe('100640 rotated')
+    expect(second.state.output).not.toMatch(/rotated|Warning/)
+  })
+
+  it("keeps a machine's own certificate, and files that its service does not use", async () => {
+    const main = 'remote_read: [{ url: http://localhost, tls_config: { cert_file: own.pem, key_file: own.pem } }]\n'
+    const { first, second } = await twoMachines({ files: { [mainFile]: main, '/etc/prometheus/own.pem': 'first' } })
+    second.write('/etc/prometheus/own.pem', 'second')
+    second.write(rulesFile, '# theirs')
+    await second.join(first)
+    first.write(mainFile, `${main}rule_files: [${rulesFile}]`)
+    await second.pull(first)
+
+    expect([second.read('/etc/prometheus/own.pem'), second.read(rulesFile)]).toEqual(['second', '# theirs'])
+    expect(second.state.output).toContain(`keeps its own ${rulesFile}`)
+  })
+
+  it('restarts for changed variables, and names those that it does not copy', async () => {
+    const { first, second } = await twoMachines()
+    await second.join(first)
+    first.write('/etc/promhive/variables.env', 'A=1')
+    first.write(flagsFile, `TOKEN=private\n${first.read(flagsFile)}`)
+    await second.pull(first)
+    expect(second.state.output).toMatch(/these differ: TOKEN\n[^]*Restarted/)
+  })
+})
