@@ -42,6 +42,8 @@ export type DeletionRequest = Readonly<{
   ofAllServers: boolean
   /** The external labels of its server; missing if that had no bucket. */
   owner?: readonly string[] | undefined
+  /** The address of the bucket that it was made for; '' if there was none. Missing before release 0.8. */
+  bucket?: string | undefined
   /** It came with a backup or a joining node, so its owner may be another server. */
   isInherited?: boolean | undefined
 }>

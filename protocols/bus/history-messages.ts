@@ -40,9 +40,19 @@ export type Coverage = Readonly<{
   lost?: readonly TimeSpan[]
 }>
 
-/** `owner`: the external labels of its server. Only those that come from a ledger have `isInherited`. */
+/**
+ * `owner`: the external labels of its server. Only those that come from a ledger have `isInherited`, and `bucket` as in
+ * `DeletionRequest`.
+ */
 export type Deletion = TimeSpan &
-  Readonly<{ id: string; owner: Labels; ofAllServers: boolean; matchers: readonly Matcher[]; isInherited?: boolean }>
+  Readonly<{
+    id: string
+    owner: Labels
+    ofAllServers: boolean
+    matchers: readonly Matcher[]
+    isInherited?: boolean
+    bucket?: string | undefined
+  }>
 
 /** `target` names the responder's bucket and external labels. `revision` is that of its coverage. */
 export type HistorySummary = Readonly<{ target: string; revision: number; deletions: readonly Deletion[] }>

@@ -238,6 +238,8 @@ export type StorageOrigin = Readonly<{
   /** The storage's id in its bucket, and when the backup was made. Release 0.4 has neither. */
   id?: string | undefined
   takenMs?: number | undefined
+  /** The address of the bucket that the storage has used last, if any. Missing before release 0.8. */
+  bucket?: string | undefined
   deletions: readonly (DeletionRequest & Pick<BatchDeletion, 'matchers'>)[]
 }>
 

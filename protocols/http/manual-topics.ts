@@ -10,6 +10,7 @@ export const manualTopics = {
   discovery: 'configuration#discovery',
   sendingPair: 'topologies#a-pair-that-sends-by-remote-write',
   keptSamples: 'deleting#deletions-after-a-restore',
+  earlierDeletions: 'deleting#deletions-from-before-a-bucket',
   users: 'http-api#tls-and-users',
   features: 'web#what-to-switch-on',
   savedDocuments: 'self-service#where-they-are-stored',

@@ -23,6 +23,7 @@ import {
   writeIdentityFile,
   type StoredIdentity,
 } from '../history/identity/identity-file.ts'
+import { readServers, type UsedBuckets } from '../history/catalog-file.ts'
 import type { UnknownOrigin } from '../history/service/deleting.ts'
 import { messageOf } from '../base/errors.ts'
 
@@ -52,10 +53,18 @@ export async function originOf(
   const requests = new Map(
     [...(earlier?.deletions ?? []), ...requestsOf(await readLedgers(holders))].map((one) => [one.id, one]),
   )
-  const deletions = Array.from(requests.values(), ({ owner = labels, ...request }) =>
-    owner.length === 0 ? request : { ...request, owner, isInherited: true },
+  const used = usedBuckets({ disk, dataDirectory })
+  const deletions = Array.from(requests.values(), ({ owner = labels, bucket = used.beforeUpgrade, ...request }) =>
+    owner.length === 0 ? { ...request, bucket } : { ...request, bucket, owner, isInherited: true },
   )
-  return labels.length + id.length + deletions.length === 0 ? null : { labels, id, takenMs, deletions }
+  if (labels.length + id.length + deletions.length === 0) return null
+  return { labels, id, takenMs, deletions, ...(used.last !== '' && { bucket: used.last }) }
+}
+
+/** Until a restored storage has listed a bucket, its last one is that of its origin. */
+export function usedBuckets({ disk, dataDirectory }: Files): UsedBuckets {
+  const stored = readServers(disk, `${historyDirectory(dataDirectory)}/servers.json`)?.used
+  return stored ?? { last: readOrigin(disk, dataDirectory, silentLogger)?.bucket ?? '', beforeUpgrade: '' }
 }
 
 /** The stored identity or, if its file is missing or damaged, the one that the origin gives. */

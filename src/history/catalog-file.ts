@@ -43,9 +43,17 @@ export function readCatalog(disk: Disk, path: string): KnownBlock[] {
   }
 }
 
+/** Addresses of the buckets that a data directory has listed; '' for none. They decide where its deletions apply. */
+export type UsedBuckets = Readonly<{
+  last: string
+  /** The last one under a release before 0.8. Those releases did not record for which bucket a deletion was made. */
+  beforeUpgrade: string
+}>
+
 const serversShape = object({
   listedMs: integer,
   bucket: withDefault(text, ''),
+  used: withDefault<UsedBuckets | null>(object({ last: text, beforeUpgrade: text }), null),
   extents: list(object({ labels: list(text), startMs: integer, endMs: integer })),
 })
 /** The servers in the bucket. After a start at which it is down, they show which responses are incomplete. */
@@ -53,6 +61,7 @@ export type KnownServers = Readonly<{
   listedMs: number
   /** The bucket's name, if it had blocks that were not marked for deletion; otherwise ''. */
   bucket: string
+  used: UsedBuckets
   extents: readonly SourceExtent[]
 }>
 
@@ -62,5 +71,6 @@ export function writeServers(disk: Disk, path: string, servers: KnownServers): v
 
 /** Null if there is no such file, or it is damaged. */
 export function readServers(disk: Disk, path: string): KnownServers | null {
-  return ifUsable(() => serversShape(JSON.parse(utf8Text(disk.read(path))), ''))
+  const found = ifUsable(() => serversShape(JSON.parse(utf8Text(disk.read(path))), ''))
+  return found && { ...found, used: found.used ?? { last: found.bucket, beforeUpgrade: found.bucket } }
 }

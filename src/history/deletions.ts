@@ -9,6 +9,9 @@
 //
 // A deletion's id is a ULID, so ids sort by time. Its `owner` is the external labels of the server that got the
 // request. It applies to the blocks with these labels, or with `ofAllServers` to all blocks.
+//
+// A request is stored only in the bucket that it was made for. Another bucket may have years of samples under the same
+// labels, as from a Thanos sidecar, which the operator could not see when sending the request.
 import { flag, integer, list, object, text, textOf, type Shape } from '../base/shape.ts'
 import { labelsEqual, labelValue, type Labels } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'

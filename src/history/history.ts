@@ -19,6 +19,7 @@ import type { Disk } from '../ports/disk.ts'
 import { blockNames } from '../tsdb/block/directory.ts'
 import type { Bucket } from './buckets/bucket.ts'
 import { type Catalog, CatalogReader, withRecords, type Records } from './catalog.ts'
+import type { UsedBuckets } from './catalog-file.ts'
 import { FetchedFiles } from './fetched-files.ts'
 import { Fetcher } from './fetcher.ts'
 import { GuardedBucket } from './buckets/guarded.ts'
@@ -210,6 +211,7 @@ export class History {
         open: (block) => this.#reader.open(block),
         labels: this.#identity.externalLabels,
         node,
+        deletionsInBucket: this.#byBucket(window.deletions).here,
       },
     )
     await this.upload()
@@ -276,16 +278,22 @@ export class History {
     )
     this.#reader.deletions = [
       ...this.#view.catalog.deletions,
-      ...this.#withPresentOwners(this.#storageDeletions.filter(({ id }) => !stored.has(id))),
+      ...this.#byBucket(this.#storageDeletions).here.filter(({ id }) => !stored.has(id)),
     ]
   }
 
   /** The storage's deletions that have yet to be written to the bucket. Inherited ones are never written. */
   unlistedDeletions(): Deletion[] {
     const listed = new Set(this.#view.catalog.deletions.map(({ id }) => id))
-    return this.#withPresentOwners(this.#storageDeletions).filter(
+    return this.#byBucket(this.#storageDeletions).here.filter(
       ({ id, isInherited }) => !listed.has(id) && isInherited !== true,
     )
+  }
+
+  /** The storage's deletions from before it used this bucket, if it has blocks of their times here. */
+  earlierDeletions(): Deletion[] {
+    const ranges = ownBlocksOf(this.#view, this.#identity).map(rangeOf)
+    return this.#byBucket(this.#storageDeletions).elsewhere.filter((deletion) => touches(ranges, deletion))
   }
 
   /** The bucket's deletions of the servers with these labels that the storage has not applied. */
@@ -310,6 +318,23 @@ export class History {
       await putDeletion(this.#bucket, deletion)
       this.note({ deletions: [deletion] })
     }
+  }
+
+  /** Divides deletions of the storage. Those that were made for this bucket, or are stored in it, apply `here`. */
+  #byBucket(deletions: readonly Deletion[]): Readonly<Record<'here' | 'elsewhere', Deletion[]>> {
+    const listed = new Set(this.#view.catalog.deletions.map(({ id }) => id))
+    const { last: address, beforeUpgrade } = this.#usedBuckets()
+    // Releases before 0.8 recorded only the name
+    const isHere = ({ id, bucket = beforeUpgrade }: Deletion): boolean =>
+      bucket === address || bucket === this.#deps.bucket.name || listed.has(id)
+
+    const groups = Object.groupBy(this.#withPresentOwners(deletions), (one) => (isHere(one) ? 'here' : 'elsewhere'))
+    return { here: [], elsewhere: [], ...groups }
+  }
+
+  #usedBuckets(): UsedBuckets {
+    const { name, address = name } = this.#deps.bucket
+    return { last: address, beforeUpgrade: this.#saved.servers?.used.beforeUpgrade ?? '' }
   }
 
   #withPresentOwners(deletions: readonly Deletion[]): Deletion[] {
@@ -445,6 +470,7 @@ export class History {
     const { blocks, partial, problems } = this.#view.catalog
     return {
       bucket: this.#bucket.name,
+      address: this.#usedBuckets().last,
       trouble: this.#bucket.trouble,
       listedMs: this.#listedMs,
       isOutdated: this.#isOutdated,
@@ -572,6 +598,7 @@ export class History {
       listedMs: Math.round(this.#listedMs!),
       // For `hadBlocks` in the constructor. A bucket whose blocks are all marked may become empty without a fault.
       bucket: hasBlocks ? this.#bucket.name : '',
+      used: this.#usedBuckets(),
       extents: this.#reader.extents(),
     })
   }

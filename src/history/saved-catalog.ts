@@ -44,7 +44,7 @@ export class SavedCatalog {
     this.#servers = servers
 
     try {
-      const content = JSON.stringify([servers.bucket, servers.extents])
+      const content = JSON.stringify([servers.bucket, servers.used, servers.extents])
       if (content !== this.#savedServers) writeServers(disk, this.#serversFile, this.#servers)
       this.#savedServers = content
 

@@ -10,6 +10,8 @@ import type { BucketBlock } from './lost-blocks.ts'
 
 export type HistoryStatus = Readonly<{
   bucket: string
+  /** Distinguishes buckets of the same name at different endpoints. */
+  address: string
   /** Why the bucket could not be used the last time; null: it could. */
   trouble: string | null
   /** When the bucket was last listed; null: never yet. */

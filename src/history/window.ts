@@ -54,6 +54,8 @@ export type WindowDependencies = Readonly<{
   /** The external labels of this server, and the name of this node. */
   labels: Labels
   node: string
+  /** Those of the window's deletions that apply to the bucket's blocks. Default: all. */
+  deletionsInBucket?: readonly Deletion[]
 }>
 
 const cacheBytes = 8 << 20
@@ -65,7 +67,7 @@ export async function prepareUpload(
   to: string,
   deps: WindowDependencies,
 ): Promise<Comparison> {
-  const { disk, catalog, labels, node } = deps
+  const { disk, catalog, labels, node, deletionsInBucket = window.deletions } = deps
   const range = { startMs: window.startMs, endMs: window.endMs - 1 }
   const isMeant = (block: HistoryBlock): boolean =>
     labelsEqual(block.labels, labels) && overlap(rangeOf(block), range) !== null
@@ -75,7 +77,7 @@ export async function prepareUpload(
     catalog.entries.filter(({ block }) => isMeant(block) && (!isLost || block.resolutionMs === 0)),
   )
   const present = isLost ? staying.filter(({ ulid }) => !isPatch(ulid)) : listed
-  const difference = new WindowDifference(coverRange(staying, range, 0), window.deletions, deps.open)
+  const difference = new WindowDifference(coverRange(staying, range, 0), deletionsInBucket, deps.open)
   try {
     const meta = await writeAdded(window, present, difference, deps)
     const isCovered = (await difference.isCovered()) && !catalog.damaged.some(({ block }) => present.includes(block))

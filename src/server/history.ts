@@ -58,7 +58,7 @@ import { KeptSamples, matchingSamples, type KeptSamplesDependencies } from '../h
 import { restoredKeys } from '../data-directory/restored-blocks.ts'
 import { repairOperations } from '../storage/shared/repair-operations.ts'
 import type { Deletion } from '../../protocols/bus/history-messages.ts'
-import { unknownOriginOf } from '../data-directory/origin.ts'
+import { unknownOriginOf, usedBuckets } from '../data-directory/origin.ts'
 import { hasHead } from '../tsdb/wal-import/import-head.ts'
 import { isRefusal } from '../history/buckets/bucket.ts'
 
@@ -203,6 +203,7 @@ export async function openHistory(
   const directory = `${dataDirectory}/promhive/history`
   makeDurableDirectory(disk, directory)
   const origin = readOrigin(disk, dataDirectory, logger)
+  const lastBucket = usedBuckets({ disk, dataDirectory }).last
   const options = {
     directory,
     listEveryMs,
@@ -238,7 +239,7 @@ export async function openHistory(
   })
   try {
     await firstList(client, directory, ports)
-    const opened = { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin, unknownOrigin }
+    const opened = { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin, unknownOrigin, lastBucket }
     return await startParts(settings, storage, ports, member, opened)
   } catch (thrown) {
     // This gives up the claim. Otherwise the next start would wait for minutes, to rule out that this server is still
@@ -258,6 +259,7 @@ type Opened = Readonly<{
   ledger: Awaited<ReturnType<typeof readLedgers>>
   origin: ReturnType<typeof readOrigin>
   unknownOrigin: DeletingDependencies['unknownOrigin']
+  lastBucket: string
 }>
 
 /** Starts the parts of the main thread that upload, delete, repair and query. */
@@ -266,15 +268,16 @@ async function startParts(
   storage: Storage,
   ports: HistoryPorts,
   member: HistoryOfHive | null,
-  { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin, unknownOrigin }: Opened,
+  { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin, unknownOrigin, lastBucket }: Opened,
 ): Promise<ServerHistory> {
   const { disk, clock, logger } = ports
   const membership = member?.hive.membership ?? null
   const status = (): HistoryStatus => client.status!
 
   // Local samples that match a missed deletion are kept and reported, because they may have been written after it
-  const kept = new KeptSamples({ ...ports, externalUrl })
+  const kept = new KeptSamples('storage', { ...ports, externalUrl })
   kept.report(member?.missedDeletions ?? [])
+  const keptInBucket = new KeptSamples('bucket', { ...ports, externalUrl })
 
   // The stored comparison of storage and bucket, and the known deletions, which reads of the bucket must apply
   const state = new HistoryState({
@@ -284,6 +287,7 @@ async function startParts(
     target: () => targetOf(status()),
     onDeletions(all) {
       kept.update(all)
+      keptInBucket.update(all)
       return client.hide(all)
     },
   })
@@ -323,6 +327,8 @@ async function startParts(
     renewEveryMs,
     unknownOrigin,
     kept,
+    lastBucket,
+    reportEarlier: async () => keptInBucket.report(await client.call('earlierDeletions', null)),
     ofAllServers: flags['history.delete-other-servers'],
     announce: async () => hive?.exchange.announce(),
     upload: () => client.call('uploadDeletions', null),

@@ -33,6 +33,11 @@ describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () =>
     expect(await node.ids()).toBe(deletesInBuckets ? 'cdef' : 'bcdef')
     await node.delete('c')
     await node.start(bucket.flag).then(bucket.uploaded)
+    // Releases before 0.4 did not record their bucket's name, so the request is only offered
+    if (hasBuckets && i < releases.indexOf('397c80a7')) {
+      await until('the notice', () => node.server.log.includes('before this server used this bucket'), waitMs)
+      await node.delete('c')
+    }
     expect(await node.ids()).toBe(deletesInBuckets ? 'def' : 'bdef')
     expect(node.server.log).not.toContain(repeated)
     await node.delete('d')

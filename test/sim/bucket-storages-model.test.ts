@@ -80,7 +80,7 @@ class Life {
     await this.advance(hour / 2)
     for (const storage of this.answered.splice(0)) storage.awaitsRename = false
     for (const storage of this.storages.filter(this.holds))
-      for (const { buckets } of storage.deletions) buckets.add(storage.bucket)
+      for (const { buckets, madeFor } of storage.deletions) if (madeFor === storage.bucket) buckets.add(madeFor)
     await this.check()
   }
 
@@ -190,7 +190,7 @@ class Life {
         startMs: this.rng.chance(0.5) ? 0 : this.nowMs - this.rng.below(12 * hour),
         endMs: this.nowMs - 1,
       }
-      const deletion = { name: this.pick(names), ...range, buckets: new Set() }
+      const deletion = { name: this.pick(names), ...range, madeFor: storage.bucket, buckets: new Set() }
       this.tell(
         `${storage} deletes ${deletion.name}${range.startMs === 0 ? '' : ` from ${this.timeText(range.startMs)}`}`,
       )
@@ -334,7 +334,16 @@ class Life {
       const isBorrowed = (value) =>
         isUndecided && storage.ancestors.some((one) => one.samples.has(value) || one.optional.has(value))
       const deleted = new Map(storage.deletions.flatMap(({ removed }) => removed))
-      const extra = [...own].filter((value) => !samples.has(value) && !optional.has(value) && !this.returned.has(value))
+      // A bucket keeps the samples that were deleted for another one
+      const isSpared = (value) =>
+        !local.has(value) &&
+        deleted.has(value) &&
+        !storage.deletions.some(
+          (one) => one.madeFor === storage.bucket && one.removed.some(([removed]) => removed === value),
+        )
+      const extra = [...own].filter(
+        (value) => !samples.has(value) && !optional.has(value) && !this.returned.has(value) && !isSpared(value),
+      )
       this.expectNone(
         storage,
         'missing',

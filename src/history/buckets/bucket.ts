@@ -20,6 +20,8 @@ export type UploadSource = Readonly<{ sizeBytes: number; read: (offset: number, 
 export interface Bucket {
   /** For messages: `s3://name/prefix` or a directory. */
   readonly name: string
+  /** The name with the service's endpoint, if other services may have a bucket of that name. Default: the name. */
+  readonly address?: string
   /**
    * All objects whose keys begin with `prefix`, in byte order of the keys, page by page. Throws rather than ending
    * early.

@@ -25,6 +25,10 @@ export class ConfiguredBucket implements Bucket {
     return this.#bucket.name
   }
 
+  get address(): string {
+    return this.#bucket.address ?? this.name
+  }
+
   async *list(...args: Parameters<Bucket['list']>): AsyncIterable<readonly BucketObject[]> {
     const used = this.#bucket
     let lastKey = Buffer.alloc(0)

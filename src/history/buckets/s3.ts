@@ -45,12 +45,14 @@ export type S3Dialect = Readonly<{
 
 export class S3Bucket implements Bucket {
   readonly name: string
+  readonly address: string
   readonly #dialect: S3Dialect
   readonly #prefix: string
 
   /** @param prefix '' or a path that ends with a slash. */
   constructor(dialect: S3Dialect, prefix: string) {
     this.name = `${dialect.name}${prefix === '' ? '' : `/${prefix.slice(0, -1)}`}`
+    this.address = `${this.name} at ${URL.parse(dialect.url())?.host ?? ''}`
     this.#dialect = dialect
     this.#prefix = prefix
   }

@@ -52,6 +52,7 @@ const encodePath = (path: string): string => path.split('/').map(encodeURICompon
 
 export class SwiftBucket implements Bucket {
   readonly name: string
+  readonly address: string
   readonly #options: SwiftOptions
   readonly #prefix: string
   readonly #ports: BucketPorts
@@ -63,6 +64,7 @@ export class SwiftBucket implements Bucket {
 
   constructor(options: SwiftOptions & Readonly<{ prefix: string }>, ports: BucketPorts) {
     this.name = `swift://${options.container}${options.prefix === '' ? '' : `/${options.prefix.slice(0, -1)}`}`
+    this.address = `${this.name} at ${URL.parse(options.authUrl)?.host ?? ''}`
     this.#options = options
     this.#prefix = options.prefix
     this.#ports = ports

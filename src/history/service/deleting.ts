@@ -64,6 +64,10 @@ export type DeletingDependencies = Readonly<{
   matchingSamples: (deletions: readonly Deletion[]) => Promise<readonly Deletion[]>
   /** Warns the operator of local samples that match a deletion, but were not deleted. */
   kept: Pick<KeptSamples, 'report'>
+  /** The address of the bucket that the storage had used before this start; '' if there was none. */
+  lastBucket: string
+  /** Warns the operator of deletions that were not made for this bucket. */
+  reportEarlier: () => Promise<void>
 }>
 
 const pollsPerRenewal = 10
@@ -75,16 +79,23 @@ export class Deleting {
   #unknownOrigin: UnknownOrigin | null
   /** Whether `skipUnrelated` has run before, so that the list of the bucket may be outdated. */
   #hasSkippedBefore = false
+  #lastBucket: string
 
   constructor(deps: DeletingDependencies) {
     this.#deps = deps
     this.#unknownOrigin = deps.unknownOrigin
+    this.#lastBucket = deps.lastBucket
   }
 
-  /** What a new deletion covers in the bucket: the time of the newest uploaded sample, and whose blocks. */
-  scope(): Readonly<{ newestMs: number; ofAllServers: boolean; owner: Labels }> {
-    const { uploadedUntilMs, identity } = this.#deps.status()
-    return { newestMs: uploadedUntilMs - 1, ofAllServers: this.#deps.ofAllServers, owner: identity.externalLabels }
+  /** What a new deletion covers: which bucket, the time of the newest uploaded sample, and whose blocks. */
+  scope(): Readonly<{ bucket: string; newestMs: number; ofAllServers: boolean; owner: Labels }> {
+    const { address, uploadedUntilMs, identity } = this.#deps.status()
+    return {
+      bucket: address,
+      newestMs: uploadedUntilMs - 1,
+      ofAllServers: this.#deps.ofAllServers,
+      owner: identity.externalLabels,
+    }
   }
 
   /**
@@ -129,6 +140,18 @@ export class Deleting {
       const message = `the samples are deleted here, but the bucket learns of it only when ${when}: ${messageOf(thrown)}`
       throw new PromhiveError('UNAVAILABLE', message, {}, thrown)
     })
+  }
+
+  /**
+   * Reports the earlier deletions if the storage has changed its bucket. To be called before uploads, so that a bucket
+   * that had no blocks of this server causes no report.
+   */
+  async noteBucket(): Promise<void> {
+    const { address, standing } = this.#deps.status()
+    // In these states it is not known which blocks are this server's
+    if (address === this.#lastBucket || ['unchecked', 'refused'].includes(standing.state)) return
+    await this.#deps.reportEarlier()
+    this.#lastBucket = address
   }
 
   /** Whether the storage may have samples that are deleted in the bucket, as after a restore. */
@@ -177,9 +200,15 @@ export class Deleting {
    * the bucket.
    */
   async #recordWithoutApplying(deletions: readonly Deletion[]): Promise<void> {
-    const skipped = deletions.map((one) => ({ ...one, isInherited: true }))
-    for (const deletion of skipped) await this.#deps.append(recordOnly(deletion))
-    await this.#addToState(skipped)
+    await this.#record(deletions.map((one) => ({ ...one, isInherited: true })))
+  }
+
+  /** Enters deletions of the bucket in the ledger and in the state. */
+  async #record(deletions: readonly Deletion[]): Promise<void> {
+    const { append, status } = this.#deps
+    const requests = deletions.map((one) => ({ ...one, bucket: status().address }))
+    for (const request of requests) await append(recordOnly(request))
+    await this.#addToState(requests)
   }
 
   /** To be called before the deletions enter the ledger, so that a crash cannot lose the warning. */
@@ -221,8 +250,7 @@ export class Deleting {
       await deleteInRestored(missed)
     }
     await this.#reportKeptSamples(missed)
-    for (const deletion of missed) await append(recordOnly(deletion))
-    await this.#addToState(missed)
+    await this.#record(missed)
     await announce()
   }
 }

@@ -1,5 +1,5 @@
-// Reports local samples that match a deletion which the storage has missed. They may have been written after that
-// deletion, so only the operator may delete them.
+// Reports samples that match a deletion which may not have been meant for them, so that only the operator may delete
+// them: local samples after the storage has missed a deletion, and samples in a bucket that was attached after one.
 import { manualTopics, type ManualTopic } from '../../../protocols/http/manual-topics.ts'
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -17,25 +17,38 @@ export type KeptSamplesDependencies = Readonly<{
   externalUrl: string
 }>
 
-const message =
-  'Local samples match a deletion in the bucket, but are kept, because they may have been written after it. ' +
-  'To delete them, send delete_series again.'
+const reports = {
+  storage: {
+    message:
+      'Local samples match a deletion in the bucket, but are kept, because they may have been written after it. ' +
+      'To delete them, send delete_series again.',
+    manual: manualTopics.keptSamples,
+  },
+  bucket: {
+    message:
+      'Deletions from before this server used this bucket do not apply to the samples in it. ' +
+      'To delete those too, preview them, and send delete_series again.',
+    manual: manualTopics.earlierDeletions,
+  },
+} as const
 
 export class KeptSamples {
+  readonly #place: keyof typeof reports
   readonly #deps: KeptSamplesDependencies
   #deletions: readonly Deletion[] = []
 
-  constructor(deps: KeptSamplesDependencies) {
+  /** @param place where the samples are. */
+  constructor(place: keyof typeof reports, deps: KeptSamplesDependencies) {
+    this.#place = place
     this.#deps = deps
   }
 
   report(deletions: readonly Deletion[]): void {
     const added = missingFrom(this.#deletions, deletions)
-    for (const deletion of added)
-      this.#deps.logger.warn(
-        { file: `${deletionsPrefix}${deletion.id}.json`, request: this.#requestOf(deletion) },
-        message,
-      )
+    for (const deletion of added) {
+      const file = this.#place === 'storage' && { file: `${deletionsPrefix}${deletion.id}.json` }
+      this.#deps.logger.warn({ ...file, request: this.#requestOf(deletion) }, reports[this.#place].message)
+    }
 
     if (added.length > 0) this.#show([...this.#deletions, ...added])
   }
@@ -54,10 +67,11 @@ export class KeptSamples {
   }
 
   #show(deletions: readonly Deletion[]): void {
+    const { message, manual } = reports[this.#place]
     this.#deletions = deletions
     const requests = deletions.map((deletion) => this.#requestOf(deletion))
     if (requests.length === 0) this.#deps.notices?.remove(message)
-    else this.#deps.notices?.add(message, requests, manualTopics.keptSamples)
+    else this.#deps.notices?.add(message, requests, manual)
   }
 
   #requestOf({ matchers, startMs, endMs }: Deletion): string {

@@ -97,6 +97,8 @@ export type HistoryCalls = Readonly<{
   /** Sets the storage's deletions, which reads apply from then on. */
   hide: [readonly Deletion[], null]
   uploadDeletions: [null, null]
+  /** The storage's deletions that were not made for this bucket, but may match samples in it. */
+  earlierDeletions: [null, readonly Deletion[]]
   /** In a hive: removes the queued blocks, because uploading is now assigned to another node. */
   drop: [null, null]
   /** Merges blocks in the bucket, if this is enabled. */

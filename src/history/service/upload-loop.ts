@@ -95,6 +95,7 @@ export function startUploadLoop({
       // The uploading node reconciles the deletions of storage and bucket. Another node only ensures that data which it
       // has brought along, as from a Prometheus, is not hit by the deletions of an earlier server.
       await (isAtWork ? deleting.repeatMissed() : deleting.skipUnrelated())
+      await deleting.noteBucket()
 
       if (!mayWrite()) {
         // Queries and retention still need to know which samples the bucket has. The history thread reports why this

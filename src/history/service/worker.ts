@@ -84,6 +84,7 @@ export function startHistory(
     check: (request) => history.check(request),
     extract: async (request) => (await history.extract(request), null),
     hide: (deletions) => (history.hide(deletions), null),
+    earlierDeletions: () => history.earlierDeletions(),
     async uploadDeletions() {
       if (history.unlistedDeletions().length === 0) return null
       await claimant.require('deletions')

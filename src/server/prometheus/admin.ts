@@ -32,7 +32,7 @@ import type { ReplicaRepair } from '../../replication/repair/replica-repair.ts'
 import { isGap, printLoss } from '../../storage/shared/losses.ts'
 import type { Deleting } from '../../history/service/deleting.ts'
 import { ulidFrom } from '../../tsdb/block/ulid.ts'
-import { originOf } from '../../data-directory/origin.ts'
+import { originOf, usedBuckets } from '../../data-directory/origin.ts'
 import { writeOrigin } from '../../storage/shared/origin-file.ts'
 
 /**
@@ -103,7 +103,10 @@ export class Admin implements AdminBackend {
     // The shards get the range as it was given. The bucket gets `request`, whose range ends now or with the newest
     // uploaded sample, so that it hides no future samples. It applies to the blocks with this server's external labels
     // (`owner`), or with --history.delete-other-servers to those of all servers
-    const { newestMs = nowMs, ofAllServers = false, owner } = history?.deleting.scope() ?? {}
+    const scope = history?.deleting.scope()
+    const { newestMs = nowMs, ofAllServers = false, owner } = scope ?? {}
+    // A server that runs without its bucket for a while still has its samples there
+    const bucket = scope?.bucket ?? usedBuckets(this.#deps).last
     const bucketRange = {
       startMs: Math.max(startMs, Number.MIN_SAFE_INTEGER),
       endMs: Math.min(endMs, Math.max(nowMs, newestMs)),
@@ -113,6 +116,7 @@ export class Admin implements AdminBackend {
         id: ulidFrom(nowMs, random.bytes(16).join()),
         ...bucketRange,
         ofAllServers,
+        bucket,
         ...(owner && { owner }),
       }
       return { matchers, startMs, endMs, ...foreignBlocks, request }

@@ -101,10 +101,11 @@ export function resolved(
 export function withoutImplied(ledger: readonly LedgerEntry[], added: BatchDeletion): readonly LedgerEntry[] {
   const [request] = requestsOf([added])
   if (request === undefined || added.isRepeat === true) return ledger
+  // A request for another bucket stays, because that bucket may not have it yet
+  const isRedundant = (one: RequestedDeletion): boolean =>
+    implies(request, one) && (!one.bucket || one.bucket === request.bucket)
   // An entry stays if it names foreign blocks (`imports`), because their imports must still apply it
-  return ledger.filter(
-    (entry) => (entry.imports?.length ?? 0) > 0 || !requestsOf([entry]).some((one) => implies(request, one)),
-  )
+  return ledger.filter((entry) => (entry.imports?.length ?? 0) > 0 || !requestsOf([entry]).some(isRedundant))
 }
 
 /** Whether a foreign block (one with series of all shards) was in the hive before a deletion, and so is affected. */

@@ -17,6 +17,7 @@ const format: StateFormat<StorageOrigin> = {
     labels: list(text),
     id: withDefault<string | undefined>(text, undefined),
     takenMs: withDefault<number | undefined>(integer, undefined),
+    bucket: withDefault<string | undefined>(text, undefined),
     deletions: list((one) => one as RequestedDeletion),
   }),
 }

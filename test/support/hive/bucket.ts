@@ -13,10 +13,13 @@ import { deleteInRestoredBlocks } from '../../../src/server/hive/missed-deletion
 import { settingsOf } from '../../../src/server/prometheus/settings.ts'
 import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
+import { newCompaction } from '../../../src/tsdb/block/meta.ts'
+import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
+import { HistoryWorld } from '../buckets/history.ts'
 
 const place = '/bucket'
-const argv = [
-  `--objstore.config=type: FILESYSTEM\nconfig: { directory: ${place} }`,
+const argvFor = (directory) => [
+  `--objstore.config=type: FILESYSTEM\nconfig: { directory: ${directory} }`,
   '--history.compact=on',
   '--storage.tsdb.path=/data',
 ]
@@ -45,19 +48,29 @@ export class HiveBucket {
   /** By storage. */
   histories = new WeakMap()
 
-  constructor(flags = [], everyMs = 30_000) {
+  /** @param directory must begin with /bucket. */
+  constructor(flags = [], everyMs = 30_000, directory = place) {
+    this.directory = directory
     this.everyMs = everyMs
-    this.settings = settingsOf(parseServeFlags([...argv, ...flags], { program: 'promhive', version: 'simulated' }))
-    this.disk.makeDirectory(place)
+    this.settings = settingsOf(
+      parseServeFlags([...argvFor(directory), ...flags], { program: 'promhive', version: 'simulated' }),
+    )
+    this.disk.makeDirectory(directory)
   }
 
   get bucket() {
-    return new DirectoryBucket(this.disk, place)
+    return new DirectoryBucket(this.disk, this.directory)
+  }
+
+  /** Uploads a block under the servers' labels, as a Thanos sidecar did before them. */
+  archive(rows) {
+    const ulid = ulidFrom(rows[0].samples[0][0], 'sidecar')
+    return new HistoryWorld(undefined, this.bucket).put(rows, this.labels, { ulid, compaction: newCompaction(ulid) })
   }
 
   /** The same bucket for another server. */
   sharedWith(labels, flags = []) {
-    return Object.assign(new HiveBucket(flags, this.everyMs), { disk: this.disk, labels })
+    return Object.assign(new HiveBucket(flags, this.everyMs, this.directory), { disk: this.disk, labels })
   }
 
   /** For HiveWorldOptions. A single server has only the first three members. */

@@ -17,7 +17,7 @@ import { afterPowerCut } from '../../support/storage/disk-checks.ts'
 
 const history = '/data/promhive/history'
 const labels = ['site', 'a']
-const deletions = [{ id: 'd', matchers: [] }]
+const deletions = [{ id: 'd', matchers: [], bucket: '/bucket' }]
 
 function start({ identity, origin }) {
   const disk = simulatedDisk(seededRng(1))
