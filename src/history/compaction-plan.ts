@@ -10,7 +10,7 @@ import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import { marks } from './blocks/marks.ts'
 import type { Catalog, CatalogEntry } from './catalog.ts'
 import { resolutionsMs, type Resolutions } from './downsampling/resolutions.ts'
-import { storedLabelsOf } from './blocks/description.ts'
+import { storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
 import { isPatch } from './blocks/patches.ts'
 import { haveSameExemptions } from './deletions.ts'
 import { hasAll } from './duplicates.ts'
@@ -33,21 +33,27 @@ export type BlockGroup = Readonly<{
   isOwn: boolean
   all: readonly CatalogEntry[]
   read: readonly CatalogEntry[]
+  /** These are not among the others. */
+  damaged: readonly HistoryBlock[]
 }>
 
 /**
  * The blocks of this server, then those of each other one. Blocks without labels are left out, because Thanos could not
  * read new ones.
  */
-export function blockGroups({ entries, blocks }: Catalog, own: Labels): BlockGroup[] {
+export function blockGroups({ entries, blocks, damaged }: Catalog, own: Labels): BlockGroup[] {
   const read = new Set(blocks)
   const ownKey = labelsKey(own)
-  return Array.from(Map.groupBy(entries, ({ block }) => labelsKey(storedLabelsOf(block))).values(), (all) => ({
-    labels: storedLabelsOf(all[0]!.block),
-    isOwn: labelsKey(all[0]!.block.labels) === ownKey,
-    all,
-    read: all.filter(({ block }) => read.has(block)),
-  }))
+  return Array.from(
+    Map.groupBy(entries, ({ block }) => labelsKey(storedLabelsOf(block))),
+    ([key, all]) => ({
+      labels: storedLabelsOf(all[0]!.block),
+      isOwn: labelsKey(all[0]!.block.labels) === ownKey,
+      all,
+      read: all.filter(({ block }) => read.has(block)),
+      damaged: damaged.map(({ block }) => block).filter((block) => labelsKey(storedLabelsOf(block)) === key),
+    }),
+  )
     .filter(({ labels, isOwn }) => isOwn || labels.length > 0)
     .sort((a, b) => Number(b.isOwn) - Number(a.isOwn))
 }
@@ -60,6 +66,7 @@ export function* dueJobs(
   own: readonly CatalogEntry[],
   resolutions: Resolutions,
   mergesOverlapping: boolean,
+  damaged: readonly HistoryBlock[] = [],
 ): Generator<CompactionJob> {
   for (const resolutionMs of Object.values(resolutionsMs)) {
     const group = own.filter(({ block }) => block.resolutionMs === resolutionMs)
@@ -67,9 +74,10 @@ export function* dueJobs(
     const { patches = [], others = [] } = Object.groupBy(group, ({ block }) =>
       isPatch(block.ulid) ? 'patches' : 'others',
     )
+    const obstacles = damaged.filter((block) => block.resolutionMs === resolutionMs && !isPatch(block.ulid))
     const merges = [
       ...(isRaw ? patched(others, patches) : []),
-      ...dueMerges(others, mergesOverlapping && isRaw, resolutions.endedMs),
+      ...dueMerges(others, mergesOverlapping && isRaw, resolutions.endedMs, obstacles),
       ...dueMerges(patches, isRaw, Math.max(resolutions.endedMs, own.at(-1)?.block.minTime ?? -Infinity)),
     ]
     for (const parents of merges.filter(canMerge))
@@ -110,11 +118,15 @@ function canMerge(entries: readonly CatalogEntry[]): boolean {
   return haveSameExemptions(entries.map(({ block }) => block))
 }
 
-/** @param group blocks of one resolution, by start. */
+/**
+ * @param group blocks of one resolution, by start.
+ * @param damaged no merge spans one of these, because the result would overlap it, which halts Thanos' compactor.
+ */
 function* dueMerges(
   group: readonly CatalogEntry[],
   mergesOverlapping: boolean,
   endedMs: number,
+  damaged: readonly HistoryBlock[] = [],
 ): Generator<CatalogEntry[]> {
   const runs = overlappingRuns(group)
   if (mergesOverlapping) yield* runs
@@ -128,6 +140,11 @@ function* dueMerges(
       if (endMs > newestMs) continue
       let run: CatalogEntry[] = []
       for (const entry of inWindow) {
+        const runEndMs = run.at(-1)?.block.maxTime ?? Infinity
+        if (damaged.some(({ minTime, maxTime }) => minTime >= runEndMs && maxTime <= entry.block.minTime)) {
+          if (run.length > 1) yield run
+          run = []
+        }
         if (isFree(entry) && !alone.has(entry) && entry.block.maxTime <= endMs) {
           run.push(entry)
           continue

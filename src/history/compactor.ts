@@ -19,6 +19,7 @@ import type { Bucket } from './buckets/bucket.ts'
 import { downsampleBlock, joinCoarseBlocks } from './downsampling/coarse-blocks.ts'
 import type { CompactionJob } from './compaction-plan.ts'
 import { decodeParts, downsampledEncoding } from './downsampling/downsampled.ts'
+import { findLocalDamage } from './blocks/local-check.ts'
 import { uploadBlock } from './blocks/upload.ts'
 import { patchUlid } from './blocks/patches.ts'
 import { printExemption } from './blocks/exemptions.ts'
@@ -91,6 +92,9 @@ export async function compactHistory(
       return { kind: 'failed', blamed: await blamedFor(job, deps), why: messageOf(thrown) }
     }
     if (meta === null) return { kind: 'empty' }
+    const damage = await findLocalDamage(directory, meta.ulid, deps)
+    if (damage !== null) return { kind: 'failed', blamed: [], why: damage.message }
+
     // what two nodes make of the same blocks may differ in bytes
     const name = node === undefined ? meta.ulid : ulidFrom(meta.maxTime, `${meta.ulid} ${node}`)
     const ulid = job.makesPatch === true ? patchUlid(name) : name

@@ -34,7 +34,7 @@ const seriesPerStep = 256
 /** Writes a block to the directory, unless there are no samples. Throws if it could be incomplete. */
 export async function extractShard(request: BucketExtraction, deps: ExtractionDependencies): Promise<void> {
   const { shard, modulus, generation, ranges, directory } = request
-  const { disk, clock, deletions, open } = deps
+  const { disk, clock, deletions } = deps
   const minTime = ranges[0]!.startMs
   const maxTime = ranges.at(-1)!.endMs + 1
   const bytes = new ByteWriter(1024)
@@ -43,7 +43,7 @@ export async function extractShard(request: BucketExtraction, deps: ExtractionDe
     encodeLabels(labels, bytes)
     return (placementHash(bytes) & (modulus - 1)) === shard
   }
-  const sources = partsFor(ranges, deps).map((part) => seriesOf(part, deletions, open, isOfShard))
+  const sources = partsFor(ranges, deps).map((part) => seriesOf(part, deletions, deps, isOfShard))
   const writer = new BlockWriter(disk, directory, lateBlockUlid(shard, minTime, maxTime, 0))
   try {
     let series = 0

@@ -28,6 +28,7 @@ import { Maintenance, type MaintenanceOptions } from './maintenance.ts'
 import { groupsOf, overlaps } from './overview.ts'
 import { Uploader } from './uploader.ts'
 import { prepareUpload, type CollectedWindow } from './window.ts'
+import type { BlockAccess } from './window-difference.ts'
 import { HistoryReader } from './reader.ts'
 import type { Reading, ReadScope, Unlisted } from './reading.ts'
 import { kindOf, type HistoryIdentity } from './sources.ts'
@@ -98,6 +99,12 @@ export class History {
   readonly #uploader: Uploader
   /** Counters for the status, which everything that marks or removes blocks updates. */
   readonly #removals = noRemovals()
+  /** The blocks that a comparison or a repair could not read, and that await a check. */
+  readonly #unreadable = new Set<string>()
+  readonly #blockAccess: BlockAccess = {
+    open: (block) => this.#reader.open(block),
+    onUnreadable: (ulid) => this.#unreadable.add(ulid),
+  }
   #identity: HistoryIdentity
   #standing: Standing
   /**
@@ -208,14 +215,25 @@ export class History {
       {
         ...this.#deps,
         catalog: this.#view.catalog,
-        open: (block) => this.#reader.open(block),
+        ...this.#blockAccess,
         labels: this.#identity.externalLabels,
         node,
         deletionsInBucket: this.#byBucket(window.deletions).here,
       },
     )
     await this.upload()
+    await this.#checkUnreadable()
     return comparison
+  }
+
+  /** Gives damaged blocks their marks. A failure here must not change the outcome of the work that met them. */
+  async #checkUnreadable(): Promise<void> {
+    for (const ulid of this.#unreadable) {
+      this.#unreadable.delete(ulid)
+      await this.check({ ulid, ageMsMax: 0 }).catch((thrown: unknown) =>
+        this.#deps.logger.warn({ ulid, err: messageOf(thrown) }, 'an unreadable block in the bucket cannot be checked'),
+      )
+    }
   }
 
   /** Marks a damaged block for deletion after its samples were uploaded again. Throws as the bucket does. */
@@ -256,10 +274,10 @@ export class History {
     return extractShard(request, {
       ...this.#deps,
       catalog: this.#view.catalog,
-      open: (block) => this.#reader.open(block),
+      ...this.#blockAccess,
       labels,
       deletions,
-    })
+    }).finally(() => this.#checkUnreadable())
   }
 
   /** Applies the storage's deletions to all further reads. */

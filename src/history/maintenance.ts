@@ -1,13 +1,15 @@
 // Maintains this server's part of the bucket, or all of it, one job at a time: merges blocks, downsamples them, and
 // removes those that are covered or too old. Samples of other servers are deleted only with `deletesOthers`.
 //
-// A job that fails because of its blocks is tried three times, an hour apart, while other jobs continue. Then the
-// responsible blocks are marked, so that neither this compactor nor that of Thanos tries them again. A failure of the
-// bucket or of the disk pauses all jobs. Removals need more rights than the rest, so they pause separately.
+// If a job fails because of its blocks, these are checked, and damaged ones get a damage mark. If none is damaged, the
+// job is tried three times, an hour apart, while other jobs continue. Then the responsible blocks are marked, so that
+// neither this compactor nor that of Thanos tries them again. A failure of the bucket or of the disk pauses all jobs.
+// Removals need more rights than the rest, so they pause separately.
 //
 // Blocks are maintained in groups with the same external labels. A group has `all` its blocks, and those that queries
 // `read`. A job's `parents` are its input blocks. A block is removed in two steps: it gets a deletion mark, and its
-// files are removed after the delete delay, when all readers have seen the mark.
+// files are removed after the delete delay, when all readers have seen the mark. Both steps wait until the blocks that
+// take its place have passed a check (successors.ts).
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import { labelsEqual, labelsKey, printLabels, type Labels } from '../model/labels.ts'
 import { readDeletionMark, stayingBlocks, type Catalog, type CatalogEntry } from './catalog.ts'
@@ -17,7 +19,6 @@ import {
   markForNoCompaction,
   markForNoDownsampling,
   marks,
-  removeMark,
 } from './blocks/marks.ts'
 import {
   blockGroups,
@@ -29,14 +30,17 @@ import {
 } from './compaction-plan.ts'
 import { compactHistory, hasRoomFor, type CompactorDependencies } from './compactor.ts'
 import { overlaps } from './overview.ts'
-import { removeBlocks, removePartialBlock, type BucketRemoval, type FromBucket } from './blocks/remove.ts'
-import { hasAll } from './duplicates.ts'
+import { removeBlocks, removePartialBlock, type FromBucket } from './blocks/remove.ts'
+import { checkBlock, forgetChecks } from './blocks/check.ts'
+import { downsampledFrom, mergedFrom, SuccessorChecks } from './successors.ts'
 import { keepAll, Resolutions, type HistoryRetention } from './downsampling/resolutions.ts'
-import { storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
+import { storedLabelsOf } from './blocks/description.ts'
 import { isPatch } from './blocks/patches.ts'
 
 const pauseMs = 3_600_000
 const triesMax = 3
+/** A run begins no further check of a successor after this time, because uploads wait for its end. */
+const checkingMsMax = 60_000
 /**
  * A range of another server is complete this long after its end, even without a newer block. Otherwise the last blocks
  * of a retired server would never be downsampled, and so retention would never remove them.
@@ -71,6 +75,10 @@ export class Maintenance {
   readonly #pausedBlocks = new Map<string, Readonly<{ untilMs: number; why: string }>>()
   /** By ULID: the number of failed jobs for which the block was to blame. */
   readonly #tries = new Map<string, number>()
+  /** The damaged blocks that were made again. */
+  readonly #rewritten = new Set<string>()
+  /** The successors that have passed their check. */
+  #passed = new Set<string>()
   /** Half uploaded blocks, and since when they have been seen. */
   #partialSinceMs: ReadonlyMap<string, number> = new Map()
   /** Problems that were already logged. */
@@ -138,12 +146,17 @@ export class Maintenance {
     await cleanUp?.(() => this.#removePartial(catalog))
     const nowMs = clock.nowMs()
 
+    this.#passed = this.#passed.intersection(new Set(catalog.entries.map(({ block }) => block.ulid)))
+    const checkingUntilMs = clock.monotonicMs() + checkingMsMax
+    const isOutOfTime = (): boolean => clock.monotonicMs() > checkingUntilMs
+    const checks = new SuccessorChecks({ ...this.#deps, passed: this.#passed, isOutOfTime })
+
     // `removeBlocks` updates these counters, so a difference shows that this run has changed the bucket
     const removalsBefore = JSON.stringify(this.#deps.removals)
     const planned: [BlockGroup, Iterable<CompactionJob>][] = []
     for (const group of this.#groups(catalog, labels)) {
-      await cleanUp?.(() => this.#markSuperseded(group.all))
-      await cleanUp?.(() => this.#removeMarked(group.all, deleteDelayMs, catalog))
+      await cleanUp?.(() => this.#markSuperseded(group.all, checks))
+      await cleanUp?.(() => this.#removeMarked(group.all, deleteDelayMs, catalog, checks))
 
       const mayDelete = group.isOwn || deletesOthers
       const staying = group.read.filter(({ markedForDeletionMs }) => markedForDeletionMs === null)
@@ -151,15 +164,10 @@ export class Maintenance {
       const endedMs = labelsEqual(group.labels, labels) ? -Infinity : nowMs - retiredAfterMs
       // Decides which blocks have expired, and which are due for downsampling
       const resolutions = new Resolutions(staying, mayDelete ? retention : keepAll, nowMs, endedMs)
-      const expired = resolutions.expired().map(({ block: { ulid, resolutionMs, maxTime } }): BucketRemoval => ({
-        ulid,
-        reason: 'expired',
-        resolutionMs,
-        maxTime,
-      }))
-      await cleanUp?.(() => removeBlocks(this.#deps, expired))
-      planned.push([group, dueJobs(group.read, resolutions, mergesOverlapping && mayDelete)])
+      await cleanUp?.(() => this.#markExpired(resolutions.expired(), staying, checks))
+      planned.push([group, dueJobs(group.read, resolutions, mergesOverlapping && mayDelete, group.damaged)])
     }
+    if (checks.hasFoundDamage) return true
 
     for (const [group, jobs] of planned)
       for (const job of jobs) {
@@ -190,24 +198,51 @@ export class Maintenance {
   }
 
   /** Marks those of the blocks that larger ones cover. */
-  async #markSuperseded(entries: readonly CatalogEntry[]): Promise<void> {
+  async #markSuperseded(entries: readonly CatalogEntry[], checks: SuccessorChecks): Promise<void> {
     // a block that is itself marked for deletion cannot replace others
     const needed = new Set(stayingBlocks(entries))
     for (const { block, markedForDeletionMs } of entries) {
       if (needed.has(block) || markedForDeletionMs !== null) continue
-      const larger = [...needed].filter((other) => replaces(other, block))
+      const larger = mergedFrom(block, [...needed])
+      if (!(await checks.areIntact(larger))) continue
       await removeBlocks(this.#deps, [{ ulid: block.ulid, reason: 'superseded', by: larger.map(({ ulid }) => ulid) }])
     }
   }
 
+  /** @param staying the blocks of the group without a deletion mark, including the expired ones. */
+  async #markExpired(
+    expired: readonly CatalogEntry[],
+    staying: readonly CatalogEntry[],
+    checks: SuccessorChecks,
+  ): Promise<void> {
+    const kept = Array.from(new Set(staying).difference(new Set(expired)), ({ block }) => block)
+    for (const { block } of expired) {
+      const { ulid, resolutionMs, maxTime } = block
+      if (await checks.areIntact(downsampledFrom(block, kept)))
+        await removeBlocks(this.#deps, [{ ulid, reason: 'expired', resolutionMs, maxTime }])
+    }
+  }
+
   /** Removes those of the blocks whose delete delay is over. */
-  async #removeMarked(entries: readonly CatalogEntry[], deleteDelayMs: number, { damaged }: Catalog): Promise<void> {
+  async #removeMarked(
+    entries: readonly CatalogEntry[],
+    deleteDelayMs: number,
+    catalog: Catalog,
+    checks: SuccessorChecks,
+  ): Promise<void> {
     const { bucket, clock } = this.#deps
     const nowMs = clock.nowMs()
     const isDue = (markedMs: number | null): markedMs is number => markedMs !== null && nowMs - markedMs > deleteDelayMs
-    for (const { block } of entries.filter(({ markedForDeletionMs }) => isDue(markedForDeletionMs))) {
+    const due = entries.filter(({ markedForDeletionMs }) => isDue(markedForDeletionMs))
+    if (due.length === 0) return
+
+    const staying = stayingBlocks(entries)
+    const damaged = catalog.damaged.map(({ block }) => block)
+    for (const { block } of due) {
       // Keep a block that was merged into one that is now damaged: it may have the last intact copy of its samples
-      if (damaged.some((one) => labelsEqual(one.block.labels, block.labels) && replaces(one.block, block))) continue
+      if (mergedFrom(block, damaged).length > 0) continue
+      // Tools, other compactors and releases before 0.8 mark blocks without a check
+      if (!(await checks.areIntact(mergedFrom(block, staying)))) continue
       // the mark is read again, because a user may have removed or renewed it since the bucket was listed
       const markedMs = await readDeletionMark(bucket, block.ulid)
       if (isDue(markedMs)) await removeBlocks(this.#deps, [{ ulid: block.ulid, reason: 'marked', markedMs }])
@@ -236,13 +271,17 @@ export class Maintenance {
     const result = await compactHistory(job, labels, deps)
     if (result.kind === 'written') {
       this.done++
-      // A damaged block that was made of the same blocks has the same name, so its files have just been replaced
-      if (damaged.some(({ block }) => block.ulid === result.ulid))
-        await removeMark(deps.bucket, result.ulid, marks.damage)
-      // An earlier result of this job has the same ULID, and its deletion mark also hides the new block. The job would
-      // be repeated until that block is removed.
-      if (all.some(({ block }) => block.ulid === result.ulid))
+      // An earlier result of this job has the same ULID, so its files have just been replaced, but not its marks
+      const wasDamaged = damaged.some(({ block }) => block.ulid === result.ulid)
+      const isMarked = (await readDeletionMark(deps.bucket, result.ulid)) !== null
+      // Without a pause, the job would be repeated until the marked block is removed
+      if (isMarked || all.some(({ block }) => block.ulid === result.ulid))
         this.#pauseJob(job, `${result.ulid} is needed, but marked for deletion`)
+      // The same holds for a bucket that damages each upload
+      else if (wasDamaged && this.#rewritten.has(result.ulid))
+        this.#pauseJob(job, `${result.ulid} was damaged again after it was replaced`)
+      if (wasDamaged) this.#rewritten.add(result.ulid)
+      if (wasDamaged || isMarked) await forgetChecks(deps.bucket, result.ulid)
       return true
     }
 
@@ -261,7 +300,13 @@ export class Maintenance {
     // The job has failed because of its blocks
     this.#pauseJob(job, result.why)
     let marked = false
-    for (const ulid of result.blamed) {
+    for (const { block } of job.parents.filter((parent) => result.blamed.includes(parent.block.ulid))) {
+      const { ulid } = block
+      if ((await checkBlock(block, { ageMsMax: 0, isOwn: true }, deps)).kind === 'damaged') {
+        marked = true
+        continue
+      }
+
       const tries = (this.#tries.get(ulid) ?? 0) + 1
       this.#tries.set(ulid, tries)
       if (tries < triesMax) continue
@@ -340,11 +385,6 @@ export class Maintenance {
   #otherCompactor(catalog: Catalog, labels: Labels): CatalogEntry | null {
     return this.#options.compacts === 'auto' ? blockOfOtherCompactor(catalog, labels, this.#deps.clock.nowMs()) : null
   }
-}
-
-/** Whether `larger` has the same resolution as a block, and was made from all of its source blocks. */
-function replaces(larger: HistoryBlock, { resolutionMs, sources }: HistoryBlock): boolean {
-  return larger.resolutionMs === resolutionMs && hasAll(larger.sources, sources)
 }
 
 const isHalting = (mark: string): boolean => mark === marks.noCompaction || mark === marks.noDownsampling

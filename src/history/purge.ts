@@ -11,6 +11,7 @@ import { ulidFrom } from '../tsdb/block/ulid.ts'
 import type { ChunkData } from '../tsdb/chunks/encode.ts'
 import { withoutDeleted } from '../tsdb/compact/merge-chunks.ts'
 import { storedLabelsOf, type HistoryBlock } from './blocks/description.ts'
+import { findLocalDamage } from './blocks/local-check.ts'
 import { isPatch, patchUlid } from './blocks/patches.ts'
 import type { RemoteBlock } from './blocks/reader.ts'
 import { removeBlocks } from './blocks/remove.ts'
@@ -80,7 +81,11 @@ export async function purgeBlock(
       resolutionMs: block.resolutionMs,
       nowMs: clock.nowMs(),
     } as const
-    if (meta !== null) await uploadBlock(bucket, disk, `${directory}/${ulid}`, meta, as)
+    if (meta !== null) {
+      const damage = await findLocalDamage(directory, ulid, deps)
+      if (damage !== null) throw damage
+      await uploadBlock(bucket, disk, `${directory}/${ulid}`, meta, as)
+    }
     const by = meta && ulid
     await removeBlocks(deps, [{ ulid: block.ulid, reason: 'purged', deletions: deletions.map(({ id }) => id), by }])
     return by

@@ -1,6 +1,8 @@
 // Uploads the blocks that wait in a directory, oldest first, and removes each when the bucket lists it whole. The list
 // of the bucket shows which uploads are complete, so after a crash at most one block is uploaded again. In a hive,
 // another node may have uploaded the same samples meanwhile; the waiting block is then only removed.
+//
+// A damaged block is removed too. Its window is not recorded as uploaded, so the block is made again from the storage.
 import type { Logger } from '../base/logger.ts'
 import type { Labels } from '../model/labels.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -10,6 +12,7 @@ import { readMeta, type BlockMeta } from '../tsdb/block/meta.ts'
 import { sourceNumber } from './blocks/description.ts'
 import { isRefusal, type Bucket } from './buckets/bucket.ts'
 import { removePartialBlock, type RemovalCounts } from './blocks/remove.ts'
+import { findLocalDamage } from './blocks/local-check.ts'
 import { uploadBlock } from './blocks/upload.ts'
 import { PromhiveError } from '../base/errors.ts'
 
@@ -19,7 +22,7 @@ export type Uploaded = Readonly<{ names: ReadonlySet<string>; sources: ReadonlyS
 export type UploaderDependencies = Readonly<{
   bucket: Bucket
   disk: Disk
-  clock: Pick<Clock, 'nowMs'>
+  clock: Pick<Clock, 'nowMs' | 'sleep'>
   logger: Logger
   removals: RemovalCounts
   directory: string
@@ -40,7 +43,8 @@ export class Uploader {
 
   /**
    * Uploads all waiting blocks, unless an upload is already running.
-   * Throws as the bucket does; the remaining blocks wait for the next call.
+   * Throws as the bucket does; the remaining blocks wait for the next call. Throws STORAGE_CORRUPT at the end if a
+   * block was damaged.
    */
   run(): Promise<void> {
     this.#running ??= this.#run().finally(() => (this.#running = null))
@@ -75,10 +79,22 @@ export class Uploader {
     if (names.length === 0) return
 
     let inBucket = await list()
+    let firstDamage: PromhiveError | null = null
     for (const ulid of names) {
+      const damage = inBucket.names.has(ulid) ? null : await findLocalDamage(directory, ulid, this.#deps)
+      if (damage !== null) {
+        firstDamage ??= damage
+        this.failed++
+        logger.error({ ulid, err: damage.message }, 'a block was damaged before its upload: it is made again')
+      }
+      if (damage !== null || inBucket.names.has(ulid)) {
+        await this.#forget(ulid, inBucket)
+        continue
+      }
+
       const path = `${directory}/${ulid}`
       const meta = readMeta(disk, path)
-      if (!inBucket.names.has(ulid) && !isCovered(meta, inBucket)) {
+      if (!isCovered(meta, inBucket)) {
         try {
           await uploadBlock(bucket, disk, path, meta, {
             labels: labelsOf(meta),
@@ -98,6 +114,7 @@ export class Uploader {
       }
       await this.#forget(ulid, inBucket)
     }
+    if (firstDamage !== null) throw firstDamage
   }
 }
 

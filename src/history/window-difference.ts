@@ -5,6 +5,7 @@ import { PromhiveError } from '../base/errors.ts'
 import { forgetResets } from '../model/histogram-reset.ts'
 import { compareLabels, type Labels } from '../model/labels.ts'
 import { SampleColumns } from '../model/samples.ts'
+import { isDamage } from '../tsdb/block/corrupt.ts'
 import { decodeChunk } from '../tsdb/chunks/decode.ts'
 import { copySample, encodeChunks, type ChunkData } from '../tsdb/chunks/encode.ts'
 import type { HistoryBlock } from './blocks/description.ts'
@@ -19,8 +20,12 @@ import type { Deletion } from '../../protocols/bus/history-messages.ts'
 export type BucketSeries = Readonly<{ labels: Labels; resolutionMs: number; samples: SampleColumns }>
 /** `current` is undefined before the first series, and null after the last. */
 type Cursor = { readonly series: AsyncGenerator<BucketSeries, void>; current?: BucketSeries | null }
-/** Returns a block that is marked as in use. */
-export type OpenBlock = (block: HistoryBlock) => Promise<RemoteBlock>
+export type BlockAccess = Readonly<{
+  /** Returns a block that is marked as in use. */
+  open: (block: HistoryBlock) => Promise<RemoteBlock>
+  /** Called for a block that cannot be read, and may be damaged. */
+  onUnreadable?: (ulid: string) => void
+}>
 
 const batchBytes = 4 << 20
 
@@ -30,8 +35,8 @@ export class WindowDifference {
   readonly #added = new SampleColumns()
   #isCovered = true
 
-  constructor(parts: readonly BlockPart[], deletions: readonly Deletion[], open: OpenBlock) {
-    this.#cursors = parts.map((part) => ({ series: seriesOf(part, deletions, open) }))
+  constructor(parts: readonly BlockPart[], deletions: readonly Deletion[], access: BlockAccess) {
+    this.#cursors = parts.map((part) => ({ series: seriesOf(part, deletions, access) }))
   }
 
   /** Returns the samples of the next local series that the bucket lacks. Throws as the bucket does. */
@@ -121,15 +126,16 @@ function markPoints(
 export async function* seriesOf(
   part: BlockPart,
   deletions: readonly Deletion[],
-  open: OpenBlock,
+  { open, onUnreadable }: BlockAccess,
   keeps: (labels: Labels) => boolean = () => true,
 ): AsyncGenerator<BucketSeries, void> {
   const { resolutionMs } = part.block
   const deleted = deletedIn(part.block, deletions)
   const signal = new Cancel()
   const samples = new SampleColumns()
-  const block = await open(part.block)
+  let block: RemoteBlock | undefined
   try {
+    block = await open(part.block)
     const refs: number[] = []
     await block.select([], part, signal, (labels, ref) => keeps(labels) && refs.push(ref))
     const chunks = block.chunks()
@@ -147,7 +153,10 @@ export async function* seriesOf(
         if (samples.length > 0) yield { labels, resolutionMs, samples }
       }
     }
+  } catch (thrown) {
+    if (isDamage(thrown)) onUnreadable?.(part.block.ulid)
+    throw thrown
   } finally {
-    block.use(-1)
+    block?.use(-1)
   }
 }

@@ -23,7 +23,7 @@ import { coverRange, overlap, type TimeRange } from './cover.ts'
 import type { Comparison } from './coverage.ts'
 import { seriesTest } from './deletions.ts'
 import { rangeOf, touches } from './ranges.ts'
-import { WindowDifference, type OpenBlock } from './window-difference.ts'
+import { WindowDifference, type BlockAccess } from './window-difference.ts'
 import { printExemption } from './blocks/exemptions.ts'
 import type { Deletion } from '../../protocols/bus/history-messages.ts'
 
@@ -46,17 +46,17 @@ export type CollectedWindow = Readonly<{
   /** Those that the storage had applied before. Samples that match one were therefore written after it. */
   deletions: readonly Deletion[]
 }>
-export type WindowDependencies = Readonly<{
-  disk: Disk
-  clock: Clock
-  catalog: Catalog
-  open: OpenBlock
-  /** The external labels of this server, and the name of this node. */
-  labels: Labels
-  node: string
-  /** Those of the window's deletions that apply to the bucket's blocks. Default: all. */
-  deletionsInBucket?: readonly Deletion[]
-}>
+export type WindowDependencies = BlockAccess &
+  Readonly<{
+    disk: Disk
+    clock: Clock
+    catalog: Catalog
+    /** The external labels of this server, and the name of this node. */
+    labels: Labels
+    node: string
+    /** Those of the window's deletions that apply to the bucket's blocks. Default: all. */
+    deletionsInBucket?: readonly Deletion[]
+  }>
 
 const cacheBytes = 8 << 20
 const seriesPerStep = 256
@@ -77,7 +77,7 @@ export async function prepareUpload(
     catalog.entries.filter(({ block }) => isMeant(block) && (!isLost || block.resolutionMs === 0)),
   )
   const present = isLost ? staying.filter(({ ulid }) => !isPatch(ulid)) : listed
-  const difference = new WindowDifference(coverRange(staying, range, 0), deletionsInBucket, deps.open)
+  const difference = new WindowDifference(coverRange(staying, range, 0), deletionsInBucket, deps)
   try {
     const meta = await writeAdded(window, present, difference, deps)
     const isCovered = (await difference.isCovered()) && !catalog.damaged.some(({ block }) => present.includes(block))

@@ -14,7 +14,8 @@ import {
 } from '../../history/blocks/marks.ts'
 import { lacksDescription, removeBlocks, type BucketRemoval } from '../../history/blocks/remove.ts'
 import type { Bucket, BucketObject } from '../../history/buckets/bucket.ts'
-import { readDeletionMark } from '../../history/catalog.ts'
+import { CatalogReader, readDeletionMark, stayingBlocks } from '../../history/catalog.ts'
+import { mergedFrom, SuccessorChecks } from '../../history/successors.ts'
 import { isUlid } from '../../tsdb/block/ulid.ts'
 import { exitCodes } from './check/io.ts'
 import { bytesText, timeText } from './tsdb/table.ts'
@@ -77,6 +78,7 @@ export async function cleanBucket(
   const done = dryRun ? 'would be removed' : 'removed'
   let count = 0
   let bytes = 0
+  const mayBeLastCopy = await lastCopyTest(bucket, nowMs, dryRun)
   for (const [ulid, files] of await filesByBlock(bucket)) {
     const has = (name: string): boolean => files.some(({ key }) => key === `${ulid}/${name}`)
     const markedMs = has(marks.deletion) ? await readDeletionMark(bucket, ulid) : null
@@ -89,6 +91,8 @@ export async function cleanBucket(
     else if (dueMs > nowMs) print(`${ulid}: ${state}, stays until ${timeText(dueMs, true)}`)
     else if (markedMs === null && !(await lacksDescription(bucket, ulid)))
       print(`${ulid}: stays because it has a meta.json, which the bucket did not list`)
+    else if (await mayBeLastCopy(ulid))
+      print(`${ulid}: ${state}, stays because the block that replaces it has not passed its check`)
     else {
       const block: BucketRemoval =
         markedMs === null ? { ulid, reason: 'partial', cause: 'abandoned' } : { ulid, reason: 'marked', markedMs }
@@ -100,6 +104,27 @@ export async function cleanBucket(
   }
   print(`${count} ${count === 1 ? 'block' : 'blocks'} ${done}, ${bytesText(bytes, true)}`)
   return exitCodes.success
+}
+
+/** Tests whether a block was merged into one that may be damaged. A dry run knows only damage that is recorded. */
+async function lastCopyTest(
+  bucket: Bucket,
+  nowMs: number,
+  dryRun: boolean,
+): Promise<(ulid: string) => Promise<boolean>> {
+  const clock = { nowMs: () => nowMs }
+  const catalog = await new CatalogReader(bucket, clock).read()
+  const blocks = new Map(catalog.entries.map(({ block }) => [block.ulid, block]))
+  const damaged = catalog.damaged.map(({ block }) => block)
+  const staying = stayingBlocks(catalog.entries)
+  const checks = new SuccessorChecks({ bucket, clock, passed: new Set() })
+
+  return async (ulid) => {
+    const block = blocks.get(ulid)
+    if (block === undefined) return false
+    if (mergedFrom(block, damaged).length > 0) return true
+    return !dryRun && !(await checks.areIntact(mergedFrom(block, staying)))
+  }
 }
 
 async function filesByBlock(bucket: Bucket): Promise<Map<string, BucketObject[]>> {

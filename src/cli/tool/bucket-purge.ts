@@ -5,6 +5,7 @@
 import { Cancel } from '../../base/cancel.ts'
 import { messageOf } from '../../base/errors.ts'
 import { silentLogger } from '../../base/logger.ts'
+import { checkBlock } from '../../history/blocks/check.ts'
 import { RemoteBlock } from '../../history/blocks/reader.ts'
 import type { Catalog } from '../../history/catalog.ts'
 import { deletedIn } from '../../history/deletions.ts'
@@ -15,6 +16,7 @@ import { lineageOf, type Lineage } from '../../history/identity/lineage.ts'
 import { renamed } from '../../history/identity/renamed-catalog.ts'
 import { renameCommand } from '../../history/identity/renames.ts'
 import { printLabels } from '../../model/labels.ts'
+import { isDamage } from '../../tsdb/block/corrupt.ts'
 import { PageCache } from '../../tsdb/block/pages.ts'
 import type { OpenedBucket } from './bucket.ts'
 import { exitCodes } from './check/io.ts'
@@ -63,6 +65,9 @@ export async function purgeBucket(
       purgedCount++
     } catch (thrown) {
       problems.push(`cannot purge ${block.ulid}: ${messageOf(thrown)}`)
+      // The check gives a damaged block its mark. If that fails too, the problem above is still reported.
+      if (isDamage(thrown) && !flags.dryRun)
+        await checkBlock(block, { ageMsMax: 0, isOwn: false }, { ...ports, bucket }).catch(() => {})
     } finally {
       // Free the disk space of the files fetched for this block
       files.forget(() => true)

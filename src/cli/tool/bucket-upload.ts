@@ -5,6 +5,7 @@
 // later run recognizes and skips the group.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { sourceNumber } from '../../history/blocks/description.ts'
+import { findLocalDamage } from '../../history/blocks/local-check.ts'
 import { uploadBlock } from '../../history/blocks/upload.ts'
 import type { Bucket } from '../../history/buckets/bucket.ts'
 import { stayingBlocks, type Catalog } from '../../history/catalog.ts'
@@ -16,9 +17,10 @@ import { rangeOf, touches } from '../../history/ranges.ts'
 import { HistoryReader } from '../../history/reader.ts'
 import { lineageOf } from '../../history/identity/lineage.ts'
 import { renamed, withSharedPast } from '../../history/identity/renamed-catalog.ts'
-import { prepareUpload } from '../../history/window.ts'
+import { prepareUpload, type CollectedWindow, type WindowDependencies } from '../../history/window.ts'
 import { labelsEqual, labelsFrom, printLabels, type Labels } from '../../model/labels.ts'
 import type { Disk } from '../../ports/disk.ts'
+import { isDamage } from '../../tsdb/block/corrupt.ts'
 import { blockNames, openBlocks } from '../../tsdb/block/directory.ts'
 import { byPrecedence, readMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
 import { PageCache } from '../../tsdb/block/pages.ts'
@@ -51,7 +53,7 @@ export async function uploadDirectory(
   // server had before, and their blocks count as its own
   const lineage = lineageOf(listed, Infinity, labels)
   const catalog = withSharedPast(renamed(listed, lineage), lineage, { externalLabels: labels, replicaLabels: [] })
-  const groups = groupsIn(disk, from)
+  const { groups, problems } = groupsIn(disk, from)
   // The source ids, as numbers, of this server's blocks that are not marked for deletion
   const uploadedSources = new Set(
     stayingBlocks(catalog.entries).flatMap((block) => (labelsEqual(block.labels, labels) ? [...block.sources] : [])),
@@ -60,11 +62,13 @@ export async function uploadDirectory(
   // The merge reads the bucket's blocks, to find out which samples are there already
   const files = new FetchedFiles(disk, `${temporary}/fetched`, Infinity)
   const reader = new HistoryReader(new Fetcher(bucket, files), { externalLabels: labels, replicaLabels: [] })
+  const deps: WindowDependencies = { disk, clock, catalog, labels, node: '', open: (block) => reader.open(block) }
 
   const totalBytes = groups.reduce((sum, { bytes }) => sum + bytes, 0)
   let doneBytes = 0
   let uploaded = 0
   let skipped = 0
+  let damaged = problems.length
   try {
     for (const { metas, minTime, maxTime, bytes } of groups) {
       // The same labels and blocks always give the same source id
@@ -81,20 +85,12 @@ export async function uploadDirectory(
         deletions: [],
       }
 
-      // `prepareUpload` merges the group, and leaves the block in `ready`. It leaves none if the bucket has all samples
       const ready = `${temporary}/ready`
-      if (!uploadedSources.has(sourceNumber(source)))
-        await prepareUpload(window, ready, {
-          disk,
-          clock,
-          catalog,
-          labels,
-          node: '',
-          open: (block) => reader.open(block),
-        })
-
-      const [ulid] = disk.exists(ready) ? blockNames(disk, ready) : []
-      if (ulid === undefined) skipped += metas.length
+      const ulid = uploadedSources.has(sourceNumber(source)) ? null : await mergeGroup(window, ready, deps)
+      if (ulid instanceof Error) {
+        problems.push(`cannot upload ${parts.join(', ')}: ${ulid.message}`)
+        damaged += metas.length
+      } else if (ulid === null) skipped += metas.length
       else if (flags.dryRun) uploaded += metas.length
       else {
         // The merged block has another size than the group, so its progress is capped until the upload has ended
@@ -117,11 +113,32 @@ export async function uploadDirectory(
   }
 
   print(
-    `${uploaded} of ${uploaded + skipped} blocks ${flags.dryRun ? 'would be ' : ''}uploaded as ${printLabels(labels)}${skipped > 0 ? '; the bucket had the samples of the others' : ''}`,
+    `${uploaded} of ${uploaded + skipped + damaged} blocks ${flags.dryRun ? 'would be ' : ''}uploaded as ${printLabels(labels)}${skipped > 0 && damaged === 0 ? '; the bucket had the samples of the others' : ''}`,
   )
 
   printWarnings(catalog, { labels, groups, dryRun: flags.dryRun }, print)
+  if (problems.length > 0) throw new PromhiveError('STORAGE_CORRUPT', problems.join('\n'))
   return exitCodes.success
+}
+
+/**
+ * Merges a group into a block in `ready`, and returns its name; null if the bucket has all samples. Damage is returned
+ * and not thrown, because it must not stop the upload of other groups.
+ */
+async function mergeGroup(
+  window: CollectedWindow,
+  ready: string,
+  deps: WindowDependencies,
+): Promise<string | null | Error> {
+  try {
+    await prepareUpload(window, ready, deps)
+  } catch (thrown) {
+    if (!isDamage(thrown)) throw thrown
+    return thrown
+  }
+
+  const [ulid] = deps.disk.exists(ready) ? blockNames(deps.disk, ready) : []
+  return ulid === undefined ? null : ((await findLocalDamage(ready, ulid, deps)) ?? ulid)
 }
 
 /** Warns of labels that may be wrong, and of deletions in the bucket that also hide the uploaded samples. */
@@ -156,8 +173,8 @@ export function externalLabels(given: UploadFlags['label'], verb: string, flag: 
   return labelsFrom(pairs)
 }
 
-/** Oldest first. Throws if there are no blocks, or one cannot be opened. */
-function groupsIn(disk: Disk, directory: string): Group[] {
+/** Oldest first. `problems` are those of blocks that cannot be opened. Throws if there are no blocks. */
+function groupsIn(disk: Disk, directory: string): Readonly<{ groups: Group[]; problems: string[] }> {
   const { blocks, broken } = openBlocks(disk, new PageCache(0), directory)
   const groups: Group[] = []
   for (const block of blocks) {
@@ -171,14 +188,13 @@ function groupsIn(disk: Disk, directory: string): Group[] {
     group.bytes += sizeBytes
   }
 
-  if (broken.length > 0)
-    throw new PromhiveError('STORAGE_CORRUPT', `cannot upload block ${broken[0]!.ulid}: ${messageOf(broken[0]!.error)}`)
-  if (groups.length === 0)
+  const problems = broken.map(({ ulid, error }) => `cannot upload block ${ulid}: ${messageOf(error)}`)
+  if (groups.length + problems.length === 0)
     throw new PromhiveError(
       'NOT_FOUND',
       `cannot upload ${directory}: it has no blocks. Name the parent directory of the blocks`,
     )
-  return groups
+  return { groups, problems }
 }
 
 /** @param onSent gets the bytes that the bucket has read so far. */

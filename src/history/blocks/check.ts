@@ -11,7 +11,7 @@ import { uploadOf, type Bucket } from '../buckets/bucket.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { findDamage } from './checksums.ts'
 import type { HistoryBlock } from './description.ts'
-import { markAsDamaged } from './marks.ts'
+import { markAsDamaged, marks, removeMark } from './marks.ts'
 import { lacksDescription } from './remove.ts'
 
 /** `ageMsMax`: an earlier check of this age counts too. With 0, the block is always downloaded. */
@@ -24,6 +24,8 @@ type CheckRecord = Readonly<{ bucket: string; startedMs: number; hasPassed: bool
 const bytesPerMsMin = 10_000
 const startMsMax = 60_000
 
+const recordKey = (ulid: string): string => `${ulid}/promhive-check.json`
+
 /** Throws as the bucket does. @param isOwn beside the block of another server, only damage is recorded. */
 export async function checkBlock(
   block: HistoryBlock,
@@ -31,7 +33,7 @@ export async function checkBlock(
   { bucket, clock }: Readonly<{ bucket: Bucket; clock: Pick<Clock, 'nowMs'> }>,
 ): Promise<CheckResult> {
   const { ulid, indexBytes, segmentBytes } = block
-  const key = `${ulid}/promhive-check.json`
+  const key = recordKey(ulid)
   const last = ageMsMax === 0 ? null : await readRecord(bucket, key)
   const startedMs = Math.floor(clock.nowMs())
   if (last !== null) {
@@ -43,9 +45,8 @@ export async function checkBlock(
   /** False if the block is gone: a file that is written after its removal would look like an abandoned upload. */
   const record = async (hasPassed: boolean): Promise<boolean> => {
     if (await lacksDescription(bucket, ulid)) return false
-    const written: CheckRecord = { bucket: bucket.name, startedMs, hasPassed }
     // A full bucket must not hold up the expiry of what it has
-    if (isOwn) await bucket.put(key, uploadOf(utf8Bytes(JSON.stringify(written)))).catch(() => {})
+    if (isOwn) await writeRecord(bucket, key, { startedMs, hasPassed }).catch(() => {})
     return true
   }
   if (!(await record(false))) return { kind: 'unknown' }
@@ -55,6 +56,16 @@ export async function checkBlock(
   if (damage === null) return { kind: 'intact', checkedMs: startedMs }
   await markAsDamaged(bucket, ulid, damage, clock.nowMs())
   return { kind: 'damaged' }
+}
+
+/** Voids the outcome of earlier checks, after the block's files were replaced. Throws as the bucket does. */
+export async function forgetChecks(bucket: Bucket, ulid: string): Promise<void> {
+  await writeRecord(bucket, recordKey(ulid), { startedMs: 0, hasPassed: false })
+  await removeMark(bucket, ulid, marks.damage)
+}
+
+function writeRecord(bucket: Bucket, key: string, outcome: Omit<CheckRecord, 'bucket'>): Promise<void> {
+  return bucket.put(key, uploadOf(utf8Bytes(JSON.stringify({ bucket: bucket.name, ...outcome }))))
 }
 
 /** Null if there is none, or it cannot be understood, or it was copied here from another bucket. */

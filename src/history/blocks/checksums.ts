@@ -6,6 +6,7 @@
 // after this check.
 import { utf8Text } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
+import { PromhiveError } from '../../base/errors.ts'
 import { smallest } from '../../base/extremes.ts'
 import { segmentHeaderBytes, segmentMagic, segmentName } from '../../tsdb/block/chunk-segments.ts'
 import { corrupt, isDamage } from '../../tsdb/block/corrupt.ts'
@@ -24,26 +25,40 @@ const lengthBytesMax = 5
  */
 type Section = Readonly<{ start: number; end: number; length: 'u32' | 'uvarint'; align?: number; uncounted?: number }>
 
+type FileSource = Pick<Bucket, 'get'>
+
 /** What is wrong with the block; null if nothing is. Throws if the bucket fails. */
 export async function findDamage(
   bucket: Bucket,
   block: HistoryBlock,
   requestBytes = requestBytesUsual,
 ): Promise<string | null> {
-  const fileOf = (name: string, sizeBytes: number): RemoteFile =>
-    new RemoteFile(bucket, `${block.ulid}/${name}`, sizeBytes, requestBytes)
   try {
-    const described = await checkDescription(bucket, block)
-    await checkIndex(fileOf('index', block.indexBytes))
-    let chunks = 0
-    for (const [i, sizeBytes] of block.segmentBytes.entries())
-      chunks += await checkSegment(fileOf(`chunks/${segmentName(i)}`, sizeBytes ?? 0))
-    // Old sidecars did not list their files, so only the number shows that the last chunks are missing
-    return chunks < described ? `it has ${chunks} chunks, and its meta.json says ${described}` : null
+    await checkFiles(bucket, { ...block, chunks: await checkDescription(bucket, block) }, requestBytes)
+    return null
   } catch (thrown) {
     if (!isDamage(thrown)) throw thrown
     return thrown.message
   }
+}
+
+/** Checks the index and the chunks, of which meta.json gives the number. Throws STORAGE_CORRUPT, and as `get` does. */
+export async function checkFiles(
+  source: FileSource,
+  block: Pick<HistoryBlock, 'ulid' | 'indexBytes' | 'segmentBytes'> & Readonly<{ chunks: number }>,
+  requestBytes = requestBytesUsual,
+): Promise<void> {
+  const fileOf = (name: string, sizeBytes: number): RemoteFile =>
+    new RemoteFile(source, `${block.ulid}/${name}`, sizeBytes, requestBytes)
+
+  await checkIndex(fileOf('index', block.indexBytes))
+  let chunks = 0
+  for (const [i, sizeBytes] of block.segmentBytes.entries())
+    chunks += await checkSegment(fileOf(`chunks/${segmentName(i)}`, sizeBytes ?? 0))
+
+  // Old sidecars did not list their files, so only the number shows that the last chunks are missing
+  if (chunks < block.chunks)
+    throw new PromhiveError('STORAGE_CORRUPT', `it has ${chunks} chunks, and its meta.json says ${block.chunks}`)
 }
 
 /** meta.json has no checksum, so it is compared with what was read before. Returns its number of chunks. */
@@ -106,13 +121,13 @@ async function checkSegment(file: RemoteFile): Promise<number> {
 class RemoteFile {
   readonly key: string
   readonly sizeBytes: number
-  readonly #bucket: Bucket
+  readonly #bucket: FileSource
   readonly #requestBytes: number
   #bytes: Uint8Array = new Uint8Array(0)
   /** The offset of `#bytes` in the object. */
   #start = 0
 
-  constructor(bucket: Bucket, key: string, sizeBytes: number, requestBytes: number) {
+  constructor(bucket: FileSource, key: string, sizeBytes: number, requestBytes: number) {
     this.key = key
     this.sizeBytes = sizeBytes
     this.#bucket = bucket

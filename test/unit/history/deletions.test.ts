@@ -27,6 +27,7 @@ const counter = (name, valueOf = (i) => i % 150) => ({
 const [kept, gone, late] = ['kept', 'gone', 'late'].map((name) => counter(name))
 const deletion = {
   id: 'one',
+  bucket: '/bucket',
   owner: own,
   ofAllServers: false,
   matchers: [equals('name', 'gone')],
@@ -205,6 +206,37 @@ it('`bucket upload` joins overlapping blocks, applies tombstones, and resumes', 
   expect(lines.map((line) => line.slice(0, 13))).toEqual(['2 of 4 blocks', '0 of 4 blocks'])
   expect([puts, shares.at(-1), disk.list('/bucket').length, disk.list('/old').length]).toEqual([8, 1, 2, 4])
   await world.expectSame([kept, ...outside([gone], hour, 2 * hour)])
+})
+
+it.each(['chunks/000001', 'index'])('`bucket upload` continues after a block with a damaged %s', async (file) => {
+  const world = new World()
+  const { disk } = world
+  disk.makeDirectory('/old')
+  const [damaged] = [0, 2 * hour].map((minTime) => {
+    const maxTime = minTime + 2 * hour
+    return writeBlock(disk, '/old', within([kept], minTime, maxTime), { minTime, maxTime }).ulid
+  })
+  disk.write(`/old/${damaged}/${file}`, disk.read(`/old/${damaged}/${file}`).fill(0, 20))
+
+  const lines = []
+  const io = { print: (line) => lines.push(line), progress: () => {} }
+  const uploading = uploadDirectory(await world.opened(), '/old', { label: { cluster: 'eu', replica: 'a' } }, io)
+  await expect(uploading).rejects.toThrow(damaged)
+  expect(lines).toEqual([expect.stringContaining('1 of 2 blocks uploaded')])
+  await world.expectSame(within([kept], 2 * hour, 4 * hour))
+})
+
+it.each(['purge', 'comparison'])('a %s marks the damaged block that it meets', async (job) => {
+  const world = new World()
+  await world.upload('eu a', [gone], 0, 4 * hour)
+  const [ulid] = world.disk.list('/bucket')
+  const path = `/bucket/${ulid}/chunks/000001`
+  world.disk.write(path, world.disk.read(path).fill(0, 20))
+  await putDeletion(world.bucket, deletion)
+
+  if (job === 'purge') expect(await purgeBucket(await world.opened(), {}, () => {})).toBe(1)
+  else await world.ship([gone])
+  expect((await world.opened()).catalog.damaged.map(({ block }) => block.ulid)).toEqual([ulid])
 })
 
 it('`bucket upload --dry-run` changes nothing, and points out labels that the bucket does not know', async () => {

@@ -58,7 +58,7 @@ it.each([
     repair: { run() {}, stop() {} },
     client: { call, status: { standing: holding([]) } },
     shipping: { run: call },
-    deleting: { repeatMissed: call },
+    deleting: { repeatMissed: call, noteBucket: async () => {} },
     hive: null,
     clock,
     logger,

@@ -2,6 +2,9 @@
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
+import { cleanBucket } from '../../../src/cli/tool/bucket-cleanup.ts'
+import { findDamage } from '../../../src/history/blocks/checksums.ts'
+import { markForDeletion } from '../../../src/history/blocks/marks.ts'
 import { CatalogReader } from '../../../src/history/catalog.ts'
 import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
 import { History } from '../../../src/history/history.ts'
@@ -35,6 +38,7 @@ async function worldWith(maintenance: MaintenanceOptions, first: readonly Sample
   const history = new History(options, { bucket, disk: local, clock, logger: silentLogger })
   return {
     disk,
+    bucket,
     local,
     blocks,
     put,
@@ -52,11 +56,88 @@ async function worldWith(maintenance: MaintenanceOptions, first: readonly Sample
   }
 }
 
-it('a damaged block is given up after three tries, and never holds up others', async () => {
+/** Damages a file, and keeps its size. */
+const zero = (disk, path: string): void => disk.write(path, disk.read(path).fill(0, 8))
+
+it('a damaged block gets its mark at once, and its neighbours are merged without it', async () => {
+  const { disk, blocks, history, compact } = await worldWith({ compacts: 'on' })
+  const { ulid } = blocks[1]!
+  zero(disk, `/bucket/${ulid}/chunks/000001`)
+  expect(await compact()).toEqual(['0-2', '4-8', '8-16', '16-18'])
+  expect(history.overview().problems).toEqual([`block ${ulid} is damaged: its damage-mark.json says how`])
+})
+
+/** Merges the first four blocks, and damages a file of the result. */
+async function withDamagedMerge(file = 'chunks/000001') {
+  const world = await worldWith({ compacts: 'on', deleteDelayMs: hour })
+  const { disk, clock, history } = world
+  const before = disk.list('/bucket')
+  await ended(clock, history.list())
+  await ended(clock, history.compact())
+  const merged = disk.list('/bucket').find((name) => !before.includes(name))!
+  zero(disk, `/bucket/${merged}/${file}`)
+  const parents = () => world.blocks.slice(0, 4).filter(({ ulid }) => disk.exists(`/bucket/${ulid}/meta.json`))
+  return { ...world, merged, parents }
+}
+
+it.each(['chunks/000001', 'index'])('a merge with a damaged %s is repeated before its parents go', async (file) => {
+  const { clock, history, compact, samples, parents } = await withDamagedMerge(file)
+  await compact()
+  await clock.advance(2 * hour)
+  expect(await compact()).toEqual(['0-8', '8-16', '16-18'])
+  expect([await samples(), parents(), history.overview().problems]).toEqual([9, [], []])
+})
+
+it.each(['the server', 'cleanup'])('%s keeps parents that were marked without a check', async (remover) => {
+  const { disk, bucket, clock, compact, merged, parents } = await withDamagedMerge()
+  for (const { ulid } of parents()) await markForDeletion(bucket, ulid, '', clock.nowMs() - 2 * hour)
+  if (remover === 'cleanup') await cleanBucket(bucket, { deleteDelay: hour, dryRun: false }, clock.nowMs(), () => {})
+  else await compact()
+  expect([parents().length, disk.exists(`/bucket/${merged}/damage-mark.json`)]).toEqual([4, true])
+})
+
+it('a damaged merge that is marked for deletion is not repeated without end', async () => {
+  const { bucket, clock, history, compact, samples, merged } = await withDamagedMerge()
+  await ended(clock, history.compact())
+  await markForDeletion(bucket, merged, '', clock.nowMs())
+  await compact()
+  expect([await ended(clock, history.compact()), await samples()]).toEqual([false, 9])
+  await clock.advance(2 * hour)
+  await compact()
+  await clock.advance(2 * hour)
+  expect([await compact(), await samples()]).toEqual([['0-8', '8-16', '16-18'], 9])
+})
+
+it('a bucket that damages every upload keeps the parents, and the merges pause', async () => {
+  const { disk, bucket, clock, history, compact } = await worldWith({ compacts: 'on' })
+  const put = bucket.put.bind(bucket)
+  bucket.put = async (key, source) => {
+    await put(key, source)
+    if (key.endsWith('/index')) zero(disk, `/bucket/${key}`)
+  }
+  for (let i = 0; i < 3; i++) await compact()
+  expect(await compact()).toHaveLength(9)
+  expect([await ended(clock, history.compact()), history.status().removals.superseded]).toEqual([false, 0])
+})
+
+it('samples expire only when their downsampled points are intact', async () => {
+  const retention = { raw: 100 * hour, fiveMinutes: 0, hour: 0 }
+  const { disk, bucket, put, clock, history, compact } = await worldWith({ compacts: 'on', retention })
+  await put(48, 50)
+  await compact().then(compact)
+  const points = async () => (await new CatalogReader(bucket, clock).read()).blocks.find((one) => one.resolutionMs > 0)!
+  zero(disk, `/bucket/${(await points()).ulid}/chunks/000001`)
+
+  clock.jumpWall(100 * hour)
+  await compact()
+  expect([history.status().removals.expired, await findDamage(bucket, await points())]).toEqual([1, null])
+})
+
+it('a block that passes its check but cannot be merged is given up after three tries', async () => {
   const { disk, blocks, clock, history, compact } = await worldWith({ compacts: 'on' })
   const { ulid } = blocks[1]!
-  const path = `/bucket/${ulid}/chunks/000001`
-  disk.write(path, disk.read(path).fill(0, 8))
+  // Only a merge reads this file
+  disk.write(`/bucket/${ulid}/tombstones`, new Uint8Array(20).fill(1))
   const first = ['0-2', '2-4', '4-6', '6-8']
   for (let tries = 1; tries < 3; tries++) {
     expect(await compact()).toEqual([...first, '8-16', '16-18'])
@@ -67,7 +148,7 @@ it('a damaged block is given up after three tries, and never holds up others', a
   expect(JSON.parse(new TextDecoder().decode(disk.read(`/bucket/${ulid}/no-compact-mark.json`)))).toEqual({
     id: ulid,
     version: 1,
-    details: expect.stringContaining('given up after 3 tries: cannot compact blocks'),
+    details: expect.stringContaining('given up after 3 tries: cannot read'),
     no_compact_time: Math.floor(clock.nowMs() / 1000),
     reason: 'manual',
   })

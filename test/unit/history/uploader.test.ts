@@ -66,6 +66,18 @@ it('uploads the oldest first, and keeps what is not in the bucket', async () => 
   await history.close()
 })
 
+it.each(['chunks/000001', 'index', 'meta.json'])('a block with a truncated %s stops no other upload', async (file) => {
+  const disk = simulatedDisk(seededRng(1))
+  const [first, second] = waiting(disk)
+  const path = `${waitingDirectory('/history')}/${first!.ulid}/${file}`
+  disk.write(path, disk.read(path).slice(0, 8))
+  const { history, bucketDisk } = open(disk)
+  await expect(history.upload()).rejects.toThrow('cannot upload the damaged block')
+  expect([bucketDisk.list('/bucket'), history.status().uploads]).toEqual([[second!.ulid], { done: 1, failed: 1 }])
+  await history.upload()
+  await history.close()
+})
+
 it('a crash at any step of an upload loses no block', async () => {
   const count = async (): Promise<number> => {
     const disk = simulatedDisk(seededRng(1))
