@@ -101,7 +101,8 @@ const noWindow = 0xff
 
 /**
  * Encodes samples [from, to) of the columns as one chunk with their start times, at most 65,535 samples.
- * Writes the same bits as Prometheus.
+ * Writes the same bits as Prometheus, with one exception. From sample 127 on, Prometheus stores a start time even if
+ * there is none, because one may yet be appended. That takes three bytes a sample, and a finished chunk need not do so.
  * The columns are those of encodeXor; startTimes null: no start time is known.
  */
 export function encodeXor2(
@@ -144,7 +145,7 @@ export function encodeXor2(
       }
     }
     if (!stale) window.keep(high, low)
-    starting.put(writer, index, time, timeBefore, startTimes === null ? 0 : startTimes[i]!)
+    if (startTimes !== null) starting.put(writer, index, time, timeBefore, startTimes[i]!)
   }
   const chunk = writer.written()
   chunk[0] = (to - from) >>> 8

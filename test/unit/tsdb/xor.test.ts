@@ -30,6 +30,18 @@ describe('XOR2 chunks', () => {
       }),
     )
   })
+
+  it('take no more space than XOR chunks, also with the 480 samples of a block', () => {
+    const times = Float64Array.from({ length: 480 }, (_, i) => 1_700_000_000_000 + i * 15_000)
+    const values = times.map((_, i) => Math.floor(i / 3))
+    const bits = new Uint32Array(values.buffer)
+    const chunk = encodeXor2(times, bits, null, 0, 480)
+    expect(chunk.length).toBeLessThanOrEqual(encodeXor(times, bits, 0, 480).length)
+
+    const into = new SampleColumns(480)
+    decodeXor2(chunk, -Infinity, Infinity, into)
+    expect([into.times.subarray(0, into.length), into.values.subarray(0, into.length)]).toEqual([times, values])
+  })
 })
 
 describe('XOR chunks', () => {
