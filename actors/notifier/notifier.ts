@@ -160,14 +160,19 @@ export class Notifier<R> {
    * for a separate Alertmanager.
    */
   #sendToOwn(alerts: readonly OutgoingAlert[]): void {
-    const { own } = this.#deps
+    const { own, clock } = this.#deps
     if (own === null) return
 
     const naming = [...this.#entries.values()].filter(({ ownUrls }) => ownUrls.length > 0)
     const relabellings = naming.length === 0 ? [null] : new Set(naming.map((entry) => entry.relabelAlerts))
     for (const relabel of relabellings) {
       const batch = relabel === null ? alerts : relabelAlerts(alerts, emptyLabels, relabel)
-      const counter = own.take(batch) ? this.#metrics.sent : this.#metrics.errors
+      if (batch.length === 0) continue
+
+      const startedMs = clock.monotonicMs()
+      const isAccepted = own.take(batch)
+      if (isAccepted) this.#metrics.observeLatency(ownLabel, (clock.monotonicMs() - startedMs) / 1000)
+      const counter = isAccepted ? this.#metrics.sent : this.#metrics.errors
       counter.labels(ownLabel).inc(batch.length)
     }
   }

@@ -133,6 +133,8 @@ it('the own Alertmanager gets each alert once and counts once, however often it 
     alertmanagers_discovered: 1,
     'sent_total embedded': 1,
     'errors_total embedded': 0,
+    'latency_seconds_count embedded': 1,
+    'latency_histogram_seconds_count embedded': 1,
   })
 })
 
