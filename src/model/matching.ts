@@ -1,16 +1,17 @@
 // Compiles label matchers. Plain patterns are tested with string operations, all others with RE2.
 // Also provides information for looking up values in an index.
 //
-// A plain pattern has a shape (regex-shape.ts): alternatives that are literals or globs. A glob is literals with a gap
-// before, between and after them, which is `any` (`.*`), `some` (`.+`) or `none`.
+// A plain pattern has a shape (regex-shape.ts): alternatives that are literals, literals with single dots, or globs. A
+// glob is literals with a gap before, between and after them, which is `any` (`.*`), `some` (`.+`) or `none`.
 
+import { dottedPrefixes, dottedTest } from './patterns/dotted-literals.ts'
 import { keyPart } from './labels.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { compileLimit, memoryExcess } from '../base/memory/client-memory.ts'
 import { threadCaches } from '../base/memory/thread-caches.ts'
 import type { Matcher, MatchKind } from './matcher.ts'
 import { compileRegex, type Regex } from './regex.ts'
-import { isPrefix, regexPrefix, regexShape, type Glob, type Shape } from './regex-shape.ts'
+import { isPrefix, regexPrefix, regexShape, type Glob, type Shape } from './patterns/regex-shape.ts'
 import { regexBytes } from '../base/memory/regex-size.ts'
 
 export interface CompiledMatcher {
@@ -84,9 +85,13 @@ function measurePattern(source: string): number {
   const shape = regexShape(source)
   if (shape === null) return 2 * regexBytes(source)
   const textsBytes = (texts: readonly string[]): number => texts.reduce((sum, text) => sum + 150 + 4 * text.length, 0)
+  const dottedBytes = shape.dotted.reduce(
+    (sum, { lengths, keys }) => sum + 300 + textsBytes(keys) + 50 * lengths.length * keys.length,
+    0,
+  )
   const shapeBytes = shape.globs.reduce(
     (sum, glob) => sum + 300 + textsBytes(glob.literals),
-    2_000 + textsBytes(shape.literals),
+    2_000 + textsBytes(shape.literals) + dottedBytes,
   )
   return hasManyGlobs(shape) ? shapeBytes + regexBytes(source) : shapeBytes
 }
@@ -154,7 +159,7 @@ function compilePattern(matcher: Matcher): CompiledMatcher {
 
   // The pattern ignores case, and the shape's literals are in lower case
   if (shape.foldCase) {
-    const folded = alternativesTest(shape.literals, shape.globs)
+    const folded = alternativesTest(shape)
     let exact: Test | null = null
     // Some non-ASCII letters are equal to ASCII letters if case is ignored, such as the Kelvin sign. RE2 handles them
     return ready(
@@ -173,22 +178,25 @@ function compilePattern(matcher: Matcher): CompiledMatcher {
     const prefix = regexPrefix(source)
     return ready(regexTest(compileRegex(source, { anchored: true }), prefix), null, prefix)
   }
-  if (shape.globs.length === 0) return ready(alternativesTest(literals, []), literals, commonPrefix(literals))
+  if (shape.globs.length + shape.dotted.length === 0)
+    return ready(literalsTest(literals), literals, commonPrefix(literals))
 
   // The text with which each alternative begins; '' if it begins with a wildcard
-  const starts = [...literals, ...shape.globs.map((glob) => (glob.gaps[0] === 'none' ? (glob.literals[0] ?? '') : ''))]
+  const starts = [
+    ...literals,
+    ...dottedPrefixes(shape.dotted),
+    ...shape.globs.map((glob) => (glob.gaps[0] === 'none' ? (glob.literals[0] ?? '') : '')),
+  ]
   const all = shape.globs.some((glob) => glob.literals.length === 0 && glob.gaps[0] === 'any')
-  return ready(all ? () => true : alternativesTest(literals, shape.globs), null, all ? '' : commonPrefix(starts), all)
+  return ready(all ? () => true : alternativesTest(shape), null, all ? '' : commonPrefix(starts), all)
 }
 
-function alternativesTest(literals: readonly string[], globs: readonly Glob[]): Test {
-  const inSet = literalsTest(literals)
-  if (globs.length === 0) return inSet
-
+function alternativesTest({ literals, globs, dotted }: Shape): Test {
   const prefixes = globs.length > fewGlobs ? globs.filter(isPrefix) : []
   const tests = (prefixes.length === 0 ? globs : globs.filter((glob) => !isPrefix(glob))).map(globTest)
   if (prefixes.length > 0) tests.push(prefixTest(prefixes))
-  if (literals.length > 0) tests.push(inSet)
+  if (literals.length > 0) tests.push(literalsTest(literals))
+  if (dotted.length > 0) tests.push(dottedTest(dotted))
   if (tests.length === 1) return tests[0]!
   return (text) => {
     for (const test of tests) if (test(text)) return true

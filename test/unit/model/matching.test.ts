@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { compileMatcher } from '../../../src/model/matching.ts'
 import { compileRegex, regexProblem } from '../../../src/model/regex.ts'
+import { regexShape } from '../../../src/model/patterns/regex-shape.ts'
 import { isLong } from '../../support/long-tests.ts'
 
 describe('matchers', () => {
@@ -14,6 +15,8 @@ describe('matchers', () => {
     ['[45]..', null, '', ['404', '5\n0'], ['304', '40']],
     ['[a-c]1', ['a1', 'b1', 'c1'], '', ['b1'], ['d1', '-1']],
     ['a\\.b', ['a.b'], 'a.b', ['a.b'], ['axb']],
+    ['n1.a|n22.b|n', null, 'n', ['n1.a', 'n1\na', 'n22😀b', 'n'], ['n1a', 'n1..a', 'n1.b', 'n22.']],
+    ['(n1.a|n2.b):80', null, 'n', ['n1.a:80', 'n2-b:80'], ['n1.a', 'n2.a:80']],
     ['.*', null, '', ['', 'a', 'a\nb'], []],
     ['.+', null, '', ['a', '\n', '😀'], ['']],
     ['foo.*', null, 'foo', ['foo', 'foo\nbar'], ['fo', 'xfoo']],
@@ -124,6 +127,22 @@ describe('matchers', () => {
       { numRuns: isLong ? 8_000 : 2_000, seed: 7 },
     )
     expect(shaped).toBeGreaterThan(400)
+  })
+
+  it('alternatives with unescaped dots need no RE2, and agree with it', () => {
+    const text = (...units: string[]) => fc.string({ unit: fc.constantFrom(...units), maxLength: 4 })
+    const patterns = fc.array(text('a', '.', '.', '😀'), { minLength: 1, maxLength: 5 }).map((all) => all.join('|'))
+    const values = fc.array(text('a', 'b', '\n', '😀', '😁'), { minLength: 20, maxLength: 20 })
+    fc.assert(
+      fc.property(patterns, values, (plain, texts) => {
+        const expected = texts.filter((one) => compileRegex(plain, { anchored: true }).test(one))
+        for (const value of [plain, `(${plain})`]) {
+          expect(regexShape(value)).not.toBeNull()
+          expect(texts.filter(compileMatcher({ name: 'a', kind: '=~', value }).matches)).toEqual(expected)
+        }
+      }),
+      { numRuns: 300, seed: 7 },
+    )
   })
 
   it('long lists of hosts stay sets, in groups and with wildcards behind', () => {

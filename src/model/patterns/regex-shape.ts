@@ -1,7 +1,8 @@
-// Recognizes simple patterns, which most matchers have (literals, alternations, `.*`, `.+`, small classes), without the
-// RE2 engine. They can be tested with string operations, and looked up in an index. All other patterns have no shape,
-// and are left to RE2.
-import { appendAll } from '../base/append-all.ts'
+// Recognizes simple patterns, which most matchers have (literals, alternations, `.`, `.*`, `.+`, small classes),
+// without the RE2 engine. They can be tested with string operations, and looked up in an index. All other patterns have
+// no shape, and are left to RE2.
+import { appendAll } from '../../base/append-all.ts'
+import { groupByDots, type DottedGroup, type DottedLiteral } from './dotted-literals.ts'
 
 /**
  * An alternative of a pattern: literals with wildcards between them. gaps[i] is before literals[i], the last gap behind
@@ -19,6 +20,8 @@ export type Shape = Readonly<{
   /** Alternatives that are plain values. */
   literals: readonly string[]
   globs: readonly Glob[]
+  /** Alternatives whose only wildcards are single dots. */
+  dotted: readonly DottedGroup[]
   /**
    * Whether the case of ASCII letters is ignored (the pattern starts with `(?i)`). All literals are then lower-case
    * ASCII.
@@ -32,6 +35,8 @@ const globsMax = 4096
 const alternativesMax = 100_000
 /** Combinations of consecutive groups: `(a|b)(c|d|e)` has six. */
 const productMax = 1024
+/** Groups of alternatives with dots in the same places. All IPv4 addresses together have 81. */
+const dottedGroupsMax = 256
 /** Texts and wildcards in one alternative. */
 const partsMax = 64
 /** Nesting of groups. */
@@ -39,15 +44,17 @@ const depthMax = 20
 /** The text of all alternatives together. Combining groups repeats the text around them. */
 const charactersMax = 2 << 20
 
-/** A concatenation: text and wildcards, in order. */
-type Sequence = readonly (Readonly<{ text: string }> | Readonly<{ gap: 'any' | 'some' }>)[]
+/** A concatenation: text and wildcards, in order. The gap `one` is a single dot. */
+type Sequence = readonly (Readonly<{ text: string }> | Readonly<{ gap: 'any' | 'some' | 'one' }>)[]
 
 /** @returns the shape of `^(?s:source)$`, or null if the pattern is not simple. */
 export function regexShape(source: string): Shape | null {
   if (source.length > 1 << 20 || !source.isWellFormed()) return null
-  const plain = plainAlternatives(source)
-  if (plain !== null) return { literals: plain, globs: [], foldCase: false }
+  const shape = plainShape(source) ?? parsedShape(source)
+  return shape !== null && shape.dotted.length <= dottedGroupsMax ? shape : null
+}
 
+function parsedShape(source: string): Shape | null {
   const flags = /^\(\?(s|i|si|is)\)/.exec(source)
   const foldCase = flags !== null && flags[1]!.includes('i')
   const reader = new ShapeReader(source, flags === null ? 0 : flags[0].length)
@@ -60,14 +67,22 @@ export function regexShape(source: string): Shape | null {
 
   const literals: string[] = []
   const globs: Glob[] = []
+  const dotted: DottedLiteral[] = []
   for (const sequence of sequences) {
+    const texts = foldCase ? null : toDotted(sequence)
+    if (texts !== null) {
+      dotted.push(texts)
+      continue
+    }
     if (foldCase && !sequence.every((part) => !('text' in part) || ascii.test(part.text))) return null
     const glob = toGlob(sequence, foldCase)
     if (glob === null) return null
     if (glob.gaps.every((gap) => gap === 'none')) literals.push(glob.literals.join(''))
     else globs.push(glob)
   }
-  return globs.filter((glob) => !isPrefix(glob)).length > globsMax ? null : { literals, globs, foldCase }
+  return globs.filter((glob) => !isPrefix(glob)).length > globsMax
+    ? null
+    : { literals, globs, dotted: groupByDots(dotted), foldCase }
 }
 
 /** `literal.*` or `literal.+` */
@@ -96,9 +111,17 @@ export function regexPrefix(source: string): string {
   return optional ? prefix : prefix + last
 }
 
-/** The alternatives of `a|b|c` without special characters, in any number. Null for any other pattern. */
-function plainAlternatives(source: string): string[] | null {
-  return /[\\.+*?()[\]{}^$]/.test(source) ? null : source.split('|')
+/** The fast path for `a|b.c|d`, with no other special characters. Null for any other pattern. */
+function plainShape(source: string): Shape | null {
+  if (/[\\+*?()[\]{}^$]/.test(source)) return null
+  const literals: string[] = []
+  const dotted: DottedLiteral[] = []
+  for (const text of source.split('|')) {
+    if (text.includes('.')) dotted.push(text.split('.', partsMax + 1))
+    else literals.push(text)
+  }
+  if (dotted.length > alternativesMax || dotted.some(({ length }) => length > partsMax)) return null
+  return { literals, globs: [], dotted: groupByDots(dotted), foldCase: false }
 }
 
 // oxlint-disable-next-line no-control-regex
@@ -197,6 +220,10 @@ class ShapeReader {
     const c = this.source[this.at]!
     if (c === '.') {
       const repeat = this.source[this.at + 1]
+      if (!isRepeat(repeat)) {
+        this.at++
+        return [[{ gap: 'one' }]]
+      }
       if (repeat !== '*' && repeat !== '+') return null
       this.at += 2
       if (this.source[this.at] === '?') this.at++ // a lazy repetition matches the same values
@@ -275,9 +302,20 @@ function isRepeat(c: string | undefined): boolean {
   return c === '*' || c === '+' || c === '?' || c === '{'
 }
 
+/** Null unless the sequence has single dots, and no other wildcards. */
+function toDotted(sequence: Sequence): DottedLiteral | null {
+  const texts = ['']
+  for (const part of sequence) {
+    if ('text' in part) texts[texts.length - 1] += part.text
+    else if (part.gap === 'one') texts.push('')
+    else return null
+  }
+  return texts.length > 1 ? texts : null
+}
+
 /**
- * Joins neighbouring texts, and neighbouring wildcards: `.*.+` is `.+`. Null for `.+.+`, because no `Gap` stands for at
- * least two characters.
+ * Joins neighbouring texts, and neighbouring wildcards: `.*.+` is `.+`. Null for `.` and `.+.+`, for which there is no
+ * `Gap`.
  */
 function toGlob(sequence: Sequence, foldCase: boolean): Glob | null {
   const literals: string[] = []
@@ -285,7 +323,7 @@ function toGlob(sequence: Sequence, foldCase: boolean): Glob | null {
   for (const part of sequence) {
     const last = gaps.length - 1
     if ('gap' in part) {
-      if (gaps[last] === 'some' && part.gap === 'some') return null
+      if (part.gap === 'one' || (gaps[last] === 'some' && part.gap === 'some')) return null
       if (gaps[last] !== 'some') gaps[last] = part.gap
     } else {
       const text = foldCase ? part.text.toLowerCase() : part.text

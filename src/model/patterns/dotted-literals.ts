@@ -1,0 +1,60 @@
+// Tests alternatives that are literals but for single dots, such as `ip-10-0-1-7.ec2.internal`. Programs put thousands
+// of host names into a pattern without escaping them, and RE2 would spend most of a query's time on compiling it.
+//
+// Alternatives with their dots in the same places form a group. A value takes one lookup in each group of its length,
+// without the characters at those places.
+
+/** The texts around the dots of an alternative: `a.b..` is ['a', 'b', '', '']. */
+export type DottedLiteral = readonly string[]
+
+/** `lengths`: those of the texts around the dots. `keys`: each alternative without its dots. */
+export type DottedGroup = Readonly<{ lengths: readonly number[]; keys: readonly string[] }>
+
+export function groupByDots(alternatives: readonly DottedLiteral[]): DottedGroup[] {
+  const lengthsOf = (texts: DottedLiteral): number[] => texts.map(({ length }) => length)
+  const groups = Map.groupBy(alternatives, (texts) => lengthsOf(texts).join())
+  return Array.from(groups.values(), (group) => ({
+    lengths: lengthsOf(group[0]!),
+    keys: group.map((texts) => texts.join('')),
+  }))
+}
+
+/** The text before the first dot of each alternative. */
+export function dottedPrefixes(groups: readonly DottedGroup[]): string[] {
+  return groups.flatMap(({ lengths, keys }) => keys.map((key) => key.slice(0, lengths[0])))
+}
+
+const surrogate = /[\ud800-\udfff]/
+
+export function dottedTest(groups: readonly DottedGroup[]): (value: string) => boolean {
+  const all = groups.map(({ lengths, keys }) => ({
+    lengths,
+    keys: new Set(keys),
+    valueLength: keys[0]!.length + lengths.length - 1,
+  }))
+  const byLength = Map.groupBy(all, ({ valueLength }) => valueLength)
+
+  return (value) => {
+    // A dot matches both halves of a surrogate pair, so the length of such a value does not tell its group
+    const candidates = surrogate.test(value) ? all : byLength.get(value.length)
+    if (candidates === undefined) return false
+    for (const { lengths, keys } of candidates) {
+      const key = keyOf(value, lengths)
+      if (key !== null && keys.has(key)) return true
+    }
+    return false
+  }
+}
+
+/** The value without the characters that the dots match; null if it is too short or too long. */
+function keyOf(value: string, lengths: readonly number[]): string | null {
+  let at = lengths[0]!
+  let key = value.slice(0, at)
+  for (let i = 1; i < lengths.length; i++) {
+    if (at >= value.length) return null
+    const start = at + (value.codePointAt(at)! > 0xffff ? 2 : 1)
+    at = start + lengths[i]!
+    key += value.slice(start, at)
+  }
+  return at === value.length ? key : null
+}
