@@ -133,6 +133,8 @@ export class PagedFile {
   readonly size: number
   readonly #disk: PagedFiles
   readonly cache: PageCache
+  /** The cached symbols of an index file, by reference. Only `cache.symbols` changes them. */
+  readonly symbols = new Map<number, string>()
   readonly #decodedNames = new Set<string>()
   #file: ReturnType<PagedFiles['open']> | null = null
 
@@ -217,6 +219,7 @@ export class PagedFile {
 
   close(): void {
     this.cache.drop(this, this.#decodedNames)
+    this.cache.symbols.drop(this.symbols)
     this.#decodedNames.clear()
     this.#file?.close()
     this.#file = null

@@ -21,6 +21,13 @@ export class SymbolCache {
     this.#bytes += entryBytes + text.length
   }
 
+  /** Frees the symbols of an index that is closed. */
+  drop(map: Map<number, string>): void {
+    for (const text of map.values()) this.#bytes -= entryBytes + text.length
+    map.clear()
+    this.#maps.delete(map)
+  }
+
   clear(): void {
     for (const map of this.#maps) map.clear()
     this.#maps.clear()

@@ -21,7 +21,7 @@ export class Symbols {
   readonly #end: number
   /** File offsets of symbols 0, 32, 64, … and of the end, relative to #start. */
   readonly #places: Uint32Array
-  readonly #remembered = new Map<number, string>()
+  readonly #remembered: Map<number, string>
 
   /** Reads and checks the section once. Throws STORAGE_CORRUPT. */
   constructor(file: PagedFile, version: number, offset: number) {
@@ -30,6 +30,7 @@ export class Symbols {
     const length = view.getUint32(0)
     this.count = view.getUint32(4)
     this.#file = file
+    this.#remembered = file.symbols
     this.#version = version
     this.#start = offset + 4
     this.#end = offset + 4 + length

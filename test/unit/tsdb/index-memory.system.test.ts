@@ -50,6 +50,23 @@ it('keeps the symbols of all indexes while they fit, and within one limit when t
   expect([counts[99], Math.max(...counts)]).toEqual([100, 100])
 })
 
+it('frees the symbols of a closed index, and their part of the limit', () => {
+  const { disk } = written(Infinity)
+  const cache = new PageCache(0)
+  const read = () => {
+    const file = new PagedFile(disk, cache, '/block/index')
+    const { symbols } = new IndexReader(file)
+    for (let i = 0; i < 20; i++) symbols.lookup(i)
+    return file
+  }
+  const staying = read()
+  for (let i = 0; i < 50; i++) {
+    const file = read()
+    file.close()
+    expect([file.symbols.size, staying.symbols.size]).toEqual([0, 20])
+  }
+})
+
 it.each([400, 13_000])('reads no page for each of %i symbols in random order', (count) => {
   const disk = new MemoryDisk()
   disk.makeDirectory('/block')
