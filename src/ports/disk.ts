@@ -28,7 +28,7 @@ export interface Disk {
    */
   makePrivate?(path: string): boolean
   rename(from: string, to: string): void
-  /** Adds a second name for the same file. */
+  /** Adds a second name for a file that no longer changes. Copies it if the file system has no hard links. */
   link(from: string, to: string): void
   /** Removes a file, or a directory with its contents. Does nothing if it is missing. */
   remove(path: string): void
@@ -41,6 +41,8 @@ export interface Disk {
    * Throws UNAVAILABLE if another process has the lock.
    */
   lock(path: string): DiskLock
+  /** Disks that are always local lack this method. */
+  isOnNfs?(path: string): boolean
   /** Free and total bytes of the file system with this path. */
   space(path: string): { freeBytes: number; totalBytes: number }
 }

@@ -6,7 +6,9 @@ import { PromhiveError } from '../../base/errors.ts'
 import { pathExists } from './exists.ts'
 import { errnoOf, isShortage } from '../../base/file-errors.ts'
 import type { Disk, DiskFile } from '../disk.ts'
+import { checkRoom } from '../disk-reserve.ts'
 import { isForeignFile } from '../foreign-files.ts'
+import { linkOrCopy } from './link.ts'
 import { lockFile } from './lock.ts'
 
 export function nodeDisk(): Disk {
@@ -34,7 +36,7 @@ export function nodeDisk(): Disk {
       attempt('create directory', path, () => void fs.mkdirSync(path, { recursive: true, mode: 0o777 })),
     makePrivate,
     rename: (from, to) => attempt('rename', from, () => fs.renameSync(from, to)),
-    link: (from, to) => attempt('link', from, () => fs.linkSync(from, to)),
+    link: (from, to) => attempt('link', from, () => linkOrCopy(from, to, (bytes) => checkRoom({ space }, to, bytes))),
     remove: (path) => attempt('remove', path, () => fs.rmSync(path, { recursive: true, force: true })),
     syncDirectory(path) {
       attempt('sync directory', path, () => {
@@ -55,7 +57,20 @@ export function nodeDisk(): Disk {
         })
       }),
     lock: lockFile,
+    isOnNfs,
     space: (path) => attempt('measure the space of', path, () => space(path)),
+  }
+}
+
+/** NFS_SUPER_MAGIC of Linux. */
+const nfsType = 0x6969
+
+function isOnNfs(path: string): boolean {
+  try {
+    return fs.statfsSync(path).type === nfsType
+  } catch {
+    // Only a warning depends on it
+    return false
   }
 }
 

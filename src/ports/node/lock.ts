@@ -14,6 +14,9 @@
 // process closes the file. The start continues meanwhile. POSIX locks are released when the process closes any
 // descriptor of the file. So no other code in this process may open the file, and the descriptor of the BSD lock is
 // closed after that of SQLite.
+//
+// NFS and SMB turn a BSD lock into a lock on all bytes, which conflicts with this process' own POSIX lock. It is not
+// needed there, because the POSIX lock then excludes a Prometheus too.
 import * as fs from 'node:fs'
 import type * as Sqlite from 'node:sqlite'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -36,12 +39,10 @@ export function lockFile(path: string): DiskLock {
     throw new PromhiveError('INTERNAL', `cannot lock ${path}: needs Node 22.13 or newer`, { path })
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const before = identity(path, true)
-    let database: Sqlite.DatabaseSync | undefined
+    let database: Sqlite.DatabaseSync
     try {
-      database = new sqlite.DatabaseSync(path, { timeout: 0 })
-      database.exec('PRAGMA journal_mode = MEMORY; PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE')
+      database = takePosixLock(sqlite, path)
     } catch (thrown) {
-      database?.close()
       const code = (thrown as { errcode?: unknown }).errcode
       if (code === sqliteNotDatabase || code === sqliteCorrupt) {
         fs.truncateSync(path) // older versions of Prometheus write their process id into the file, which has no meaning here
@@ -57,11 +58,23 @@ export function lockFile(path: string): DiskLock {
     const file = fs.openSync(path, 'r')
     const lock: Held = { database, file, isForeign: false }
     held.add(lock)
-    const settled = lockAsPrometheus(path, file)
+    const settled = lockAsPrometheus(sqlite, path, file)
     settled.catch(() => void (lock.isForeign = true)) // callers that wait for it handle the error
     return { settled, release: () => release(path, lock) }
   }
   throw new PromhiveError('INTERNAL', `cannot lock ${path}: it kept changing`, { path })
+}
+
+/** Closing the result releases the lock. Throws SQLite's errors. */
+function takePosixLock(sqlite: typeof Sqlite, path: string): Sqlite.DatabaseSync {
+  const database = new sqlite.DatabaseSync(path, { timeout: 0 })
+  try {
+    database.exec('PRAGMA journal_mode = MEMORY; PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE')
+    return database
+  } catch (thrown) {
+    database.close()
+    throw thrown
+  }
 }
 
 /** Loads SQLite without the warning of Node 22 that it is experimental, which would not help users. */
@@ -96,26 +109,49 @@ const settleMs = 10_000
  * Rejects if a Prometheus has the lock. If `flock` is not installed, or on other systems, no lock is taken,
  * and a Prometheus is not prevented from starting.
  */
-function lockAsPrometheus(path: string, file: number): Promise<void> {
-  if (process.platform !== 'linux') return Promise.resolve()
+async function lockAsPrometheus(sqlite: typeof Sqlite, path: string, file: number): Promise<void> {
+  if (process.platform !== 'linux') return
+  const outcome = await takeBsdLock(path, file)
+  if (outcome === 'taken') return
+
+  const foreign = holder(path, 'FLOCK')
+  if (foreign !== null) throw heldBy(path, foreign)
+  // A holder in another container is not listed, so only a test tells it from a conflict with the own lock
+  if (outcome === 'busy' && !(await doLockKindsConflict(sqlite, `${path}.test`))) throw heldBy(path, null)
+}
+
+/** `unknown`: `flock` is not installed, or has failed for another reason than a conflict. */
+function takeBsdLock(path: string, file: number): Promise<'taken' | 'busy' | 'unknown'> {
   // Loaded only if a lock is needed, because storage workers have disks too, and never need it
   const { spawn } = process.getBuiltinModule('node:child_process')
   return new Promise((resolve, reject) => {
     const child = spawn('flock', ['-x', '-n', '3'], { stdio: ['ignore', 'ignore', 'ignore', file], timeout: settleMs })
-    const unlessHeld = (): void => {
-      const foreign = holder(path, 'FLOCK')
-      if (foreign === null) resolve()
-      else reject(heldBy(path, foreign))
-    }
     child.on('error', (error) =>
       isShortage(error)
         ? reject(new PromhiveError('UNAVAILABLE', `cannot lock ${path}: ${error.message}`, { path }, error))
-        : unlessHeld(),
+        : resolve('unknown'),
     )
-    child.on('exit', (code) =>
-      code === 0 ? resolve() : code === 1 ? reject(heldBy(path, holder(path, 'FLOCK'))) : unlessHeld(),
-    )
+    child.on('exit', (code) => resolve(code === 0 ? 'taken' : code === 1 ? 'busy' : 'unknown'))
   })
+}
+
+/** Takes both kinds of lock on a temporary file that no other process uses. */
+async function doLockKindsConflict(sqlite: typeof Sqlite, path: string): Promise<boolean> {
+  let database: Sqlite.DatabaseSync | undefined
+  let file: number | undefined
+  try {
+    fs.rmSync(path, { force: true })
+    // Follows no symbolic link, which matters when root runs a tool on the service's directory
+    file = fs.openSync(path, 'wx')
+    database = takePosixLock(sqlite, path)
+    return (await takeBsdLock(path, file)) === 'busy'
+  } catch (thrown) {
+    throw new PromhiveError('UNAVAILABLE', `cannot test locks with ${path}: ${messageOf(thrown)}`, { path }, thrown)
+  } finally {
+    database?.close()
+    if (file !== undefined) fs.closeSync(file)
+    fs.rmSync(path, { force: true })
+  }
 }
 
 /** Device, number and creation time of the file; '' if there is none. */

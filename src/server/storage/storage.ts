@@ -156,6 +156,11 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
   const ownDirectory = `${dataDirectory}/promhive`
   const startedMs = clock.monotonicMs()
   makeDurableDirectory(disk, ownDirectory)
+  if (disk.isOnNfs?.(dataDirectory) === true)
+    deps.logger.warn(
+      { path: dataDirectory, fs_type: 'NFS_SUPER_MAGIC' },
+      'This filesystem is not supported and may lead to data corruption and data loss. Prefer a local disk to NFS.',
+    )
   const lock = options.lockFile ? disk.lock(`${dataDirectory}/lock`) : null
 
   let startedWorkers = null as StorageWorkers | null
