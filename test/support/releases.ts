@@ -5,7 +5,17 @@ import { join } from 'node:path'
 import { root } from './server.ts'
 
 /** Commits of the releases, oldest first. */
-export const releases = ['cd85ae3', '494b5ae', '80019cb', 'ea783b1', '69c792d5', '397c80a7', '08f755e0', 'd97f5c85']
+export const releases = [
+  'cd85ae3',
+  '494b5ae',
+  '80019cb',
+  'ea783b1',
+  '69c792d5',
+  '397c80a7',
+  '08f755e0',
+  'd97f5c85',
+  '6b3aa632',
+]
 
 /**
  * The launcher of a release: of a built checkout in $RELEASES/‹commit›, or else of its sources,
