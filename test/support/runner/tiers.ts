@@ -7,9 +7,10 @@ const folders = {
   system: ['sim', 'e2e', 'peers', 'twin'],
   resources: ['fuzz'],
   long: ['bench'],
-  // These need the package registry or a container engine
+  // These need the package registry, a container engine or a cluster
   install: ['install'],
   containers: ['containers'],
+  kubernetes: ['kubernetes'],
 }
 export type Tier = keyof typeof folders
 export const tiers = Object.keys(folders) as Tier[]

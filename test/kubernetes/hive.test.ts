@@ -1,0 +1,68 @@
+// Maintenance of a hive, as fast as Kubernetes allows it, under writes and outages. Each test continues from the one
+// before.
+import { execFileSync } from 'node:child_process'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { mergeValues } from '../../src/cli/tool/chart/helm-values.ts'
+import { imageValues, Installation, patiently, skipped, stepMs } from '../support/kubernetes/installation.ts'
+import {
+  expectNoFalseAlerts,
+  expectNothingLost,
+  reportOf,
+  startWorkload,
+  workloadValues,
+} from '../support/kubernetes/workload-checks.ts'
+import { temporaryDirectory } from '../support/processes.ts'
+import { releases } from '../support/releases.ts'
+import { root } from '../support/server.ts'
+
+const previousImage = process.env['PROMHIVE_PREVIOUS_IMAGE']
+const pods = ['promhive-0', 'promhive-1', 'promhive-2']
+const values = mergeValues(workloadValues, {
+  hive: { enabled: true },
+  server: { replicaCount: 3 },
+  alertmanager: { replicaCount: 2 },
+})
+
+async function deployPreviousRelease(installation) {
+  const { path, remove } = temporaryDirectory()
+  execFileSync('sh', ['-c', 'git archive "$0" charts | tar -x -C "$1"', releases.at(-1), path], { cwd: root })
+  await installation.deploy({ ...values, ...imageValues(previousImage) }, join(path, 'charts/promhive')).finally(remove)
+}
+
+describe.skipIf(skipped)(`a hive ${skipped}`, { timeout: stepMs }, () => {
+  const installation = new Installation()
+
+  beforeAll(async () => {
+    await (previousImage ? deployPreviousRelease(installation) : installation.deploy(values))
+    await startWorkload(installation)
+  }, stepMs)
+  afterAll(() => installation.remove(), stepMs)
+
+  it.skipIf(!previousImage)('is upgraded from the last release', async () => {
+    await installation.deploy(values)
+    await expectNothingLost(installation, pods)
+  })
+
+  it('has all shards throughout a rolling restart', async () => {
+    const before = await reportOf(installation)
+    await installation.restart('promhive', 'promhive-alertmanager')
+    await expectNothingLost(installation, pods)
+    expect((await reportOf(installation)).queries.warned).toBe(before.queries.warned)
+  })
+
+  it('gets new volumes in turn', async () => {
+    const volumeOf = async (pod) => (await installation.object(`pvc/data-${pod}`)).metadata.uid
+    const before = await Promise.all(pods.map(volumeOf))
+    for (const pod of pods.toReversed()) {
+      await installation.kubectl(`delete pvc data-${pod} --wait=false`)
+      await installation.evict(pod)
+    }
+    await installation.ready(...pods)
+    for (const pod of pods) expect(before).not.toContain(await volumeOf(pod))
+    await expectNothingLost(installation, pods)
+    await expect.poll(() => installation.values('sum(promhive_storage_losses)'), patiently).toEqual([0])
+  })
+
+  it('has no false alerts afterwards', () => expectNoFalseAlerts(installation))
+})
