@@ -135,10 +135,7 @@ export class WorkerShards {
         return this.#recordGap(this.#shard(message.shard))
       // The log has lost its records after `last`
       case 'regressed':
-        this.#shard(message.shard).regress(message.last)
-        deletions.regress(message.shard, message.last)
-        snapshots.regressed(this.#shard(message.shard), message.last)
-        return
+        return this.#regress(this.#shard(message.shard), message.last)
       // A new log, which begins at `first`, replaces a lost one
       case 'replaced':
         deletions.lose(message.shard, this.#shard(message.shard).applied, message.first)
@@ -155,6 +152,7 @@ export class WorkerShards {
       // The replay of the log is over
       case 'caughtUp':
         this.#rejectTimesOfBlocks(this.#shard(message.shard))
+        this.#checkEndOfLog(this.#shard(message.shard))
         this.#caughtUp.add(message.shard)
         this.#shard(message.shard).recent = this.#deps.recent
         this.#machines.get(message.shard)!.send({ type: 'caughtUp' })
@@ -174,6 +172,39 @@ export class WorkerShards {
 
   #shard(id: number): Shard {
     return this.#deps.shards.get(id)!
+  }
+
+  /**
+   * Detects the loss of records that no snapshot has, but that the manifest or the decisions refer to. In a hive, such
+   * records may still arrive, and a new log never reuses offsets.
+   */
+  #checkEndOfLog(shard: Shard): void {
+    const { setup, deletions, log } = this.#deps
+    const { id, applied, decisions } = shard
+    if (setup.hive !== undefined) return
+    const hasLostDeletions = deletions.areAhead(id, applied) || deletions.after(id, applied).length > 0
+    if (!hasLostDeletions && decisions?.isAhead(applied) !== true) return
+
+    log.error(
+      { shard: id, log: `${setup.dataDirectory}/promhive/log`, last: applied },
+      'the log ends before what a shard has applied: its newest records are lost',
+    )
+    this.#regress(shard, applied)
+  }
+
+  /** Prepares a shard for new records with the offsets after `last`, whose earlier records the log has lost. */
+  #regress(shard: Shard, last: number): void {
+    const { deletions, snapshots } = this.#deps
+    // A snapshot from before a lost deletion has brought its samples back
+    for (const { matchers, startMs, endMs, arrivedBeforeMs = endMs } of deletions.after(shard.id, shard.applied)) {
+      shard.deleteSamples({ matchers, startMs, endMs: Math.min(endMs, arrivedBeforeMs) })
+      shard.deletions++
+    }
+
+    shard.regress(last)
+    deletions.regress(shard.id, last)
+    snapshots.regressed(shard, last)
+    this.#machines.get(shard.id)!.send({ type: 'snapshotEnded' })
   }
 
   /**

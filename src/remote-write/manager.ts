@@ -15,6 +15,7 @@ import type { Logger } from '../base/logger.ts'
 import type { MetricsRegistry } from '../base/metrics.ts'
 import type { RemoteWriteOptions } from '../config/remote-config.ts'
 import { mergeLabels, type Labels } from '../model/labels.ts'
+import { redactUrl } from '../model/net/url.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
 import type { Http, HttpClient } from '../ports/http.ts'
@@ -30,7 +31,7 @@ import { SeriesMetadata } from './series-metadata.ts'
 import { RemoteWriteMetrics } from './metrics.ts'
 import { EndpointMetrics } from './endpoint-metrics.ts'
 import type { HiveProgress } from './pace.ts'
-import type { EndpointPositions } from './positions.ts'
+import { earlier, isBefore, type EndpointPositions, type Positions } from './positions.ts'
 import { PositionsFile, type PositionStore } from './positions-file.ts'
 import { reportRemoved } from './removed-sections.ts'
 import { matchProgress, wantedSections, type Progress, type Section } from './sections.ts'
@@ -158,7 +159,7 @@ export class RemoteWrite {
     const clients = this.#clientsFor(wanted)
     const { log } = this.#deps
     const beginNew = this.#known === null ? log.beginNew : undefined
-    const known = (this.#known ??= this.#file.read(this.#shards))
+    const known = (this.#known ??= this.#readProgress())
     const same = (running: Running): boolean =>
       wanted.some(({ key, identity }) => key === running.key && sameValue(identity, running.identity))
     const ending = this.#running.filter((running) => !same(running))
@@ -191,6 +192,29 @@ export class RemoteWrite {
     known.clear()
     await this.#saveAndKeep()
     this.#schedule()
+  }
+
+  /**
+   * Reads the stored progress. Positions beyond the end of the log refer to lost records, and are moved back. Otherwise
+   * the new records with these offsets would count as sent.
+   */
+  #readProgress(): Map<string, Progress> {
+    const { log, logger } = this.#deps
+    const known = this.#file.read(this.#shards)
+    for (const [key, progress] of known) {
+      const next = Float64Array.from(log.endsAtOpen.flatMap((end) => [end + 1, 0]))
+      const { done, sending } = progress
+      if (![...done, ...sending].some((row) => isBefore(next, row))) continue
+
+      const withinLog = (row: Positions): Positions => earlier(row, next)
+      known.set(key, { ...progress, done: done.map(withinLog), sending: sending.map(withinLog) })
+      logger.error(
+        { endpoint: redactUrl(key) },
+        'the log has lost its newest records: their unsent samples are given up, and sending continues with new ones',
+      )
+      this.#metrics.droppedBacklog('lost')
+    }
+    return known
   }
 
   /** Creates clients for all endpoints that do not run yet, by key. */

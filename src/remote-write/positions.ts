@@ -30,6 +30,16 @@ export function isBefore(a: Positions, b: Positions): boolean {
   return a.some((position, i) => i % 2 === 0 && (position < b[i]! || (position === b[i] && a[i + 1]! < b[i + 1]!)))
 }
 
+/** The earlier position for each shard. */
+export function earlier(a: Positions, b: Positions): Positions {
+  const out = a.slice()
+  for (let i = 0; i < out.length; i += 2) {
+    const other = b.subarray(i, i + 2)
+    if (isBefore(other, a.subarray(i, i + 2))) out.set(other, i)
+  }
+  return out
+}
+
 /** The later position for each shard. */
 export function later(a: Positions, b: Positions): Positions {
   const out = a.slice()

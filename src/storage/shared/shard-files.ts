@@ -189,8 +189,11 @@ export function readSnapshot(
 /** Removes snapshots with records after `applied`, because the log has lost these. */
 export function removeSnapshotsAfter(disk: Disk, dataDirectory: string, shard: number, applied: number): void {
   const directory = shardDirectory(dataDirectory, shard)
-  for (const name of snapshotNames(disk, directory)) {
-    if (Number(name.slice(prefix.length)) > applied) disk.remove(`${directory}/${name}`)
+  const ahead = snapshotNames(disk, directory).filter((name) => Number(name.slice(prefix.length)) > applied)
+  // Oldest first, because a start after a crash loads the highest offset that is left
+  for (const name of ahead.toReversed()) {
+    disk.remove(`${directory}/${name}`)
+    disk.syncDirectory(directory)
   }
 }
 
@@ -299,6 +302,7 @@ export function* writeSnapshot(
 
   disk.rename(temporary, `${directory}/${name}`)
   yield* syncDirectorySteps(disk, directory)
+  removeSnapshotsAfter(disk, dataDirectory, state.shard, state.applied)
   for (const old of snapshotNames(disk, directory).slice(2)) disk.remove(`${directory}/${old}`)
   return { applied: state.applied, series, bytes: size }
 }

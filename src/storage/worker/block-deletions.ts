@@ -102,6 +102,11 @@ export class BlockDeletions {
     return this.#offset(shard) > applied + 1
   }
 
+  /** The deletions that an earlier run has applied after an offset, without those that are already marked as lost. */
+  after(shard: number, applied: number): LedgerEntry[] {
+    return this.#deps.manifests.of(shard).ledger.filter(({ offset }) => offset > applied && offset < Infinity)
+  }
+
   /** The hints of a block that reflects all records up to `applied`. */
   hintsFor(shard: number, applied: number): string[] {
     return this.areAhead(shard, applied) ? [`${replayHint}${applied}`] : []

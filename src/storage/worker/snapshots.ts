@@ -11,7 +11,7 @@ import type { BlockDeletions } from './block-deletions.ts'
 import type { WorkerJobs } from './jobs.ts'
 import type { FromWorker } from '../shared/worker-protocol.ts'
 import type { Shard } from './shard.ts'
-import { removeSnapshotsAfter, writeSnapshot, type WrittenSnapshot } from '../shared/shard-files.ts'
+import { writeSnapshot, type WrittenSnapshot } from '../shared/shard-files.ts'
 import type { SnapshotSchedule } from './snapshot-schedule.ts'
 import type { Manifests } from './repair/manifests.ts'
 
@@ -94,14 +94,13 @@ export class WorkerSnapshots {
 
   /**
    * Called when the log has lost its records after `last`. Replaces the snapshots that are ahead of the log with a new
-   * one.
+   * one. They stay until it is written, because no other file has their samples.
    */
   regressed(shard: Shard, last: number): void {
     // the snapshot being written has records that the log has lost
     this.#deps.jobs.cancel(jobOf(shard))
     this.#trimmableTo.set(shard.id, last)
     this.#newest.delete(shard.id)
-    removeSnapshotsAfter(this.#deps.disk, this.#deps.dataDirectory, shard.id, last)
     finishSteps(this.#steps(shard))
   }
 

@@ -40,7 +40,8 @@ export function sending(more = {}, { isAgent = false, windowMs = 0 } = {}) {
   const network = simulatedNetwork(clock, seededRng(1))
   const metrics = new MetricsRegistry()
   const log = {
-    endsAtOpen: [0],
+    // Stored positions may refer to records that a test appends later
+    endsAtOpen: [Infinity],
     bytes: 0,
     segment: 0,
     first: () => 1,

@@ -17,7 +17,7 @@ const records = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
     return [{ offset: 1, publisher: 1, sequence: 2, bytes: builder.encode(1.7e12 + shard) }]
   })
 const log = {
-  endsAtOpen: [0, 0],
+  endsAtOpen: [Infinity, Infinity],
   bytes: 0,
   segment: 0,
   first: () => 1,

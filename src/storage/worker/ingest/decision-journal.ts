@@ -123,6 +123,12 @@ export class DecisionJournal {
     })
   }
 
+  /** Whether a file has decisions on records after `last`. */
+  isAhead(last: number): boolean {
+    const files = this.#try('read', () => decisionFiles(this.#disk, this.#directory)) ?? []
+    return files.some(({ until }) => until > last)
+  }
+
   /** Called when the log has lost its records after `last`, whose offsets new records will reuse. */
   regress(last: number): void {
     this.#saveOrDiscard()
