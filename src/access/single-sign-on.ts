@@ -1,6 +1,6 @@
 // Opens the section `oidc` of an access file: reads its secrets, and derives the key that signs cookies.
 import { createHmac, randomBytes } from 'node:crypto'
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { SingleSignOn } from '../api/edge/access/options.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
@@ -9,6 +9,7 @@ import { onFirstUse } from '../base/first-use.ts'
 import { Secret } from '../base/secret.ts'
 import { decodeText } from '../base/text-file.ts'
 import type { OidcConfig } from '../config/provider-config.ts'
+import { makeDirectory } from '../ports/node/make-directory.ts'
 
 /** Every user has a cookie, with which a short secret could be found by trying. */
 const cookieSecretCharsMin = 32
@@ -82,7 +83,7 @@ export function ownSecretOf({ shared, path }: OwnSecret, onUnstored: (why: strin
     }
     if (!needsWrite || path === undefined) return secret
     try {
-      mkdirSync(dirname(path), { recursive: true })
+      makeDirectory(dirname(path))
       writeFileSync(`${path}.tmp`, secret, { mode: 0o600 })
       renameSync(`${path}.tmp`, path)
       needsWrite = false

@@ -4,10 +4,11 @@
 // The copy is JSON with the result of each read and glob, so that all paths stay the same, and with the environment
 // variables that were read. It has secrets, so only its owner may read it.
 // Files that control access are never read from the copy, because a removed user must not return.
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import type { ConfigSource } from '../config/config-files.ts'
+import { makeDirectory } from '../ports/node/make-directory.ts'
 import { nodeConfigFiles } from './prometheus/config-files.ts'
 
 export type FallbackFiles = ConfigSource &
@@ -97,7 +98,7 @@ export function fallbackFiles(directory: string, name: string, logger: Logger): 
     applied() {
       try {
         const text = JSON.stringify({ ...copy, variables: Object.fromEntries(variablesRead) })
-        mkdirSync(directory, { recursive: true })
+        makeDirectory(directory)
         writeFileSync(`${file}.tmp`, text, { mode: 0o600, flush: true })
         renameSync(`${file}.tmp`, file)
       } catch (thrown) {

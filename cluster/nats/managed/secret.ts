@@ -1,10 +1,11 @@
 // The secret of a hive that manages NATS: 32 random bytes, written as hexadecimal digits. A password is refused,
 // because whoever connects to a node gets its certificate, and could test guesses against that.
 import { randomBytes } from 'node:crypto'
-import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import { decodeText } from '../../../src/base/text-file.ts'
+import { makeDirectory } from '../../../src/ports/node/make-directory.ts'
 import { linkOrCopy } from '../../../src/ports/node/link.ts'
 
 const fileBytesMax = 1024
@@ -36,7 +37,7 @@ export function readSecret(path: string): string {
 export function writeNewSecret(path: string): void {
   const draft = `${path}.${randomBytes(4).toString('hex')}`
   try {
-    mkdirSync(dirname(path), { recursive: true })
+    makeDirectory(dirname(path))
     writeFileSync(draft, `${newSecret()}\n`, { flag: 'wx', mode: 0o600, flush: true })
     linkOrCopy(draft, path)
   } catch (thrown) {

@@ -10,6 +10,7 @@ import { checkRoom } from '../disk-reserve.ts'
 import { isForeignFile } from '../foreign-files.ts'
 import { linkOrCopy } from './link.ts'
 import { lockFile } from './lock.ts'
+import { makeDirectory } from './make-directory.ts'
 
 export function nodeDisk(): Disk {
   return {
@@ -32,8 +33,7 @@ export function nodeDisk(): Disk {
         throw diskError('list', path, thrown)
       }
     },
-    makeDirectory: (path) =>
-      attempt('create directory', path, () => void fs.mkdirSync(path, { recursive: true, mode: 0o777 })),
+    makeDirectory: (path) => attempt('create directory', path, () => makeDirectory(path)),
     makePrivate,
     rename: (from, to) => attempt('rename', from, () => fs.renameSync(from, to)),
     link: (from, to) => attempt('link', from, () => linkOrCopy(from, to, (bytes) => checkRoom({ space }, to, bytes))),
