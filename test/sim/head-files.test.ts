@@ -53,7 +53,10 @@ describe('head chunk files', () => {
       // nothing but a start and two snapshots: one may have been named by the snapshot before the last
       const storage = (await world.open())!
       const handles = openSeries(storage, names)
-      for (let round = 0; round < 24; round++) {
+      // Right after a cut, the head has no full chunks, and so no files to compare
+      const hasChunks = async () =>
+        (await world.run(storage.workers.requestAll(operations.status, null)))![0]!.chunkBytes > 0
+      for (let round = 0; round < 24 || !(await hasChunks()); round++) {
         expect(await model.append(world, storage, handles, world.clock.nowMs())).toBe(true)
         await world.clock.advance(30_000)
       }

@@ -152,7 +152,7 @@ export class ChunkStore {
     const size = Math.ceil((bytes.length + 4) / unit) * unit
     let index = this.#openSegments.get(shard)
     if (index === undefined || this.#segments[index]!.used + size > this.#segmentBytes)
-      index = this.#newSegment(shard, index, size)
+      index = this.#newSegment(shard, size)
 
     const segment = this.#segments[index]!
     const at = segment.used
@@ -423,11 +423,20 @@ export class ChunkStore {
     return free === -1 ? this.#segments.push(null) - 1 : free
   }
 
+  /** Adds no more chunks to the shard's open segment, so that it may leave memory, and goes with its last chunk. */
+  endSegment(shard: number): void {
+    const index = this.#openSegments.get(shard)
+    if (index === undefined) return
+    this.#openSegments.delete(shard)
+    if (this.#segments[index]!.chunks === 0) this.#drop(index)
+    else this.#pool.unpin(this.#segments[index]!)
+  }
+
   /**
-   * Replaces the shard's open segment, `before`, which may then leave memory. Returns the new segment's index.
+   * Replaces the shard's open segment. Returns the new segment's index.
    * @param need size of the first chunk. If it is larger than a segment, it gets a segment of its own.
    */
-  #newSegment(shard: number, before: number | undefined, need: number): number {
+  #newSegment(shard: number, need: number): number {
     const index = this.#freeSegmentIndex()
     if (index > 0xffff)
       throw new PromhiveError(
@@ -437,11 +446,8 @@ export class ChunkStore {
     const file = this.#nextFile.get(shard) ?? 0
     this.#nextFile.set(shard, file + 1)
     const segment = (this.#segments[index] = new Segment(shard, file))
+    this.endSegment(shard)
     this.#openSegments.set(shard, index)
-    if (before !== undefined) {
-      if (this.#segments[before]!.chunks === 0) this.#drop(before)
-      else this.#pool.unpin(this.#segments[before]!)
-    }
     this.#pool.allocate(segment, Math.max(this.#segmentBytes, need))
     return index
   }

@@ -268,6 +268,8 @@ export class Head extends HeadIndex {
       // Late samples stay in the head longer than the others, and may still need their start times
       if (!this.starts.isEmpty && !this.outOfOrder.has(series)) this.starts.drop(series, beforeMs)
     }
+    // A small shard needs days to fill a segment, whose dropped chunks would count towards the size limit until then
+    this.chunks.endSegment(shard)
   }
 
   /** Removes the series of a shard that have neither samples nor refs. Their numbers will be used again. */
