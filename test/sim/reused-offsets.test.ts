@@ -3,35 +3,50 @@
 import { describe, expect, it } from 'vitest'
 import { equals } from '../../src/model/matcher.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
+import type { Disk } from '../../src/ports/disk.ts'
+import { silentLogger } from '../../src/base/logger.ts'
+import { labelBytes } from '../../src/model/label-bytes.ts'
+import { Journal } from '../../src/pairs/election/journal.ts'
+import { filesBelow } from '../../src/replication/replicas/replica-fetcher.ts'
+import { openPairLog } from '../../src/server/storage/pair-log.ts'
+import { WriteColumns } from '../../protocols/remote/write-columns.ts'
+import { StoredHive } from '../support/hive/stored-hive.ts'
+import { variants } from '../support/long-tests.ts'
 import { everything } from '../support/storage/model.ts'
 import { Life } from '../support/storage/sender-life.ts'
 
 const own = '/data/promhive'
 
-const copyOf = ({ world }: Life) => new Map(world.files(own).map((path) => [path, world.disk.read(path).slice()]))
+const copyOf = (disk: Disk) => new Map(filesBelow(disk, own).map((path) => [path, disk.read(path).slice()]))
 type Copy = ReturnType<typeof copyOf>
 
-const putBack =
-  (folder: string) =>
-  ({ world: { disk } }: Life, copy: Copy): void => {
-    disk.remove(`${own}/${folder}`)
-    for (const [path, bytes] of copy) {
-      if (!path.startsWith(`${own}/${folder}/`)) continue
-      disk.makeDirectory(path.slice(0, path.lastIndexOf('/')))
-      disk.write(path, bytes)
-    }
-  }
+const deleted = (folder: string) => (disk: Disk) => disk.remove(`${own}/${folder}`)
 
+/** Zeroes what was appended since the copy. */
+const zeroed = (folder: string) => (disk: Disk, copy: Copy) => {
+  for (const path of filesBelow(disk, `${own}/${folder}`)) {
+    const bytes = disk.read(path).slice()
+    disk.write(path, bytes.fill(0, copy.get(path)?.length ?? bytes.length >> 1))
+  }
+}
+
+const older = (folder: string) => (disk: Disk, copy: Copy) => {
+  deleted(folder)(disk)
+  for (const [path, bytes] of copy) {
+    if (!path.startsWith(`${own}/${folder}`)) continue
+    disk.makeDirectory(path.slice(0, path.lastIndexOf('/')))
+    disk.write(path, bytes)
+  }
+}
+
+const changes = { deleted, zeroed, older }
 const events = {
   nothing: () => {},
-  'a deleted log': ({ world }: Life) => world.disk.remove(`${own}/log`),
-  'a zeroed tail': ({ world }: Life, copy: Copy) => {
-    const path = world.files(`${own}/log`).at(-1)!
-    world.disk.write(path, world.disk.read(path).slice().fill(0, copy.get(path)!.length))
-  },
-  'an older log/': putBack('log'),
-  'an older shards/': putBack('shards'),
-  'an older remote-write/': putBack('remote-write'),
+  'a deleted log': deleted('log'),
+  'a zeroed tail': zeroed('log'),
+  'an older log/': older('log'),
+  'an older shards/': older('shards'),
+  'an older remote-write/': older('remote-write'),
 }
 
 /** The number of stored samples of a host. */
@@ -55,7 +70,7 @@ async function usedServer(): Promise<[Life, Copy]> {
   await life.world.clock.advance(400_000)
   await life.live(10)
   await life.stop()
-  const copy = copyOf(life)
+  const copy = copyOf(life.world.disk)
   expect(life.world.files().some((path) => path.endsWith('/index'))).toBe(true)
 
   await life.start()
@@ -74,7 +89,7 @@ describe.each([
   it.each(Object.keys(events))('and %s, samples are stored, sent and deleted', async (event) => {
     const [life, copy] = await usedServer()
     await end(life)
-    events[event](life, copy)
+    events[event](life.world.disk, copy)
     await life.start()
     const hasLostRecords = /log|tail/.test(event)
     const kept = hasLostRecords && ending === 'a crash' ? 20 : 32
@@ -101,7 +116,7 @@ describe.each([
 it('keeps the head if the log is deleted and no snapshot can be written', async () => {
   const [life] = await usedServer()
   await life.stop()
-  events['a deleted log'](life)
+  events['a deleted log'](life.world.disk)
   life.world.disk.failing = (_, path) => (/snapshot-.*tmp/.test(path) ? 'no space left on device' : null)
   await life.start()
   await life.stop()
@@ -115,8 +130,8 @@ it('does not apply the decisions on lost records to new ones', async () => {
   const [life, copy] = await usedServer()
   await life.stop()
   // A crash can come between the decisions and their snapshot
-  const decisions = [...copyOf(life)].filter(([path]) => path.includes('/decisions-'))
-  for (const folder of ['log', 'shards', 'remote-write']) putBack(folder)(life, copy)
+  const decisions = [...copyOf(life.world.disk)].filter(([path]) => path.includes('/decisions-'))
+  for (const folder of ['log', 'shards', 'remote-write']) older(folder)(life.world.disk, copy)
   for (const [path, bytes] of decisions) life.world.disk.write(path, bytes)
 
   const appendedBefore = life.appended.length
@@ -129,3 +144,80 @@ it('does not apply the decisions on lost records to new ones', async () => {
   await life.world.clock.advance(12_000)
   expect(life.appended.slice(appendedBefore).filter((line) => !life.received.samples.includes(line))).toEqual([])
 })
+
+it.each(['shards', 'remote-write'])('an older %s/ whose records are trimmed is reported', async (folder) => {
+  const [life, copy] = await usedServer()
+  for (let round = 0; round < 4; round++) {
+    await life.world.run(life.storage.maintain())
+    await life.world.clock.advance(60_000)
+  }
+  await life.stop()
+  older(folder)(life.world.disk, copy)
+  await life.start()
+  expect([...life.world.errors, ...life.errors].join()).toMatch(/records of the log are damaged|the log is not kept/)
+
+  await life.live(3)
+  await life.world.clock.advance(12_000)
+  expect(life.bySeries(life.received.samples)).toEqual(life.bySeries(life.appended))
+  expect(await stored(life, 'h1')).toBe(folder === 'shards' ? 23 : 35)
+})
+
+it.each([
+  ['deleted', [3]],
+  ['zeroed', [1, 3]],
+  ['older', [1, 3]],
+])('the journal of HA pairs keeps new samples if it was %s', async (change, expected) => {
+  const { world } = new Life()
+  /** Starts, holds one more sample, and stops. Returns the values from earlier runs. */
+  const hold = async (value: number): Promise<number[]> => {
+    const journal = new Journal(10)
+    const log = await openPairLog('/data', { disk: world.disk, clock: world.clock, logger: silentLogger })
+    const found = await journal.open(log, () => 0)
+    const sample = new WriteColumns()
+    sample.add(0, value, value)
+    journal.announce(0, labelBytes(['__name__', 'm']))
+    journal.add(sample, 0)
+    await journal.flush()
+    await journal.close()
+    return [...found.values.subarray(0, found.length)]
+  }
+
+  await world.run(hold(1))
+  const copy = copyOf(world.disk)
+  await world.run(hold(2))
+  changes[change]('pairs')(world.disk, copy)
+  await world.run(hold(3))
+  expect(await world.run(hold(4))).toEqual(expected)
+})
+
+const ofHive = ['received', 'kept', 'announced'].flatMap((name) => Object.keys(changes).map((change) => [name, change]))
+
+it.each(variants([['shards', 'older'], ...ofHive, ['table.json', 'older']], 2))(
+  'the replicas of a hive agree if %s of a node is %s',
+  { timeout: 120_000 },
+  async (name, change) => {
+    const hive = await new StoredHive(1).start('a', 'b')
+    const { world } = hive
+    const writeThroughOutage = async (): Promise<void> => {
+      await hive.write(1, world.node('a'))
+      world.nats.setDown(true)
+      await hive.write(1, world.node('a'))
+      world.nats.setDown(false)
+      await hive.wait(30)
+    }
+    await writeThroughOutage()
+    const copy = copyOf(world.disk('a'))
+    await writeThroughOutage()
+    expect(filesBelow(world.disk('a'), own).some((path) => path.startsWith(`${own}/${name}`))).toBe(true)
+
+    world.crash('a')
+    changes[change](name)(world.disk('a'), copy)
+    await hive.start('a')
+    await writeThroughOutage()
+    await hive.delete('1')
+    await hive.settle()
+    // Seven series remain, with 24 samples in each of six windows
+    const intact = { missing: 0, wrong: 0, count: 7 * 24 * 6 }
+    expect(await hive.readReplicas()).toEqual([intact, intact])
+  },
+)

@@ -269,12 +269,13 @@ export type WrittenSnapshot = Readonly<{ applied: number; series: number; bytes:
 /**
  * Writes a durable snapshot of the shard as it is at the first step, then removes all but the two newest snapshots. The
  * caller must cancel it if anything is removed from the shard between two steps. `packs` compresses the file.
+ * `hasRegressed` says that the log has lost its end, so that snapshots with higher offsets are older than this one.
  * @param saveFirst writes what must be durable before the snapshot gets its name.
  */
 export function* writeSnapshot(
   disk: Disk,
   dataDirectory: string,
-  given: Readonly<{ head: Head; state: ShardState; packs: boolean }>,
+  given: Readonly<{ head: Head; state: ShardState; packs: boolean; hasRegressed?: boolean }>,
   saveFirst?: Steps,
 ): Steps<WrittenSnapshot> {
   const { head, state, packs } = given
@@ -302,7 +303,7 @@ export function* writeSnapshot(
 
   disk.rename(temporary, `${directory}/${name}`)
   yield* syncDirectorySteps(disk, directory)
-  removeSnapshotsAfter(disk, dataDirectory, state.shard, state.applied)
+  if (given.hasRegressed === true) removeSnapshotsAfter(disk, dataDirectory, state.shard, state.applied)
   for (const old of snapshotNames(disk, directory).slice(2)) disk.remove(`${directory}/${old}`)
   return { applied: state.applied, series, bytes: size }
 }

@@ -44,6 +44,8 @@ export class WorkerSnapshots {
   readonly #newest = new Map<number, number>()
   /** The shards with a snapshot in progress. */
   readonly #running = new Set<number>()
+  /** The shards that still have snapshots from before their log lost its end. */
+  readonly #regressed = new Set<number>()
   written = 0
   failed = 0
 
@@ -101,6 +103,7 @@ export class WorkerSnapshots {
     this.#deps.jobs.cancel(jobOf(shard))
     this.#trimmableTo.set(shard.id, last)
     this.#newest.delete(shard.id)
+    this.#regressed.add(shard.id)
     finishSteps(this.#steps(shard))
   }
 
@@ -115,6 +118,7 @@ export class WorkerSnapshots {
       if (snapshot === null) return
       series = snapshot.series
       this.written++
+      this.#regressed.delete(shard.id)
 
       const replacesNewest = this.#newest.get(shard.id) === snapshot.applied
       // Removes the chunk files that neither of the two kept snapshots needs
@@ -168,8 +172,9 @@ export class WorkerSnapshots {
     // Compression saves four fifths of the file, but is not worth its time if the file is soon replaced
     const packs = !schedule.isShortLived(shard.id)
     schedule.began(shard.id)
+    const hasRegressed = this.#regressed.has(shard.id)
     // The list of rejected samples is saved too, because a restart does not replay the records before the snapshot
-    return writeSnapshot(disk, dataDirectory, { ...shard.state(), packs }, shard.decisions?.saveSteps())
+    return writeSnapshot(disk, dataDirectory, { ...shard.state(), packs, hasRegressed }, shard.decisions?.saveSteps())
   }
 }
 
