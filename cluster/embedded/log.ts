@@ -61,7 +61,13 @@ export interface LogFiles {
   readonly savedBytes: number
 }
 
-export interface EmbeddedLog extends Log, LogFiles {}
+export interface EmbeddedLog extends Log, LogFiles {
+  /**
+   * Ends the last segment, unless it is empty, so that a trim can remove it. If this fails, appends continue in that
+   * segment.
+   */
+  beginSegment(): Promise<void>
+}
 
 /** Limits of one commit; the record that crosses a limit still belongs to it. */
 const batchBytesMax = 8 << 20
@@ -119,6 +125,8 @@ class DiskLog implements EmbeddedLog {
   #queue: Waiting[] = []
   #queuedBytes = 0
   #committing: Promise<void> | null = null
+  /** Set while `beginSegment` waits for the running commit. */
+  #beginning: PromiseWithResolvers<void> | null = null
   /** Segments are removed one after the other. */
   #trimming: Promise<void> = Promise.resolve()
   /** Set while the bytes of a failed batch are still in the file. Nothing is written until they have been truncated. */
@@ -168,6 +176,13 @@ class DiskLog implements EmbeddedLog {
       // The commit begins in a microtask, so that all appends of one turn share it.
       this.#committing ??= Promise.resolve().then(() => this.#commitAll())
     })
+  }
+
+  beginSegment(): Promise<void> {
+    if (this.#closed) return Promise.resolve()
+    this.#beginning ??= Promise.withResolvers()
+    this.#committing ??= Promise.resolve().then(() => this.#commitAll())
+    return this.#beginning.promise
   }
 
   read(shard: number, from: number): AsyncIterable<LogRecord> {
@@ -284,7 +299,13 @@ class DiskLog implements EmbeddedLog {
   }
 
   async #commitAll(): Promise<void> {
-    while (this.#queue.length > 0) {
+    while (this.#queue.length > 0 || this.#beginning !== null) {
+      if (this.#beginning !== null) {
+        await this.#beginEarly().then(this.#beginning.resolve, this.#beginning.reject)
+        this.#beginning = null
+        continue
+      }
+
       let bytes = 0
       let count = 0
       while (count < this.#queue.length && count < batchRecordsMax && bytes < batchBytesMax)
@@ -333,6 +354,11 @@ class DiskLog implements EmbeddedLog {
     }
   }
 
+  async #beginEarly(): Promise<void> {
+    if (this.#unrepaired) await this.#repair()
+    if ((this.#segments.at(-1)?.lastWithin.size ?? 0) > 0) await this.#begin()
+  }
+
   /** Removes the bytes that a failed batch may have left. Throws if this fails. */
   async #repair(): Promise<void> {
     const segment = this.#segments.at(-1)!
@@ -366,6 +392,8 @@ class DiskLog implements EmbeddedLog {
       batchStart: segmentHeadBytes,
       position: segmentHeadBytes,
     })
+    // Somebody may have deleted the log while it was open
+    makeDurableDirectory(disk, directory)
     const file = disk.open(path, 'create')
     try {
       file.write(bytes, 0)

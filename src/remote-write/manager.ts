@@ -21,6 +21,7 @@ import type { Disk } from '../ports/disk.ts'
 import type { Http, HttpClient } from '../ports/http.ts'
 import type { LoginPorts } from '../cloud/login-ports.ts'
 import { compileRelabel } from '../relabel/relabel.ts'
+import type { Backlog } from '../storage/shared/backlog.ts'
 import type { SentMetadata } from '../../protocols/remote/write-encode.ts'
 import type { Base } from '../../protocols/bus/peer-responses.ts'
 import type { ReadDecisions } from './decision-reader.ts'
@@ -56,6 +57,8 @@ export interface RetainedLog extends SendableLog {
   /** The first record that still exists. */
   first(shard: number): number
   keepFrom(shard: number, offset: number): Promise<void>
+  /** Only a single server's log shares a size limit with blocks, and so needs control of the backlog. */
+  attachBacklog?(backlog: Backlog): void
 }
 
 export type RemoteWriteDependencies = Readonly<{
@@ -94,12 +97,16 @@ export type RemoteWriteDependencies = Readonly<{
 export type KeepingBounds = Readonly<{
   bytesMax: number
   ageMsMax: number
+  /** A log below this size is kept at any age. Default: 0. */
+  bytesMin?: number
   newBaseBytes: number
   newBaseAgeMs?: number
 }>
 export const defaultBounds: KeepingBounds = { bytesMax: 8 * 2 ** 30, ageMsMax: 48 * 3_600_000, newBaseBytes: 256 << 20 }
+const singleServerBounds: KeepingBounds = { ...defaultBounds, bytesMin: 256 << 20 }
 
 const saveEveryMs = 5_000
+const recentDropMs = 24 * 3_600_000
 /** If the log is full, samples older than this are dropped, because new samples are more important. */
 const fullAgeMsMax = 60_000
 
@@ -118,7 +125,7 @@ type Running = {
 /** `unwritten` is set if the base could not be written to disk. */
 type KnownBase = Readonly<{ offset: number; takenMs: number; unwritten?: Base }>
 
-export class RemoteWrite {
+export class RemoteWrite implements Backlog {
   readonly #deps: RemoteWriteDependencies
   readonly #bounds: KeepingBounds
   readonly #file: PositionStore
@@ -131,21 +138,25 @@ export class RemoteWrite {
   #known: Map<string, Progress> | null = null
   /** The progress on disk, which determines how much of the log is kept. */
   #saved: ReadonlyMap<string, EndpointPositions> = new Map()
-  /** The size of the log when the newest bases were added. */
+  /** The size of the log when the newest bases were added, less what has been released since. */
   #bytesAtBase = 0
+  /** When a limit last cost unsent samples, by the monotonic clock. */
+  #droppedMs = -Infinity
+  /** Null while nothing is being sent. */
   #timer: Timer | null = null
   /** Runs one change at a time. */
   readonly #changes = new Serial()
 
   constructor(deps: RemoteWriteDependencies) {
     this.#deps = deps
-    const bounds = deps.bounds ?? defaultBounds
+    const bounds = deps.bounds ?? singleServerBounds
     this.#bounds = { ...bounds, ageMsMax: deps.ageMsMax ?? bounds.ageMsMax }
     this.#shards = deps.log.endsAtOpen.length
     this.#metrics = deps.metrics instanceof RemoteWriteMetrics ? deps.metrics : new RemoteWriteMetrics(deps.metrics)
     this.#file =
       deps.positions ??
       new PositionsFile(deps.disk, deps.dataDirectory, deps.logger, () => this.#metrics.droppedBacklog('lost'))
+    deps.log.attachBacklog?.(this)
   }
 
   /** Replaces the endpoints. Unchanged ones keep running; changed ones continue from the old one's positions. */
@@ -248,6 +259,7 @@ export class RemoteWrite {
    */
   async #openBases(): Promise<void> {
     const { log, clock } = this.#deps
+    const nowMs = clock.nowMs()
     for (let shard = 0; shard < this.#shards; shard++) {
       const end = log.endsAtOpen[shard]!
       // This prevents records from being deleted while the bases are loaded.
@@ -259,18 +271,22 @@ export class RemoteWrite {
       const bases = usable.map((offset) => ({ offset, takenMs: this.#file.baseTakenMs(shard, offset) }))
       this.#bases.push(bases)
       if (end < Infinity && log.first(shard) <= end + 1)
-        await this.#addBase(shard, { offset: end, publishers: [] }, clock.nowMs())
-      else if (end < Infinity || bases.length === 0) await this.#takeBase(shard)
+        await this.#addBase(shard, { offset: end, publishers: [] }, nowMs)
+      else if (end < Infinity || bases.length === 0) await this.#takeBase(shard, nowMs)
     }
     this.#bytesAtBase = log.bytes
   }
 
-  async #takeBase(shard: number): Promise<void> {
+  async #takeBases(takenMs: number): Promise<void> {
+    for (let shard = 0; shard < this.#shards; shard++) await this.#takeBase(shard, takenMs)
+    this.#bytesAtBase = this.#deps.log.bytes
+  }
+
+  async #takeBase(shard: number, takenMs: number): Promise<void> {
     const base = await this.#deps.announced(shard)
     // From now on, the log is retained from this base, even if a snapshot of the head no longer needs it.
     if (this.#bases[shard]!.length === 0) await this.#deps.log.keepFrom(shard, base.offset + 1)
     if (this.#bases[shard]!.at(-1)?.offset === base.offset) return
-    const takenMs = this.#deps.clock.nowMs()
     await this.#addBase(shard, base, takenMs)
   }
 
@@ -434,8 +450,8 @@ export class RemoteWrite {
 
   /** Adds new bases, drops samples beyond the limits, and releases unnecessary parts of the log. */
   async #keep(): Promise<void> {
-    const { log, clock, logger } = this.#deps
-    const { bytesMax, ageMsMax, newBaseBytes, newBaseAgeMs = Infinity } = this.#bounds
+    const { log, clock } = this.#deps
+    const { bytesMax, bytesMin = 0, ageMsMax, newBaseBytes, newBaseAgeMs = Infinity } = this.#bounds
     const isFull = log.isFull === true
     const isOld = (takenMs: number): boolean => clock.nowMs() - takenMs > (isFull ? fullAgeMsMax : ageMsMax)
     const isDue = (bases: readonly KnownBase[]): boolean => {
@@ -443,27 +459,17 @@ export class RemoteWrite {
       // Three or more bases mean that an endpoint has a backlog, so another base would not release any of the log.
       return (isFull && isOld(takenMs)) || (bases.length < 3 && clock.nowMs() - takenMs > newBaseAgeMs)
     }
-    if (log.bytes - this.#bytesAtBase >= newBaseBytes || this.#bases.some(isDue)) {
-      for (let shard = 0; shard < this.#shards; shard++) await this.#takeBase(shard)
-      this.#bytesAtBase = log.bytes
-    }
+    if (log.bytes - this.#bytesAtBase >= newBaseBytes || this.#bases.some(isDue)) await this.#takeBases(clock.nowMs())
+
     const tooMuch = log.bytes > bytesMax
-    for (const [shard, bases] of this.#bases.entries()) {
-      const second = bases[1]
-      if (second === undefined || !(tooMuch || isOld(second.takenMs))) continue
-      for (const running of this.#running) {
-        if (running.endpoint.neededFrom(shard) > second.offset) continue
-        await running.endpoint.stop(0)
-        const positions = running.endpoint.positions()
-        raise(positions, shard, second.offset + 1)
-        logger.error(
-          { shard: this.#shown(shard), until: second.offset, endpoint: running.key },
-          'samples that could not be sent are given up: the log has grown too large or too old',
-        )
-        this.#metrics.droppedBacklog('limit')
-        running.endpoint = running.start(positions)
-      }
-    }
+    // While head snapshots hold records that are already released here, giving up more would free no file
+    const isHeld = log.isShared !== true && this.#bases.some((bases, shard) => log.first(shard) <= bases[0]!.offset)
+    const expired = new Map<number, number>()
+    for (const [shard, [, second]] of this.#bases.entries())
+      if (second !== undefined && ((tooMuch && !isHeld) || (log.bytes >= bytesMin && isOld(second.takenMs))))
+        expired.set(shard, second.offset)
+    if (expired.size > 0) await this.#giveUp(expired, 'the log has grown too large or too old')
+
     for (const [shard, bases] of this.#bases.entries()) {
       const needed = smallest(
         Array.from(this.#saved.values(), ({ done }) => smallest(done.map((row) => row[shard * 2]!))),
@@ -473,9 +479,75 @@ export class RemoteWrite {
       // large.
       const isUseful = (base: KnownBase): boolean => base.offset < needed && (base.unwritten === undefined || tooMuch)
       while (bases.length > 1 && isUseful(bases[1]!)) this.#file.removeBase(shard, bases.shift()!.offset)
-      await log.keepFrom(shard, bases[0]!.offset + 1)
+      await this.#release(shard)
     }
     this.#bytesAtBase = Math.min(this.#bytesAtBase, log.bytes)
+  }
+
+  /** Releases the log before a shard's oldest base. */
+  async #release(shard: number): Promise<void> {
+    const { log } = this.#deps
+    const bytesBefore = log.bytes
+    await log.keepFrom(shard, this.#bases[shard]![0]!.offset + 1)
+    // The growth since the newest bases still counts. Otherwise a log at its limit would get no further ones
+    this.#bytesAtBase = Math.max(0, this.#bytesAtBase - Math.max(0, bytesBefore - log.bytes))
+  }
+
+  /** Makes all endpoints skip their unsent records up to an offset of each given shard. */
+  async #giveUp(until: ReadonlyMap<number, number>, why: string): Promise<void> {
+    const { clock, logger } = this.#deps
+    for (const running of this.#running) {
+      const unsent = [...until].filter(([shard, offset]) => running.endpoint.neededFrom(shard) <= offset)
+      if (unsent.length === 0) continue
+
+      await running.endpoint.stop(0)
+      const positions = running.endpoint.positions()
+      for (const [shard, offset] of unsent) raise(positions, shard, offset + 1)
+      logger.error(
+        { shards: unsent.map(([shard]) => this.#shown(shard)).join(), endpoint: redactUrl(running.key) },
+        `samples that could not be sent are given up: ${why}`,
+      )
+      this.#metrics.droppedBacklog('limit')
+      this.#droppedMs = clock.monotonicMs()
+      running.endpoint = running.start(positions)
+    }
+  }
+
+  get isBehind(): boolean {
+    return this.#bases.some((bases) => bases.length > 1)
+  }
+
+  get hasDroppedRecently(): boolean {
+    return this.#deps.clock.monotonicMs() - this.#droppedMs < recentDropMs
+  }
+
+  baseBytes(): number {
+    return this.#file.baseBytes?.() ?? 0
+  }
+
+  addBases(nowMs: number): Promise<void> {
+    return this.#changes.run(async () => {
+      if (this.#timer !== null) await this.#takeBases(nowMs)
+    })
+  }
+
+  dropOldest(untilMs: number): Promise<boolean> {
+    return this.#changes.run(async () => {
+      const oldestMs = smallest(this.#bases.flatMap((bases) => bases.slice(1).map(({ takenMs }) => takenMs)))
+      if (this.#timer === null || oldestMs > untilMs) return false
+
+      const offsets = this.#bases.map(
+        (bases) => (bases.findLast(({ takenMs }) => takenMs <= oldestMs) ?? bases[0]!).offset,
+      )
+      await this.#giveUp(new Map(offsets.entries()), 'the size limit of the retention leaves no room for them')
+      // This does not wait for the new positions to be saved, which a full disk would prevent. After a crash, endpoints
+      // skip to the oldest base anyway.
+      for (const [shard, bases] of this.#bases.entries()) {
+        while (bases[0]!.offset < offsets[shard]!) this.#file.removeBase(shard, bases.shift()!.offset)
+        await this.#release(shard)
+      }
+      return true
+    })
   }
 
   /** Whether all samples in the log have been sent. */

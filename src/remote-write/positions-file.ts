@@ -63,6 +63,8 @@ export interface PositionStore {
   /** When a base was made. */
   baseTakenMs(shard: number, offset: number): number
   removeBase(shard: number, offset: number): void
+  /** The size of all bases on disk. A hive does not measure it. */
+  baseBytes?(): number
   /** Called when there are no endpoints any more. */
   clear(): void
   /** Closes all files; the next note opens them again. */
@@ -284,6 +286,11 @@ export class PositionsFile implements PositionStore {
 
   removeBase(shard: number, offset: number): void {
     this.#disk.remove(`${this.#directory}/base-${shard}-${offset}`)
+  }
+
+  baseBytes(): number {
+    const names = this.#disk.list(this.#directory).filter((name) => /^base-\d+-\d+$/.test(name))
+    return names.reduce((sum, name) => sum + this.#disk.stat(`${this.#directory}/${name}`).sizeBytes, 0)
   }
 
   /** Deletes all files, because there are no endpoints any more. */

@@ -1,10 +1,11 @@
-// Regular work of a storage, about once a minute: removes blocks according to the retention, writes copies of whole
-// windows, and writes stale series to blocks.
+// Regular work of a storage, about once a minute: shortens the log, removes blocks according to the retention, writes
+// copies of whole windows, and writes stale series to blocks.
 import type { Logger } from '../base/logger.ts'
 import { largest } from '../base/extremes.ts'
+import { printDuration } from '../model/duration.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
-import { planRetention, retentionBytes } from '../tsdb/compact/plan.ts'
+import { planRetention, retentionBytes, type RetentionLimits } from '../tsdb/compact/plan.ts'
 import { planWholeBlocks, wholeBlockNames, type WholeBlockPlan } from '../tsdb/compact/whole-blocks.ts'
 import type { LogAppender } from '../storage/main/appender.ts'
 import { operations } from '../storage/shared/operations.ts'
@@ -14,6 +15,7 @@ import { ClockJump, trustAfterMs } from '../storage/main/clock-jump.ts'
 import { EndedHeads } from './ended-heads.ts'
 import type { ShardId } from '../model/ids.ts'
 import { LeavingBlocks, noticeMsMin } from './leaving-blocks.ts'
+import { LogRetention, type LogRoom, type OwnLog } from './log-retention.ts'
 import { uploadRoomBytes } from './upload-room.ts'
 import { repairOperations } from '../storage/shared/repair-operations.ts'
 import type { BlockMeta } from '../tsdb/block/meta.ts'
@@ -73,13 +75,20 @@ export interface RetentionInHive {
 type Settings = Readonly<{ blocks: BlockOptions; staleSeriesCompactionThreshold: number; owner?: string }>
 
 export type MaintenanceDependencies = Readonly<{
-  options: Readonly<{ dataDirectory: string; chunkRangeMs: number; wholeBlocksDirectory?: string }>
+  options: Readonly<{
+    dataDirectory: string
+    chunkRangeMs: number
+    wholeBlocksDirectory?: string
+    forgetsChunks?: boolean
+  }>
   disk: Disk
   clock: Clock
   logger: Logger
   workers: StorageWorkers
   appender: LogAppender
   logFiles: Readonly<{ size(): Readonly<{ bytes: number }> }>
+  /** Undefined in a hive. */
+  log: OwnLog | undefined
   hive: RetentionInHive | undefined
 }>
 
@@ -88,6 +97,9 @@ export class Maintenance {
   readonly #leaving: LeavingBlocks
   readonly #ended: EndedHeads
   readonly #jumps: Readonly<Record<keyof typeof trustAfterMs, ClockJump>>
+  readonly #logRetention: LogRetention | undefined
+  /** The end of the last samples that the size limit has removed before their time, and that limit. */
+  #shortened: Readonly<{ untilMs: number; maxBytes: number }> | null = null
   #isRetentionPaused = false
   /** The limit for the blocks' size, in the form in which nodes of a hive compare it. */
   #sizeLimit = ''
@@ -106,6 +118,7 @@ export class Maintenance {
     this.#deps = deps
     this.#leaving = new LeavingBlocks(deps.clock)
     this.#ended = new EndedHeads(deps)
+    this.#logRetention = deps.log && new LogRetention({ ...deps, log: deps.log })
     this.#jumps = {
       retention: new ClockJump(deps.clock, trustAfterMs.retention),
       uploads: new ClockJump(deps.clock, trustAfterMs.uploads),
@@ -140,6 +153,11 @@ export class Maintenance {
     return shipping.freeBytes() < roomBytes
       ? `blocks wait for the bucket, and their upload needs the last ${roomBytes} bytes of the disk`
       : null
+  }
+
+  /** Whether the present size limit has removed samples that the retention time would still keep. */
+  get isShortened(): boolean {
+    return this.#shortened !== null
   }
 
   get #isClockDoubted(): boolean {
@@ -211,7 +229,7 @@ export class Maintenance {
     const stays = ({ shard }: BlockMeta): boolean => (shard === null ? hive?.importsBlocks !== true : counts(shard))
     const ofHeads = ({ heads, headBytes }: MaintainResponse): number =>
       (headBytes * heads.filter(counts).length) / Math.max(1, heads.length)
-    const headBytes = responses.reduce((sum, response) => sum + ofHeads(response), logFiles.size().bytes)
+    const headBytes = responses.reduce((sum, response) => sum + ofHeads(response), 0)
     this.#sizeLimit = retentionPercentage > 0 ? `${retentionPercentage}%` : `${bytes}`
     const roomFromMs = hive?.horizon.fromMs(this.#sizeLimit) ?? -Infinity
     const blocks = responses
@@ -222,13 +240,19 @@ export class Maintenance {
     if (hasJumped && !this.#isRetentionPaused)
       logger.warn({}, 'the clock has jumped ahead: retention by time pauses until the clock is set back, or for a day')
     this.#isRetentionPaused = hasJumped
-    const wanted = planRetention(blocks, {
+    const limits = {
       retentionMs: hasJumped || this.#isClockDoubted ? 0 : retentionMs,
       nowMs,
       maxBytes,
       headBytes,
       roomFromMs,
-    })
+    }
+    if (this.#logRetention !== undefined) {
+      const newestMs = largest(responses.flatMap(({ heads }) => heads.map((head) => head.newestMs)))
+      await this.#logRetention.run(newestMs, this.#logRoom(blocks, limits))
+    }
+
+    const wanted = planRetention(blocks, { ...limits, headBytes: headBytes + logFiles.size().bytes })
     const { shipping } = this
     this.#blocks = blocks
     const uploaded =
@@ -262,7 +286,38 @@ export class Maintenance {
         : this.#inBucket(uploaded, removed)
     await removeBlocks({ logger, removals: this.removals, drop: (some) => this.#drop(some) }, expiring)
     if (ended.length > 0) await workers.requestAll(repairOperations.endLosses, ended)
+    // With a bucket, no samples are lost
+    if (shipping === null) {
+      const bySize = blocks.filter(({ meta }) => removed.has(meta.ulid) && !beyondTime.has(meta.ulid))
+      this.#reportShortening(largest(bySize.map(({ meta }) => meta.maxTime)), { ...limits, retentionMs })
+    }
     return removed
+  }
+
+  /** The room that the log can take without costing history. An agent has no history, and a bucket keeps it. */
+  #logRoom(blocks: MaintainResponse['blocks'], limits: RetentionLimits): LogRoom {
+    if (limits.maxBytes <= 0 || this.shipping !== null || this.#deps.options.forgetsChunks === true)
+      return { limitBytes: Infinity, roomBytes: Infinity }
+    const expired = new Set(planRetention(blocks, limits).beyondTime)
+    const keptBytes = blocks.reduce((sum, { meta, sizeBytes }) => sum + (expired.has(meta.ulid) ? 0 : sizeBytes), 0)
+    return { limitBytes: limits.maxBytes, roomBytes: limits.maxBytes - limits.headBytes - keptBytes }
+  }
+
+  /**
+   * Warns if the size limit has removed samples before their time. Beside a size limit, the time has no default, so
+   * somebody has asked for it.
+   * @param untilMs the end of the samples that it has just removed; -Infinity if there were none.
+   */
+  #reportShortening(untilMs: number, { retentionMs, maxBytes, nowMs }: RetentionLimits): void {
+    const isEarly = (endMs: number): boolean => retentionMs > 0 && nowMs - endMs < retentionMs
+    if (isEarly(untilMs)) {
+      this.#shortened = { untilMs, maxBytes }
+      const keptMs = Math.max(0, Math.round((nowMs - untilMs) / 60_000) * 60_000)
+      this.#deps.logger.warn(
+        { kept: printDuration(keptMs), retention_time: printDuration(retentionMs), limit_bytes: maxBytes },
+        'the size limit has removed samples before their retention time ended',
+      )
+    } else if (this.#shortened?.maxBytes !== maxBytes || !isEarly(this.#shortened.untilMs)) this.#shortened = null
   }
 
   #drop(blocks: readonly LocalRemoval[]): Promise<unknown> {

@@ -59,6 +59,7 @@ const harmless = {
   'src/ports/node/lock.ts: readFileSync(': 'names the holder of a lock, where the system shows it',
   'src/server/fallback-files.ts: readFileSync(': 'throws the error that made it look for the copy',
   'src/server/prometheus/config-files.ts: globSync(': 'the directory is listed first',
+  'src/server/storage/directory-watch.ts: disk.exists(': 'the last result stays, and the check is repeated',
   'src/server/storage/node-storage.ts: globSync(': 'only for a hint in the log',
   'src/storage/shared/shard-files.ts: disk.open(': 'estimates the memory to allocate',
   'src/storage/worker/repair/block-damage.ts: readMeta(': 'keeps reporting the loss while the block exists',

@@ -16,6 +16,7 @@ import { listenerMetrics } from '../connection-metrics.ts'
 import { limitThreadCaches } from '../../base/memory/thread-caches.ts'
 import { startApi, type PrometheusApi } from '../../api/prometheus/prometheus-api.ts'
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
+import { showStorageProblems } from '../storage/storage-notices.ts'
 import { notices } from '../../api/prometheus/notifications.ts'
 import type { DiscoveryPorts } from '../../discovery/mechanism.ts'
 import { refusedRetryMs } from '../../model/appender.ts'
@@ -278,7 +279,7 @@ export class Server {
 
   async #maintain(storage: Storage): Promise<void> {
     const { notifications } = this.#shared
-    await storage.maintain()
+    await storage.maintain().finally(() => showStorageProblems(storage.problems(), notifications))
     if (storage.diskWait === null) notifications.remove(notices.diskWait)
     else notifications.add(notices.diskWait, [storage.diskWait], manualTopics.diskReserve)
   }

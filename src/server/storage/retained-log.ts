@@ -1,15 +1,18 @@
 // The log of one machine, for remote write and other readers besides the shards.
 // It is trimmed only up to the records that these readers still need.
 import type { EmbeddedLog } from '../../../cluster/embedded/log.ts'
+import type { Backlog } from '../../storage/shared/backlog.ts'
+import type { OwnLog } from '../../retention/log-retention.ts'
 import type { ReadableLog } from '../../storage/main/workers.ts'
 
-export class RetainedLog implements ReadableLog {
+export class RetainedLog implements ReadableLog, OwnLog {
   readonly #log: EmbeddedLog
   readonly #shards: number
   /** The end of each shard's log at the start. Later records announce their series again. */
   readonly endsAtOpen: readonly number[]
   readonly #wanted: number[]
   readonly #retained: number[]
+  #backlog: Backlog | null = null
 
   /**
    * @param isHeld nothing is trimmed before the first call of `keepFrom`, because other readers open later than the
@@ -29,6 +32,27 @@ export class RetainedLog implements ReadableLog {
   }
   get segment(): number {
     return this.#log.size().lastSegment
+  }
+
+  get backlog(): Backlog | null {
+    return this.#backlog
+  }
+
+  attachBacklog(backlog: Backlog): void {
+    this.#backlog = backlog
+  }
+
+  beginSegment(): Promise<void> {
+    return this.#log.beginSegment()
+  }
+
+  heldBySnapshots(): number[] {
+    const neededFrom = (shard: number): number => Math.max(this.#wanted[shard]!, this.first(shard))
+    return [...this.#retained.keys()].filter((shard) => neededFrom(shard) < this.#retained[shard]!)
+  }
+
+  async whenTrimmed(): Promise<void> {
+    for (let shard = 0; shard < this.#shards; shard++) await this.#log.trim(shard, this.first(shard))
   }
 
   /** Keeps the records of a shard from `offset` on; Infinity: none have to be kept. */

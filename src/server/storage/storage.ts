@@ -26,6 +26,8 @@ import { publisherEpochs } from '../../storage/shared/publishers.ts'
 import { setAsideNames } from '../../storage/shared/shard-files.ts'
 import type { HivePart } from './hive-part.ts'
 import { OversizedHeads } from '../../data-directory/oversized-heads.ts'
+import { DirectoryWatch } from './directory-watch.ts'
+import type { StorageProblems } from './storage-notices.ts'
 import { RetainedLog } from './retained-log.ts'
 import { openLayout, reshardingDirectory, writeLayout, type Layout } from '../../data-directory/layout.ts'
 import { LogMetrics } from './log-metrics.ts'
@@ -114,6 +116,7 @@ export interface Storage {
    * Must be called about once a minute.
    */
   maintain(): Promise<void>
+  problems(): StorageProblems
   close(): Promise<void>
 }
 
@@ -231,9 +234,12 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     // The publisher id marks this run's records, and consists of the node's number (0 outside a hive) and an epoch.
     // Every start takes a higher epoch, so that shards forget the series numbers (refs) of earlier runs
     const publisher = hive?.publisher(workers.publisher, cleanStart) ?? (workers.publisher + 1) % publisherEpochs
-    const openAppender: LogAppender = (appender = newAppender(options, deps, log, publisher, layout.shards, () =>
-      maintenance.refusal(),
-    ))
+    const directory = new DirectoryWatch(dataDirectory, deps)
+    const openAppender: LogAppender = (appender = newAppender(options, deps, log, publisher, layout.shards, {
+      refusal: () => maintenance.refusal(),
+      // The log of a hive is on NATS
+      whyNotDurable: () => (hive === undefined && directory.isGone() ? 'the data directory is gone' : null),
+    }))
     const logFiles: LogFiles = embedded ?? noFiles
     let settings: StorageSettings = options
     openAppender.limits.current = (shard) => shardLimits(options, settings, shard, openAppender.shards, hive)
@@ -249,6 +255,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       workers,
       appender: openAppender,
       logFiles,
+      log: retained ?? undefined,
       hive,
     })
     const holders =
@@ -302,8 +309,14 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       leavingUntilMs: () => maintenance.leavingUntilMs(settings),
       maintain() {
         workers.queryMemory.trim()
-        return maintenance.run(settings)
+        // A new file of the log would land below the mount point, and be hidden when the volume returns
+        return hive === undefined && directory.isGone() ? Promise.resolve() : maintenance.run(settings)
       },
+      problems: () => ({
+        directoryGone: directory.isGone(),
+        retentionShortened: maintenance.isShortened,
+        backlogDropped: retained?.backlog?.hasDroppedRecently ?? false,
+      }),
       async close() {
         stopScaling()
         await openAppender.drain()
@@ -464,7 +477,7 @@ function newAppender(
   log: RecordLog,
   publisher: number,
   shards: number,
-  refusal: () => string | null,
+  { refusal, whyNotDurable }: Readonly<Record<'refusal' | 'whyNotDurable', () => string | null>>,
 ): LogAppender {
   const appender = new LogAppender({
     log,
@@ -479,6 +492,7 @@ function newAppender(
     outstandingBytesMax,
     receivedBytesMax: Math.min(outstandingBytesMax, options.memory?.scrapeBytes ?? Infinity),
     refusal: (isScrape) => hive?.refusal(isScrape) ?? refusal(),
+    whyNotDurable,
     storesStartTimes: options.startTimes ?? false,
     ...(hive !== undefined && {
       recordBytesMax: hive.recordBytesMax,

@@ -43,6 +43,11 @@ export type AppenderOptions = Readonly<{
   /** Why scrapes, or other writes, are currently rejected; null if they are accepted. */
   refusal?: (isScrape: boolean) => string | null
   /**
+   * Why the log would not survive a restart; null if it would. Received samples are then rejected, so that their
+   * senders keep them. Scrapes and rules continue, because alerts depend on them.
+   */
+  whyNotDurable?: () => string | null
+  /**
    * A shard never rejects samples up to this age as too old. An append of older samples fails unless an in-sync replica
    * acks it. Default: no limit.
    */

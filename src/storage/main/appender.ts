@@ -194,6 +194,8 @@ export class LogAppender implements Appender {
       isRefused: (handle) => this.isRefused(handle),
       release: (handle) => this.release(handle),
       append: (batch) => {
+        const why = this.#options.whyNotDurable?.() ?? null
+        if (why !== null) return this.#refuse(batch, why)
         // A transaction is a large request, which fills its records alone
         const group = batch.transaction === undefined ? this.#group : null
         return this.#append(batch, false, this.#options.receivedBytesMax, group)
@@ -218,11 +220,11 @@ export class LogAppender implements Appender {
   }
 
   /**
-   * Sends every shard a record, which may be empty. Unless the result is `pending`, all earlier records have been
-   * applied.
+   * Sends every shard, or those selected by `isMeant`, a record, which may be empty. Unless the result is `pending`,
+   * all their earlier records have been applied.
    */
-  barrier(): Promise<AppendResult> {
-    return this.#broadcast((outbox) => this.#sender.seal(outbox))
+  barrier(isMeant?: (shard: number) => boolean): Promise<AppendResult> {
+    return this.#broadcast((outbox) => this.#sender.seal(outbox), isMeant)
   }
 
   /** Makes the shards selected by `isMeant` write their stale series to blocks. Resolves when they have started. */
@@ -288,10 +290,7 @@ export class LogAppender implements Appender {
     const outstandingBytes = this.#sender.bytes + this.#acks.bytes
     const isFull = outstandingBytes > bytesMax
     const why = isFull ? `${outstandingBytes} bytes are waiting for the log` : (refusal?.(linger) ?? null)
-    if (why !== null) {
-      this.appendsRefused++
-      return Promise.reject(new PromhiveError('UNAVAILABLE', `cannot append ${batch.length} samples: ${why}`))
-    }
+    if (why !== null) return this.#refuse(batch, why)
 
     const appending = new Promise<AppendResult>((resolve, reject) => {
       const pending = this.#beginAppend(resolve, reject, linger)
@@ -305,6 +304,11 @@ export class LogAppender implements Appender {
       this.#sender.schedule(linger)
     })
     return group?.add(appending) ?? appending
+  }
+
+  #refuse({ length }: SampleBatch, why: string): Promise<never> {
+    this.appendsRefused++
+    return Promise.reject(new PromhiveError('UNAVAILABLE', `cannot append ${length} samples: ${why}`))
   }
 
   /** Adds the samples and exemplars of a batch to the records of their shards. */

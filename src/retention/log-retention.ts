@@ -1,0 +1,141 @@
+// Keeps the log of a single server short, because it shares the size limit with the blocks. Only whole files of the log
+// can be removed, so a new one begins every half hour, at a checkpoint. A file goes when the head snapshots and remote
+// write no longer need it.
+//
+//   checkpoints  ──●────●────●────●────●────●────●────●────●──▶ now
+//   a backlog      └ free room only ┘└── may displace blocks ──┘
+//
+// Time passes by the clock or by the samples, whichever is faster: a sender that catches up writes days in minutes.
+import { messageOf } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+import type { ShardId } from '../model/ids.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { Backlog } from '../storage/shared/backlog.ts'
+import type { LogAppender } from '../storage/main/appender.ts'
+import type { StorageWorkers } from '../storage/main/workers.ts'
+import { operations } from '../storage/shared/operations.ts'
+
+export interface OwnLog {
+  readonly bytes: number
+  readonly endsAtOpen: readonly number[]
+  /** Null until remote write has started. */
+  readonly backlog: Backlog | null
+  end(shard: ShardId): number
+  beginSegment(): Promise<void>
+  /** The shards whose snapshots need older records than remote write does. */
+  heldBySnapshots(): ShardId[]
+  /** Resolves when the files that nobody needs are removed. */
+  whenTrimmed(): Promise<void>
+}
+
+export type LogRetentionDependencies = Readonly<{
+  log: OwnLog
+  options: Readonly<{ chunkRangeMs: number }>
+  clock: Clock
+  logger: Logger
+  workers: Pick<StorageWorkers, 'requestOwner'>
+  appender: Pick<LogAppender, 'barrier' | 'bytesAppended'>
+}>
+
+/** `limitBytes` is the size limit, and `roomBytes` what blocks and heads leave of it. Infinity without a limit. */
+export type LogRoom = Readonly<{ limitBytes: number; roomBytes: number }>
+
+/** A point in time by the clock, and by the newest sample. */
+type Moment = Readonly<{ clockMs: number; sampleMs: number }>
+
+const intervalMsMax = 30 * 60_000
+/** A backlog of so many intervals may displace blocks: three hours, about as much as the log of a Prometheus has. */
+const protectedIntervals = 6
+/** During a backlog, checkpoints are at least this part of the limit apart, which bounds the number of files. */
+const backlogStep = 0.01
+/** A larger log gets a checkpoint right after a start, so that frequent restarts cannot put it off. */
+const bytesAtStartMax = 1 << 20
+
+export class LogRetention {
+  readonly #deps: LogRetentionDependencies
+  readonly #intervalMs: number
+  /** The most recent checkpoints, oldest first. */
+  #checkpoints: readonly Moment[] = []
+  /** When the present interval began; null before the first run. */
+  #begun: Moment | null = null
+  /** The last offset of each shard when the present interval began. */
+  #ends: readonly number[]
+  #appendedAtCheckpointBytes = 0
+
+  constructor(deps: LogRetentionDependencies) {
+    this.#deps = deps
+    this.#intervalMs = Math.min(intervalMsMax, deps.options.chunkRangeMs / 4)
+    this.#ends = deps.log.endsAtOpen
+  }
+
+  /** Never rejects, because the retention of blocks must also run on a full disk. */
+  async run(newestSampleMs: number, { limitBytes, roomBytes }: LogRoom): Promise<void> {
+    const { log, clock, logger } = this.#deps
+    const clockMs = clock.nowMs()
+    const now = { clockMs, sampleMs: Math.min(clockMs, newestSampleMs) }
+    const report = (thrown: unknown): void =>
+      logger.warn({ err: messageOf(thrown) }, 'cannot shorten the log: it is tried again')
+
+    const isDue = this.#begun === null ? log.bytes > bytesAtStartMax : elapsedMs(this.#begun, now) >= this.#intervalMs
+    if (isDue) await this.#beginInterval(now, limitBytes).catch(report)
+    this.#begun ??= now
+    if (roomBytes < Infinity) await this.#fitBacklog(now, roomBytes).catch(report)
+  }
+
+  async #beginInterval(now: Moment, limitBytes: number): Promise<void> {
+    const { log, appender } = this.#deps
+    const grownBytes = appender.bytesAppended - this.#appendedAtCheckpointBytes
+    if (log.backlog?.isBehind !== true || grownBytes >= limitBytes * backlogStep) {
+      await log.beginSegment()
+      await log.backlog?.addBases(now.clockMs)
+      this.#checkpoints = [...this.#checkpoints.slice(-protectedIntervals), now]
+      this.#appendedAtCheckpointBytes = appender.bytesAppended
+    }
+    this.#begun = now
+
+    const idle = this.#ends.flatMap((end, shard) => (end > 0 && end === log.end(shard) ? [shard] : []))
+    await this.#renewSnapshots(idle)
+    this.#ends = this.#ends.map((_, shard) => log.end(shard))
+  }
+
+  /**
+   * Lets shards release all their present records. A shard needs the log after the older of its two snapshots, and only
+   * a new record gives it a new snapshot. So it gets an empty one. Returns whether all snapshots were written.
+   */
+  async #renewSnapshots(shards: readonly ShardId[]): Promise<boolean> {
+    const { log, workers, appender } = this.#deps
+    if (shards.length === 0) return true
+    const save = async (): Promise<boolean> => {
+      let areSaved = true
+      for (const shard of shards) if (!(await workers.requestOwner(shard, operations.save, { shard }))) areSaved = false
+      return areSaved
+    }
+
+    await save()
+    await appender.barrier((shard) => shards.includes(shard))
+    const areSaved = await save()
+    await log.whenTrimmed()
+    return areSaved
+  }
+
+  /** Drops the oldest parts of a backlog until the log fits, but none of the protected intervals. */
+  async #fitBacklog(now: Moment, roomBytes: number): Promise<void> {
+    const { log } = this.#deps
+    const { backlog } = log
+    const protectedMs = protectedIntervals * this.#intervalMs
+    const old = this.#checkpoints.findLast((checkpoint) => elapsedMs(checkpoint, now) >= protectedMs)
+    const untilMs = Math.max(now.clockMs - protectedMs, old?.clockMs ?? -Infinity)
+
+    while (backlog?.isBehind === true && log.bytes + backlog.baseBytes() > roomBytes) {
+      if (!(await backlog.dropOldest(untilMs))) return
+      // While snapshots hold the same files, as they do after a start, dropping more would free nothing
+      if (!(await this.#renewSnapshots(log.heldBySnapshots()))) return
+    }
+  }
+}
+
+function elapsedMs(from: Moment, to: Moment): number {
+  // An empty storage has no newest sample, and a clock may be set back
+  const bySamplesMs = to.sampleMs > from.sampleMs ? to.sampleMs - from.sampleMs : 0
+  return Math.max(Math.abs(to.clockMs - from.clockMs), bySamplesMs)
+}

@@ -1,0 +1,15 @@
+// The part of a single server's log that remote write retains (src/remote-write/manager.ts), as retention sees it. A
+// base is a point of a shard's log at which a reader can start.
+
+export interface Backlog {
+  /** Whether records from before the newest bases are retained. */
+  readonly isBehind: boolean
+  /** Whether a limit has cost unsent samples within the last day. */
+  readonly hasDroppedRecently: boolean
+  /** The size of the bases on disk. */
+  baseBytes(): number
+  /** Adds a base to each shard, up to which the log can later be released. */
+  addBases(nowMs: number): Promise<void>
+  /** Releases the log up to the next bases, sent or not. Returns false if none were added by `untilMs`. */
+  dropOldest(untilMs: number): Promise<boolean>
+}
