@@ -43,6 +43,8 @@ export type MembershipOptions = Readonly<{
   setDataAside: (() => Promise<void>) | null
   /** False if the hive is known to exist, so that empty NATS servers must not lead to a new one. Default: true. */
   mayFound?: boolean
+  /** How long a new node waits for the first response of NATS. Default: a minute. */
+  natsWaitMs?: number
   /** The number of shards and of replicas per shard. Both apply only if this node founds the hive. */
   shards: number
   copies: number
@@ -93,7 +95,7 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
     tableInNats = await untilAvailable(
       deps,
       () => localTable.refresh(),
-      identity !== null && localTable.table !== null ? 0 : joinDeadlineMs,
+      identity !== null && localTable.table !== null ? 0 : (options.natsWaitMs ?? joinDeadlineMs),
     )
   } catch (thrown) {
     const isNatsDown = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'

@@ -300,7 +300,7 @@ describe('manifests in examples/kubernetes', () => {
     expect(JSON.stringify(rules)).toContain('up{job=\\"redis\\"}')
   })
 
-  it.skipIf(natsMissing)('a node of the hive starts with the rendered arguments and configuration', async () => {
+  it.skipIf(natsMissing)('a node of the hive starts as rendered, and waits for NATS', async () => {
     const objects = read('hive.yaml')
     const api = new KubernetesApi()
     const [served, nats] = await Promise.all([serveKubernetes(api), startNats()])
@@ -320,8 +320,11 @@ describe('manifests in examples/kubernetes', () => {
         const [flag = ''] = arg.split('=')
         return flag in local ? `${flag}=${local[flag]!}` : arg.replace('$(POD_NAME)', 'promhive-0')
       })
+    await nats.kill(0)
     const server = home.spawnBare(...args, `--kubernetes.monitors.kubeconfig-file=${join(home.path, 'kubeconfig')}`)
     try {
+      await expect.poll(() => server.log).toContain('NATS cannot be reached yet')
+      await nats.restart(0)
       await until(
         'it is ready',
         () => server.log.includes('Server is ready') || (server.ended && expect.fail(server.log)),

@@ -66,7 +66,7 @@ describe.skipIf(skipped)(`the defaults ${skipped}`, { timeout: stepMs }, () => {
   // Most other dashboards need kube-state-metrics. The patterns match panels that may be empty in a new cluster
   it.skipIf(missingPrograms('chromium')).each([
     ['Prometheus / Overview', null],
-    ['Alertmanager / Overview', /Notification Duration/],
+    ['Alertmanager / Overview', null],
     ['Node Exporter / Nodes', null],
     ['Kubernetes / Kubelet', /Error|Cgroup/],
     ['Kubernetes / API server', /Errors|30d/],

@@ -27,7 +27,11 @@ const values = mergeValues(workloadValues, {
 async function deployPreviousRelease(installation) {
   const { path, remove } = temporaryDirectory()
   execFileSync('sh', ['-c', 'git archive "$0" charts | tar -x -C "$1"', releases.at(-1), path], { cwd: root })
-  await installation.deploy({ ...values, ...imageValues(previousImage) }, join(path, 'charts/promhive')).finally(remove)
+  const deploy = () => installation.deploy({ ...values, ...imageValues(previousImage) }, join(path, 'charts/promhive'))
+  // Pods of release 0.7 exit until NATS is up, which Helm may report as a failure
+  await deploy()
+    .catch(() => installation.ready(...pods).then(deploy))
+    .finally(remove)
 }
 
 describe.skipIf(skipped)(`a hive ${skipped}`, { timeout: stepMs }, () => {

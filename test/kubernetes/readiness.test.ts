@@ -17,7 +17,11 @@ describe.skipIf(skipped)(`pods become ready ${skipped}`, { timeout: stepMs }, ()
   beforeAll(() => installation.deploy({ ...small, hive: { enabled: true }, server: { replicaCount: 3 } }), stepMs)
   afterAll(() => installation.remove(), stepMs)
 
-  it('in a first installation', hasSamples)
+  it('in a first installation, without a crash', async () => {
+    for (const pod of pods)
+      expect((await installation.object(`pod/${pod}`)).status.containerStatuses).toMatchObject([{ restartCount: 0 }])
+    await hasSamples()
+  })
 
   it('after a restart of all', async () => {
     await replace('--all')

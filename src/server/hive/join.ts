@@ -64,6 +64,12 @@ export interface Hive {
   close(): Promise<void>
 }
 
+/**
+ * How long a new pod waits for NATS, which the chart starts at the same time. An exit would fail `helm --wait`. The
+ * chart's startup probe allows five minutes.
+ */
+const podNatsWaitMs = 240_000
+
 /** @throws PromhiveError if flags or servers are unusable, or if the data directory belongs to another hive. */
 export async function joinHive(options: JoinOptions, deps: JoinDependencies): Promise<Hive> {
   const { flags, dataDirectory, managed } = options
@@ -80,6 +86,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
   const name = managed?.name ?? (flags['cluster.name'] || `${hostname()}:${port}`)
   const layout = managed?.layout ?? { shards: flags['cluster.shards'], copies: flags['cluster.replicas'] }
 
+  const isPod = flags['cluster.stateful-set'] !== ''
   const ca = flags['cluster.nats-ca']
   const cert = flags['cluster.nats-cert']
   const key = flags['cluster.nats-key']
@@ -98,7 +105,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       streamBytesMax: flags['cluster.nats-log-size'] || null,
       name,
       // a member can start with its stored state while NATS is unavailable
-      patient: managed !== null || disk.exists(`${directory}/member.json`),
+      patient: managed !== null || isPod || disk.exists(`${directory}/member.json`),
       clock,
       logger,
     },
@@ -122,6 +129,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
         reachedBy: () => ({ address: addressOf(options, port, nats), certificate: options.certificate?.() ?? '' }),
         headBytes: options.headBytes,
         setDataAside: options.setDataAside,
+        ...(isPod && { natsWaitMs: podNatsWaitMs }),
         mayFound: managed?.mayFound ?? true,
         shards: options.shards ?? layout.shards,
         copies: layout.copies,

@@ -156,7 +156,7 @@ volumes() {
   echo '---
 { apiVersion: storage.k8s.io/v1, kind: StorageClass, provisioner: kubernetes.io/no-provisioner,
   metadata: { name: local, annotations: { storageclass.kubernetes.io/is-default-class: "true" } } }'
-  for i in $(seq "${KUBE_VOLUMES:-40}"); do
+  for i in $(seq "${KUBE_VOLUMES:-60}"); do
     install -d -m 700 "$run/volumes/$i/lost+found"
     echo "---
 { apiVersion: v1, kind: PersistentVolume, metadata: { name: volume-$i }, spec: { storageClassName: local, capacity: { storage: 20Gi },

@@ -91,7 +91,6 @@ export async function startPods(objects, api = new KubernetesApi()) {
   }
   const of = (container) => pods.filter((pod) => pod.container.name === container)
   try {
-    // Kubernetes would restart a node that finds no NATS
     await Promise.all(of('nats').map(ready))
     await Promise.all([...of('alertmanager'), ...of('promhive')].map(ready))
   } catch (thrown) {
