@@ -267,17 +267,21 @@ export class History {
    * Writes a shard's samples from the bucket as a local block, to replace a damaged one. Leaves out those that this
    * server has deleted. Throws as the bucket and the disk do.
    */
-  extract(request: BucketExtraction): Promise<void> {
+  async extract(request: BucketExtraction): Promise<void> {
     const labels = this.#identity.externalLabels
     // Deletions of other servers do not apply to the storage, so they must not apply to this block either
     const deletions = this.#reader.deletions.map((one) => ({ ...one, ofAllServers: false }))
-    return extractShard(request, {
-      ...this.#deps,
-      catalog: this.#view.catalog,
-      ...this.#blockAccess,
-      labels,
-      deletions,
-    }).finally(() => this.#checkUnreadable())
+    try {
+      await extractShard(request, {
+        ...this.#deps,
+        catalog: this.#view.catalog,
+        ...this.#blockAccess,
+        labels,
+        deletions,
+      })
+    } finally {
+      await this.#checkUnreadable()
+    }
   }
 
   /** Applies the storage's deletions to all further reads. */
