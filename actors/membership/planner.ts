@@ -106,7 +106,8 @@ export class Planner {
     const isAlive = (node: NodeId): boolean => membership.isAlive(node)
     const space = diskSpaceOf(membership, table)
     const hasFiles = (node: NodeId, shard: ShardId): boolean => space.hasFiles(node, shard)
-    const rows = planPartial(table, plannedRows(membership, table, this.#isStarting), isAlive, this.#isThere, hasFiles)
+    const planned = plannedRows(membership, table, this.#isStarting)
+    const rows = planPartial(table, planned, isAlive, this.#isThere, hasFiles, this.#isStarting)
     assertPlan(table, rows, this.#isThere)
     const work = planWork(table, (node) => isFitForWork(membership, node), weights(), { pinned: pinned() })
 

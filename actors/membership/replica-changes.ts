@@ -15,6 +15,12 @@ export function withDemoted({ ready, learning, ...row }: TableRow, node: NodeId)
   return { ...row, ready: ready.filter((other) => other !== node), learning: [...learning, node] }
 }
 
+/** Lists a node that the row does not list as a learner. */
+export function withLearner(row: TableRow, node: NodeId): TableRow | null {
+  if (row.ready.includes(node) || row.learning.includes(node)) return null
+  return { ...row, learning: [...row.learning, node] }
+}
+
 export function withPartialDropped(row: TableRow, node: NodeId): TableRow | null {
   return row.partial?.includes(node) === true ? withoutPartial(row, node) : null
 }

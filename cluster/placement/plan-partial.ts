@@ -13,6 +13,8 @@ import type { NodeId, ShardId } from '../../src/model/ids.ts'
  * and these are being drained, they will not return, and the partial replica is promoted to in-sync. So it is if no
  * in-sync replica is left, because their nodes have lost their disks.
  * @param hasFiles whether a node has any replica of a shard on its disk.
+ * @param isStarting true for nodes that have yet to report their replicas. They are not promoted, because a planner
+ * that has just started takes even a dead node for alive.
  */
 export function planPartial(
   table: ClusterTable,
@@ -20,6 +22,7 @@ export function planPartial(
   isAlive: (node: NodeId) => boolean,
   isThere: (node: NodeId) => boolean,
   hasFiles: (node: NodeId, shard: ShardId) => boolean = () => false,
+  isStarting: (node: NodeId) => boolean = () => false,
 ): readonly TableRow[] {
   const hosts = table.nodes
     .filter(({ number, state }) => state === 'member' && isAlive(number))
@@ -45,7 +48,7 @@ export function planPartial(
 
     // All in-sync replicas are down. A live partial replica takes their place if none can return, and otherwise stays.
     const mayReturn = (node: NodeId): boolean => members.has(node) || isThere(node)
-    if (livePartial.length > 0 && !ready.some(mayReturn))
+    if (livePartial.length > 0 && !livePartial.some(isStarting) && !ready.some(mayReturn))
       return { ...withPartial(row, []), ready: livePartial, learning: [] }
     if (livePartial.length > 0 || hosts.length === 0)
       return livePartial.length === partial.length ? row : withPartial(row, livePartial)

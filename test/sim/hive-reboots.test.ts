@@ -102,6 +102,12 @@ function wipe(name) {
   world.replaceDisk(name, simulatedDisk(seededRng(1)))
 }
 
+async function acceptLosses() {
+  for (const { storage, member } of world.nodes)
+    new StorageVerification(storage.workers, member.repair).handle('acceptLosses')
+  await advance(10)
+}
+
 describe('a lost node that cannot be replaced', () => {
   it('stays listed, but neither leads nor holds back the log or queries', async () => {
     await start(['a', 'b'])
@@ -147,6 +153,8 @@ describe.each([{ hasNats: false }, { hasNats: true }])(
       const { untilMs, samples } = await start(['a', 'b'])
       await leaveAlone(options)
       expect(await read('b', untilMs)).toEqual({ samples, warnings: expect.stringContaining('may be missing') })
+      await expectRulesToWork('b')
+      await acceptLosses()
       await expectRulesToWork('b')
 
       await stop('b')
@@ -217,11 +225,36 @@ it.each(['in turn', 'at once'])('new disks %s are a loss, until it is accepted',
   await expectRulesToWork('a')
 
   workload.stop()
-  for (const { storage, member } of world.nodes)
-    new StorageVerification(storage.workers, member.repair).handle('acceptLosses')
-  await advance(10)
+  await acceptLosses()
   expect([(await read('b')).warnings, world.node('a').member.warnings()]).toEqual(['', []])
 })
+
+it.each([{ hasDeletion: false }, { hasDeletion: true }])(
+  'a replaced node brings back the history that the others have lost, %j',
+  async ({ hasDeletion }) => {
+    const { untilMs, samples } = await start(['a', 'b'], { shards: 1 })
+    const deletion = { matchers: [{ name: '__name__', kind: '=', value: 'other' }], startMs: 0, endMs: untilMs }
+    if (hasDeletion) await world.run(world.node('a').storage.appender.appendDeletion(deletion))
+    await boot('c')
+    await advance(5)
+    await stop('b')
+    await advance(100)
+    expect(inSync('a')).toEqual(['1,3'])
+
+    for (const name of ['a', 'c']) wipe(name)
+    for (const name of ['a', 'c']) world.startNode(name)
+    await advance(80)
+    await expectRulesToWork('a')
+    expect((await read('a', untilMs)).samples).toBe(0)
+
+    await boot('b')
+    await advance(60)
+    expect(world.node('a').membership.table.rows[0].ready).toHaveLength(2)
+    await stop('b')
+    await advance(10)
+    expect((await read('a', untilMs)).samples).toBe(samples)
+  },
+)
 
 it('queries warn of the spool of a node that has stopped before it could send it', async () => {
   // Hints get lost, as if the spool were too large to be sent in time

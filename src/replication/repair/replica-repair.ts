@@ -89,6 +89,16 @@ export class ReplicaRepair {
       if (this.#isInSync(shard)) await this.#of(shard).serial.run(() => this.#check(shard))
   }
 
+  /**
+   * Whether a loss must not be accepted, because the hive still has its samples. An import from an intact block only
+   * waits for its turn. A replica that is not in sync will be replaced, and until then rules depend on its gap being
+   * known (partial-reads.ts).
+   */
+  isTemporary(loss: Loss): boolean {
+    if (isGap(loss)) return !this.#isInSync(loss.shard)
+    return this.imports.holders(loss.id)[0]?.block.isDamaged === false
+  }
+
   stop(): void {
     this.#isStopped = true
     for (const stop of this.#stops) stop()
@@ -110,7 +120,7 @@ export class ReplicaRepair {
 
   #isInSync(shard: ShardId): boolean {
     const { membership, replicas } = this.#deps
-    const isListed = membership.table.rows[shard]!.ready.includes(membership.number)
+    const isListed = membership.table.rows[shard]?.ready.includes(membership.number) === true
     return !this.#isStopped && isListed && replicas.isInUse(shard) && !replicas.isMoving(shard)
   }
 

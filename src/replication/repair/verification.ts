@@ -51,8 +51,7 @@ export class StorageVerification {
       await this.#repair?.now()
       this.#bucketLosses = await this.#repairFromBucket()
       for (const loss of acceptsLosses ? losses.uncovered : []) {
-        // An import from an intact block only waits for its turn.
-        if (this.#repair?.imports.holders(loss.id)[0]?.block.isDamaged === false) continue
+        if (this.#repair?.isTemporary(loss) === true) continue
         await workers.requestOwner(loss.shard, repairOperations.acceptLoss, loss)
         accepted.push(printLoss(loss))
       }

@@ -109,7 +109,9 @@ export class ReplicaFetcher {
       await mergeTombstones(this.#deps, `${directory}/deletions`)
       claimBlocks(disk, `${directory}/blocks`, this.#deps.hive)
       const deletionsIn = (path: string): number => loadManifest(disk, path).deletedUntil
-      const hasAllDeletions = deletionsIn(shardDirectory(dataDirectory, shard)) === deletionsIn(`${directory}/shard`)
+      const deletedUntil = deletionsIn(`${directory}/shard`)
+      // A source that has lost its history knows of none of the earlier deletions
+      const hasAllDeletions = deletedUntil === 0 || deletedUntil === deletionsIn(shardDirectory(dataDirectory, shard))
       // The old replica may have the samples of the source's gap, and `rescue` keeps only blocks
       if (manifest?.losses.some(isGap) === true)
         await this.#deps.workers.requestOwner(shard, repairOperations.saveHead, {

@@ -7,7 +7,7 @@
 // the current log. A replica is outdated if it cannot follow that log, because their records differ or the log was
 // trimmed past the replica. Before an outdated replica is replaced, the samples that only it has are written to the
 // current log.
-import { logOf, totalOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import { logOf, nodeOf, totalOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -17,6 +17,7 @@ import { owes, divergenceOf, withBrought, withReturned } from '../../../cluster/
 import type { SharedLog } from '../../../cluster/ports.ts'
 import { operationRequest } from '../peers/operation-request.ts'
 import { diskSpaceOf, type Membership } from '../../../actors/membership/membership.ts'
+import { withLearner } from '../../../actors/membership/replica-changes.ts'
 import { LifeCycle } from '../../../actors/runtime/life-cycle.ts'
 import { operations } from '../../storage/shared/operations.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
@@ -38,7 +39,8 @@ import {
 } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import { assert } from '../../base/assert.ts'
-import { beginsWithGap, gapsIn, isGap } from '../../storage/shared/losses.ts'
+import { beginsWithGap, gapsIn, isGap, lossesOf } from '../../storage/shared/losses.ts'
+import { testQuery } from '../maintenance/test-query.ts'
 import { mayBeHandedBack, mayDelete, type Removal } from './replica-removal.ts'
 
 export type ShardReplicasDependencies = Readonly<{
@@ -561,8 +563,31 @@ export class ShardReplicas {
     const { membership, clock } = this.#deps
     const removal = { kind: 'surplus', inSync: await this.#inSyncElsewhere(shard) } as const
     if (!this.#of(shard).isHandedOver) await this.#checkLogHasRecords(shard)
-    if (mayDelete(membership, shard, removal)) await this.#drop(shard, removal)
+    // As a learner, the node keeps its samples of the gap. The others fetch them before the planner removes a replica.
+    if (await this.#mayFillGap(shard, removal.inSync))
+      await membership.changeLogs!(shard, (row) => withLearner(row, membership.number))
+    else if (mayDelete(membership, shard, removal)) await this.#drop(shard, removal)
     else await clock.sleep(slowRetryMs)
+  }
+
+  /** Whether these nodes have lost history that this node's replica, which they replaced in its absence, may have. */
+  async #mayFillGap(shard: ShardId, nodes: readonly NodeId[]): Promise<boolean> {
+    const { membership, peers, workers } = this.#deps
+    const { table, number } = membership
+    const hasHistory = !beginsWithGap(gapsIn(workers.losses.all, shard))
+    if (!hasHistory || this.#of(shard).isGivenUp || nodeOf(table, number)?.state !== 'member') return false
+
+    const about = { shards: [shard], total: totalOf(table), offsets: [0], isLookedUp: false, isLastAttempt: false }
+    const request = operationRequest(operations.labelNames, testQuery, about)
+    for (const node of nodes) {
+      try {
+        await peers.request(node, request, requestDeadlineMs)
+      } catch (thrown) {
+        if (lossesOf(thrown).length === 0) throw thrown
+        if (lossesOf(thrown).some(isGap)) return true
+      }
+    }
+    return false
   }
 
   /** Throws if the replica may hold the only copy of some records. */
