@@ -229,6 +229,23 @@ it.each(['in turn', 'at once'])('new disks %s are a loss, until it is accepted',
   expect([(await read('b')).warnings, world.node('a').member.warnings()]).toEqual(['', []])
 })
 
+it('the death of the only replica together with its log is a loss', async () => {
+  await start(['a'], { shards: 2 })
+  world.network.partition('b', 'a', true)
+  await boot('b')
+  await advance(3)
+  world.crash('a')
+  world.nats.loseAll()
+  await advance(45)
+  await world.run(world.node('b').membership.drain(1))
+  await advance(90)
+
+  expect(inSync('b')).toEqual(everyShard('2'))
+  expect(lossesOf('b')).toHaveLength(2)
+  expect((await read('b')).warnings).toContain('the replicas that had them are gone')
+  await expectRulesToWork('b')
+})
+
 it.each([{ hasDeletion: false }, { hasDeletion: true }])(
   'a replaced node brings back the history that the others have lost, %j',
   async ({ hasDeletion }) => {

@@ -39,7 +39,8 @@ import {
 } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import { assert } from '../../base/assert.ts'
-import { beginsWithGap, gapsIn, isGap, lossesOf } from '../../storage/shared/losses.ts'
+import { beginsWithGap, gapId, gapsIn, isGap, lossesOf } from '../../storage/shared/losses.ts'
+import { repairOperations } from '../../storage/shared/repair-operations.ts'
 import { testQuery } from '../maintenance/test-query.ts'
 import { mayBeHandedBack, mayDelete, type Removal } from './replica-removal.ts'
 
@@ -365,12 +366,20 @@ export class ShardReplicas {
    * alive.
    */
   async #startPartial(shard: ShardId): Promise<void> {
-    const { membership, workers, fetcher, hiveLog, logger } = this.#deps
-    await hiveLog.status.refresh(shard)
+    const { membership, workers, fetcher, hiveLog, log, clock, logger } = this.#deps
+    const [, hasLog] = await Promise.all([hiveLog.status.refresh(shard), log.isThere(shard)])
     if (this.#stopped || membership.table.rows[shard]!.partial?.includes(membership.number) !== true) return
     fetcher.clear(shard)
     const { rows } = membership.table
     await workers.hold(shard, logOf(rows[shard]!), modulusOf(shard, rows.length))
+    // A lost log looks empty, so the replica skips no record, which would have recorded its gap
+    if (!hasLog)
+      await workers.requestOwner(shard, repairOperations.addLoss, {
+        shard,
+        id: gapId(0),
+        span: { startMs: -Infinity, endMs: Math.ceil(clock.nowMs()) },
+        cause: 'the replica was created after NATS had lost the log',
+      })
     logger.warn(
       { shard },
       'All nodes with an in-sync replica of a shard are unavailable: this node has created a partial replica from the log',
