@@ -1,5 +1,5 @@
 // `promhive migrate`, `--back` and `--finish` on a fake machine. test/install/migrate.test.ts has the real systemd.
-import { existsSync, globSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { enterPhase, readMigration } from '../../../src/cli/migrate/plan.ts'
@@ -197,6 +197,20 @@ describe('--finish', () => {
     for (const path of globSync(`${root}/var/lib/promhive/${pattern}`)) rmSync(path, { recursive: true })
     await migrate(finish)
     expect(readdirSync(oldDirectory)).toContain(block)
+  })
+
+  it.each([true, false])('keeps a block only if its separate copy has a changed byte: %s', async (isChanged) => {
+    const { root, systemd, migrate, oldDirectory, block } = await movedMachine()
+    await systemd.shutDown()
+    const path = `${root}/var/lib/promhive/${block}/chunks/000001`
+    const bytes = readFileSync(path)
+    if (isChanged) bytes[14] ^= 1
+    // Ends the hard link, as on another file system
+    rmSync(path)
+    writeFileSync(path, bytes)
+
+    await migrate(finish)
+    expect(readdirSync(oldDirectory)).toEqual(isChanged ? [block] : [])
   })
 
   it('ends the notice that appears when the disk gets full', async () => {
