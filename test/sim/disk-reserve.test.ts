@@ -4,7 +4,8 @@ import { reserveBytes, spareBytes } from '../../src/ports/disk-reserve.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { linkBlock } from '../../src/tsdb/block/directory.ts'
 import { smallWorld } from '../support/storage/world.ts'
-import { StoredHive } from '../support/hive/stored-hive.ts'
+import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
+import { writeBlock } from '../support/tsdb/blocks.ts'
 
 const complete = { missing: 0, wrong: 0, warnings: [] }
 const reason = 'the disk needs 1 MB more free space, because its last 1074 MB are kept for new samples'
@@ -47,6 +48,34 @@ it('a merge waits, but tombstones can be cleaned', async () => {
   free()
   await maintainTwice(hive)
   expect(hive.blocks('a').length).toBeLessThan(7)
+  expect([await hive.read(), storage.diskWait]).toEqual([complete, null])
+})
+
+it('a merge that does not fit lets later ones pass', async () => {
+  const hive = await hiveOf('a', { shards: 1 })
+  const { storage } = hive.world.node('a')
+  const disk = hive.world.disk('a')
+  for (const offsetMs of [0, 1]) {
+    const minTime = hive.startMs - windowMs + offsetMs
+    const rows = [{ labels: { large: 'x'.repeat(500_000) }, samples: [[minTime, 1]] }]
+    writeBlock(disk, '/data', rows, { minTime, maxTime: hive.startMs })
+  }
+  const free = fill(hive, 'a')
+  await hive.maintain()
+  await hive.settle()
+  const large = hive.blocks('a')
+  expect(large).toHaveLength(2)
+
+  disk.setFree(reserveBytes(disk.space().totalBytes) + 1_500_000)
+  await hive.write(8)
+  await maintainTwice(hive)
+  expect(hive.blocks('a')).toEqual(expect.arrayContaining(large))
+  expect(hive.blocks('a').length - large.length).toBeLessThan(7)
+  expect(storage.diskWait).toBe(reason)
+
+  free()
+  await maintainTwice(hive)
+  expect(large.filter((path) => disk.exists(path))).toEqual([])
   expect([await hive.read(), storage.diskWait]).toEqual([complete, null])
 })
 

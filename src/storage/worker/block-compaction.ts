@@ -61,20 +61,31 @@ export class BlockCompaction {
   }
 
   *#compactionSteps(): Steps {
+    // A large merge may wait for weeks. Meanwhile new blocks must still be merged, which also saves space
+    const postponed = new Set<string>()
     for (;;) {
       // blocks that still lack a deletion must get it before they are merged with others
       if (this.#deps.isReplaying() || !this.#deps.deletions.areWritten) return
-      const plan = this.#plan()
+      const plan = this.#plan(postponed)
       if (plan.length === 0) break
       this.#deps.metrics.compactionsTriggered++
       const made = yield* this.#compact(plan, 'planned')
       if (made === 'failed') return
+      if (made === 'waiting') for (const { meta } of this.#withEarlierBlocks(plan)) postponed.add(meta.ulid)
       if (made === 'done' && plan.length > 1 && overlap(plan)) this.#deps.metrics.verticalCompactions++
     }
-    this.diskWait = null
+    if (postponed.size === 0) this.diskWait = null
   }
 
-  #plan(): BlockReader[] {
+  /** Adds the earlier blocks of the plan's shard. Merging these with later ones would make an overlap with the plan. */
+  #withEarlierBlocks(plan: readonly BlockReader[]): BlockReader[] {
+    const last = plan.at(-1)!.meta
+    const isEarlier = ({ meta }: BlockReader): boolean =>
+      meta.shard?.shard === last.shard?.shard && meta.minTime <= last.minTime
+    return [...plan, ...this.#deps.blocks.inOrder().filter(isEarlier)]
+  }
+
+  #plan(postponed: ReadonlySet<string>): BlockReader[] {
     const ranges = blockRanges(
       this.#deps.setup.chunkRangeMs,
       Math.max(this.#deps.setup.chunkRangeMs, this.options.maxBlockMs),
@@ -82,6 +93,7 @@ export class BlockCompaction {
     const isWaiting = waitingForUpload(this.#deps.disk, this.options.uploadsFile ?? '', this.#deps.log)
     const metas = this.#deps.blocks
       .inOrder()
+      .filter(({ meta }) => !postponed.has(meta.ulid))
       .flatMap((block) => (isWaiting(block.meta) || block.isDamaged || this.#awaitsImport(block) ? [] : [block.meta]))
     const { blocks } = this.#deps
     const wide = metas.find(
@@ -108,7 +120,10 @@ export class BlockCompaction {
    * planned again.
    * @param cause an operator's order may use the disk's reserve, because cleaning tombstones is a way to free space.
    */
-  *#compact(plan: readonly BlockReader[], cause: 'planned' | 'ordered'): Steps<'done' | 'failed' | 'changed'> {
+  *#compact(
+    plan: readonly BlockReader[],
+    cause: 'planned' | 'ordered',
+  ): Steps<'done' | 'failed' | 'waiting' | 'changed'> {
     const started = this.#deps.clock.monotonicMs()
     assert(
       blockGroups(plan.map(({ meta }) => meta)).length === 1,
@@ -154,7 +169,7 @@ export class BlockCompaction {
         if (this.diskWait === null)
           this.#deps.log.warn({ why: thrown.message }, 'A merge of blocks waits for disk space')
         this.diskWait = thrown.message
-        return 'failed'
+        return 'waiting'
       }
 
       this.#deps.damage.note(thrown)
