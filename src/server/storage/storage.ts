@@ -159,11 +159,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
   const ownDirectory = `${dataDirectory}/promhive`
   const startedMs = clock.monotonicMs()
   makeDurableDirectory(disk, ownDirectory)
-  if (disk.isOnNfs?.(dataDirectory) === true)
-    deps.logger.warn(
-      { path: dataDirectory, fs_type: 'NFS_SUPER_MAGIC' },
-      'This filesystem is not supported and may lead to data corruption and data loss. Prefer a local disk to NFS.',
-    )
+  warnOfNfs(dataDirectory, deps)
   const lock = options.lockFile ? disk.lock(`${dataDirectory}/lock`) : null
 
   let startedWorkers = null as StorageWorkers | null
@@ -332,6 +328,14 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     lock?.release()
     throw thrown
   }
+}
+
+function warnOfNfs(dataDirectory: string, { disk, logger }: StorageDependencies): void {
+  if (disk.isOnNfs?.(dataDirectory) === true)
+    logger.warn(
+      { path: dataDirectory, fs_type: 'NFS_SUPER_MAGIC' },
+      'This filesystem is not supported and may lead to data corruption and data loss. Prefer a local disk to NFS.',
+    )
 }
 
 /** Reads the layout, and notes that a run has begun: it says `clean` again when the storage is closed in order. */
