@@ -10,17 +10,22 @@ import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import type { ShardId } from '../model/ids.ts'
 import type { Clock } from '../ports/clock.ts'
+import type { Disk } from '../ports/disk.ts'
 import type { Backlog } from '../storage/shared/backlog.ts'
 import type { LogAppender } from '../storage/main/appender.ts'
 import type { StorageWorkers } from '../storage/main/workers.ts'
 import { operations } from '../storage/shared/operations.ts'
+import { snapshotOffsets } from '../storage/shared/shard-files.ts'
 
 export interface OwnLog {
   readonly bytes: number
   readonly endsAtOpen: readonly number[]
   /** Null until remote write has started. */
   readonly backlog: Backlog | null
+  first(shard: ShardId): number
   end(shard: ShardId): number
+  /** Notes that the shard's snapshots need no record before this offset. */
+  trim(shard: ShardId, before: number): Promise<void>
   beginSegment(): Promise<void>
   /** The shards whose snapshots need older records than remote write does. */
   heldBySnapshots(): ShardId[]
@@ -30,7 +35,8 @@ export interface OwnLog {
 
 export type LogRetentionDependencies = Readonly<{
   log: OwnLog
-  options: Readonly<{ chunkRangeMs: number }>
+  options: Readonly<{ dataDirectory: string; chunkRangeMs: number }>
+  disk: Disk
   clock: Clock
   logger: Logger
   workers: Pick<StorageWorkers, 'requestOwner'>
@@ -46,8 +52,10 @@ type Moment = Readonly<{ clockMs: number; sampleMs: number }>
 const intervalMsMax = 30 * 60_000
 /** A backlog of so many intervals may displace blocks: three hours, about as much as the log of a Prometheus has. */
 const protectedIntervals = 6
-/** During a backlog, checkpoints are at least this part of the limit apart, which bounds the number of files. */
+/** During a backlog, checkpoints are this part of the limit apart, which bounds the number of files. */
 const backlogStep = 0.01
+/** Keeps a backlog divisible for a limit that is set or lowered during the outage. */
+const backlogStepBytesMax = 4 << 20
 /** A larger log gets a checkpoint right after a start, so that frequent restarts cannot put it off. */
 const bytesAtStartMax = 1 << 20
 
@@ -68,8 +76,11 @@ export class LogRetention {
     this.#ends = deps.log.endsAtOpen
   }
 
-  /** Never rejects, because the retention of blocks must also run on a full disk. */
-  async run(newestSampleMs: number, { limitBytes, roomBytes }: LogRoom): Promise<void> {
+  /**
+   * Never rejects, because the retention of blocks must also run on a full disk.
+   * @param room null if no size limit can cost history.
+   */
+  async run(newestSampleMs: number, room: LogRoom | null): Promise<void> {
     const { log, clock, logger } = this.#deps
     const clockMs = clock.nowMs()
     const now = { clockMs, sampleMs: Math.min(clockMs, newestSampleMs) }
@@ -77,15 +88,19 @@ export class LogRetention {
       logger.warn({ err: messageOf(thrown) }, 'cannot shorten the log: it is tried again')
 
     const isDue = this.#begun === null ? log.bytes > bytesAtStartMax : elapsedMs(this.#begun, now) >= this.#intervalMs
-    if (isDue) await this.#beginInterval(now, limitBytes).catch(report)
+    const stepBytes = room === null ? Infinity : Math.min(room.limitBytes * backlogStep, backlogStepBytesMax)
+    if (isDue) await this.#beginInterval(now, stepBytes).catch(report)
     this.#begun ??= now
-    if (roomBytes < Infinity) await this.#fitBacklog(now, roomBytes).catch(report)
+
+    if (room === null || room.roomBytes === Infinity) return
+    await this.#releaseEarlierRuns(room.roomBytes).catch(report)
+    await this.#fitBacklog(now, room.roomBytes).catch(report)
   }
 
-  async #beginInterval(now: Moment, limitBytes: number): Promise<void> {
+  async #beginInterval(now: Moment, stepBytes: number): Promise<void> {
     const { log, appender } = this.#deps
     const grownBytes = appender.bytesAppended - this.#appendedAtCheckpointBytes
-    if (log.backlog?.isBehind !== true || grownBytes >= limitBytes * backlogStep) {
+    if (log.backlog?.isBehind !== true || grownBytes >= stepBytes) {
       await log.beginSegment()
       await log.backlog?.addBases(now.clockMs)
       this.#checkpoints = [...this.#checkpoints.slice(-protectedIntervals), now]
@@ -118,6 +133,30 @@ export class LogRetention {
     return areSaved
   }
 
+  /**
+   * After a start, a shard holds its whole log until its next snapshot, even a backlog that is no longer needed.
+   * If the log does not fit, this releases those records before blocks are removed in their place.
+   */
+  async #releaseEarlierRuns(roomBytes: number): Promise<void> {
+    const { log, disk, options } = this.#deps
+    if (this.#fits(roomBytes)) return
+
+    // This step writes nothing, so it also works on a full disk
+    for (const [shard, end] of log.endsAtOpen.entries()) {
+      const [newest = 0, older = 0] = snapshotOffsets(disk, options.dataDirectory, shard)
+      // A snapshot beyond that end may be from a lost log, whose offsets new records reuse
+      if (newest <= end) await log.trim(shard, older + 1)
+    }
+
+    if (this.#fits(roomBytes)) return
+    await this.#renewSnapshots(log.heldBySnapshots().filter((shard) => log.first(shard) <= log.endsAtOpen[shard]!))
+  }
+
+  #fits(roomBytes: number): boolean {
+    const { log } = this.#deps
+    return log.bytes + (log.backlog?.isBehind === true ? log.backlog.baseBytes() : 0) <= roomBytes
+  }
+
   /** Drops the oldest parts of a backlog until the log fits, but none of the protected intervals. */
   async #fitBacklog(now: Moment, roomBytes: number): Promise<void> {
     const { log } = this.#deps
@@ -126,9 +165,9 @@ export class LogRetention {
     const old = this.#checkpoints.findLast((checkpoint) => elapsedMs(checkpoint, now) >= protectedMs)
     const untilMs = Math.max(now.clockMs - protectedMs, old?.clockMs ?? -Infinity)
 
-    while (backlog?.isBehind === true && log.bytes + backlog.baseBytes() > roomBytes) {
+    while (backlog?.isBehind === true && !this.#fits(roomBytes)) {
       if (!(await backlog.dropOldest(untilMs))) return
-      // While snapshots hold the same files, as they do after a start, dropping more would free nothing
+      // While snapshots hold the same files, dropping more would free nothing
       if (!(await this.#renewSnapshots(log.heldBySnapshots()))) return
     }
   }

@@ -295,9 +295,9 @@ export class Maintenance {
   }
 
   /** The room that the log can take without costing history. An agent has no history, and a bucket keeps it. */
-  #logRoom(blocks: MaintainResponse['blocks'], limits: RetentionLimits): LogRoom {
-    if (limits.maxBytes <= 0 || this.shipping !== null || this.#deps.options.forgetsChunks === true)
-      return { limitBytes: Infinity, roomBytes: Infinity }
+  #logRoom(blocks: MaintainResponse['blocks'], limits: RetentionLimits): LogRoom | null {
+    if (this.shipping !== null || this.#deps.options.forgetsChunks === true) return null
+    if (limits.maxBytes <= 0) return { limitBytes: Infinity, roomBytes: Infinity }
     const expired = new Set(planRetention(blocks, limits).beyondTime)
     const keptBytes = blocks.reduce((sum, { meta, sizeBytes }) => sum + (expired.has(meta.ulid) ? 0 : sizeBytes), 0)
     return { limitBytes: limits.maxBytes, roomBytes: limits.maxBytes - limits.headBytes - keptBytes }

@@ -1,6 +1,6 @@
 // The log shares the size limit with the blocks. Windows last four minutes here, so a checkpoint comes every minute,
 // and six minutes of backlog are protected. test/twin/retention.long.test.ts has the real times.
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { everything } from '../support/storage/model.ts'
 import { Life } from '../support/storage/sender-life.ts'
@@ -130,6 +130,26 @@ it('an old backlog takes only the room that the blocks leave, but all of that, a
   const appended = life.bySeries(life.appended)
   for (const [name, lines] of Object.entries(life.bySeries(life.received.samples)))
     expect(lines).toEqual(appended[name]!.slice(-lines.length))
+})
+
+it.each([
+  ['without the endpoint', null, Infinity],
+  ['on a full disk', endpoint, 0],
+])('a backlog displaces no block after a start with a new limit %s', async (_, remoteWrite, freeBytes) => {
+  const life = await started(endpoint)
+  // Without a limit, only a backlog of many megabytes is divided
+  vi.spyOn(life.storage.appender, 'bytesAppended', 'get').mockImplementation(() => 1000 * life.logBytes)
+  life.answer = () => ({ status: 503 })
+  await run(life, 18)
+  await life.stop()
+
+  await life.start(remoteWrite)
+  const { world, storage } = life
+  world.disk.setFree(freeBytes)
+  const blocks = { ...storage.settings.blocks, retentionBytes: 170_000 }
+  await world.run(storage.configure({ ...storage.settings, blocks }))
+  await world.run(storage.maintain())
+  expect(await stored(life)).toBe(samplesIn(18))
 })
 
 it.each([

@@ -45,9 +45,14 @@ export function decisionFiles(
   return files.sort((a, b) => a.from - b.from)
 }
 
+/** The offset of the last record in each snapshot, newest first. */
+export function snapshotOffsets(disk: Disk, dataDirectory: string, shard: number): number[] {
+  return snapshotNames(disk, shardDirectory(dataDirectory, shard)).map((name) => Number(name.slice(prefix.length)))
+}
+
 /** Offset of the last record in the newest snapshot; 0 if there is none. */
 export function newestSnapshotOffset(disk: Disk, dataDirectory: string, shard: number): number {
-  return Number(snapshotNames(disk, shardDirectory(dataDirectory, shard))[0]?.slice(prefix.length) ?? 0)
+  return snapshotOffsets(disk, dataDirectory, shard)[0] ?? 0
 }
 
 /** The snapshots that were renamed at startup because they could not be read, newest first. */
