@@ -1,6 +1,7 @@
 // Shares work with older nodes during an upgrade. Releases up to 0.3 place targets by their full keys. Nodes of 0.1
 // also have no inventories, and share work only with nodes that send the same checksum of the configuration.
-import { groupItem, targetItem, type Inventory, type WorkItem } from '../../cluster/placement/work-owner.ts'
+import type { Inventory } from '../../cluster/placement/node-facts.ts'
+import { groupItem, targetItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { channels, statusSubject, type Channel } from '../../protocols/bus/control.ts'
 import type { Heartbeat, SentHeartbeat } from '../../protocols/bus/heartbeat.ts'
@@ -56,7 +57,7 @@ export function yieldsToOlder(
   slots: readonly NodeId[],
 ): boolean {
   if (!sharesByChecksum(heartbeat) || [before, ''].includes(heartbeat.checksum)) return false
-  work.update({ slots, candidates: [{ number: heartbeat.number, inventory: null, failingJobs: [] }] })
+  work.update({ slots, nodes: [{ number: heartbeat.number, name: '', inventory: null, failingJobs: [] }] })
   return true
 }
 

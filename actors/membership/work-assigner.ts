@@ -1,14 +1,16 @@
-// Decides which nodes are candidates for targets and rule groups, from their heartbeats and configurations, and keeps
-// this node's share of the work (work-share.ts) up to date with them.
+// Collects the facts about all nodes from which cluster/placement/work-owner.ts decides who does what, and keeps this
+// node's share of the work (work-share.ts) up to date with them.
 //
 // Targets and rule groups (items) are hashed into slots, which the table assigns to nodes. A candidate is a node that
 // takes work; it stands in when a slot's node cannot do an item. While the candidates' configurations differ, they
 // exchange inventories, the lists of their items. A full node has no disk space for samples, and the new samples of a
 // backlogged node wait behind its spool; both leave their work to others.
-import { currentNodes } from '../../protocols/http/node-states.ts'
+import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
+import { hasLeft } from '../../protocols/http/node-states.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import { isLoopbackUrl } from '../../src/model/net/url.ts'
+import { candidatesOf, type Absence } from '../../cluster/placement/node-facts.ts'
 import type { SlotWeights } from '../../cluster/placement/plan-work.ts'
 import { costsBySlot, SlotCosts } from '../../cluster/placement/slot-costs.ts'
 import { withFullKey, type WorkItem } from '../../cluster/placement/work-owner.ts'
@@ -119,20 +121,32 @@ export class WorkAssigner {
     return !this.#deps.unreached.has(node) && this.#liveness.idleMs(node) <= unresponsiveMs
   }
 
-  /**
-   * The nodes that take work. A node without a heartbeat so far is assumed to take work, unless this node receives no
-   * heartbeats at all. Full nodes count only if there are no others, so that alerting rules are still evaluated.
-   */
+  #absenceOf(node: ClusterNode): Absence | undefined {
+    const { number } = node
+    if (hasLeft(node)) return 'left'
+    if (!this.works(number)) return 'down'
+
+    const checksum = this.configurationOf(number)
+    // A node without a heartbeat so far is assumed to take work, unless this node receives no heartbeats at all
+    if (checksum === undefined) return this.#node.isPartitioned ? 'unheard' : undefined
+    if (checksum !== '') return undefined
+
+    if (this.#deps.full.has(number)) return 'full'
+    return this.#liveness.clocks.isWrong(number) ? 'wrong-clock' : 'not-ready'
+  }
+
+  /** For each node of the table, the facts that decide whether it is a candidate. */
+  get #states() {
+    return this.#node.table.nodes.map((node) => ({
+      number: node.number,
+      name: node.name,
+      absence: this.#absenceOf(node),
+      isFull: this.#deps.full.has(node.number),
+    }))
+  }
+
   get #candidates(): NodeId[] {
-    const takesWork = (node: NodeId): boolean => {
-      const checksum = this.configurationOf(node)
-      return this.works(node) && (checksum === undefined ? !this.#node.isPartitioned : checksum !== '')
-    }
-    const willing = currentNodes(this.#node.table)
-      .filter(({ number }) => takesWork(number))
-      .map(({ number }) => number)
-    const able = willing.filter((node) => !this.#deps.full.has(node))
-    return able.length > 0 ? able : willing
+    return candidatesOf(this.#states).map(({ number }) => number)
   }
 
   /**
@@ -206,17 +220,16 @@ export class WorkAssigner {
 
   /** Recomputes this node's share of the work. */
   assign(restart?: Restart): void {
-    const candidates = this.#candidates.map((number) => ({
-      number,
-      inventory: this.#inventories.of(number),
-      failingJobs: this.#offeredJobsOf(number),
+    const nodes = this.#states.map((state) => ({
+      ...state,
+      inventory: this.#inventories.of(state.number),
+      failingJobs: state.absence === undefined ? this.#offeredJobsOf(state.number) : [],
     }))
 
-    const { work: slots, nodes, nats } = this.#node.table
-    // Passing `machines` keeps loopback targets on their own machine. It is left out if all nodes share one machine, or
-    // if NATS is external (`nats` is undefined): such a hive may have older nodes that do not follow this rule.
-    const machines = nats === undefined || nodes.every(({ address }) => isLoopbackUrl(address)) ? undefined : nodes
-    const assignment = { slots, candidates, usesFullKeys: this.#usesFullKeys, machines }
+    const { table } = this.#node
+    // With external NATS (`nats` is undefined), a hive may have older nodes that do not pin loopback targets
+    const pinsLoopback = table.nats !== undefined && !table.nodes.every(({ address }) => isLoopbackUrl(address))
+    const assignment = { slots: table.work, nodes, usesFullKeys: this.#usesFullKeys, pinsLoopback }
     this.work.update(assignment, (node) => this.#stoppedMs(node), restart)
   }
 

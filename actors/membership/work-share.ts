@@ -5,18 +5,11 @@
 // scrape does no harm while a missed one leaves a gap. Neither evaluates a rule group (an exclusive item), since two
 // evaluations would contradict each other, and the new owner can evaluate the missed intervals late.
 //
-// An assignment is all that decides the owners: the table's node for each slot, and the candidates (nodes that take
-// work). The hash of an item's key selects its slot. A target's key is its URL and labels; older releases use the full
-// key, which includes scrape options.
+// An assignment is all that decides the owners: the table's node for each slot, and the facts about the nodes.
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import {
-  hasDifferentKeys,
-  ownerOf,
-  type Assignment,
-  type Candidate,
-  type WorkItem,
-} from '../../cluster/placement/work-owner.ts'
+import { candidatesOf, type NodeFacts } from '../../cluster/placement/node-facts.ts'
+import { hasDifferentKeys, ownerOf, type Assignment, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { WorkShare } from './membership.ts'
 import { heartbeatEveryMs } from './timers.ts'
 import { ownMetricsJob } from '../../src/scrape/own-metrics.ts'
@@ -62,7 +55,7 @@ export class OwnWork implements WorkShare {
   readonly #node: NodeId
   readonly #clock: Clock
   readonly #handlers = new Set<() => void>()
-  #current: Assignment = { slots: [], candidates: [] }
+  #current: Assignment = { slots: [], nodes: [] }
   /** Oldest first. */
   #past: PastAssignment[] = []
 
@@ -110,7 +103,7 @@ export class OwnWork implements WorkShare {
 
   /** No other node can scrape this process from within, even if it runs on the same machine. */
   #ownerOf(assignment: Assignment, item: WorkItem): NodeId {
-    return item.job === ownMetricsJob ? this.#node : ownerOf(assignment, item)
+    return item.job === ownMetricsJob ? this.#node : ownerOf(assignment, item).node
   }
 
   /** The slots whose node in the table has changed within `movingMs`. */
@@ -141,7 +134,7 @@ export class OwnWork implements WorkShare {
       assignment,
       endMs: this.#clock.monotonicMs(),
       endWallMs: this.#clock.nowMs(),
-      stoppedMs: new Map(assignment.candidates.map(({ number }) => [number, stoppedMs(number)])),
+      stoppedMs: new Map(candidatesOf(assignment.nodes).map(({ number }) => [number, stoppedMs(number)])),
       restart,
       isHandingOver: true,
     }
@@ -169,11 +162,11 @@ export class OwnWork implements WorkShare {
 }
 
 function isSameAssignment(a: Assignment, b: Assignment): boolean {
-  if (!isSameList(a.machines ?? [], b.machines ?? [], (one, other) => one.name === other.name)) return false
   return (
     a.usesFullKeys === b.usesFullKeys &&
     isSameList(a.slots, b.slots) &&
-    isSameList(a.candidates, b.candidates, isSameCandidate)
+    a.pinsLoopback === b.pinsLoopback &&
+    isSameList(a.nodes, b.nodes, hasSameFacts)
   )
 }
 
@@ -181,6 +174,7 @@ function isSameList<T>(a: readonly T[], b: readonly T[], isSame: (a: T, b: T) =>
   return a.length === b.length && a.every((one, i) => isSame(one, b[i]!))
 }
 
-function isSameCandidate(a: Candidate, b: Candidate): boolean {
-  return a.number === b.number && a.inventory === b.inventory && isSameList(a.failingJobs, b.failingJobs)
+function hasSameFacts(a: NodeFacts, b: NodeFacts): boolean {
+  const facts = Object.keys({ ...a, ...b }) as (keyof NodeFacts)[]
+  return facts.every((fact) => (fact === 'failingJobs' ? isSameList(a[fact], b[fact]) : a[fact] === b[fact]))
 }

@@ -12,7 +12,7 @@ async function settled() {
   const works = [1, 2, 3].map((node) => new OwnWork(node, clock))
   const update = (owner, nodes, details = {}, stoppedMs?) => {
     const candidates = nodes.map((number) => ({ number, inventory: null, failingJobs: [], ...details[number] }))
-    for (const work of works) work.update({ slots: [owner], candidates }, stoppedMs)
+    for (const work of works) work.update({ slots: [owner], nodes: candidates }, stoppedMs)
   }
   const owners = (item) => [1, 2, 3].filter((node) => works[node - 1].isOwn(item))
   update(1, [1, 2, 3])
@@ -28,7 +28,7 @@ it('hands a target over when the last node that places it by its full key stops'
     [true, 2],
     [false, 1],
   ]) {
-    for (const work of works) work.update({ slots: [1, 2], candidates, usesFullKeys })
+    for (const work of works) work.update({ slots: [1, 2], nodes: candidates, usesFullKeys })
     expect([owners(item), owners(group)]).toEqual([[1, 2], [1]])
     await clock.advance(3_000)
     expect(owners(item)).toEqual([owner])

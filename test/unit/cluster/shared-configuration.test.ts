@@ -176,9 +176,14 @@ it.each([
   { name: 'moves freely if it is a probe', instance: 'second:9100', query: '?target=a', live: [1, 2, 3], owner: 3 },
 ])('a loopback target $name', ({ instance, query = '', live, owner }) => {
   const machines = ['first', 'second', 'third', 'second'].map((name, i) => ({ name, number: i + 1 }))
-  const candidates = live.map((number) => ({ number, inventory: null, failingJobs: [] }))
+  const nodes = machines.map((node) => ({
+    ...node,
+    absence: live.includes(node.number) ? undefined : 'down',
+    inventory: null,
+    failingJobs: [],
+  }))
   const item = targetItem('node', { url: `http://127.0.0.1:9100/${query}`, labels: ['instance', instance], key: '' })
 
-  expect(ownerOf({ slots: [3], candidates, machines }, item)).toBe(owner)
-  expect(ownerOf({ slots: [3], candidates }, item), 'with external NATS').toBe(3)
+  expect(ownerOf({ slots: [3], nodes, pinsLoopback: true }, item).node).toBe(owner)
+  expect(ownerOf({ slots: [3], nodes }, item).node, 'with external NATS').toBe(3)
 })

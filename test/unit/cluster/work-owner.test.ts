@@ -3,6 +3,7 @@ import { expect, it } from 'vitest'
 import { standIn, workSlots } from '../../../cluster/placement/plan-work.ts'
 import { groupItem, hasDifferentKeys, ownerOf, targetItem, taskItem } from '../../../cluster/placement/work-owner.ts'
 
+const nodeOf = (assignment, item) => ownerOf(assignment, item).node
 const keyHashOf = (address, key = '') =>
   targetItem('j', { url: `http://${address}/metrics`, labels: ['instance', address, 'job', 'j'], key }).keyHash
 
@@ -19,21 +20,21 @@ it.each([
   { keys: [1, 2], usesFullKeys: false, differ: true },
   { keys: [1, 2], usesFullKeys: true, differ: false },
 ])('tells whether nodes give a target different labels: %j', ({ keys, usesFullKeys, differ }) => {
-  const candidates = candidatesWith(keys.map((key) => [key]))
-  expect(hasDifferentKeys({ candidates, usesFullKeys }, { nameHash: 7, keyHash: 1 })).toBe(differ)
+  const nodes = candidatesWith(keys.map((key) => [key]))
+  expect(hasDifferentKeys({ nodes, usesFullKeys }, { nameHash: 7, keyHash: 1 })).toBe(differ)
 })
 
 it('moves only the changed one of the targets that share a URL, unless an older node takes work', () => {
-  const assignment = { slots: [1, 2, 1, 2], candidates: candidatesWith([[0, 1], [0, 2]]) } // prettier-ignore
+  const assignment = { slots: [1, 2, 1, 2], nodes: candidatesWith([[0, 1], [0, 2]]) } // prettier-ignore
   const items = [0, 1, 2].map((keyHash) => ({ nameHash: 7, keyHash }))
-  expect(items.map((item) => ownerOf(assignment, item))).toEqual([1, 2, 2])
+  expect(items.map((item) => nodeOf(assignment, item))).toEqual([1, 2, 2])
   expect(items.map((item) => hasDifferentKeys(assignment, item))).toEqual([false, true, true])
-  expect(items.map((item) => ownerOf({ ...assignment, usesFullKeys: true }, item))).toEqual([2, 2, 2])
+  expect(items.map((item) => nodeOf({ ...assignment, usesFullKeys: true }, item))).toEqual([2, 2, 2])
 })
 
 it('gives a target to a node that has it, if the others have only another one with its URL', () => {
-  const assignment = { slots: [1], candidates: candidatesWith([[0], [0, 1], [0]]) }
-  expect([0, 1].map((keyHash) => ownerOf(assignment, { nameHash: 7, keyHash }))).toEqual([1, 2])
+  const assignment = { slots: [1], nodes: candidatesWith([[0], [0, 1], [0]]) }
+  expect([0, 1].map((keyHash) => nodeOf(assignment, { nameHash: 7, keyHash }))).toEqual([1, 2])
 })
 
 it('spreads the targets of a job over all slots', () => {
@@ -63,21 +64,19 @@ it.each([
   ['the node of its slot if that reports no keys', [candidate(1, having([1])), candidate(2, having([]))], {}, 2],
   ['the same node if another one has changed it', [candidate(1, having([1])), candidate(2), candidate(3, having([2]))], {}, 2],
   ['the node of the known version if it is newer than all inventories', [1, 2, 3].map((node) => candidate(node, having([2]))), {}, 3],
-])('gives an item to %s', (_, candidates, change, owner) => {
-  expect(ownerOf({ slots: [1, 2, 3], candidates }, { keyHash: 1, fullKeyHash: 0, nameHash: 7, job: 'j', ...change })).toBe(owner)
+])('gives an item to %s', (_, nodes, change, owner) => {
+  expect(nodeOf({ slots: [1, 2, 3], nodes }, { keyHash: 1, fullKeyHash: 0, nameHash: 7, job: 'j', ...change })).toBe(owner)
 })
 
 it('places a target by its full key while an older node takes work', () => {
-  const ownerAmong = (candidates) =>
-    ownerOf({ slots: [1, 2, 3], candidates, usesFullKeys: true }, { keyHash: 1, fullKeyHash: 0, nameHash: 7 })
+  const ownerAmong = (nodes) =>
+    nodeOf({ slots: [1, 2, 3], nodes, usesFullKeys: true }, { keyHash: 1, fullKeyHash: 0, nameHash: 7 })
   expect(ownerAmong([candidate(1), candidate(2), candidate(3)])).toBe(1)
   expect(ownerAmong([candidate(1), candidate(2), candidate(3, having([2]))])).toBe(3)
 })
 
 it('does not take a node that lacks a target for one that has changed it', () => {
-  expect(hasDifferentKeys({ candidates: [candidate(1, lacking), candidate(2)] }, { nameHash: 7, keyHash: 1 })).toBe(
-    false,
-  )
+  expect(hasDifferentKeys({ nodes: [candidate(1, lacking), candidate(2)] }, { nameHash: 7, keyHash: 1 })).toBe(false)
 })
 
 it('identifies a rule group by the base name of its file, and keeps only groups from running twice', () => {

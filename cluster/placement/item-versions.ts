@@ -1,0 +1,51 @@
+// Finds the nodes that have an item while their configurations differ.
+//
+// Each item has a key, whose hash selects its slot, and a name. A target's key is its URL and labels, and its name is
+// its job and URL. While a change of labels is rolled out, nodes know one target under different keys (its versions).
+// They then match the versions by name in each other's inventories, so that all choose the same owner.
+import type { NodeFacts } from './node-facts.ts'
+
+type Item = Readonly<{ nameHash: number | null; keyHash: number }>
+/** The candidates that have a version of an item, and the key that selects its slot. */
+type Placement = Readonly<{ holders: readonly NodeFacts[]; key: number }>
+
+export function placementOf(candidates: readonly NodeFacts[], item: Item, usesFullKeys: boolean): Placement {
+  const { nameHash, keyHash } = item
+  const named = candidates.filter(
+    ({ inventory }) => nameHash === null || inventory === null || inventory.names.has(nameHash),
+  )
+  if (!usesFullKeys) return placementByVersion(named, item)
+
+  // Releases up to 0.3 know only the last key of each name
+  const lastKeys = named.flatMap((one) => keysOf(one, nameHash).slice(-1))
+  return { holders: named, key: lastKeys[0] ?? keyHash }
+}
+
+/**
+ * All nodes must use the same version's key, or two could leave a changed target to each other. A key that no candidate
+ * lacks belongs to an unchanged target. The other keys of the name are taken for versions of one target, and the
+ * version of the first candidate wins.
+ * For example, node 1 has the keys A and B for a name, and node 2 has A and C. A is placed by itself, and both B and C
+ * are placed by B.
+ * @param named the candidates that have the item's name.
+ */
+function placementByVersion(named: readonly NodeFacts[], { nameHash, keyHash }: Item): Placement {
+  const isChanged = (key: number): boolean => named.some((one) => lacksKey(one, nameHash, key))
+  if (!isChanged(keyHash)) return { holders: named, key: keyHash }
+
+  const versions = named.map((one) => keysOf(one, nameHash).find(isChanged))
+  const key = versions.find((version) => version !== undefined)
+  // No inventory has this version yet, so the first key that any candidate reports for the name selects the slot
+  if (key === undefined) return { holders: named, key: named.flatMap((one) => keysOf(one, nameHash)[0] ?? [])[0]! }
+  // A candidate that reports no keys is assumed to have the item
+  return { holders: named.filter((one, i) => versions[i] !== undefined || keysOf(one, nameHash).length === 0), key }
+}
+
+/** Whether a candidate has the name only with other keys. */
+export function lacksKey(candidate: NodeFacts, nameHash: number | null, keyHash: number): boolean {
+  return keysOf(candidate, nameHash).length > 0 && !candidate.inventory!.keys.has(keyHash)
+}
+
+function keysOf({ inventory }: NodeFacts, nameHash: number | null): readonly number[] {
+  return (nameHash === null ? undefined : inventory?.names.get(nameHash)) ?? []
+}

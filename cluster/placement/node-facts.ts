@@ -1,0 +1,51 @@
+// The facts about a node from which work-owner.ts decides who does what. Each node collects them for all nodes
+// (actors/membership/work-assigner.ts).
+import type { NodeId } from '../../src/model/ids.ts'
+
+/** The items of one node. */
+export type Inventory = Readonly<{
+  /**
+   * The key hashes for each name hash. There are several if targets of a job share a URL, and none if the node does not
+   * report keys.
+   */
+  names: ReadonlyMap<number, readonly number[]>
+  /** All key hashes. */
+  keys: ReadonlySet<number>
+}>
+
+/**
+ * Why a node takes no work.
+ * - `left`: it was drained.
+ * - `down`: it is unresponsive, or shutting down.
+ * - `unheard`: no heartbeat has come from it, because the deciding node has started without NATS.
+ * - `not-ready`: it is starting, or is fenced.
+ * - `full`: it can store no samples.
+ */
+export type Absence = 'left' | 'down' | 'unheard' | 'not-ready' | 'wrong-clock' | 'full'
+
+export type NodeFacts = Readonly<{
+  number: NodeId
+  name: string
+  /** Undefined if it offers to work. */
+  absence?: Absence | undefined
+  /** Whether it can store no samples. It still offers to work while no other node can. */
+  isFull?: boolean
+  /** Null while all nodes have the same configuration. */
+  inventory: Inventory | null
+  /** Jobs of which it may not know or reach all targets, or that it leaves to others because of its backlog. */
+  failingJobs: readonly string[]
+}>
+
+/** The nodes that take work. Full nodes count only if there are no others, so that alerting rules are still evaluated. */
+export function candidatesOf<Node extends Pick<NodeFacts, 'absence' | 'isFull'>>(
+  nodes: readonly Node[],
+): readonly Node[] {
+  const present = nodes.filter(({ absence }) => absence === undefined)
+  return preferring(present, ({ isFull }) => isFull !== true)
+}
+
+/** The nodes that pass the test, or all if none does. */
+export function preferring<Node>(nodes: readonly Node[], test: (node: Node) => boolean): readonly Node[] {
+  const preferred = nodes.filter(test)
+  return preferred.length > 0 ? preferred : nodes
+}
