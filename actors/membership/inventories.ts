@@ -1,5 +1,5 @@
 // While the nodes of a hive have different configurations, each polls the others for their inventories: the targets and
-// rule groups that they have. While all have the same configuration, nothing is sent.
+// rule groups that they have. While all have the same configuration, only target-comparison.ts asks for them.
 import type { NodeId } from '../../src/model/ids.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -91,12 +91,16 @@ function listingOf(items: readonly WorkItem[]): InventoryListing {
   return { checksum: crc32c(new Uint8Array(hashes.buffer)), hashes }
 }
 
-function knownOf({ checksum, hashes }: InventoryListing): Known {
+function knownOf(listing: InventoryListing): Known {
+  return { checksum: listing.checksum, inventory: inventoryOf(listing) }
+}
+
+export function inventoryOf({ hashes }: InventoryListing): Inventory {
   const names = new Map<number, number[]>()
   for (let i = 0; i < hashes.length; i += 2) {
     const keys = names.get(hashes[i]!)
     if (keys === undefined) names.set(hashes[i]!, [hashes[i + 1]!])
     else keys.push(hashes[i + 1]!)
   }
-  return { checksum, inventory: { names, keys: new Set(hashes.filter((_, i) => i % 2 === 1)) } }
+  return { names, keys: new Set(hashes.filter((_, i) => i % 2 === 1)) }
 }

@@ -17,9 +17,15 @@ import type { Fence } from './member-machine.ts'
 import { lostMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 
+/** What a node does when one of its targets is due. Only local targets of other machines are not scraped. */
+export type ScrapeDuty = 'scrape' | 'record-down' | 'skip'
+
 /** Says which targets and rule groups this node is responsible for. */
 export interface WorkShare {
   isOwn(item: WorkItem): boolean
+  /** Why an item has its owner, in words; undefined if the table simply assigns it. */
+  ownerReason?(item: WorkItem): string | undefined
+  dutyFor?(item: WorkItem): ScrapeDuty
   /**
    * For an item that this node has just taken over, the wall time since which its scrapes or evaluations may be
    * missing; otherwise Infinity.

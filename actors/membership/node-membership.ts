@@ -312,6 +312,10 @@ export class NodeMembership implements Membership {
     return this.isAlive(node) ? this.#liveness.latestOf(node)?.scrapes : undefined
   }
 
+  idleReasonOf(node: ClusterNode): ReturnType<WorkAssigner['idleReasonOf']> {
+    return this.#assigner.idleReasonOf(node)
+  }
+
   reportSyncsBy(syncMs: () => number): void {
     this.#slow.syncMs = syncMs
   }

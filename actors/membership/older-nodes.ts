@@ -30,6 +30,11 @@ export function usesFullKeys(heartbeat: Heartbeat | undefined): boolean {
   return heartbeat !== undefined && heartbeat.checksum !== '' && heartbeat.placesByLabels === undefined
 }
 
+/** Whether the sender runs a release up to 0.7, and so takes equal configurations for equal targets. */
+export function assumesEqualTargets(heartbeat: Heartbeat | undefined): boolean {
+  return heartbeat !== undefined && heartbeat.targets === undefined
+}
+
 export function sharesByChecksum(heartbeat: Heartbeat | undefined): boolean {
   return heartbeat !== undefined && 'sharesByChecksum' in heartbeat
 }
@@ -57,7 +62,7 @@ export function yieldsToOlder(
   slots: readonly NodeId[],
 ): boolean {
   if (!sharesByChecksum(heartbeat) || [before, ''].includes(heartbeat.checksum)) return false
-  work.update({ slots, nodes: [{ number: heartbeat.number, name: '', inventory: null, failingJobs: [] }] })
+  work.update({ slots, nodes: [{ number: heartbeat.number, name: '', host: '', inventory: null, failingJobs: [] }] })
   return true
 }
 

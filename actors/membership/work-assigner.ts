@@ -9,7 +9,7 @@ import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
 import { hasLeft } from '../../protocols/http/node-states.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { NodeId } from '../../src/model/ids.ts'
-import { isLoopbackUrl } from '../../src/model/net/url.ts'
+import { machineOf } from '../../src/model/net/url.ts'
 import { candidatesOf, type Absence } from '../../cluster/placement/node-facts.ts'
 import type { SlotWeights } from '../../cluster/placement/plan-work.ts'
 import { costsBySlot, SlotCosts } from '../../cluster/placement/slot-costs.ts'
@@ -21,12 +21,13 @@ import type { FullNodes } from './full-nodes.ts'
 import { Inventories } from './inventories.ts'
 import type { Liveness } from './liveness.ts'
 import type { KnownWork, Membership } from './membership.ts'
+import { compareEveryMs, TargetComparison } from './target-comparison.ts'
 import { heartbeatEveryMs, lostMs, unresponsiveMs } from './timers.ts'
 import type { UnreachedNodes } from './unreached-nodes.ts'
 import { OwnWork, type Restart } from './work-share.ts'
-import { checksumForOlder, sharesByChecksum, usesFullKeys, yieldsToOlder } from './older-nodes.ts'
+import { assumesEqualTargets, checksumForOlder, sharesByChecksum, usesFullKeys, yieldsToOlder } from './older-nodes.ts'
 
-type LocalNode = Pick<Membership, 'number' | 'table' | 'fence' | 'isPartitioned'>
+type LocalNode = Pick<Membership, 'number' | 'table' | 'fence' | 'isPartitioned' | 'slowPartOf'>
 
 type WorkAssignerDependencies = Readonly<{
   bus: Bus
@@ -51,6 +52,10 @@ export class WorkAssigner {
   readonly #deps: WorkAssignerDependencies
   readonly #liveness: Liveness
   readonly #inventories: Inventories
+  readonly #comparison: TargetComparison
+  #comparedMs = -Infinity
+  /** For each node that is known to take no work: since when, by the monotonic clock. */
+  #idleSinceMs = new Map<NodeId, number>()
   readonly #costs = { groups: new SlotCosts(), targets: new SlotCosts() }
   #costsReportedMs = -Infinity
   #appliedChecksum = ''
@@ -62,6 +67,7 @@ export class WorkAssigner {
     this.work = new OwnWork(node.number, deps.clock)
     const items = () => [...this.#targets, ...this.known.groups()]
     this.#inventories = new Inventories(node.number, deps.bus, items, () => this.assign())
+    this.#comparison = new TargetComparison(deps.bus)
   }
 
   stop(): void {
@@ -140,6 +146,7 @@ export class WorkAssigner {
     return this.#node.table.nodes.map((node) => ({
       number: node.number,
       name: node.name,
+      address: node.address,
       absence: this.#absenceOf(node),
       isFull: this.#deps.full.has(node.number),
     }))
@@ -164,7 +171,7 @@ export class WorkAssigner {
   /** Makes the part of the next heartbeat that concerns work. */
   report(): Pick<
     Heartbeat & SentHeartbeat,
-    'checksum' | 'placesByLabels' | 'configuration' | 'unseen' | 'isBacklogged' | 'costs'
+    'checksum' | 'placesByLabels' | 'targets' | 'configuration' | 'unseen' | 'isBacklogged' | 'costs'
   > {
     const { known } = this
     const { number } = this.#node
@@ -185,6 +192,7 @@ export class WorkAssigner {
       checksum,
       // Tells the others that this node does not need full keys
       placesByLabels: true,
+      targets: this.#comparison.checksum,
       ...checksumForOlder(checksum, this.#candidates, this.#liveness),
       ...(offeredJobs.length > 0 && { unseen: offeredJobs }),
       ...(this.#deps.backlogged.has(number) && { isBacklogged: true }),
@@ -210,26 +218,70 @@ export class WorkAssigner {
     return new Set(slots.filter((slot) => moved.has(slot)))
   }
 
-  /** Fetches the candidates' inventories if their configurations differ, and then reassigns the work. */
+  /** Refreshes what is known of the candidates' items, and then reassigns the work. */
   poll(): void {
     const heard = this.#candidates.filter((node) => this.configurationOf(node) !== undefined)
     const configurationsDiffer = new Set(heard.map((node) => this.configurationOf(node))).size > 1
     this.#inventories.poll(configurationsDiffer ? heard : [], (node) => sharesByChecksum(this.#liveness.latestOf(node)))
+    this.#compareTargetsIfDue(heard)
+    this.#noteIdleNodes()
     this.assign()
+  }
+
+  #compareTargetsIfDue(candidates: readonly NodeId[]): void {
+    const nowMs = this.#deps.clock.monotonicMs()
+    if (nowMs - this.#comparedMs < compareEveryMs || this.#node.isPartitioned || this.#usesFullKeys) return
+    this.#comparedMs = nowMs
+
+    const others = candidates
+      .filter((number) => number !== this.#node.number)
+      .map((number) => ({
+        number,
+        checksum: this.#liveness.latestOf(number)?.targets,
+        isConfiguredAlike: this.configurationOf(number) === this.#appliedChecksum,
+      }))
+    void this.#comparison.compare(this.known.targets(), others)
+  }
+
+  #noteIdleNodes(): void {
+    const { clock, unreached, full } = this.#deps
+    const candidates = this.#candidates
+    // Without NATS, a node may have returned since its last heartbeat, so only the polls by HTTP count
+    const isCertain = (node: NodeId): boolean => !this.#node.isPartitioned || unreached.has(node) || full.has(node)
+
+    const idle = this.#node.table.nodes.filter(({ number }) => !candidates.includes(number) && isCertain(number))
+    const nowMs = clock.monotonicMs()
+    this.#idleSinceMs = new Map(idle.map(({ number }) => [number, this.#idleSinceMs.get(number) ?? nowMs]))
+  }
+
+  /** Why the new samples of a member do not reach the hive's rules; undefined if they do, or if that is unknown. */
+  idleReasonOf(node: ClusterNode): Absence | 'backlogged' | undefined {
+    if (this.#idleSinceMs.has(node.number)) return this.#deps.full.has(node.number) ? 'full' : this.#absenceOf(node)
+    return this.#deps.backlogged.has(node.number) ? 'backlogged' : undefined
   }
 
   /** Recomputes this node's share of the work. */
   assign(restart?: Restart): void {
-    const nodes = this.#states.map((state) => ({
+    const nowMs = this.#deps.clock.monotonicMs()
+    const nodes = this.#states.map(({ address, ...state }) => ({
       ...state,
+      host: machineOf(address),
+      isOverdue: state.absence === 'left' || nowMs - (this.#idleSinceMs.get(state.number) ?? nowMs) >= lostMs,
+      isSlow: this.#node.slowPartOf(state.number) !== undefined,
+      isOlder: assumesEqualTargets(this.#liveness.latestOf(state.number)),
+      missingTargets: this.#comparison.missingOn(state.number),
       inventory: this.#inventories.of(state.number),
       failingJobs: state.absence === undefined ? this.#offeredJobsOf(state.number) : [],
     }))
 
-    const { table } = this.#node
-    // With external NATS (`nats` is undefined), a hive may have older nodes that do not pin loopback targets
-    const pinsLoopback = table.nats !== undefined && !table.nodes.every(({ address }) => isLoopbackUrl(address))
-    const assignment = { slots: table.work, nodes, usesFullKeys: this.#usesFullKeys, pinsLoopback }
+    const { work: slots, nats } = this.#node.table
+    const isOnOneMachine = nodes.every(({ host }) => host === nodes[0]!.host)
+    // With external NATS, older nodes place local targets by their slots, and all nodes must then do so
+    const prefersMachines = nats !== undefined && nodes.some(({ host }) => host !== 'localhost')
+    const mayPin = prefersMachines || !candidatesOf(nodes).some(({ isOlder }) => isOlder)
+
+    const pinsLocalTargets = mayPin && !isOnOneMachine
+    const assignment = { slots, nodes, usesFullKeys: this.#usesFullKeys, pinsLocalTargets, prefersMachines }
     this.work.update(assignment, (node) => this.#stoppedMs(node), restart)
   }
 

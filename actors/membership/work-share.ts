@@ -9,8 +9,15 @@
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { candidatesOf, type NodeFacts } from '../../cluster/placement/node-facts.ts'
-import { hasDifferentKeys, ownerOf, type Assignment, type WorkItem } from '../../cluster/placement/work-owner.ts'
-import type { WorkShare } from './membership.ts'
+import {
+  hasDifferentKeys,
+  isPinned,
+  ownerOf,
+  type Assignment,
+  type WorkItem,
+} from '../../cluster/placement/work-owner.ts'
+import { ownerText } from '../../cluster/placement/owner-texts.ts'
+import type { ScrapeDuty, WorkShare } from './membership.ts'
 import { heartbeatEveryMs } from './timers.ts'
 import { ownMetricsJob } from '../../src/scrape/own-metrics.ts'
 
@@ -101,6 +108,20 @@ export class OwnWork implements WorkShare {
     return hasDifferentKeys(this.#current, item)
   }
 
+  ownerReason(item: WorkItem): string | undefined {
+    if (item.job === ownMetricsJob) return undefined
+    return ownerText(this.#current, ownerOf(this.#current, item), item.job !== '')
+  }
+
+  dutyFor(item: WorkItem): ScrapeDuty {
+    if (item.job === ownMetricsJob || !isPinned(this.#current, item)) return 'scrape'
+
+    const { node, reason } = ownerOf(this.#current, item)
+    // The scrapes of a handover would reach the program on the wrong machine
+    if (node !== this.#node) return 'skip'
+    return reason === 'unscraped' ? 'record-down' : 'scrape'
+  }
+
   /** No other node can scrape this process from within, even if it runs on the same machine. */
   #ownerOf(assignment: Assignment, item: WorkItem): NodeId {
     return item.job === ownMetricsJob ? this.#node : ownerOf(assignment, item).node
@@ -165,7 +186,8 @@ function isSameAssignment(a: Assignment, b: Assignment): boolean {
   return (
     a.usesFullKeys === b.usesFullKeys &&
     isSameList(a.slots, b.slots) &&
-    a.pinsLoopback === b.pinsLoopback &&
+    a.pinsLocalTargets === b.pinsLocalTargets &&
+    a.prefersMachines === b.prefersMachines &&
     isSameList(a.nodes, b.nodes, hasSameFacts)
   )
 }

@@ -248,7 +248,9 @@ export class RuleManager {
   }
 
   #statusOf(state: GroupState): RuleGroupStatus {
-    return this.#selectors?.marked(state.status(), state.options) ?? state.status()
+    const status = this.#selectors?.marked(state.status(), state.options) ?? state.status()
+    const ownerReason = this.#deps.share?.ownerReason?.(groupItem(state.options))
+    return ownerReason === undefined ? status : { ...status, ownerReason }
   }
 
   /** All groups, including those that other nodes of a hive evaluate. */

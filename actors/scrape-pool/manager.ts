@@ -60,6 +60,7 @@ export type ScrapeManagerSetup = Readonly<{
   discoveryReloadIntervalMs: number
   /** Which targets belong to this node; default: all. */
   share?: WorkShare
+  isOwnPushgateway?: SlotDependencies['isOwnPushgateway']
   /** Targets that users have paused; default: none. */
   pauses?: Pauses
 }>
@@ -108,6 +109,7 @@ export class ScrapeManager {
       steps: new SlotSteps(),
       seed: setup.offsetSeed,
       share: setup.share ?? null,
+      isOwnPushgateway: setup.isOwnPushgateway,
       shareChanges: () => this.#shareChanges,
       pausedUntilMs: (scrapePool, url) => setup.pauses?.untilMs('target', scrapePool, url) ?? 0,
     }
@@ -275,6 +277,7 @@ export class ScrapeManager {
   #status(scrapePool: string, scrape: TargetScrape): ActiveTarget {
     const { target } = scrape
     const pausedUntilMs = this.#slotting.pausedUntilMs(scrapePool, target.url)
+    const ownerReason = this.#jobs.get(scrapePool)?.pool.ownerReason(scrape)
     return {
       scrapePool,
       discoveredLabels: target.discovered,
@@ -288,6 +291,7 @@ export class ScrapeManager {
       scrapeTimeout: printDuration(target.timeoutMs),
       ...(pausedUntilMs > 0 && { pausedUntilMs }),
       ...(scrape.isMoving() && { isMoving: true }),
+      ...(ownerReason !== undefined && { ownerReason }),
     }
   }
 
@@ -382,11 +386,6 @@ export class ScrapeManager {
   /** The cost of each target of this node, by which the planner of a hive balances the nodes. */
   costs(): ItemCost[] {
     return [...this.#jobs.values()].flatMap(({ pool }) => pool.costs)
-  }
-
-  /** The targets at addresses such as localhost, which lead to a different program on each machine of a hive. */
-  loopbackTargets(): Readonly<{ job: string; url: string }>[] {
-    return [...this.#jobs].flatMap(([job, { pool }]) => pool.loopbackUrls.map((url) => ({ job, url })))
   }
 
   /** Updates all pools after this node has gained or lost targets. */

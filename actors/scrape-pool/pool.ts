@@ -51,6 +51,8 @@ export type SlotDependencies = Readonly<{
   seed: bigint
   /** Which targets this node owns in a hive. Null on a standalone server, which scrapes all of them. */
   share: WorkShare | null
+  /** Whether a loopback URL is that of the embedded Pushgateway, which has the same groups on all nodes. */
+  isOwnPushgateway?: ((url: string) => boolean) | undefined
   /** How often `share` has reported a change. */
   shareChanges: () => number
   /** The end of the pause of a target; 0 if it is not paused. */
@@ -210,7 +212,8 @@ export class ScrapePool {
 
   #relabel(group: TargetGroup): RelabelledGroup {
     const { options, logger } = this.#job
-    const found = new RelabelledGroup(this.#job, group, this.#slotting.share !== null)
+    const itemOf = this.#slotting.share === null ? null : (target: Target) => this.#newItem(target)
+    const found = new RelabelledGroup(this.#job, group, itemOf)
     this.#relabelCache.set(group, found)
     for (const problem of found.problems)
       logger.error({ scrape_pool: options.jobName, err: problem }, 'Creating target failed')
@@ -302,8 +305,11 @@ export class ScrapePool {
     ])
   }
 
-  get loopbackUrls(): readonly string[] {
-    return this.#relabelled.flatMap(({ loopbackUrls }) => loopbackUrls)
+  /** In a hive: why this node has an active target, if that is unusual and not the target's error already. */
+  ownerReason({ target, lastError }: TargetScrape): string | undefined {
+    const running = this.#active.get(target.key)
+    const reason = running && this.#slotting.share?.ownerReason?.(this.#itemOf(running))
+    return reason === lastError ? undefined : reason
   }
 
   /** In a hive: a target of any node. */
@@ -435,7 +441,6 @@ export class ScrapePool {
       this.#active.delete(running.scrape.target.key)
       this.#active.set(target.key, running)
       running.present = true
-      running.item = null
       this.#reconfigure(running, target)
     }
   }
@@ -450,6 +455,7 @@ export class ScrapePool {
   #reconfigure(running: RunningTarget, target: Target): void {
     const before = running.scrape.target
     if (before === target) return
+    running.item = null
     running.scrape.reconfigure(this.#job, target)
     if (before.key !== target.key) running.actor.send({ type: 'slots', slots: this.#slots(target) })
   }
@@ -463,7 +469,6 @@ export class ScrapePool {
 
   #start(target: Target): RunningTarget {
     const scrape = new TargetScrape(this.#deps, this.#job, target)
-    scrape.forceError(this.#limitError)
     // `actor` is added at the end, because the actor's callbacks need this object
     const running: Omit<RunningTarget, 'actor'> & Partial<RunningTarget> = {
       scrape,
@@ -501,18 +506,36 @@ export class ScrapePool {
   }
 
   #itemOf(running: Pick<RunningTarget, 'item' | 'scrape'>): WorkItem {
-    return (running.item ??= targetItem(this.#job.options.jobName, running.scrape.target))
+    return (running.item ??= this.#newItem(running.scrape.target))
+  }
+
+  #newItem(target: Target): WorkItem {
+    const { jobName, http } = this.#job.options
+    // Behind a proxy, a loopback address means the proxy's machine
+    const isSameEverywhere = Boolean(http.proxyUrl) || this.#slotting.isOwnPushgateway?.(target.url) === true
+    return targetItem(jobName, target, isSameEverywhere)
   }
 
   #scrape(running: RunningTarget, slotMs: number): Promise<unknown> {
     const { scrape } = running
-    const isPaused = this.#slotting.pausedUntilMs(this.#job.options.jobName, scrape.target.url) > 0
-    const done = isPaused ? scrape.pause(slotMs) : scrape.scrape(slotMs, running.ended)
+    const done = this.#doDuty(running, slotMs)
     if (!scrape.isHandedOver) return done
     return done.finally(() => {
       // This was the last scrape, unless `#retireHandedOver` has cleared the flag so that the actor ends the series
       if (running.scrape.isHandedOver) this.#release(running)
     })
+  }
+
+  #doDuty(running: RunningTarget, slotMs: number): Promise<unknown> {
+    const { scrape } = running
+    const { share, pausedUntilMs } = this.#slotting
+    const duty = share?.dutyFor?.(this.#itemOf(running)) ?? 'scrape'
+    if (duty === 'skip') return Promise.resolve()
+    if (pausedUntilMs(this.#job.options.jobName, scrape.target.url) > 0) return scrape.pause(slotMs)
+
+    const whyDown = duty === 'record-down' ? share?.ownerReason?.(this.#itemOf(running)) : undefined
+    scrape.forceError(whyDown ?? this.#limitError)
+    return scrape.scrape(slotMs, running.ended)
   }
 
   /**
@@ -524,7 +547,6 @@ export class ScrapePool {
     running.ended.cancel()
     running.ended = new Cancel()
     const scrape = new TargetScrape(this.#deps, this.#job, target)
-    scrape.forceError(this.#limitError)
     scrape.health = 'down'
     scrape.lastError = `BUG: ${messageOf(thrown).replace(/^BUG: /, '')}; scraping starts again`
     const before = running.scrape
@@ -570,6 +592,5 @@ export class ScrapePool {
       error = `target_limit exceeded (number of targets: ${count}, limit: ${targetLimit})`
     }
     this.#limitError = error
-    for (const running of this.#active.values()) running.scrape.forceError(error)
   }
 }

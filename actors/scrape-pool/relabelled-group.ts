@@ -1,9 +1,8 @@
 // The targets of one discovered group after relabelling. Every node of a hive relabels all targets, because their
 // labels decide who owns them. But it keeps only the hashes of a target that another node owns, and relabels that
 // target again if it takes it over.
-import { targetItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
+import type { WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { Labels } from '../../src/model/labels.ts'
-import { isLoopbackUrl } from '../../src/model/net/url.ts'
 import type { TargetGroup } from '../../src/model/target-group.ts'
 import type { JobDependencies } from '../../src/scrape/dependencies.ts'
 import { discoveredLabels, populateGroup, populateTarget, type Target } from '../../src/scrape/target.ts'
@@ -22,13 +21,11 @@ export class RelabelledGroup {
   readonly #dropped: readonly number[]
   #own: readonly Target[]
   readonly problems: readonly string[]
-  /** In a hive: the URLs of loopback targets, which lead to a different machine on each node. */
-  readonly loopbackUrls: readonly string[]
   /** The assignment of work by which the targets were last divided; null if they have not been. */
   #assignment: number | null = null
 
-  /** @param isShared whether the nodes of a hive share the targets. */
-  constructor(job: JobDependencies, group: TargetGroup, isShared: boolean) {
+  /** @param itemOf null on a standalone server. */
+  constructor(job: JobDependencies, group: TargetGroup, itemOf: ((target: Target) => WorkItem) | null) {
     this.#job = job
     this.#group = group
 
@@ -40,8 +37,7 @@ export class RelabelledGroup {
       if ('problem' in found) problems.push(found.problem)
       // Without any labels, the target's series could not be distinguished from those of other targets
       else if ('dropped' in found || found.target.labels.length === 0) dropped.push(index)
-      else if (isShared)
-        shared.push({ index, item: targetItem(job.options.jobName, found.target), target: found.target })
+      else if (itemOf !== null) shared.push({ index, item: itemOf(found.target), target: found.target })
       else own.push(found.target)
     }
 
@@ -49,9 +45,6 @@ export class RelabelledGroup {
     this.#shared = compact(shared)
     this.#dropped = compact(dropped)
     this.problems = compact(problems)
-    this.loopbackUrls = job.options.http.proxyUrl
-      ? none
-      : compact(shared.map(({ target }) => target!.url).filter(isLoopbackUrl))
   }
 
   /** The targets that this node scrapes. In a hive, `divide` must have been called. */

@@ -23,13 +23,27 @@ export type Inventory = Readonly<{
  */
 export type Absence = 'left' | 'down' | 'unheard' | 'not-ready' | 'wrong-clock' | 'full'
 
+/**
+ * The key hashes of the deciding node's targets that another node has lacked for a while. `removed` marks a local target
+ * which that node had before.
+ */
+export type MissingTargets = ReadonlyMap<number, 'unknown' | 'removed'>
+
 export type NodeFacts = Readonly<{
   number: NodeId
   name: string
+  /** The host in its address. */
+  host: string
   /** Undefined if it offers to work. */
   absence?: Absence | undefined
   /** Whether it can store no samples. It still offers to work while no other node can. */
   isFull?: boolean
+  /** Whether it has taken no work for longer than a restart lasts. */
+  isOverdue?: boolean
+  isSlow?: boolean
+  /** Whether it runs a release up to 0.7, which decides without `isOverdue`, `isSlow` and `missingTargets`. */
+  isOlder?: boolean
+  missingTargets?: MissingTargets | undefined
   /** Null while all nodes have the same configuration. */
   inventory: Inventory | null
   /** Jobs of which it may not know or reach all targets, or that it leaves to others because of its backlog. */

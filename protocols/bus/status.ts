@@ -23,6 +23,8 @@ export type ActiveTarget = Readonly<{
   pausedUntilMs?: number
   /** Set while another node of a hive may scrape the target too. */
   isMoving?: boolean
+  /** In a hive: which node does this work and why, if that is unusual. */
+  ownerReason?: string
 }>
 export type TargetFilter = Readonly<{
   /** Default and '': all pools. */
@@ -94,6 +96,8 @@ export type RuleGroupStatus = Readonly<{
   pausedUntilMs?: number
   /** Until then, alerts from before a downtime cannot end; undefined if there is no such warm-up. */
   warmUpUntilMs?: number
+  /** In a hive: which node does this work and why, if that is unusual. */
+  ownerReason?: string
   /** The labels of the group's tenant: it reads only series that have them. Release 0.2 omits this and `saved`. */
   owner?: Labels
   /** Set for a group that was saved through the API. */

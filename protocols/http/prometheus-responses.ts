@@ -42,6 +42,8 @@ export type TargetsData = Readonly<{
     scrapeTimeout: string
     /** An extension of Promhive, only for paused targets. */
     pausedUntil?: string
+    /** In a hive: which node does this work and why, if that is unusual. */
+    ownerReason?: string
   }>[]
   droppedTargets: readonly Readonly<{ discoveredLabels: LabelMap; scrapePool: string }>[]
   droppedTargetCounts: Readonly<Record<string, number>> | null
@@ -145,6 +147,8 @@ export type RulesData = Readonly<{
     pausedUntil?: string
     /** Until then, alerts from before a downtime cannot end. */
     warmUpUntil?: string
+    /** In a hive: which node does this work and why, if that is unusual. */
+    ownerReason?: string
     /**
      * Extensions of Promhive: the labels of the only series that the group reads and writes; and where it was saved by
      * API.

@@ -58,7 +58,7 @@ export class TargetScrape {
   readonly #limits: TargetLimits
   /** The format that the last response's Content-Type stood for. */
   #format: Readonly<{ contentType: string; fallback: string; format: ExpositionFormat }> | null = null
-  /** If not '', every scrape fails with this text: the job has more targets than its limit. */
+  /** If not '', every scrape fails with this text, and sends no request. */
   #forcedError = ''
   #released = false
   #isEnding = false

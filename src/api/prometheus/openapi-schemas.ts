@@ -155,6 +155,7 @@ export const parts: Readonly<Record<string, Schema>> = {
     ...health,
     ...fields(text, 'scrapeInterval scrapeTimeout'),
     'pausedUntil?': dateTime,
+    'ownerReason?': text,
   }),
   DroppedTarget: record({ discoveredLabels: ref('Labels'), scrapePool: text }),
   TargetDiscovery: record({
@@ -172,6 +173,7 @@ export const parts: Readonly<Record<string, Schema>> = {
     lastScrapeDuration: seconds,
     ...health,
     'pausedUntil?': dateTime,
+    'ownerReason?': text,
   }),
   TargetsOverview: record({
     counts: record({ up: integer, down: integer, unknown: integer }),
@@ -211,6 +213,7 @@ export const parts: Readonly<Record<string, Schema>> = {
     evaluationTime: seconds,
     lastEvaluation: dateTime,
     'pausedUntil?': dateTime,
+    'ownerReason?': text,
     'warmUpUntil?': dateTime,
     'owner?': ref('Labels'),
     'saved?': record(fields(text, 'tenant namespace version')),

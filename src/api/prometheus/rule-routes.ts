@@ -183,6 +183,7 @@ export function groupData(
     lastEvaluation: timeText(group.lastEvaluationMs),
     ...(group.warmUpUntilMs !== undefined && { warmUpUntil: timeText(group.warmUpUntilMs) }),
     ...(group.pausedUntilMs !== undefined && { pausedUntil: timeText(group.pausedUntilMs) }),
+    ...(group.ownerReason !== undefined && { ownerReason: group.ownerReason }),
     ...(group.owner !== undefined && { owner: labelsToObject(group.owner) }),
     ...(group.saved !== undefined && { saved: group.saved }),
   }

@@ -63,6 +63,7 @@ const targetData = ({
   lastScrapeDurationMs,
   health,
   pausedUntilMs,
+  ownerReason,
 }: ActiveTarget) => ({
   scrapeUrl,
   labels: labelsToObject(labels),
@@ -70,5 +71,6 @@ const targetData = ({
   lastScrape: timeText(lastScrapeMs),
   lastScrapeDuration: lastScrapeDurationMs / 1000,
   health,
+  ...(ownerReason !== undefined && { ownerReason }),
   ...(pausedUntilMs !== undefined && { pausedUntil: timeText(pausedUntilMs) }),
 })

@@ -300,6 +300,7 @@ export function targetData(target: ActiveTarget, options: Edge['options']): Targ
     health: target.health,
     scrapeInterval: target.scrapeInterval,
     scrapeTimeout: target.scrapeTimeout,
+    ...(target.ownerReason !== undefined && { ownerReason: target.ownerReason }),
     ...(target.pausedUntilMs !== undefined && { pausedUntil: timeText(target.pausedUntilMs) }),
   }
 }

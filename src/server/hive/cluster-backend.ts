@@ -326,6 +326,14 @@ export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
       }),
     ),
     gauge(
+      'idle_node',
+      'Is 1 for each node that takes no work, or whose new samples wait in its spool. Targets that only it can scrape are not watched.',
+      members.flatMap((node) => {
+        const reason = membership.idleReasonOf(node)
+        return reason === undefined ? [] : [[['member', node.name, 'reason', reason], 1]]
+      }),
+    ),
+    gauge(
       'slow_node',
       'Is 1 for each node whose work others do, because its disk or network is slow.',
       slowNodes(membership).map(({ name, part }) => [['member', name, 'part', part], 1]),

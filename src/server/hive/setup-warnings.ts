@@ -13,7 +13,7 @@ import type { Logger } from '../../base/logger.ts'
 import { decodeText } from '../../base/text-file.ts'
 import type { PrometheusConfig } from '../../config/prometheus-config.ts'
 import { quote } from '../../model/labels.ts'
-import { isLoopbackUrl, isProbeUrl } from '../../model/net/url.ts'
+import { isLoopbackUrl } from '../../model/net/url.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { Settings } from '../prometheus/settings.ts'
@@ -21,7 +21,6 @@ import type { Settings } from '../prometheus/settings.ts'
 /** What service discovery has found on this node, including the targets that other nodes scrape. */
 export type Discovered = Readonly<{
   targets: readonly WorkItem[]
-  loopbackTargets: readonly Readonly<{ job: string; url: string }>[]
   alertmanagers: readonly Readonly<{ url: string }>[]
 }>
 export type SetupDependencies = Readonly<{
@@ -106,8 +105,7 @@ export class SetupWarnings {
       const other = this.#summaries.get(number)
       if (other === undefined || !membership.isAlive(number)) continue
 
-      // Targets are compared only between nodes with the same configuration. Other nodes exchange their lists of
-      // targets (inventories.ts), so a difference leaves no target unscraped
+      // Targets are compared only between nodes with the same configuration. Others have a warning of their own
       const isConfiguredAlike = membership.configurationOf(number) === membership.configurationOf(own.node)
       for (const kind of isConfiguredAlike ? (['flags', 'jobs'] as const) : (['flags'] as const)) {
         const theirs = new Map(other[kind])
@@ -135,13 +133,10 @@ export async function hasFilesystemBucket({ flags, hasHistory }: Settings, disk:
 const differenceTexts = {
   flags: (flag: string) => `Results depend on the node: start all nodes with the same --${flag}`,
   jobs: (job: string) =>
-    `Nodes discover different targets for job ${quote(job)}, so some may not be scraped. Give all nodes the same target files and discovery servers`,
+    `Nodes discover different targets for job ${quote(job)}, so each target depends on the nodes that know it, and a removed one may still be scraped. Give all nodes the same target files and discovery servers`,
 }
 
-/**
- * Whether a loopback target is named after a node, which alone scrapes it (cluster/placement/work-owner.ts). That
- * applies only in a hive that runs NATS itself, where the table has `nats`.
- */
+/** Each node of a hive that runs NATS itself has loopback targets under its own name (managed/own-machine.ts). */
 const isPinnedToNode = ({ machine }: WorkItem, { nats, nodes }: Membership['table']): boolean =>
   nats !== undefined && machine !== undefined && nodes.some(({ name }) => name === machine)
 
@@ -173,34 +168,21 @@ function* ownWarnings(
   // The rest concerns loopback addresses. They are harmless if all nodes run on one machine, as with `npm run hive`
   if (currentNodes(membership.table).every(({ address }) => isLoopbackUrl(address))) return
 
-  // Probers and embedded Pushgateways give the same results on every node
-  const gatewayPorts = flags['pushgateway.web.listen-address'].map((address) => /:(\d+)$/.exec(address)?.[1])
-  const isSameEverywhere = (url: string): boolean =>
-    isProbeUrl(url) || gatewayPorts.includes(/:(\d+)\//.exec(url)?.[1] ?? '')
-  // Whether each of the job's targets that names a machine is scraped by the node of that name
-  const hasPinnedTargets = (job: string): boolean =>
-    membership.table.nats !== undefined &&
-    discovered.targets.every(
-      (target) => target.job !== job || target.machine === undefined || isPinnedToNode(target, membership.table),
-    )
-
+  const isNamed = ({ machine }: WorkItem): boolean => membership.table.nodes.some(({ name }) => name === machine)
+  const unnamed = discovered.targets.filter((target) => target.local !== undefined && !isNamed(target))
+  const jobs = new Set(unnamed.map(({ job }) => `job ${quote(job)}`))
   // With the example configuration, each node scrapes only itself
-  const targets =
-    settings.example === undefined ? discovered.loopbackTargets.filter(({ url }) => !isSameEverywhere(url)) : []
-  const receivers = {
+  if (jobs.size > 0 && settings.example === undefined)
+    yield `A target at a loopback address is scraped from only one machine. To watch the others too, use host names in ${[...jobs].join(', ')}`
+
+  const destinations = {
     remote_write: config().remoteWrite,
     remote_read: config().remoteRead,
     alerting: discovered.alertmanagers,
   }
-
-  const loopbackUsers = [
-    ...[...new Set(targets.map(({ job }) => job))]
-      .filter((job) => !hasPinnedTargets(job))
-      .map((job) => `job ${quote(job)}`),
-    ...Object.entries(receivers).flatMap(([section, all]) =>
-      all.some(({ url }) => isLoopbackUrl(url)) ? [section] : [],
-    ),
-  ]
-  if (loopbackUsers.length > 0)
-    yield `A loopback address means whichever node does the work at the moment. Unless all nodes run on one machine, use host names in ${loopbackUsers.join(', ')}`
+  const sections = Object.entries(destinations).flatMap(([section, all]) =>
+    all.some(({ url }) => isLoopbackUrl(url)) ? [section] : [],
+  )
+  if (sections.length > 0)
+    yield `A loopback address means whichever node does the work at the moment. Unless all nodes run on one machine, use host names in ${sections.join(', ')}`
 }

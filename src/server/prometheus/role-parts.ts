@@ -279,12 +279,14 @@ export function createScrapes(
   const { clock, random, hive, metrics, logger } = ports
   const scrapeLogger = logger.child({ component: 'scrape manager' })
   const { scrapeHttp } = targetPorts(ports)
+  const gatewayPorts = flags['pushgateway.web.listen-address'].map((address) => /:(\d+)$/.exec(address)?.[1])
 
   return new ScrapeManager({
     clock,
     metrics,
     runtime,
     ...workOf(ports, pauses),
+    isOwnPushgateway: (url) => gatewayPorts.some((port) => url.includes(`:${port}/`)),
     appender: {
       ...appender,
       append(batch) {

@@ -200,12 +200,7 @@ export class Roles {
   }
 
   discovered(): Discovered {
-    const scrapes = this.#scrapes
-    return {
-      targets: scrapes.workItems(),
-      loopbackTargets: scrapes.loopbackTargets(),
-      alertmanagers: this.#notifier.connections(),
-    }
+    return { targets: this.#scrapes.workItems(), alertmanagers: this.#notifier.connections() }
   }
 
   /** Applies a configuration to all parts. */

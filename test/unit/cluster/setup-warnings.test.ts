@@ -5,7 +5,6 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { parseConfig } from '../../../src/config/prometheus-config.ts'
 import { parseServeFlags } from '../../../src/config/serve-flags.ts'
-import { isLoopbackUrl } from '../../../src/model/net/url.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { SetupWarnings } from '../../../src/server/hive/setup-warnings.ts'
 import { settingsOf } from '../../../src/server/prometheus/settings.ts'
@@ -43,7 +42,6 @@ function newHive() {
       config: () => config,
       discovered: () => ({
         targets: urls.map((url) => targetItem('j', { url, labels: [], key: url })),
-        loopbackTargets: urls.filter(isLoopbackUrl).map((url) => ({ job: 'j', url })),
         alertmanagers,
       }),
       membership: {
@@ -68,7 +66,6 @@ it.each([
   [{ urls: ['http://[::1]:9100/metrics', 'http://LOCALHOST/metrics'] }, /in job "j"$/],
   [{ urls: ['http://localhost.example:9100/metrics', 'http://127.0.0.1.example/metrics'] }, null],
   [{ urls: ['http://127.0.0.1:9115/probe?module=a&target=b'] }, null],
-  [{ urls: ['http://localhost:9091/metrics'], flags: ['--pushgateway.web.listen-address=:9091'] }, null],
   [
     { yaml: 'remote_write: [{url: "http://u:p@localhost/w"}]\nremote_read: [{url: "http://store/r"}]' },
     /in remote_write$/,

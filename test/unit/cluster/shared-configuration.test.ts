@@ -174,7 +174,7 @@ it.each([
   { name: 'stays with the first node if it has no such name', instance: 'localhost:9100', live: [1, 2, 3], owner: 1 },
   { name: 'has a stand-in for the first node', instance: 'localhost:9100', live: [2, 3], owner: 3 },
   { name: 'moves freely if it is a probe', instance: 'second:9100', query: '?target=a', live: [1, 2, 3], owner: 3 },
-])('a loopback target $name', ({ instance, query = '', live, owner }) => {
+])('a loopback target that is not pinned $name', ({ instance, query = '', live, owner }) => {
   const machines = ['first', 'second', 'third', 'second'].map((name, i) => ({ name, number: i + 1 }))
   const nodes = machines.map((node) => ({
     ...node,
@@ -184,6 +184,6 @@ it.each([
   }))
   const item = targetItem('node', { url: `http://127.0.0.1:9100/${query}`, labels: ['instance', instance], key: '' })
 
-  expect(ownerOf({ slots: [3], nodes, pinsLoopback: true }, item).node).toBe(owner)
+  expect(ownerOf({ slots: [3], nodes, prefersMachines: true }, item).node).toBe(owner)
   expect(ownerOf({ slots: [3], nodes }, item).node, 'with external NATS').toBe(3)
 })

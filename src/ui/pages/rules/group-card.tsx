@@ -118,6 +118,7 @@ export function GroupCard({ group, rules, opens, ordered }: Props) {
               </State>
             )}
             <PausedBadge until={pausedUntil} />
+            {group.ownerReason !== undefined && <span class="quiet small name">{group.ownerReason}</span>}
             <span class="quiet small name">
               {file}
               {owner !== undefined && `, only ${seriesText(owner)}`}

@@ -163,6 +163,7 @@ function TargetRow({ pool, target, isSiteDown, ordered }: RowProps) {
           <Long text={scrapeUrl} />
         </code>{' '}
         <PausedBadge until={pausedUntil} />
+        {target.ownerReason !== undefined && <span class="quiet small name">{target.ownerReason}</span>}
       </span>
       <span class={styles.labels}>
         <Labels labels={labels} without={labels['job'] === pool ? ['job'] : []} />

@@ -1,0 +1,115 @@
+// Finds the targets of this node that other nodes lack, for example because a script writes the files of `file_sd` on
+// only one machine. The nodes that know such a target then share it (cluster/placement/work-owner.ts).
+//
+// Heartbeats carry a checksum of each node's targets. A node's inventory is fetched only if its checksum has differed
+// from this node's for two rounds, and then at most once per round, however quickly the targets change.
+import { sendRequest } from '../../cluster/messaging.ts'
+import type { Inventory, MissingTargets } from '../../cluster/placement/node-facts.ts'
+import type { WorkItem } from '../../cluster/placement/work-owner.ts'
+import type { Bus } from '../../cluster/ports.ts'
+import { subjects } from '../../protocols/bus/subjects.ts'
+import { PromhiveError } from '../../src/base/errors.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import { inventoryOf } from './inventories.ts'
+import { viewDeadlineMs } from './timers.ts'
+
+export const compareEveryMs = 10_000
+/**
+ * A target counts as missing when this many successive inventories lack it. Nodes discover a removal at different
+ * times, and the last one would otherwise take the target over, and report it as down.
+ */
+const confirmationsMin = 3
+
+/** `checksum` is undefined for a release up to 0.7. */
+export type ComparedNode = Readonly<{ number: NodeId; checksum: number | undefined; isConfiguredAlike: boolean }>
+
+export class TargetComparison {
+  /** Of this node's targets at the last round. */
+  checksum = 0
+  readonly #bus: Bus
+  readonly #differences = new Map<NodeId, Difference>()
+
+  constructor(bus: Bus) {
+    this.#bus = bus
+  }
+
+  /** The same object until it changes. It is kept while the node is down, so that a restart moves no target to it. */
+  missingOn(node: NodeId): MissingTargets | undefined {
+    return this.#differences.get(node)?.missing
+  }
+
+  /** To be called every `compareEveryMs`, with this node's targets and the other nodes that take work. */
+  async compare(targets: readonly WorkItem[], others: readonly ComparedNode[]): Promise<void> {
+    // A sum does not depend on the order of the targets
+    this.checksum = targets.reduce((sum, { keyHash }) => (sum + keyHash) >>> 0, 0)
+    await Promise.all(others.map((node) => this.#compareWith(node, targets)))
+  }
+
+  async #compareWith(node: ComparedNode, targets: readonly WorkItem[]): Promise<void> {
+    const difference = this.#differences.get(node.number) ?? new Difference()
+    this.#differences.set(node.number, difference)
+    if (node.checksum === this.checksum) return difference.clear(targets)
+
+    const state = [this.checksum, node.checksum, node.isConfiguredAlike].join()
+    const isUnchanged = node.checksum !== undefined && state === difference.confirmedState
+    difference.rounds++
+    if (difference.rounds === 1 || isUnchanged) return
+
+    try {
+      const listing = await sendRequest(this.#bus, subjects.inventory(node.number), null, viewDeadlineMs)
+      const isConfirmed = difference.update(targets, inventoryOf(listing!), node.isConfiguredAlike)
+      difference.confirmedState = isConfirmed ? state : null
+    } catch (thrown) {
+      // The last result stays in use until the next round
+      if (!(thrown instanceof PromhiveError)) throw thrown
+    }
+  }
+}
+
+/** What one other node lacks. */
+class Difference {
+  missing: MissingTargets | undefined
+  /** The number of successive rounds with different checksums. */
+  rounds = 0
+  /** The checksums for which `missing` is final. */
+  confirmedState: string | null = null
+  /** By key hash: the number of successive inventories that lacked the target. */
+  #confirmations = new Map<number, number>()
+  /** The key hashes of this node's local targets that the other node has or had. */
+  #sharedLocalKeys = new Set<number>()
+
+  /** Notes that the node has all these targets. */
+  clear(targets: readonly WorkItem[]): void {
+    this.missing = undefined
+    this.rounds = 0
+    this.confirmedState = null
+    this.#confirmations.clear()
+    this.#sharedLocalKeys = new Set(localKeysOf(targets))
+  }
+
+  /** Returns false while a target awaits confirmation. */
+  update(targets: readonly WorkItem[], { keys, names }: Inventory, isConfiguredAlike: boolean): boolean {
+    const shared = new Set(localKeysOf(targets).filter((key) => keys.has(key) || this.#sharedLocalKeys.has(key)))
+    this.#sharedLocalKeys = shared
+
+    const isLacking = ({ keyHash, nameHash, local }: WorkItem): boolean => {
+      if (keys.has(keyHash)) return false
+      // If the node has only changed the labels of a local target, it still scrapes that program
+      if (local !== undefined) return !(shared.has(keyHash) && names.has(nameHash!))
+      // inventories.ts deals with the differences that a new configuration brings
+      return isConfiguredAlike || this.#confirmations.has(keyHash)
+    }
+    const lacking = targets.filter(isLacking).map(({ keyHash }) => keyHash)
+    this.#confirmations = new Map(lacking.map((key) => [key, (this.#confirmations.get(key) ?? 0) + 1]))
+
+    const confirmed = lacking.filter((key) => this.#confirmations.get(key)! >= confirmationsMin)
+    const missing: MissingTargets = new Map(confirmed.map((key) => [key, shared.has(key) ? 'removed' : 'unknown']))
+    const isSame = missing.size === (this.missing?.size ?? 0) && confirmed.every((key) => this.missing?.has(key))
+    if (!isSame) this.missing = missing
+    return confirmed.length === lacking.length
+  }
+}
+
+function localKeysOf(targets: readonly WorkItem[]): number[] {
+  return targets.filter(({ local }) => local !== undefined).map(({ keyHash }) => keyHash)
+}

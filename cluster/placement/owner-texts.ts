@@ -1,0 +1,32 @@
+// Explains to operators why a target or rule group is not where the table puts it.
+import type { NodeId } from '../../src/model/ids.ts'
+import type { Assignment, Obstacle, Ownership } from './work-owner.ts'
+
+/** Each follows the name of a node. */
+const obstacleTexts: Readonly<Record<Obstacle, string>> = {
+  left: 'was drained',
+  down: 'does not respond',
+  unheard: 'cannot be reached through NATS',
+  'not-ready': 'is not ready',
+  'wrong-clock': 'has a wrong clock',
+  full: 'has a full disk',
+  'not-configured': 'has another configuration',
+  'not-discovered': 'does not know this target',
+  'job-failing': 'cannot discover or reach the targets, or is sending a large spool',
+}
+
+/** Undefined in the usual case. */
+export function ownerText({ nodes }: Assignment, ownership: Ownership, isTarget: boolean): string | undefined {
+  const nameOf = (node: NodeId): string => nodes.find(({ number }) => number === node)?.name ?? `node ${node}`
+  if (ownership.node === 0) return undefined
+
+  const owner = nameOf(ownership.node)
+  if (!('obstacle' in ownership)) return ownership.reason === 'assigned' ? undefined : `On the machine of ${owner}`
+
+  const { reason, insteadOf, obstacle } = ownership
+  // A node offers its rule groups to others only because of a backlog
+  const why = obstacle === 'job-failing' && !isTarget ? 'is sending a large spool' : obstacleTexts[obstacle]
+  return reason === 'stand-in'
+    ? `${owner} stands in for ${nameOf(insteadOf)}, which ${why}`
+    : `not scraped: this address means the machine of ${nameOf(insteadOf)}, which ${why}`
+}

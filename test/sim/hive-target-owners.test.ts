@@ -1,0 +1,140 @@
+// Each target that any node knows is scraped by a node for which it means the same machine, or has `up` 0.
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { channels } from '../../protocols/bus/control.ts'
+import { utf8Bytes } from '../../src/base/bytes.ts'
+import { Cancel } from '../../src/base/cancel.ts'
+import { seededRng } from '../../src/base/rng.ts'
+import { clusterMetrics } from '../../src/server/hive/cluster-backend.ts'
+import { configurationOf } from '../../src/simulation/configuration.ts'
+import { calm } from '../../src/simulation/faults.ts'
+import { HiveWorld } from '../../src/simulation/hive-world.ts'
+
+vi.setConfig({ testTimeout: 120_000 })
+const local = 'localhost:9100'
+const apps = Array.from({ length: 20 }, (_, i) => `app${i}:9100`)
+
+/** @param discovered each node's targets, which a test may change. */
+async function hiveOf(discovered, flags = []) {
+  const job = {
+    job_name: 'j',
+    scrape_interval: '10s',
+    http_sd_configs: [{ url: 'http://sd/', refresh_interval: '5s' }],
+  }
+  const files = { '/prometheus.yml': JSON.stringify({ scrape_configs: [job] }) }
+  const configuration = configurationOf(files, ['--cluster.nats=nats://simulated', ...flags])
+  const world = new HiveWorld(seededRng(1), { shards: 1, replicas: 3, chunkRangeMs: 7_200_000, configuration })
+  onTestFinished(() => world.end())
+  calm(world)
+
+  const response = (type, text) => ({ status: 200, headers: { 'content-type': type }, body: utf8Bytes(text) })
+  world.network.serve('sd', ({ from }) => response('application/json', JSON.stringify([{ targets: discovered[from] }])))
+  const requests = []
+  for (const target of [local, ...apps])
+    world.network.serve(target, ({ from }) => {
+      requests.push({ target, from })
+      return response('text/plain', 'works 1\n')
+    })
+
+  const wait = (seconds) => world.clock.advance(seconds * 1000)
+  for (const name of Object.keys(discovered)) {
+    world.startNode(name)
+    await wait(2)
+  }
+  await wait(30)
+
+  const query = (text) => world.run(world.node('b').roles.queries.ruleQuery(text, world.clock.nowMs(), new Cancel()))
+  return {
+    world,
+    wait,
+    valueOf: async (text) => (await query(text)).values[0],
+    clientsOf: (target) => [...new Set(requests.filter((one) => one.target === target).map(({ from }) => from))],
+    targetsOf: (name) => world.run(world.node(name).roles.control.request(channels.activeTargets, null)),
+  }
+}
+
+it('a restart leaves the series of a loopback target as they are', async () => {
+  const { world, wait, valueOf, clientsOf } = await hiveOf({ a: [local], b: [local] })
+  await world.run(world.stopNode('a'))
+  await wait(45)
+  expect(await valueOf('works')).toBe(1)
+
+  world.startNode('a')
+  await wait(40)
+  expect([await valueOf('min_over_time(up[5m])'), clientsOf(local)]).toEqual([1, ['a']])
+})
+
+it.each([
+  { why: 'does not respond', idle: 'down', begin: (world) => world.crash('a'), end: (world) => world.startNode('a') },
+  {
+    why: 'has a wrong clock',
+    idle: 'wrong-clock',
+    begin: (world) => (world.machine('a').skewMs = -3_600_000),
+    end: (world) => (world.machine('a').skewMs = 0),
+  },
+  {
+    why: 'was drained',
+    begin: (world) => world.run(world.node('b').membership.drain(1)),
+    end: (world) => world.run(world.node('b').membership.restore(1)),
+  },
+  {
+    why: 'does not know this target',
+    begin: (_, discovered) => (discovered.a = []),
+    end: (_, discovered) => (discovered.a = [local]),
+  },
+])('a loopback target is down while its node $why', async ({ why, idle, begin, end }) => {
+  const discovered = { a: [local], b: [local], c: [local] }
+  const { world, wait, valueOf, clientsOf, targetsOf } = await hiveOf(discovered)
+  await begin(world, discovered)
+  await wait(80)
+  expect(await valueOf('up')).toBe(0)
+  expect(await targetsOf('b')).toMatchObject([{ lastError: expect.stringContaining(`machine of a, which ${why}`) }])
+
+  const { samples } = clusterMetrics(world.node('b').membership).find(({ name }) => name.endsWith('idle_node'))
+  expect(samples.map(({ labels }) => labels)).toEqual(idle ? [['member', 'a', 'reason', idle]] : [])
+
+  await end(world, discovered)
+  await wait(50)
+  expect([await valueOf('up'), clientsOf(local)]).toEqual([1, ['a']])
+})
+
+it('another node scrapes the embedded Pushgateway on loopback', async () => {
+  const { world, wait, valueOf, clientsOf } = await hiveOf({ a: [local], b: [local] }, [
+    '--pushgateway.web.listen-address=:9100',
+  ])
+  world.crash('a')
+  await wait(30)
+  expect(await valueOf('last_over_time(up[15s])')).toBe(1)
+  expect(clientsOf(local)).toContain('b')
+})
+
+it('scrapes the targets that only one node knows, and says why it has them', async () => {
+  const { wait, valueOf, targetsOf } = await hiveOf({ a: [], b: [local, ...apps] })
+  await wait(30)
+  expect(await valueOf('sum(up)')).toBe(21)
+  expect(new Set((await targetsOf('b')).map(({ ownerReason }) => ownerReason))).toEqual(
+    new Set([undefined, 'On the machine of b', 'b stands in for a, which does not know this target']),
+  )
+})
+
+it('a node that learns of a removal late does not take the targets over', async () => {
+  const discovered = { a: apps, b: apps }
+  const { wait, valueOf, targetsOf } = await hiveOf(discovered)
+  const { length } = await targetsOf('b')
+  discovered.a = []
+  await wait(25)
+  discovered.b = []
+  for (let second = 0; second < 50; second++) {
+    expect((await targetsOf('b')).length).toBeLessThanOrEqual(length)
+    await wait(1)
+  }
+  expect(await valueOf('count(up)')).toBeUndefined()
+})
+
+it('a slow node does not stand in while a healthy one can', async () => {
+  const { world, wait, targetsOf } = await hiveOf({ a: apps, b: apps, c: apps })
+  world.machine('c').syncMs = 4_000
+  await wait(90)
+  for (const target of apps) world.network.partition('a', target, true)
+  await wait(70)
+  expect([(await targetsOf('b')).length, (await targetsOf('c')).length]).toEqual([20, 0])
+})
