@@ -19,6 +19,7 @@ import { isExcused, judge } from './guarantees.ts'
 import { Receiver } from './receiver.ts'
 import { watchReplicaRemovals } from './replica-removals.ts'
 import { watchSurvivors } from './survivors.ts'
+import { watchUnevenTargets } from './uneven-targets.ts'
 import { clients, moreClients, Workload, type Broken } from './workload.ts'
 
 export type HiveLife = Readonly<{
@@ -89,6 +90,7 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
     const unmet = scheduleExpectations(world, workload, expectations ?? [])
     const brokenByOwners = work === 'writes' ? [] : watchOwners(world, plan)
     const brokenBySurvivors = watchSurvivors(world, workload, given)
+    const brokenByTargets = work === 'writes' ? [] : watchUnevenTargets(world, given)
     const brokenByRemovals = watchReplicaRemovals(world)
 
     await world.clock.advance(plan.healedMs)
@@ -99,6 +101,7 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
 
     appendAll(broken, brokenByOwners)
     appendAll(broken, brokenBySurvivors)
+    appendAll(broken, brokenByTargets)
     appendAll(broken, brokenByRemovals)
     for (const [{ statement, atMs }, problem] of unmet)
       broken.push({ promise: `${statement}, at ${atMs / 1000}: ${problem}`, atMs })

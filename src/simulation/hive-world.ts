@@ -152,6 +152,8 @@ export class HiveWorld {
   readonly log: string[] = []
   /** Nodes whose service discovery does not answer. */
   readonly unregistered = new Set<string>()
+  /** By node: the addresses that its service discovery finds beside those that all nodes find. */
+  readonly extraTargets = new Map<string, readonly string[]>()
   /** Share of calls that the pager refuses. */
   pagerFails = 0
   /** Wall time at which a node of a second hive last exited, to join the first hive; −Infinity if none has. */

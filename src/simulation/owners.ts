@@ -26,7 +26,10 @@ const agreedMs = 15_000
 export function watchOwners(world: HiveWorld, { faults, endMs }: HivePlan): readonly Broken[] {
   const broken: Broken[] = []
   const check = async (atMs: number): Promise<void> => {
-    const lists = world.nodes.map(async ({ name, roles }) =>
+    // A partition can outlast its fault, as when a lost table waits for a dead node. Each node then decides by itself
+    // which others are down (actors/membership/unreached-nodes.ts).
+    const connected = world.nodes.filter(({ membership }) => !membership.isPartitioned)
+    const lists = connected.map(async ({ name, roles }) =>
       (await roles.control.request(channels.ruleGroups, null)).map((group) => ({ group: group.name, node: name })),
     )
     for (const [group, owners] of Map.groupBy((await Promise.all(lists)).flat(), (one) => one.group))

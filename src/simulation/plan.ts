@@ -42,6 +42,8 @@ export type HivePlan = Readonly<{
   work?: Work
   /** Whether each node has an Alertmanager of its own, in place of two separate ones. */
   isEmbedded?: boolean
+  /** Given in runs whose nodes discover different targets, which are drawn from it (uneven-targets.ts). */
+  targetsSeed?: number
   /** Given in scripts. */
   expectations?: readonly Expectation[]
 }>
@@ -81,10 +83,19 @@ const machinesSeed = 0x3ac1 * 2 ** 32
 /** Long enough for an outage to page, and then to be resolved. */
 const machineLostMs = 150_000
 const rebootsEvery = 3 * machinesEvery
+const unevenEvery = 11
 
 /** @param hours virtual time with faults; default: about a minute, or three for some seeds. */
 export function planOf(seed: number, hours = 0): HivePlan {
   if (hours > 0) return planOfLength(seed, hours * 3_600_000)
+  return seed % unevenEvery === 0 ? withUnevenTargets(shortPlan(seed)) : shortPlan(seed)
+}
+
+function withUnevenTargets(plan: HivePlan): HivePlan {
+  return { ...plan, targetsSeed: plan.seed, endMs: Math.max(plan.endMs, plan.healedMs + longQuietMs) }
+}
+
+function shortPlan(seed: number): HivePlan {
   if (seed % rebootsEvery === 0) return rebootsPlan(seed)
   if (seed % machinesEvery === 0) return machinesPlan(seed)
 

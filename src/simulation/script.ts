@@ -143,6 +143,7 @@ class Script {
       ...readOptions<HivePlan>(options, {
         shards: (text) => ({ shards: numberOf(text) }),
         replicas: (text) => ({ replicas: numberOf(text) }),
+        uneven: (text) => ({ targetsSeed: numberOf(text) }),
         blocks: (text) => ({ chunkRangeMs: durationOf(text) }),
         snapshots: (text) => ({ snapshotEveryMs: durationOf(text) }),
       }),
@@ -293,6 +294,7 @@ export function printScript(plan: HivePlan): string {
   const snapshots = snapshotEveryMs === undefined ? '' : ` snapshots=${snapshotEveryMs / 1000}s`
   let text = `start ${nodes.join(' ')}${parts.length > 0 ? ` with ${parts.join(' and ')}` : ''}`
   text += ` shards=${shards} blocks=${chunkRangeMs / 1000}s${snapshots}`
+  if (plan.targetsSeed !== undefined) text += ` uneven=${plan.targetsSeed}`
   if (replicas !== 2) text += ` replicas=${replicas}`
 
   let nowMs = firstFaultMs

@@ -91,10 +91,11 @@ export class Workload {
     for (const host of hosts)
       world.network.serve(host, ({ from, headers }) => this.#serveScrape(host, from, probeHeader in headers))
     // HTTP service discovery, which hangs for the nodes in `unregistered`
-    const found = utf8Bytes(JSON.stringify([{ targets: registered.map((host) => `${host}:80`) }]))
     world.network.serve(registry, async ({ from }) => {
       while (world.unregistered.has(from)) await world.clock.sleep(1_000)
-      return { status: 200, headers: { 'content-type': 'application/json' }, body: found }
+      const targets = [...registered.map((host) => `${host}:80`), ...(world.extraTargets.get(from) ?? [])]
+      const body = utf8Bytes(JSON.stringify([{ targets }]))
+      return { status: 200, headers: { 'content-type': 'application/json' }, body }
     })
     world.network.serve('pager', ({ body, from }) => this.#receiveCall(utf8Text(body!), from))
 
@@ -152,6 +153,8 @@ export class Workload {
 
     for (const { status, labels, endsAt } of isHeard ? alerts : []) {
       const instance = labels['instance']!.replace(/:80$/, '')
+      // uneven-targets.ts checks the other targets
+      if (!this.scrapes.has(instance)) continue
       this.calls.push({ atMs, instance, status, from, isSure: !isRefused })
 
       // A resolution is wrong only if the host was already down in the oldest sample that the rule may have seen.

@@ -31,6 +31,10 @@ it('keeps them while each node has all shards', { timeout }, async () => {
   }
 })
 
+it('keeps them while the nodes know different targets', { timeout }, async () => {
+  expect((await liveHive({ ...planOfLength(2), targetsSeed: 1, endMs: 140_000 })).broken).toEqual([])
+})
+
 it('sends all that it stores', { timeout }, async () => {
   const count = isLong || process.env['RUNS'] !== undefined ? seeds : 1
   for (let seed = first; seed < first + count; seed++) {
