@@ -61,3 +61,43 @@ groups:
         annotations:
           summary: 'A machine with the secret of this hive belongs to another hive'
           runbook_url: '{{ $externalURL }}/manual?page=runbook#the-hive-is-split'
+
+      - alert: HiveNodeIdle
+        expr: max by (member) (promhive_cluster_idle_node) unless on (member) promhive_cluster_member_up == 0
+        for: 6m # the last samples of a dead node stay visible for five minutes
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The node {{ $labels.member }} runs, but delivers no samples, so its machine is not watched'
+          runbook_url: '{{ $externalURL }}/manual?page=runbook#a-node-is-idle'
+          promhive_check_selectors: 'false' # a healthy hive has no such metric
+
+      - alert: HiveNodeCannotScrape
+        expr: max by (member) (promhive_cluster_node_scrapes_failing{state="handed-over"})
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The node {{ $labels.member }} cannot reach targets, so it could not stand in for the others'
+          runbook_url: '{{ $externalURL }}/manual?page=runbook#a-node-cannot-reach-its-targets'
+          promhive_check_selectors: 'false' # a healthy hive has no such metric
+
+      - alert: HiveNodeCannotNotify
+        expr: max by (member, address) (promhive_cluster_missing_receiver)
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The node {{ $labels.member }} cannot connect to the receiver at {{ $labels.address }}'
+          runbook_url: '{{ $externalURL }}/manual?page=runbook#a-node-cannot-notify'
+          promhive_check_selectors: 'false' # a healthy hive has no such metric
+
+      - alert: HiveSetupsDiffer
+        expr: max by (kind) (promhive_cluster_setup_differences) > 0
+        for: 30m
+        keep_firing_for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The nodes have different {{ if eq $labels.kind "jobs" }}targets{{ else }}flags{{ end }}: see "promhive cluster status"'
+          runbook_url: '{{ $externalURL }}/manual?page=runbook#targets-or-flags-differ'

@@ -44,7 +44,13 @@ export type LossReport = Readonly<{ node: NodeId; texts: readonly string[]; warn
 
 export type NamedChecksums = readonly (readonly [name: string, checksum: number])[]
 /** Checksums of what must be equal on all nodes: some flags, and the targets of each job. */
-export type SetupSummary = Readonly<{ node: NodeId; flags: NamedChecksums; jobs: NamedChecksums }>
+export type SetupSummary = Readonly<{
+  node: NodeId
+  flags: NamedChecksums
+  jobs: NamedChecksums
+  /** The loopback addresses of receivers and Alertmanagers at which the sender's machine has no server. */
+  missingReceivers?: readonly string[]
+}>
 
 /**
  * The key hashes of the targets that have responded, and whether the sender's own scrapes of other machines succeed.

@@ -14,6 +14,8 @@ export type ClusterNodeStatus = Readonly<{
   slow?: 'network' | 'disk' | undefined
   /** Set while the node's scrapes fail; `handed-over` once others have reached its targets, and scrape them. */
   scrapes?: 'failing' | 'handed-over' | undefined
+  /** The loopback addresses of receivers and Alertmanagers to which the node cannot connect, if any. */
+  missingReceivers?: readonly string[]
   /** The number of shards whose queries the node answers, and of shards that it is copying. */
   shards: number
   copying: number

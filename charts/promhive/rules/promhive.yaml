@@ -159,6 +159,20 @@ groups:
         annotations:
           summary: A node cannot reach its targets, so other nodes scrape them.
           description: 'Check the routes, firewall, DNS and credential files of {{ $labels.member }}.'
+      - alert: PromhiveSetupsDiffer
+        expr: max by (kind) (promhive_cluster_setup_differences{job="promhive"}) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: The nodes have different flags, or discover different targets.
+          description: '"promhive cluster status" names the {{ $labels.kind }} and the nodes.'
+      - alert: PromhiveNodeCannotNotify
+        expr: max by (member, address) (promhive_cluster_missing_receiver{job="promhive"}) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A node cannot connect to a receiver on loopback.
+          description: 'Nothing listens at {{ $labels.address }} in {{ $labels.member }}.'
       - alert: PromhiveSpoolFillingUp
         expr: >-
           (promhive_cluster_spool_room_bytes{job="promhive"} < 256 * 2^20

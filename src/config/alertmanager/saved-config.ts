@@ -8,7 +8,7 @@
 import { noEventOutputs } from '../../alerting/events/output.ts'
 import type { MatcherMode } from '../../alerting/matching/matchers.ts'
 import type { Destinations } from '../../alerting/receivers/destinations.ts'
-import { namedIntegrations, type AnyEntry } from '../../alerting/receivers/integrations.ts'
+import { entriesOf, urlKeys } from '../../alerting/receivers/addresses.ts'
 import type { ReceiverOptions } from '../../alerting/receivers/receiver.ts'
 import { savedRoutesLimits } from '../../base/limits.ts'
 import { Secret } from '../../base/secret.ts'
@@ -91,12 +91,6 @@ function checkLimits(value: AlertmanagerValue, reader: Reader): void {
     reader.problemIn(route, 'group_interval', `the shortest interval is ${groupIntervalMsMin / 1000}s`)
   }
 }
-
-const urlKeys = ['url', 'api_url', 'webhook_url'] as const
-type Entry = AnyEntry & Readonly<Partial<Record<(typeof urlKeys)[number], string | Secret>>>
-
-const entriesOf = (receiver: ReceiverOptions): Entry[] =>
-  namedIntegrations.flatMap(([name]) => receiver[`${name}_configs` as keyof ReceiverOptions] as readonly Entry[])
 
 /**
  * Tells the author early about destinations that would be refused. They are enforced in

@@ -39,6 +39,7 @@ export type StatusSources = Readonly<{
   /** Why JetStream currently rejects writes for lack of storage; null if it does not. */
   natsFull: () => string | null
   warnings: () => readonly string[]
+  missingReceiversOf?: (node: number) => readonly string[]
   whyNotAvailable: ClusterBackend['whyNotAvailable']
   nodeReports: () => Promise<StopFacts['reports']>
   natsHealth: NatsHealth
@@ -56,7 +57,7 @@ export function clusterBackend(
   const find = (asked: string): ClusterNode => nodeNamed(membership.table.nodes, asked)
   return {
     status() {
-      const status = clusterStatus(hive, membership, sources?.unsettled() ?? [])
+      const status = clusterStatus(hive, membership, sources)
       const natsServers = sources?.natsHealth.servers ?? []
       return {
         ...status,
@@ -116,14 +117,19 @@ export function nodeNamed<Node extends Pick<ClusterNode, 'name' | 'number' | 'st
 function clusterStatus(
   hive: string,
   membership: NodeMembership,
-  unsettled: readonly string[],
+  sources: StatusSources | undefined,
 ): Omit<ClusterStatus, 'recordsKept' | 'natsFull' | 'warnings'> {
   const { table, isApart } = membership
   const names = new Map(table.nodes.map(({ number, name }) => [number, name]))
   const named = (numbers: readonly number[]): string[] => numbers.map((number) => names.get(number) ?? String(number))
   const space = diskSpaceOf(membership)
-  const underWay = [...stepsLeft(membership, space), ...unsettled]
+  const underWay = [...stepsLeft(membership, space), ...(sources?.unsettled() ?? [])]
   const work = membership.workShares()
+  const receiverStatus = (node: number): Pick<ClusterNodeStatus, 'missingReceivers'> => {
+    const missingReceivers = sources?.missingReceiversOf?.(node) ?? []
+    return missingReceivers.length === 0 ? {} : { missingReceivers }
+  }
+
   return {
     hive,
     node: names.get(membership.number) ?? '',
@@ -143,6 +149,7 @@ function clusterStatus(
       copying: table.rows.filter(({ learning }) => learning.includes(number)).length,
       workPercent: Math.round(100 * (work.get(number) ?? 0)),
       configuration: membership.configurationOf(number) ?? '',
+      ...receiverStatus(number),
       ...diskStatus(membership, number, space),
     })),
     shards: table.rows.map(({ ready, learning }) => ({ ready: named(ready), copying: named(learning) })),

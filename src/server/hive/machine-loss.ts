@@ -50,6 +50,11 @@ function weaknessOf(hive: HiveState, placeOf: (node: ClusterNodeStatus) => strin
     // A node hands over its scrapes when it cannot reach the targets
     if (rest.every(({ scrapes }) => scrapes === 'handed-over'))
       return `Without ${names}, no node would reach the targets`
+
+    const receiver = rest[0]!.missingReceivers?.find((address) =>
+      rest.every(({ missingReceivers }) => missingReceivers?.includes(address)),
+    )
+    if (receiver !== undefined) return `Without ${names}, no node would reach the receiver at ${receiver}`
   }
   return null
 }

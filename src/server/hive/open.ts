@@ -33,6 +33,7 @@ import { MemberStorage } from './member-storage.ts'
 import { podZone } from './pod-zone.ts'
 import { isScaledAway } from './scale-down.ts'
 import { sendRest } from './send-rest.ts'
+import type { SetupWarnings } from './setup-warnings.ts'
 import { originOf } from '../../data-directory/origin.ts'
 import { readOrigin } from '../../storage/shared/origin-file.ts'
 import { originFile } from '../../../protocols/http/backup-responses.ts'
@@ -43,7 +44,7 @@ export type HiveNode = Readonly<{
   /** Null with --cluster.nats. */
   managed: ManagedNode | null
   /** The hive's part of the API. @param request asks all nodes. */
-  backend: (request: BackendDependencies['request'], setupWarnings: () => readonly string[]) => ClusterBackend
+  backend: (request: BackendDependencies['request'], setupWarnings: () => SetupWarnings | null) => ClusterBackend
   /** The deletions in the bucket that match samples with which this node has just joined. */
   missedDeletions: readonly Deletion[]
   /** Resolves when this node knows whether its clock is wrong, or has no other node to compare it with. */
@@ -179,7 +180,8 @@ export async function openHiveNode(
       recordsSpooled: () => storage.recordsSpooled,
       unsettled: () => storage.unsettled(),
       natsFull: () => hive.natsFull(),
-      warnings: () => [...storage.warnings(), ...setupWarnings()],
+      warnings: () => [...storage.warnings(), ...(setupWarnings()?.list ?? [])],
+      missingReceiversOf: (node) => setupWarnings()?.missingReceiversOf(node) ?? [],
       whyNotAvailable: () => storage.whyNotAvailable(),
       nodeReports: () => storage.nodeReports(),
       natsHealth: hive.natsHealth,

@@ -10,13 +10,15 @@ import { subjects, type SetupSummary } from '../../../protocols/bus/subjects.ts'
 import { publish, subscribe } from '../../../cluster/messaging.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
+import type { MetricFamily } from '../../base/metrics.ts'
 import { decodeText } from '../../base/text-file.ts'
 import type { PrometheusConfig } from '../../config/prometheus-config.ts'
 import { quote } from '../../model/labels.ts'
-import { isLoopbackUrl } from '../../model/net/url.ts'
+import { isLoopbackUrl, machineOf } from '../../model/net/url.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { Settings } from '../prometheus/settings.ts'
+import type { ReceiverCheck } from './receiver-check.ts'
 
 /** What service discovery has found on this node, including the targets that other nodes scrape. */
 export type Discovered = Readonly<{
@@ -28,11 +30,14 @@ export type SetupDependencies = Readonly<{
   isBucketDirectory: boolean
   config: () => PrometheusConfig
   discovered: () => Discovered
+  receivers: Pick<ReceiverCheck, 'missing' | 'pollLoopback'>
   membership: Pick<Membership, 'number' | 'table' | 'isAlive'> & { configurationOf(node: number): string | undefined }
   bus: Bus
   clock: Clock
   logger: Logger
 }>
+
+type Difference = Readonly<{ key: string; kind: 'flags' | 'jobs'; node: string; warning: string }>
 
 const firstDiscoveryMs = 1_000
 const checkEveryMs = 10_000
@@ -55,6 +60,7 @@ export class SetupWarnings {
   readonly #cleanups: readonly (() => void)[]
   /** When each current difference was first seen, by its key. */
   #differingSinceMs = new Map<string, number>()
+  #lasting: readonly Difference[] = []
   #list: readonly string[] = []
 
   constructor(deps: SetupDependencies) {
@@ -72,16 +78,62 @@ export class SetupWarnings {
     return this.#list
   }
 
+  /** The loopback addresses of receivers to which a live node cannot connect. */
+  missingReceiversOf(node: number): readonly string[] {
+    const { membership, receivers } = this.#deps
+    if (!this.#hasSeveralMachines || !membership.isAlive(node)) return []
+    return node === membership.number ? receivers.missing : (this.#summaries.get(node)?.missingReceivers ?? [])
+  }
+
+  metrics(): MetricFamily[] {
+    const countOf = (kind: string): number =>
+      new Set(this.#lasting.filter((one) => one.kind === kind).map(({ warning }) => warning)).size
+    return [
+      {
+        name: 'promhive_cluster_setup_differences',
+        help: 'Flags, and jobs with their discovered targets, that have differed from those of another node for a minute.',
+        kind: 'gauge',
+        samples: Object.keys(differenceTexts).map((kind) => ({
+          suffix: '',
+          labels: ['kind', kind],
+          value: countOf(kind),
+        })),
+      },
+      {
+        name: 'promhive_cluster_missing_receiver',
+        help: 'Is 1 for each receiver or Alertmanager on loopback to which a node cannot connect.',
+        kind: 'gauge',
+        samples: this.#missingReceivers.map(({ name, address }) => ({
+          suffix: '',
+          labels: ['member', name, 'address', address],
+          value: 1,
+        })),
+      },
+    ]
+  }
+
+  get #hasSeveralMachines(): boolean {
+    return new Set(currentNodes(this.#deps.membership.table).map(({ address }) => machineOf(address))).size > 1
+  }
+
+  get #missingReceivers(): Readonly<{ name: string; address: string }>[] {
+    return currentNodes(this.#deps.membership.table).flatMap(({ number, name }) =>
+      this.missingReceiversOf(number).map((address) => ({ name, address })),
+    )
+  }
+
   stop(): void {
     for (const end of this.#cleanups) end()
   }
 
   #check(): void {
-    const { bus, clock, logger } = this.#deps
+    const { bus, clock, logger, receivers } = this.#deps
+    if (this.#hasSeveralMachines) void receivers.pollLoopback()
+
     const discovered = this.#deps.discovered()
     const own = summaryOf(this.#deps, discovered)
     try {
-      publish(bus, subjects.setup, own)
+      publish(bus, subjects.setup, { ...own, missingReceivers: receivers.missing })
     } catch (thrown) {
       logger.debug({ err: messageOf(thrown) }, 'Cannot publish the checksums of flags and targets')
     }
@@ -89,17 +141,22 @@ export class SetupWarnings {
     const nowMs = clock.monotonicMs()
     const differences = [...this.#differences(own)]
     this.#differingSinceMs = new Map(differences.map(({ key }) => [key, this.#differingSinceMs.get(key) ?? nowMs]))
-    const lasting = differences.filter(({ key }) => nowMs - this.#differingSinceMs.get(key)! >= graceMs)
+    this.#lasting = differences.filter(({ key }) => nowMs - this.#differingSinceMs.get(key)! >= graceMs)
 
     const list = [...ownWarnings(this.#deps, discovered)]
-    for (const [warning, same] of Map.groupBy(lasting, (one) => one.warning))
+    for (const [warning, same] of Map.groupBy(this.#lasting, (one) => one.warning))
       list.push(`${warning} (this node differs from ${same.map(({ node }) => node).join(', ')})`)
+    for (const { name, address } of this.#missingReceivers)
+      list.push(
+        `The node ${name} cannot notify the receiver at ${address}. Run that server on its machine too, or use a host name`,
+      )
+
     for (const warning of list) if (!this.#list.includes(warning)) logger.warn({}, warning)
     this.#list = list
   }
 
   /** The flags and jobs whose checksums differ on other live nodes. A key changes whenever either checksum does. */
-  *#differences(own: SetupSummary): Iterable<Readonly<{ key: string; node: string; warning: string }>> {
+  *#differences(own: SetupSummary): Iterable<Difference> {
     const { membership } = this.#deps
     for (const { number, name: node } of otherNodes(membership.table, own.node)) {
       const other = this.#summaries.get(number)
@@ -113,6 +170,7 @@ export class SetupWarnings {
           if ((theirs.get(name) ?? checksum) !== checksum)
             yield {
               key: [number, kind, name, checksum, theirs.get(name)].join(),
+              kind,
               node,
               warning: differenceTexts[kind](name),
             }

@@ -392,16 +392,27 @@ export class Server {
 
   async #watchSetup({ hive: { membership, bus } }: HiveNode, roles: Roles): Promise<void> {
     const { SetupWarnings: Warnings, hasFilesystemBucket } = await import('../hive/setup-warnings.ts')
-    this.#setupWarnings = new Warnings({
+    const { ReceiverCheck } = await import('../hive/receiver-check.ts')
+    const receivers = new ReceiverCheck({
+      ...this.#shared.outside,
+      clock: this.#shared.clock,
+      config: () => this.#deps.alertmanager?.running()?.config,
+      alertmanagers: () => roles.alertmanagerConnections(),
+    })
+
+    const warnings = new Warnings({
       settings: this.#settings,
       isBucketDirectory: await hasFilesystemBucket(this.#settings, this.#shared.outside.disk),
       config: () => this.#configuration.effective.config,
       discovered: () => roles.discovered(),
+      receivers,
       membership,
       bus,
       clock: this.#shared.clock,
       logger: this.#logger,
     })
+    this.#setupWarnings = warnings
+    this.#shared.metrics.collect(() => warnings.metrics())
   }
 
   /** In a hive, serves the status of actors, and orders to them, to other programs on NATS. */
@@ -494,7 +505,7 @@ export class Server {
       replay: () => opening.replay,
       queries: () => opened(this.#opened).roles.queries,
       admin: () => opened(this.#opened).admin,
-      cluster: member?.backend(request, () => this.#setupWarnings?.list ?? []) ?? null,
+      cluster: member?.backend(request, () => this.#setupWarnings) ?? null,
       alertmanager: this.#shownAlertmanager(),
       ownAlertmanagerConfig: () => this.#deps.alertmanager?.running() ?? null,
       alertmanagerConnections: () => opened(this.#opened).roles.alertmanagerConnections(),

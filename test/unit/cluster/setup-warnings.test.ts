@@ -22,6 +22,7 @@ function newHive() {
     isBucketDirectory = false,
     configuration = 'same',
     host = 'n',
+    missing = [],
   }) {
     const number = nodes.length
     nodes.push({
@@ -40,6 +41,7 @@ function newHive() {
       settings: settingsOf(parseServeFlags(['--config.file=/p.yml', ...flags], { program: 'p', version: 'v' })),
       isBucketDirectory,
       config: () => config,
+      receivers: { missing, pollLoopback: async () => {} },
       discovered: () => ({
         targets: urls.map((url) => targetItem('j', { url, labels: [], key: url })),
         alertmanagers,
@@ -92,6 +94,15 @@ it('does not warn of loopback addresses while all nodes are on one machine', asy
   expect(warnings.list).toEqual([expect.stringMatching(/loopback address/)])
 })
 
+it('names a receiver that another machine lacks', async () => {
+  const { clock, start } = newHive()
+  const { warnings } = start({})
+  start({ host: 'other', missing: ['localhost:25'] })
+  await clock.advance(20_000)
+  expect(warnings.list).toEqual([expect.stringContaining('n1 cannot notify the receiver at localhost:25')])
+  expect(warnings.metrics()[1].samples).toMatchObject([{ labels: ['member', 'n1', 'address', 'localhost:25'] }])
+})
+
 it('warns while nodes have had different flags or targets for a minute', async () => {
   const { clock, start } = newHive()
   const urls = ['http://b/']
@@ -104,6 +115,7 @@ it('warns while nodes have had different flags or targets for a minute', async (
   await clock.advance(20_000)
   const ofFlag = expect.stringMatching(/--query.lookback-delta \(this node differs from n2\)$/)
   expect(warnings.list).toEqual([expect.stringMatching(/targets for job "j".* from n1\)$/), ofFlag])
+  expect(warnings.metrics()[0].samples.map(({ value }) => value)).toEqual([1, 1])
   urls.push('http://a/')
   await clock.advance(20_000)
   expect(warnings.list).toEqual([ofFlag])

@@ -1,0 +1,79 @@
+import { expect, it } from 'vitest'
+import { utf8Bytes } from '../../../src/base/bytes.ts'
+import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
+import { printAddress } from '../../../src/model/net/address.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { machineLoss } from '../../../src/server/hive/machine-loss.ts'
+import { ReceiverCheck } from '../../../src/server/hive/receiver-check.ts'
+
+const text = `
+global: { smtp_smarthost: 'localhost:25', smtp_from: a@example.org }
+route: { receiver: mail, routes: [{ receiver: hooks }] }
+receivers:
+  - { name: mail, email_configs: [{ to: b@example.org }] }
+  - { name: unused, webhook_configs: [{ url: 'http://localhost:1/' }] }
+  - name: hooks
+    webhook_configs:
+      - { url: 'https://chat.example/secret' }
+      - { url_file: /url }
+      - { url: 'http://localhost:2/', http_config: { proxy_url: 'http://proxy.example:3128' } }
+`
+
+function checkWith(closed) {
+  const clock = simulatedClock(0)
+  const dialed = []
+  const connect = async (address) => {
+    dialed.push(printAddress(address))
+    if (closed.has(dialed.at(-1))) throw new Error('connection refused')
+    return { close() {} }
+  }
+  const check = new ReceiverCheck({
+    config: () => parseAlertmanagerConfig(text, 'a.yml').config,
+    alertmanagers: () => [{ url: 'http://127.0.0.1:9093/api/v2/alerts' }],
+    sockets: { connect },
+    disk: { read: () => utf8Bytes('http://[::1]:2525/secret\r\n') },
+    clock,
+  })
+  return { check, clock, dialed }
+}
+
+it('lists the servers in use that accept connections', async () => {
+  const { check } = checkWith(new Set(['127.0.0.1:9093']))
+  expect((await check.reachable()).map(printAddress)).toEqual([
+    'localhost:25',
+    'chat.example:443',
+    '[::1]:2525',
+    'proxy.example:3128',
+  ])
+})
+
+it('polls only loopback, and a working server only every five minutes', async () => {
+  const closed = new Set(['localhost:25'])
+  const { check, clock, dialed } = checkWith(closed)
+  await check.pollLoopback()
+  expect([check.missing, dialed.splice(0).length]).toEqual([['localhost:25'], 3])
+
+  closed.clear()
+  await check.pollLoopback()
+  expect([check.missing, dialed]).toEqual([[], ['localhost:25']])
+
+  closed.add('[::1]:2525')
+  await clock.advance(300_000)
+  await check.pollLoopback()
+  expect(check.missing).toEqual(['[::1]:2525'])
+})
+
+it.each([
+  { lacking: ['c'], verdict: 'yes' },
+  { lacking: ['b', 'c'], verdict: 'no. Without a, no node would reach the receiver at localhost:25' },
+])('if $lacking lack a receiver, the verdict is $verdict', ({ lacking, verdict }) => {
+  const ready = ['a', 'b', 'c']
+  const nodes = ready.map((name) => ({
+    name,
+    address: `http://${name}`,
+    state: 'member',
+    alive: true,
+    ...(lacking.includes(name) && { missingReceivers: ['localhost:25'] }),
+  }))
+  expect(machineLoss({ nodes, shards: [{ ready }] }, 'redundant', false).text).toContain(`machine: ${verdict}`)
+})
