@@ -3500,6 +3500,24 @@ data:
         for: 5m
         labels:
           severity: warning
+      - alert: PromhiveSetupsDiffer
+        annotations:
+          description: '"promhive cluster status" names the {{ $labels.kind }} and the
+            nodes.'
+          summary: The nodes have different flags, or discover different targets.
+        expr: max by (kind) (promhive_cluster_setup_differences{job="promhive"}) > 0
+        for: 30m
+        labels:
+          severity: warning
+      - alert: PromhiveNodeCannotNotify
+        annotations:
+          description: Nothing listens at {{ $labels.address }} in {{ $labels.member }}.
+          summary: A node cannot connect to a receiver on loopback.
+        expr: max by (member, address) (promhive_cluster_missing_receiver{job="promhive"})
+          == 1
+        for: 10m
+        labels:
+          severity: warning
       - alert: PromhiveSpoolFillingUp
         annotations:
           description: '{{ $labels.instance }} has room for {{ $value | humanize1024 }}B.

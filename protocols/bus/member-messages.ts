@@ -76,9 +76,10 @@ export type ServiceConfiguration = ServiceFiles &
   }>
 
 /**
- * An address that the hive scrapes successfully. All but `remote` ones are on loopback, and each node needs its own.
+ * An address that the hive scrapes successfully, or a `receiver` of notifications or alerts that accepts connections.
+ * Probers and node exporters are on loopback, and each node needs its own.
  */
-export type Endpoint = Address & Readonly<{ kind: 'remote' | 'prober' | 'nodeExporter' }>
+export type Endpoint = Address & Readonly<{ kind: 'remote' | 'prober' | 'nodeExporter' | 'receiver' }>
 
 /** `dialed` is the host to which the request was sent. With `seenAs`, it lets a node find its own address. */
 export type MemberMessages = {

@@ -61,6 +61,11 @@ export const steps: readonly Step[] = [
     command: vitest('compatibility/previous-release'),
     peers: [lastRelease, peers.installedPrometheus, peers.amtool, peers.nodeExporter, peers.minio],
   },
+  {
+    name: 'simulation',
+    command: `RUNS=20 SEED=${randomInt(2 ** 30)} ${vitest('sim/hive.test.ts')} -t whatever`,
+    peers: [],
+  },
   { name: 'twin-queries', command: twin('twin'), peers: [prometheus, nats, lastRelease] },
   { name: 'twin-ingestion', command: twin('ingestion'), peers: [prometheus, pushgateway, nats] },
   { name: 'twin-notifications', command: twin('notifications'), peers: [prometheus, alertmanager, nats] },

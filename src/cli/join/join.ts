@@ -30,10 +30,10 @@ import { nodeFiles, serviceUnit, targetPaths, type CommandDependencies, type Nod
 import { planOutside, type OutsideOptions } from './outside-files.ts'
 import { followJoin } from './progress.ts'
 import { flagsOf, inheritedWords, nodeWords, webPortsOf, withArguments, type NodeChoices } from './service-flags.ts'
-import { unreachedTargets } from './target-check.ts'
+import { unreachedReceivers, unreachedTargets } from './target-check.ts'
 import { creatableLogs, unitSettingsFor } from './unit-access.ts'
 
-/** `yes` skips the question about the blackbox exporter, and `force` accepts missing files and unreachable targets. */
+/** `yes` skips the question about the blackbox exporter, and `force` accepts missing files and unreachable servers. */
 export type JoinFlags = NodeChoices & OutsideOptions & Readonly<{ secretFile?: string; force?: true; wait: boolean }>
 
 const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot join: ${why}`)
@@ -153,10 +153,12 @@ async function checkMachine(client: MemberClient, seed: Address, options: JoinFl
 
   // --force turns these problems into warnings
   const plan = await planOutside(fetched, new Set(), options, deps)
+  const endpoints = await client.send(member, 'endpoints', null)
   const problems = [
     ...plan.problems,
     ...remainingProblems(fetched, plan.writes, files),
-    await unreachedTargets(await client.send(member, 'endpoints', null)),
+    await unreachedTargets(endpoints),
+    await unreachedReceivers(endpoints, webPortsOf(flagsOf(words))),
   ]
   for (const problem of problems.filter((one) => one !== null)) {
     if (options.force !== true) throw refusal(`${problem}, or give --force`)

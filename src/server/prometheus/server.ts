@@ -390,7 +390,7 @@ export class Server {
     this.#configuration.followMonitors((loaded, onChange) => followMonitors(this.#settings, loaded, ports, onChange))
   }
 
-  async #watchSetup({ hive: { membership, bus } }: HiveNode, roles: Roles): Promise<void> {
+  async #watchSetup({ hive: { membership, bus }, managed }: HiveNode, roles: Roles): Promise<void> {
     const { SetupWarnings: Warnings, hasFilesystemBucket } = await import('../hive/setup-warnings.ts')
     const { ReceiverCheck } = await import('../hive/receiver-check.ts')
     const receivers = new ReceiverCheck({
@@ -413,6 +413,9 @@ export class Server {
     })
     this.#setupWarnings = warnings
     this.#shared.metrics.collect(() => warnings.metrics())
+
+    const { everyone } = opened(this.#opened)
+    managed?.ready(() => everyone!.request(channels.activeTargets, { health: ['up'] }), receivers)
   }
 
   /** In a hive, serves the status of actors, and orders to them, to other programs on NATS. */
@@ -426,7 +429,6 @@ export class Server {
       options: apiOptions(this.#settings, this.#shared.random),
     }
     this.#endSubjects = member.hive.serve(actorSubjects(deps))
-    member.managed?.ready(() => everyone.request(channels.activeTargets, { health: ['up'] }))
   }
 
   #followSavedGroups(): void {

@@ -39,6 +39,7 @@ import type { Http } from '../../../ports/http.ts'
 import { buildInfo } from '../../prometheus/build-info.ts'
 import { natsMemoryBytes, type Settings } from '../../prometheus/settings.ts'
 import type { MemberStorage } from '../member-storage.ts'
+import type { ReceiverCheck } from '../receiver-check.ts'
 import { Chores } from './chores.ts'
 import { ConfigSharing } from './config-sharing.ts'
 import { firstRoster, type Start, type StartDependencies } from './first-roster.ts'
@@ -226,9 +227,12 @@ export class ManagedNode {
   }
 
   /** To be called when the server is ready. @param targets returns those of all nodes. */
-  ready(targets: () => Promise<readonly ScrapedTarget[]>): void {
+  ready(targets: () => Promise<readonly ScrapedTarget[]>, receivers: Pick<ReceiverCheck, 'reachable'>): void {
     this.#port.handle('status', () => this.#backend!.status())
-    this.#port.handle('endpoints', async () => scrapedEndpoints(await targets()))
+    this.#port.handle('endpoints', async () => {
+      const [scraped, notified] = await Promise.all([targets(), receivers.reachable()])
+      return [...scrapedEndpoints(scraped), ...notified.map((address) => ({ ...address, kind: 'receiver' as const }))]
+    })
   }
 
   get #statusDependencies(): StatusDependencies {
