@@ -21,7 +21,12 @@ export const compareEveryMs = 10_000
 const confirmationsMin = 3
 
 /** `checksum` is undefined for a release up to 0.7. */
-export type ComparedNode = Readonly<{ number: NodeId; checksum: number | undefined; isConfiguredAlike: boolean }>
+export type ComparedNode = Readonly<{
+  number: NodeId
+  checksum: number | undefined
+  isConfiguredAlike: boolean
+  failingJobs: readonly string[]
+}>
 
 export class TargetComparison {
   /** Of this node's targets at the last round. */
@@ -50,14 +55,14 @@ export class TargetComparison {
     this.#differences.set(node.number, difference)
     if (node.checksum === this.checksum) return difference.clear(targets)
 
-    const state = [this.checksum, node.checksum, node.isConfiguredAlike].join()
+    const state = [this.checksum, node.checksum, node.isConfiguredAlike, ...node.failingJobs].join()
     const isUnchanged = node.checksum !== undefined && state === difference.confirmedState
     difference.rounds++
     if (difference.rounds === 1 || isUnchanged) return
 
     try {
       const listing = await sendRequest(this.#bus, subjects.inventory(node.number), null, viewDeadlineMs)
-      const isConfirmed = difference.update(targets, inventoryOf(listing!), node.isConfiguredAlike)
+      const isConfirmed = difference.update(targets, inventoryOf(listing!), node)
       difference.confirmedState = isConfirmed ? state : null
     } catch (thrown) {
       // The last result stays in use until the next round
@@ -88,7 +93,11 @@ class Difference {
   }
 
   /** Returns false while a target awaits confirmation. */
-  update(targets: readonly WorkItem[], { keys, names }: Inventory, isConfiguredAlike: boolean): boolean {
+  update(
+    targets: readonly WorkItem[],
+    { keys, names }: Inventory,
+    { isConfiguredAlike, failingJobs }: ComparedNode,
+  ): boolean {
     const shared = new Set(localKeysOf(targets).filter((key) => keys.has(key) || this.#sharedLocalKeys.has(key)))
     this.#sharedLocalKeys = shared
 
@@ -99,12 +108,19 @@ class Difference {
       // inventories.ts deals with the differences that a new configuration brings
       return isConfiguredAlike || this.#confirmations.has(keyHash)
     }
-    const lacking = targets.filter(isLacking).map(({ keyHash }) => keyHash)
-    this.#confirmations = new Map(lacking.map((key) => [key, (this.#confirmations.get(key) ?? 0) + 1]))
+    const lacking = targets.filter(isLacking)
+    this.#confirmations = new Map(lacking.map(({ keyHash }) => [keyHash, (this.#confirmations.get(keyHash) ?? 0) + 1]))
 
-    const confirmed = lacking.filter((key) => this.#confirmations.get(key)! >= confirmationsMin)
-    const missing: MissingTargets = new Map(confirmed.map((key) => [key, shared.has(key) ? 'removed' : 'unknown']))
-    const isSame = missing.size === (this.missing?.size ?? 0) && confirmed.every((key) => this.missing?.has(key))
+    const kindOf = ({ keyHash, job, local }: WorkItem): 'unknown' | 'removed' => {
+      if (local === undefined || this.missing?.get(keyHash) === 'unknown') return 'unknown'
+      return shared.has(keyHash) || failingJobs.includes(job) ? 'removed' : 'unknown'
+    }
+    const confirmed = lacking.filter(({ keyHash }) => this.#confirmations.get(keyHash)! >= confirmationsMin)
+    const missing = new Map(confirmed.map((target) => [target.keyHash, kindOf(target)]))
+
+    const isSame =
+      missing.size === (this.missing?.size ?? 0) &&
+      missing.entries().every(([key, kind]) => this.missing?.get(key) === kind)
     if (!isSame) this.missing = missing
     return confirmed.length === lacking.length
   }

@@ -239,6 +239,7 @@ export class WorkAssigner {
         number,
         checksum: this.#liveness.latestOf(number)?.targets,
         isConfiguredAlike: this.configurationOf(number) === this.#appliedChecksum,
+        failingJobs: this.#offeredJobsOf(number),
       }))
     void this.#comparison.compare(this.known.targets(), others)
   }

@@ -25,7 +25,7 @@ export type Absence = 'left' | 'down' | 'unheard' | 'not-ready' | 'wrong-clock' 
 
 /**
  * The key hashes of the deciding node's targets that another node has lacked for a while. `removed` marks a local target
- * which that node had before.
+ * which that node had before, or which its failing discovery may hide.
  */
 export type MissingTargets = ReadonlyMap<number, 'unknown' | 'removed'>
 

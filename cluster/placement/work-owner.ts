@@ -133,9 +133,7 @@ function nodesOnMachineOf(item: WorkItem, nodes: readonly NodeFacts[]): readonly
   const namesakes = nodes.filter(({ name }) => name === item.machine)
   if (namesakes.length > 0) return namesakes
 
-  const mayHaveHad = ({ missingTargets, failingJobs }: NodeFacts): boolean =>
-    missingTargets?.get(item.keyHash) !== 'unknown' || failingJobs.includes(item.job)
-  const oldest = preferring(nodes, mayHaveHad)[0]!
+  const oldest = preferring(nodes, ({ missingTargets }) => missingTargets?.get(item.keyHash) !== 'unknown')[0]!
   return nodes.filter(({ name, host }) => name === oldest.name || host === oldest.host)
 }
 

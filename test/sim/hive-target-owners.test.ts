@@ -97,6 +97,14 @@ it.each([
   expect([await valueOf('up'), clientsOf(local)]).toEqual([1, ['a']])
 })
 
+it('a loopback target that only the second node has stays up while discovery fails on the first', async () => {
+  const { world, wait, valueOf } = await hiveOf({ a: [], b: [local] })
+  await wait(30)
+  world.network.partition('a', 'sd', true)
+  await wait(100)
+  expect(await valueOf('min_over_time(up[5m])')).toBe(1)
+})
+
 it('another node scrapes the embedded Pushgateway on loopback', async () => {
   const { world, wait, valueOf, clientsOf } = await hiveOf({ a: [local], b: [local] }, [
     '--pushgateway.web.listen-address=:9100',
