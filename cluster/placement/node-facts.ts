@@ -24,8 +24,8 @@ export type Inventory = Readonly<{
 export type Absence = 'left' | 'down' | 'unheard' | 'not-ready' | 'wrong-clock' | 'full'
 
 /**
- * The key hashes of the deciding node's targets that another node has lacked for a while. `removed` marks a local target
- * which that node had before, or which its failing discovery may hide.
+ * The key hashes of the deciding node's targets that another node has lacked for a while. `removed` marks a local
+ * target which that node had before, or which its failing discovery may hide.
  */
 export type MissingTargets = ReadonlyMap<number, 'unknown' | 'removed'>
 
@@ -50,7 +50,7 @@ export type NodeFacts = Readonly<{
   failingJobs: readonly string[]
 }>
 
-/** The nodes that take work. Full nodes count only if there are no others, so that alerting rules are still evaluated. */
+/** The nodes that take work. Full nodes count only if there are no others, so that rules are still evaluated. */
 export function candidatesOf<Node extends Pick<NodeFacts, 'absence' | 'isFull'>>(
   nodes: readonly Node[],
 ): readonly Node[] {

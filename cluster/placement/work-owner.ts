@@ -126,8 +126,8 @@ function ownerOfPinned(assignment: Assignment, item: WorkItem): Ownership {
 }
 
 /**
- * The nodes on the machine that a local target means: the one that its `instance` names, or else that of the oldest node
- * which has or had the target. A node that replaces a drained one under the same name counts as the same machine.
+ * The nodes on the machine that a local target means: the one that its `instance` names, or else that of the oldest
+ * node which has or had the target. A node that replaces a drained one under the same name counts as the same machine.
  */
 function nodesOnMachineOf(item: WorkItem, nodes: readonly NodeFacts[]): readonly NodeFacts[] {
   const namesakes = nodes.filter(({ name }) => name === item.machine)

@@ -90,6 +90,8 @@ it('shows the hive, and takes orders by name', async () => {
     ['promhive_cluster_table_revision', expect.any(Number)],
     ['promhive_cluster_cut_off', 0],
     ['promhive_cluster_node_scrapes_failing'],
+    // No configuration was applied
+    ['promhive_cluster_idle_node', 1],
     ['promhive_cluster_slow_node'],
   ])
 })
