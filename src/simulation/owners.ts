@@ -21,14 +21,22 @@ const harmlessKinds: readonly FaultKind[] = [
 ]
 /** Time after any other fault until all nodes agree again. */
 const agreedMs = 15_000
+/** Time after a node's partition in which it hears the others again, and ends its running evaluations. */
+const reconnectedMs = 3_000
 
 /** Returns the broken promises, which grow as time passes. */
 export function watchOwners(world: HiveWorld, { faults, endMs }: HivePlan): readonly Broken[] {
   const broken: Broken[] = []
+  /** By node: when it was last seen partitioned. */
+  const partitionedMs = new Map<string, number>()
+
   const check = async (atMs: number): Promise<void> => {
+    for (const { name, membership } of world.nodes) if (membership.isPartitioned) partitionedMs.set(name, atMs)
+    if (isDisturbed(atMs)) return
+
     // A partition can outlast its fault, as when a lost table waits for a dead node. Each node then decides by itself
     // which others are down (actors/membership/unreached-nodes.ts).
-    const connected = world.nodes.filter(({ membership }) => !membership.isPartitioned)
+    const connected = world.nodes.filter(({ name }) => atMs - (partitionedMs.get(name) ?? -Infinity) > reconnectedMs)
     const lists = connected.map(async ({ name, roles }) =>
       (await roles.control.request(channels.ruleGroups, null)).map((group) => ({ group: group.name, node: name })),
     )
@@ -45,7 +53,6 @@ export function watchOwners(world: HiveWorld, { faults, endMs }: HivePlan): read
         (kind === 'nodes move to other NATS servers' || atMs < fromMs + forMs + agreedMs),
     )
   // Off the full second, at which heartbeats are sent
-  for (let atMs = firstFaultMs + 500; atMs < endMs; atMs += 1_000)
-    if (!isDisturbed(atMs)) world.clock.after(atMs, () => void check(atMs))
+  for (let atMs = firstFaultMs + 500; atMs < endMs; atMs += 1_000) world.clock.after(atMs, () => void check(atMs))
   return broken
 }
