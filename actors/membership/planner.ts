@@ -2,6 +2,7 @@
 // by the functions in cluster/placement/. Two planners at once are harmless, because the table changes by
 // compare-and-set.
 import { PromhiveError } from '../../src/base/errors.ts'
+import { markLost } from '../../cluster/placement/lost-replicas.ts'
 import { planPartial } from '../../cluster/placement/plan-partial.ts'
 import { planWork, type SlotWeights } from '../../cluster/placement/plan-work.ts'
 import { nodeOf, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
@@ -106,7 +107,7 @@ export class Planner {
     const isAlive = (node: NodeId): boolean => membership.isAlive(node)
     const space = diskSpaceOf(membership, table)
     const hasFiles = (node: NodeId, shard: ShardId): boolean => space.hasFiles(node, shard)
-    const planned = plannedRows(membership, table, this.#isStarting)
+    const planned = markLost(plannedRows(membership, table, this.#isStarting), isAlive, this.#isThere)
     const rows = planPartial(table, planned, isAlive, this.#isThere, hasFiles, this.#isStarting)
     assertPlan(table, rows, this.#isThere)
     const work = planWork(table, (node) => isFitForWork(membership, node), weights(), { pinned: pinned() })

@@ -13,6 +13,7 @@ import { nodeOf, type ClusterTable, type TableRow } from '../../protocols/bus/cl
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 import { DiskSpace } from './disk-space.ts'
 import { Hosts } from './hosts.ts'
+import { isMarkedLost } from './lost-replicas.ts'
 import { repairingNodes } from '../../protocols/bus/older-members.ts'
 
 /**
@@ -173,7 +174,8 @@ function balanceLeaders(
     for (const [shard, row] of balanced.entries()) {
       const { ready } = row
       const leader = ready[0]!
-      const next = ready.reduce((least, node) => (mayLead(node) && count(node) < count(least) ? node : least))
+      const candidates = ready.filter((node) => mayLead(node) && !isMarkedLost(row, node))
+      const next = candidates.reduce((least, node) => (count(node) < count(least) ? node : least), leader)
       if (count(leader) - count(next) < 2) continue
 
       balanced[shard] = ledBy(row, next)

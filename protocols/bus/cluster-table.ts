@@ -95,6 +95,8 @@ export type TableRow = Readonly<{
    * intact and complete.
    */
   verified?: readonly NodeId[] | undefined
+  /** The nodes in `ready` that the shard has continued without. Releases up to 0.7 drop this field. */
+  lost?: readonly NodeId[] | undefined
   /** Logs after the first one, in order; missing if there are none. */
   logs?: readonly LaterLog[] | undefined
 }>
@@ -163,6 +165,7 @@ const row = object({
   learning: list(count),
   partial: withDefault<readonly number[] | undefined>(list(count), undefined),
   verified: withDefault<readonly number[] | undefined>(list(count), undefined),
+  lost: withDefault<readonly number[] | undefined>(list(count), undefined),
   logs: withDefault<LaterLog[] | undefined>(laterLogs, undefined),
 })
 const table = object({

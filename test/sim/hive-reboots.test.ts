@@ -122,6 +122,33 @@ describe('a lost node that cannot be replaced', () => {
     expect(world.clock.monotonicMs() - startMs).toBeLessThan(100)
   })
 
+  it('is not waited for after NATS has lost its logs', async () => {
+    await start(['a', 'b'], { shards: 1 })
+    await stop('b')
+    await advance(65)
+    world.nats.setDown(true)
+    world.nats.loseAll()
+    await advance(10)
+    world.nats.setDown(false)
+    await advance(60)
+    expect((await read('a')).warnings).toBe('')
+  })
+
+  it('leads again only when it returns, and not after an outage of NATS', async () => {
+    const leaders = () => new Set(world.node('a').membership.table.rows.map(({ ready }) => ready[0]))
+    await start(['a', 'b'], { snapshotEveryMs: 600_000, chunkRangeMs: 240_000 })
+    await stop('b')
+    await advance(65)
+    for (const isDown of [true, false]) {
+      world.nats.setDown(isDown)
+      await advance(10)
+    }
+    expect(leaders()).toEqual(new Set([1]))
+    await boot('b')
+    await advance(5)
+    expect(leaders()).toEqual(new Set([1, 2]))
+  })
+
   it('holds up no drain of another node', async () => {
     await start(['a', 'b', 'c'], { replicas: 3, shards: 1 })
     await stop('b')
@@ -272,6 +299,25 @@ it.each([{ hasDeletion: false }, { hasDeletion: true }])(
     expect((await read('a', untilMs)).samples).toBe(samples)
   },
 )
+
+it.each([true, false])('giving up the other node and NATS is a loss if this one was down: %s', async (wasDown) => {
+  await start(['a', 'b'], { shards: 1 })
+  if (wasDown) await stop('b')
+  await advance(20)
+  world.crash('a')
+  world.nats.setDown(true)
+  world.nats.loseAll()
+  await boot('b')
+  await advance(20)
+
+  workload.stop()
+  world.nats.setDown(false)
+  while (world.node('b').membership.isPartitioned) await advance(1)
+  await world.run(world.node('b').membership.drain(1))
+  await advance(90)
+  expect(lossesOf('b')).toHaveLength(Number(wasDown))
+  expect((await read('b')).warnings).toMatch(wasDown ? /replicas that had them are gone/ : /^$/)
+})
 
 it('queries warn of the spool of a node that has stopped before it could send it', async () => {
   // Hints get lost, as if the spool were too large to be sent in time

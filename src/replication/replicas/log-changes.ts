@@ -19,6 +19,7 @@ import type { Rng } from '../../base/rng.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
 import { goneBehind, withBase, withNewLog } from '../../../cluster/placement/later-logs.ts'
+import { isMarkedLost } from '../../../cluster/placement/lost-replicas.ts'
 import { withChild, withWantedShards } from '../../../cluster/placement/plan-splits.ts'
 import { firstModulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import {
@@ -238,7 +239,9 @@ export class LogChanges {
     // that kept going while all in-sync ones were down, and nodes that have yet to drop a replica.
     const hasMore = (node: NodeId): boolean =>
       node !== membership.number && (others.offsets.get(node) ?? Infinity) > replica.offset
-    const replicas = [...row.ready, ...(row.partial ?? []), ...others.offsets.keys()].filter(hasMore)
+    // A node that this replica has continued without has nothing more, unless it says so.
+    const inSync = row.ready.filter((node) => !isMarkedLost(row, node) || isMarkedLost(row, membership.number))
+    const replicas = [...inSync, ...(row.partial ?? []), ...others.offsets.keys()].filter(hasMore)
     // Writers may have more records too, if the replicas crashed before they had all acked records on their disks.
     const writers = [...others.acked].flatMap(([node, offset]) => (offset > replica.offset ? [node] : []))
     const nodes = [...new Set([...replicas, ...writers])]

@@ -14,6 +14,7 @@ import type { Logger } from '../../base/logger.ts'
 import { firstModulusOf, modulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import { owes, divergenceOf, withBrought, withReturned } from '../../../cluster/placement/later-logs.ts'
+import { isMarkedLost, withoutLostMark } from '../../../cluster/placement/lost-replicas.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
 import { operationRequest } from '../peers/operation-request.ts'
 import { diskSpaceOf, type Membership } from '../../../actors/membership/membership.ts'
@@ -98,6 +99,7 @@ export class ShardReplicas {
     this.#stops = [deps.membership.onChange(this.#poll), every(deps.clock, housekeepingEveryMs, this.#checkIdle)]
     this.#room = new ReplicaRoom(deps, this.#poll)
     this.#poll()
+    void this.#removeLostMarks()
   }
 
   /** The state of a shard's replica. It is created on first use, because splits add shards. */
@@ -262,11 +264,21 @@ export class ShardReplicas {
   readonly #checkIdle = (): void => {
     const { membership, workers } = this.#deps
     if (membership.isPartitioned) return
+    void this.#removeLostMarks()
     // A replica learns from its next record that its log was replaced. In an idle shard, none may come
     for (const shard of membership.table.rows.keys())
       if (this.#held(shard) === 'former' && !this.followsLog(shard) && !this.isMoving(shard))
         void workers.followAgain(shard)
     this.#poll()
+  }
+
+  /** Tells the hive that this node has returned. After a failure, the next check tries again. */
+  async #removeLostMarks(): Promise<void> {
+    const { membership } = this.#deps
+    const { table, number } = membership
+    for (const [shard, row] of table.rows.entries())
+      if (isMarkedLost(row, number) && !this.#stopped)
+        await membership.changeLogs!(shard, (newest) => withoutLostMark(newest, number)).catch(() => {})
   }
 
   /** Whether to delete a replica that the table does not list. */

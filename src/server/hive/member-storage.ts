@@ -23,6 +23,7 @@ import { RecordAcks } from '../../replication/writing/record-acks.ts'
 import type { HiveLog } from '../../replication/writing/hive-log.ts'
 import { LogStatus } from '../../replication/writing/log-status.ts'
 import { SlowServers } from '../../replication/writing/slow-servers.ts'
+import { DowntimeGaps } from '../../replication/replicas/downtime-gaps.ts'
 import { LogChanges } from '../../replication/replicas/log-changes.ts'
 import type { PeerResponderDependencies } from '../../replication/peers/peer-responder.ts'
 import { Peers } from '../../replication/peers/peers.ts'
@@ -75,6 +76,7 @@ export class MemberStorage implements HivePart {
   #parts: MemberParts | null = null
   /** Moves replicas to a new log, after a split or when NATS has lost the old one. */
   readonly #logChanges: LogChanges
+  readonly #downtimeGaps: DowntimeGaps
   #workers: StorageWorkers | null = null
   /** The offset of each replica's snapshot at the start, by shard. */
   readonly #snapshotOffsets: ReadonlyMap<number, number>
@@ -106,6 +108,7 @@ export class MemberStorage implements HivePart {
     this.#logStatus.onAppend = (shard, durationMs) => this.#slowServers.note(shard, durationMs)
     this.#acks = new RecordAcks(deps.bus, membership, deps.clock, this.#logStatus)
     this.#peers = new Peers(deps.http, membership, deps.clock)
+    this.#downtimeGaps = new DowntimeGaps({ ...deps, confirmed: this.#logStatus.confirmed })
     this.#logChanges = new LogChanges({
       ...deps,
       request: this.requestPeer,
@@ -159,6 +162,7 @@ export class MemberStorage implements HivePart {
     const isAfterSplit = membership.table.rows[shard]!.logs?.at(-1)?.splitMs !== undefined
     if (isAfterSplit) while (this.#remoteWrite === null) await clock.sleep(busyPollMs)
     else void this.#opened.promise.then((parts) => parts.onLogReplaced(shard, first))
+    if (!isAfterSplit && this.#workers !== null) await this.#downtimeGaps.record(shard, this.#workers)
     await this.#remoteWrite?.begins(shard, first)
   }
 

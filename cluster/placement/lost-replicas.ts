@@ -1,0 +1,39 @@
+// Records in the table which of a shard's listed replicas it has continued without. Heartbeats cannot tell: after a
+// start or an outage of NATS, a node does not know for how long the others have been down.
+import type { TableRow } from '../../protocols/bus/cluster-table.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+
+/**
+ * Marks the lost nodes that stay listed because no node replaces them. Returns the same array if there are none.
+ * @param isThere false for lost nodes.
+ */
+export function markLost(
+  rows: readonly TableRow[],
+  isAlive: (node: NodeId) => boolean,
+  isThere: (node: NodeId) => boolean,
+): readonly TableRow[] {
+  const marked = rows.map((row) => {
+    const { ready, learning, verified, lost = [] } = row
+    const continues = ready.some(isAlive) && learning.length === 0 && verified === undefined
+    const next = ready.filter((node) => lost.includes(node) || (continues && !isThere(node)))
+    return next.length === lost.length && next.every((node) => lost.includes(node)) ? row : withLost(row, next)
+  })
+  return marked.some((row, shard) => row !== rows[shard]) ? marked : rows
+}
+
+export function isMarkedLost({ lost }: TableRow, node: NodeId): boolean {
+  return lost?.includes(node) === true
+}
+
+/** A node removes its own mark when it returns. Null if it has none. */
+export function withoutLostMark(row: TableRow, node: NodeId): TableRow | null {
+  if (!isMarkedLost(row, node)) return null
+  return withLost(
+    row,
+    row.lost!.filter((other) => other !== node),
+  )
+}
+
+function withLost(row: TableRow, lost: readonly NodeId[]): TableRow {
+  return { ...row, lost: lost.length === 0 ? undefined : lost }
+}
