@@ -19,7 +19,10 @@ export function listsShard(report: DiskReport | undefined, shard: ShardId): bool
 
 /** The size that a node's replicas may have together. */
 export function capacityBytes(report: DiskReport): number {
-  return Math.floor(Math.min(report.limitBytes || Infinity, usableShare * (usedBytes(report) + report.freeBytes)))
+  const { limitBytes, freeBytes, reservedBytes = 0 } = report
+  const used = usedBytes(report)
+  const besideReserve = used + Math.max(0, freeBytes - reservedBytes)
+  return Math.floor(Math.min(limitBytes || Infinity, usableShare * (used + freeBytes), besideReserve))
 }
 
 /**

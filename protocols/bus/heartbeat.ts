@@ -18,6 +18,8 @@ export type DiskReport = Readonly<{
   /** The size above which retention deletes history; 0 if there is none. */
   limitBytes: number
   freeBytes: number
+  /** The part of the disk that is kept for new samples. Releases up to 0.7 do not send it. */
+  reservedBytes?: number
   replicas: readonly ReplicaSize[]
   /** The number of shards in the hive when the replicas were measured. */
   shards: number

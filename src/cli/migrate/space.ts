@@ -2,6 +2,7 @@
 // but are freed only when both directories have dropped them.
 import { readdirSync, statSync, type Stats } from 'node:fs'
 import { unlessAbsent } from '../../base/file-errors.ts'
+import { reserveBytes } from '../../ports/disk-reserve.ts'
 import type { Host } from '../../ports/host.ts'
 import { blockNames } from '../../tsdb/block/directory.ts'
 import { isUlid } from '../../tsdb/block/ulid.ts'
@@ -9,7 +10,7 @@ import { nearestExisting, shareMount } from './directories.ts'
 import { finishCommand, refusal } from './plan.ts'
 import { headFolders } from './samples.ts'
 
-const reserveBytes = 64 << 20
+const marginBytes = 64 << 20
 
 export const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20).toLocaleString('en')} MiB`
 
@@ -81,8 +82,9 @@ async function estimate(host: Host, from: string, to: string, headBytes: number)
   const { disk } = host
   const canLink = await shareMount(host, from, to)
   const copiedBlocks = canLink ? [] : blockNames(disk, from).filter((ulid) => !disk.exists(`${to}/${ulid}`))
-  const neededBytes = sizeOf(from, copiedBlocks) + headBytes + reserveBytes
-  const { freeBytes } = disk.space(nearestExisting(host, to))
+  const { freeBytes, totalBytes } = disk.space(nearestExisting(host, to))
+  const keptBytes = copiedBlocks.length === 0 ? marginBytes : Math.max(marginBytes, reserveBytes(totalBytes))
+  const neededBytes = sizeOf(from, copiedBlocks) + headBytes + keptBytes
   const summary = `${to} needs about ${mebibytes(neededBytes)}, and has ${mebibytes(freeBytes)} free.`
   return { summary, neededBytes, freeBytes, canLink }
 }

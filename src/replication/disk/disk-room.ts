@@ -6,6 +6,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import { Serial } from '../../base/serial.ts'
 import type { ShardId } from '../../model/ids.ts'
 import { untilSecond, type Clock, type Timer } from '../../ports/clock.ts'
+import { reserveBytes } from '../../ports/disk-reserve.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { diskSpaceOf, type Membership } from '../../../actors/membership/membership.ts'
 import { housekeepingEveryMs, pollEveryMs } from '../../../actors/membership/timers.ts'
@@ -82,7 +83,13 @@ export class DiskRoom {
         /^\d+$/.test(name) ? filesBelow(disk, `${incoming}/${name}`) : [],
       )
       const stagedBytes = staged.reduce((sum, path) => sum + disk.stat(path).sizeBytes, 0)
-      return { ...this.#sizes, limitBytes: limitBytes(), freeBytes: disk.space(dataDirectory).freeBytes + stagedBytes }
+      const { freeBytes, totalBytes } = disk.space(dataDirectory)
+      return {
+        ...this.#sizes,
+        limitBytes: limitBytes(),
+        freeBytes: freeBytes + stagedBytes,
+        reservedBytes: reserveBytes(totalBytes),
+      }
     } catch (thrown) {
       // A failing disk must not stop the heartbeats.
       if (thrown instanceof PromhiveError) return { ...this.#sizes, limitBytes: 0, freeBytes: 0 }

@@ -230,3 +230,9 @@ it.each([
 it('chooses the stand-ins that nodes of release 0.4 choose', () => {
   expect(Array.from({ length: 12 }, (_, slot) => standIn(slot, [1, 2, 3])).join('')).toBe('122132122332')
 })
+
+it('fits no replica into the reserve of a disk', () => {
+  const report = { limitBytes: 0, freeBytes: 100e6, reservedBytes: 60e6, replicas: [], shards: 1 }
+  const space = new DiskSpace(hive('1', {}).table, () => report)
+  expect([space.fits(2, 40e6), space.fits(2, 41e6)]).toEqual([true, false])
+})
