@@ -149,7 +149,7 @@ describe('the data directory', () => {
   it('is a disk that was mounted for Promhive, with a warning if it is too small', async () => {
     const { root, mounts, migrate } = await monitoredMachine({ flags: ['--storage.tsdb.retention.size=50GB'] })
     mkdirSync(`${root}/var/lib/promhive`)
-    mounts.set(`${root}/var/lib/promhive`, withFree(1))
+    mounts.set(`${root}/var/lib/promhive`, withFree(2))
     expect(await migrate({ dryRun: true })).toMatch(/^\/var\/lib\/promhive needs.*\nWARNING.*51,200 MiB/m)
   })
 
