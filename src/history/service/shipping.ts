@@ -20,6 +20,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { BlockChecks } from './block-checks.ts'
 import type { HistoryState } from './state.ts'
 import { assert } from '../../base/assert.ts'
+import { PromhiveError } from '../../base/errors.ts'
 import type { Coverage } from '../../../protocols/bus/history-messages.ts'
 
 /** The time [startMs, endMs). */
@@ -62,16 +63,19 @@ const runMs = 60_000
 /** How long an earlier window is skipped after it has failed. */
 const retryDelayMs = 5 * 60_000
 /**
- * How long a new window that fails holds up later ones. A damaged block may wait for an operator, while the disk fills
- * up.
+ * How long a new window that fails holds up later ones, unless it is damaged. The fault may wait for an operator, while
+ * the disk fills up.
  */
 const stallMsMax = 3_600_000
 const listedWindowsMax = 10_000
 
+/** `isDamaged`: a repeated attempt has met a corrupt block, so the next one is unlikely to succeed. */
+type FailedWindow = TimeRange & Readonly<{ atMs: number; isDamaged: boolean }>
+
 export class Shipping {
   readonly #deps: ShippingDependencies
   /** The pending windows that have failed although the bucket worked, in the order of their last attempts. */
-  #failed: (TimeRange & Readonly<{ atMs: number }>)[] = []
+  #failed: FailedWindow[] = []
   /** Since when `#failed` has had a new window, on the monotonic clock; Infinity if it has none. */
   #stalledSinceMs = Infinity
   /** The end of the bucket's samples after this node's last upload. */
@@ -142,7 +146,7 @@ export class Shipping {
         state.record(target, (coverage = compared(coverage, range, comparison)))
       } catch (thrown) {
         // If the bucket works, the fault lies with this window, which must not block the others for ever
-        if (status().trouble === null) this.#noteFailure(range)
+        if (status().trouble === null) this.#noteFailure(range, thrown)
         throw thrown
       }
       if (clock.monotonicMs() - startedMs > runMs) return true
@@ -204,9 +208,11 @@ export class Shipping {
     })
   }
 
-  #noteFailure(range: TimeRange): void {
+  #noteFailure(range: TimeRange, thrown: unknown): void {
     const atMs = this.#deps.clock.monotonicMs()
-    this.#failed = [...this.#failed.filter(({ startMs }) => startMs !== range.startMs), { ...range, atMs }]
+    const isCorrupt = thrown instanceof PromhiveError && thrown.code === 'STORAGE_CORRUPT'
+    const isDamaged = isCorrupt && touches(this.#failed, range)
+    this.#failed = [...this.#failed.filter(({ startMs }) => startMs !== range.startMs), { ...range, atMs, isDamaged }]
     if (this.#isNew(range)) this.#stalledSinceMs = Math.min(this.#stalledSinceMs, atMs)
   }
 
@@ -216,19 +222,21 @@ export class Shipping {
 
   /**
    * New windows come first, and in order, so that they leave no gaps. Of earlier ones, the newest matters most to
-   * queries, and those that have failed come last.
+   * queries, and those that have failed come last. A damaged new window is tried whenever no other is due.
    */
   #nextWindow({ pending }: Coverage): TimeRange | null {
     const due = this.#dueParts(pending)
     const fresh = difference(due, before(this.#deps.status().uploadedUntilMs))
     const nowMs = this.#deps.clock.monotonicMs()
     const skipped = nowMs - this.#stalledSinceMs < stallMsMax ? [] : this.#failed
+    const damaged = this.#failed.filter(({ isDamaged }) => isDamaged)
+    const undamaged = difference(fresh, damaged)
 
-    const oldestNewMs = (difference(fresh, skipped)[0] ?? fresh[0])?.startMs
+    const oldestNewMs = (difference(undamaged, skipped)[0] ?? undamaged[0])?.startMs
     const newestUnfailedMs = () => difference(due, this.#failed).at(-1)?.endMs
     const retriedMs = () =>
       this.#failed.find((range) => nowMs - range.atMs >= retryDelayMs && touches(due, range))?.startMs
-    const timeMs = oldestNewMs ?? newestUnfailedMs() ?? retriedMs()
+    const timeMs = oldestNewMs ?? newestUnfailedMs() ?? retriedMs() ?? fresh[0]?.startMs
     return timeMs === undefined ? null : (this.#dueParts([this.#windowAt(timeMs)])[0] ?? null)
   }
 

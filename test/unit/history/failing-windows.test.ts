@@ -3,6 +3,7 @@
 import { expect, it } from 'vitest'
 import { Shipping } from '../../../src/history/service/shipping.ts'
 import { HistoryState } from '../../../src/history/service/state.ts'
+import { PromhiveError } from '../../../src/base/errors.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
@@ -12,7 +13,7 @@ const rangeMs = 7_200_000
 const numbers = (from, to) => Array.from({ length: to - from }, (_, i) => from + i)
 
 /** A storage of 30 windows. `run` returns all windows that were shipped so far. */
-function uploads(uploadedWindows) {
+function uploads(uploadedWindows, failure = new Error('damaged')) {
   const clock = simulatedClock(31 * rangeMs)
   const disk = simulatedDisk(seededRng(1))
   const endMs = 30 * rangeMs
@@ -34,7 +35,7 @@ function uploads(uploadedWindows) {
     storage: {
       dueUntilMs: () => endMs,
       survey: async () => ({ local, uncut: [], heads: { startMs: endMs, endMs }, leavingUntilMs: -Infinity }),
-      collect: async ({ startMs }) => (failing.includes(startMs / rangeMs) ? Promise.reject(new Error('damaged')) : []),
+      collect: async ({ startMs }) => (failing.includes(startMs / rangeMs) ? Promise.reject(failure) : []),
     },
     status: () => status,
     list: async () => {},
@@ -71,4 +72,24 @@ it('the windows of a long damaged block do not hold up older ones', async () => 
   const run = uploads(30)
   expect(await run(15, numbers(2, 30))).toEqual([1, 0])
   expect(await run(15, numbers(3, 30))).toEqual([1, 0, 2])
+})
+
+const corrupt = new PromhiveError('STORAGE_CORRUPT', 'damaged')
+
+it('a window that is corrupt again holds up no later one, and follows when it is repaired', async () => {
+  const run = uploads(0, corrupt)
+  expect(await run(1.5, [1])).toEqual([0, ...numbers(2, 30)])
+  expect(await run(6, [])).toHaveLength(30)
+})
+
+it('a corrupt newest window holds up no earlier one, and is tried in each run', async () => {
+  const run = uploads(29, corrupt)
+  expect(await run(1.5, [29])).toEqual(numbers(0, 29).toReversed())
+  expect(await run(0.5, [])).toHaveLength(30)
+})
+
+it('a window that is corrupt only once stays in order', async () => {
+  const run = uploads(0, corrupt)
+  await run(0.5, [1])
+  expect(await run(0.5, [])).toEqual(numbers(0, 30))
 })

@@ -96,6 +96,24 @@ it.each(['the server', 'cleanup'])('%s keeps parents that were marked without a 
   expect([parents().length, disk.exists(`/bucket/${merged}/damage-mark.json`)]).toEqual([4, true])
 })
 
+it('a damaged merge that another node has repeated keeps its parents until it is marked', async () => {
+  const { bucket, clock, samples, merged, parents } = await withDamagedMerge()
+  const maintenance = { compacts: 'on', deleteDelayMs: hour } as const
+  const options = { directory: '/history', cacheBytes: 1e9, listEveryMs: 1e12, identity, maintenance, node: 'b' }
+  const other = new History(options, { bucket, disk: simulatedDisk(seededRng(3)), clock, logger: silentLogger })
+  const maintain = async () => {
+    for (let i = 0; i < 8; i++) {
+      await ended(clock, other.list())
+      await ended(clock, other.compact())
+      await clock.advance(hour)
+    }
+    return [await samples(), parents().length, other.overview().problems]
+  }
+  expect(await maintain()).toEqual([9, 4, [expect.stringContaining(`${merged} is damaged`)]])
+  await markForDeletion(bucket, merged, '', clock.nowMs())
+  expect(await maintain()).toEqual([9, 0, []])
+})
+
 it('a damaged merge that is marked for deletion is not repeated without end', async () => {
   const { bucket, clock, history, compact, samples, merged } = await withDamagedMerge()
   await ended(clock, history.compact())
