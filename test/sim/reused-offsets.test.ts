@@ -9,6 +9,10 @@ import { labelBytes } from '../../src/model/label-bytes.ts'
 import { Journal } from '../../src/pairs/election/journal.ts'
 import { filesBelow } from '../../src/replication/replicas/replica-fetcher.ts'
 import { openPairLog } from '../../src/server/storage/pair-log.ts'
+import { seededRng } from '../../src/base/rng.ts'
+import { calm } from '../../src/simulation/faults.ts'
+import { HiveWorld } from '../../src/simulation/hive-world.ts'
+import { Receiver } from '../../src/simulation/receiver.ts'
 import { WriteColumns } from '../../protocols/remote/write-columns.ts'
 import { StoredHive } from '../support/hive/stored-hive.ts'
 import { variants } from '../support/long-tests.ts'
@@ -126,6 +130,66 @@ it('keeps the head if the log is deleted and no snapshot can be written', async 
   expect(await stored(life, 'h1')).toBe(32)
 })
 
+it.each(['a deleted log', 'a zeroed tail'])('replays new records after %s and failed snapshots', async (event) => {
+  const [life, copy] = await usedServer()
+  await life.stop()
+  events[event](life.world.disk, copy)
+  life.world.disk.failing = (_, path) => (/snapshot-.*tmp/.test(path) ? 'no space left on device' : null)
+  await life.start()
+  await life.live(3)
+  await life.world.clock.advance(12_000)
+  life.world.crash()
+
+  life.world.disk.failing = () => null
+  await life.start()
+  expect([await stored(life, 'h1'), await stored(life, 'h5')]).toEqual([35, 3])
+  await life.stop()
+  await life.start()
+  expect(await stored(life, 'h1')).toBe(35)
+})
+
+it('writes blocks of stale series for a request whose offset was used before', async () => {
+  const life = new Life(1, { shards: 1, workers: 1 })
+  const { world } = life
+  for (let run = 0; run < 2; run++) {
+    await life.start(null)
+    const { appender } = life.storage
+    const handles = Uint32Array.of(appender.open(['__name__', 'ended', 'host', 'h']))
+    for (const values of [Float64Array.of(1), new Float64Array(BigUint64Array.of(0x7ff0000000000002n).buffer)]) {
+      await world.run(appender.append({ handles, values, times: null, timeMs: world.clock.nowMs(), length: 1 }))
+      await world.clock.advance(1000)
+    }
+    appender.release(handles[0])
+    await world.run(appender.cutStaleSeries(() => true))
+    await world.clock.advance(12_000)
+    await life.stop()
+    events['a deleted log'](world.disk)
+  }
+  await life.start(null)
+  const blocks = world.files().filter((path) => path.endsWith('/index'))
+  expect([await stored(life, 'h'), blocks.length]).toEqual([4, 2])
+})
+
+it('writes blocks of late samples at an offset that was used before', async () => {
+  const life = new Life(1, { shards: 1, workers: 1, chunkRangeMs: 240_000, outOfOrderTimeWindowMs: 3_600_000 })
+  const { world } = life
+  const lateMs = world.clock.nowMs() - 600_000
+  for (let run = 0; run < 2; run++) {
+    await life.start(null)
+    await life.live(1)
+    await life.live(1, world.clock.nowMs() - lateMs - run)
+    await world.clock.advance(400_000)
+    await life.live(1)
+    await world.clock.advance(12_000)
+    await life.stop()
+    events['a deleted log'](world.disk)
+  }
+  await life.start(null)
+  const metas = world.files().filter((path) => path.endsWith('/meta.json'))
+  const late = metas.filter((path) => Buffer.from(world.disk.read(path)).includes('from-out-of-order'))
+  expect([await stored(life, 'h1'), late.length > 0]).toEqual([6, true])
+})
+
 it('does not apply the decisions on lost records to new ones', async () => {
   const [life, copy] = await usedServer()
   await life.stop()
@@ -219,5 +283,43 @@ it.each(variants([['shards', 'older'], ...ofHive, ['table.json', 'older']], 2))(
     // Seven series remain, with 24 samples in each of six windows
     const intact = { missing: 0, wrong: 0, count: 7 * 24 * 6 }
     expect(await hive.readReplicas()).toEqual([intact, intact])
+  },
+)
+
+it.each(variants(['older', 'zeroed', 'deleted', 'intact'], 2))(
+  'a hive whose NATS has lost everything keeps sending if sent-0.json is %s',
+  async (change) => {
+    const world = new HiveWorld(seededRng(1), { shards: 1, chunkRangeMs: 7_200_000, isSending: true })
+    const { clock } = world
+    calm(world)
+    const receiver = new Receiver(() => clock.nowMs())
+    world.network.serve('receiver', async ({ body, from }) => ({ status: await receiver.take(body, from) }))
+    const written = new Set<number>()
+    /** Starts, writes a sample, and stops. */
+    const run = async (): Promise<void> => {
+      world.startNode('a')
+      await clock.advance(60_000)
+      const { appender } = world.node('a').storage
+      const handles = Uint32Array.of(appender.open(['__name__', 'm']))
+      const timeMs = clock.nowMs()
+      await world.run(appender.append({ handles, values: Float64Array.of(1), times: null, timeMs, length: 1 }))
+      written.add(timeMs)
+      await clock.advance(30_000)
+      await world.run(world.stopNode('a'))
+    }
+
+    await run()
+    const disk = world.disk('a')
+    const path = `${own}/remote-write/sent-0.json`
+    const copy = disk.read(path).slice()
+    await run()
+    expect(disk.read(path)).not.toEqual(copy)
+    if (change === 'deleted') disk.remove(path)
+    if (change === 'zeroed') disk.write(path, new Uint8Array(copy.length))
+    if (change === 'older') disk.write(path, copy)
+    world.nats.loseAll()
+    await run()
+    expect(receiver.times.get('__name__,m')).toEqual(written)
+    world.end()
   },
 )

@@ -24,6 +24,9 @@ export function shardDirectory(dataDirectory: string, shard: number): string {
 const prefix = 'snapshot-'
 const damagedPrefix = 'damaged-'
 
+const nameOf = (applied: number): string => prefix + String(applied).padStart(16, '0')
+const offsetOf = (name: string): number => Number(name.slice(name.indexOf(prefix) + prefix.length))
+
 /** Newest first. */
 function snapshotNames(disk: Disk, directory: string): string[] {
   return disk
@@ -47,7 +50,7 @@ export function decisionFiles(
 
 /** The offset of the last record in each snapshot, newest first. */
 export function snapshotOffsets(disk: Disk, dataDirectory: string, shard: number): number[] {
-  return snapshotNames(disk, shardDirectory(dataDirectory, shard)).map((name) => Number(name.slice(prefix.length)))
+  return snapshotNames(disk, shardDirectory(dataDirectory, shard)).map(offsetOf)
 }
 
 /** Offset of the last record in the newest snapshot; 0 if there is none. */
@@ -179,7 +182,12 @@ export function readSnapshot(
       const bytes = buffer.read(disk, path)
       problem = checkSnapshot(bytes)
       const before = head.count
-      if (problem === null) return { state: restoreSnapshot(head, bytes, shard), series: head.count - before }
+      if (problem === null) {
+        const state = restoreSnapshot(head, bytes, shard)
+        // After `moveSnapshotBack`, the name has a lower offset than the content
+        const applied = offsetOf(name) < state.applied ? offsetOf(name) : state.applied
+        return { state: { ...state, applied }, series: head.count - before }
+      }
     } catch (thrown) {
       // A file that merely cannot be read now must not be set aside as damaged
       if (isInaccessible(thrown)) throw thrown
@@ -194,10 +202,24 @@ export function readSnapshot(
 /** Removes snapshots with records after `applied`, because the log has lost these. */
 export function removeSnapshotsAfter(disk: Disk, dataDirectory: string, shard: number, applied: number): void {
   const directory = shardDirectory(dataDirectory, shard)
-  const ahead = snapshotNames(disk, directory).filter((name) => Number(name.slice(prefix.length)) > applied)
+  const ahead = snapshotNames(disk, directory).filter((name) => offsetOf(name) > applied)
   // Oldest first, because a start after a crash loads the highest offset that is left
   for (const name of ahead.toReversed()) {
     disk.remove(`${directory}/${name}`)
+    disk.syncDirectory(directory)
+  }
+}
+
+/**
+ * Renames the newest snapshot to the offset `last`, if it is ahead of it, so that a start replays the records after
+ * `last`. Unlike a new snapshot, this needs no free space.
+ */
+export function moveSnapshotBack(disk: Disk, dataDirectory: string, shard: number, last: number): void {
+  const directory = shardDirectory(dataDirectory, shard)
+  const ahead = snapshotNames(disk, directory).filter((name) => offsetOf(name) > last)
+  // Oldest first: each replaces the one before, and a start after a crash still loads the newest
+  for (const name of ahead.toReversed()) {
+    disk.rename(`${directory}/${name}`, `${directory}/${nameOf(last)}`)
     disk.syncDirectory(directory)
   }
 }
@@ -285,7 +307,7 @@ export function* writeSnapshot(
 ): Steps<WrittenSnapshot> {
   const { head, state, packs } = given
   const directory = shardDirectory(dataDirectory, state.shard)
-  const name = prefix + String(state.applied).padStart(16, '0')
+  const name = nameOf(state.applied)
   const temporary = `${directory}/${name}.tmp`
   const file = disk.open(temporary, 'create')
   const out = new PartWriter(file)

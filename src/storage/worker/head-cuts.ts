@@ -245,6 +245,8 @@ export class HeadCuts {
     const { clock, deletions } = this.#deps
     // A replay may choose other series at this offset, so the name depends on the series
     const digest = members.reduce((sum, series) => (sum + shard.head.hashes[series]!) % 2 ** 52, 0)
+    // After the log has lost its end, the same series may have newer samples at this offset
+    const newestMs = members.reduce((most, series) => Math.max(most, shard.head.xor.times[series]!), -Infinity)
     // If a deletion is unfinished, a replay would repeat it in these blocks, and so hide samples that were appended
     // after the deletion. With the time in their names, the replay does not recognize the blocks, and writes new ones
     const unique = deletions.retry(shard.id) ? '' : ` ${clock.nowMs()}`
@@ -254,7 +256,7 @@ export class HeadCuts {
       new Set(members),
       offset,
       this.#destinationOf(shard),
-      `${members.length} ${why} series ${digest}${unique}`,
+      `${members.length} ${why} series ${digest} until ${newestMs}${unique}`,
     )
   }
 

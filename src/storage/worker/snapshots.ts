@@ -11,7 +11,7 @@ import type { BlockDeletions } from './block-deletions.ts'
 import type { WorkerJobs } from './jobs.ts'
 import type { FromWorker } from '../shared/worker-protocol.ts'
 import type { Shard } from './shard.ts'
-import { writeSnapshot, type WrittenSnapshot } from '../shared/shard-files.ts'
+import { moveSnapshotBack, writeSnapshot, type WrittenSnapshot } from '../shared/shard-files.ts'
 import type { SnapshotSchedule } from './snapshot-schedule.ts'
 import type { Manifests } from './repair/manifests.ts'
 
@@ -96,7 +96,7 @@ export class WorkerSnapshots {
 
   /**
    * Called when the log has lost its records after `last`. Replaces the snapshots that are ahead of the log with a new
-   * one. They stay until it is written, because no other file has their samples.
+   * one. If that cannot be written, the newest is kept under the offset `last`, because no other file has its samples.
    */
   regressed(shard: Shard, last: number): void {
     // the snapshot being written has records that the log has lost
@@ -105,6 +105,17 @@ export class WorkerSnapshots {
     this.#newest.delete(shard.id)
     this.#regressed.add(shard.id)
     finishSteps(this.#steps(shard))
+    if (!this.#regressed.has(shard.id)) return
+
+    const { disk, dataDirectory, log } = this.#deps
+    try {
+      moveSnapshotBack(disk, dataDirectory, shard.id, last)
+    } catch (thrown) {
+      log.error(
+        { shard: shard.id, err: messageOf(thrown) },
+        'cannot rename a head snapshot: a restart before the next one loses new samples',
+      )
+    }
   }
 
   *#steps(shard: Shard): Steps {

@@ -95,6 +95,13 @@ it.each([
   )
 })
 
+it('a new deletion reaches a block whose hint has an offset that the log has lost', () => {
+  const { deletions, blocks } = started({ kinds: [{ hints: ['replayed-until-15'] }], deletedUntil: 20 })
+  deletions.regress(0, 3)
+  deletions.apply(0, 4, at(2), 0)
+  expect(timesIn(blocks[0])).toEqual([1, 3])
+})
+
 it('a block gets a hint only if the replay has yet to reach deletions that count as done', () => {
   const { deletions } = started({ kinds: [], deletedUntil: 10 })
   expect([8, 9].map((applied) => deletions.hintsFor(0, applied))).toEqual([['replayed-until-8'], []])
