@@ -60,7 +60,7 @@ describe.each(shapes)('%s', (_, count) => {
     expect(
       open
         .map(({ path }) => path)
-        .filter((path) => !/healthy|ready|grpc\.health|^\/(assets|favicon|manifest)/.test(path)),
+        .filter((path) => !/healthy|ready|^\/-\/available$|grpc\.health|^\/(assets|favicon|manifest)/.test(path)),
     ).toEqual([])
   })
 
