@@ -1,6 +1,7 @@
 // A machine for quick tests of `invite`, `join` and `pull`. In place of the server, its service checks the real flags
 // and files, records its membership, and responds on a real peer port.
 import { existsSync, globSync, mkdirSync, readFileSync, statSync } from 'node:fs'
+import { onTestFinished } from 'vitest'
 import { peerCredentials } from '../../../cluster/nats/managed/certificates.ts'
 import { encodeTable } from '../../../protocols/bus/cluster-table.ts'
 import type { ServiceConfiguration } from '../../../protocols/bus/member-messages.ts'
@@ -25,14 +26,17 @@ import { ownAccount } from './systemd.ts'
 export type HiveMachine = Awaited<ReturnType<typeof hiveMachine>>
 
 const table = encodeTable({ format: 1, revision: 1, hive: '', secret: '', copies: 3, nodes: [], rows: [], work: [] })
-const takenPorts: number[] = []
+const takenPorts = new Set<number>()
 
 export async function hiveMachine(name: string) {
   const machine = fakeMachine({ run })
   const { root, host, systemd, write } = machine
   const service = new NodeService(host)
-  takenPorts.push(await freePeerPort(takenPorts))
-  const address = `127.0.0.1:${takenPorts.at(-1)}`
+  const peerPort = await freePeerPort([...takenPorts])
+  takenPorts.add(peerPort)
+  // The machines of all tests together could use up the ports of this worker
+  onTestFinished(() => void takenPorts.delete(peerPort))
+  const address = `127.0.0.1:${peerPort}`
   const state = {
     output: '',
     /** What a person types; null for a script. */
