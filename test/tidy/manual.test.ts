@@ -4,7 +4,8 @@ import { join, matchesGlob } from 'node:path'
 import { expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { manualTopics } from '../../protocols/http/manual-topics.ts'
-import { groupsOf } from '../../src/cli/build/manual/contents.ts'
+import { contentsPage } from '../../protocols/http/manual.ts'
+import { groupsOf, indexPath } from '../../src/cli/build/manual/contents.ts'
 import { collectPages } from '../../src/cli/build/manual/pages.ts'
 import { sectionsOf } from '../../src/cli/build/manual/write.ts'
 import { heartbeatRules, machineRules, siteRules } from '../../src/cli/init/starter-rules.ts'
@@ -15,7 +16,7 @@ const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 const { pages, files, deadLinks } = collectPages(root)
 const targets = new Set(
   [...pages].flatMap(([name, { page }]) => [name, ...page.headings.map(({ anchor }) => `${name}#${anchor}`)]),
-)
+).add(contentsPage)
 const deadOf = (links: readonly string[]): string[] => links.filter((link) => !targets.has(link))
 
 it('no link within the manual is dead', () => {
@@ -30,7 +31,7 @@ it('no link within the manual is dead', () => {
 })
 
 it('the navigation has all pages of docs/', () => {
-  const names = groupsOf(read('README.md'), pages).flatMap(({ entries }) => entries.map(({ name }) => name))
+  const names = groupsOf(read(indexPath), pages).flatMap(({ entries }) => entries.map(({ name }) => name))
 
   expect(names).toEqual(expect.arrayContaining(['quick-start', 'runbook', 'security', 'internals/glossary']))
   expect([...pages].filter(([name, { path }]) => path.startsWith('docs/') && !names.includes(name))).toEqual([])

@@ -1,4 +1,5 @@
-// The manual's navigation, which follows the tables below "Documentation" in the README.
+// The manual's navigation, which follows the tables in docs/README.md.
+import { posix } from 'node:path'
 import { lexer, type MarkedToken, type Tokens } from 'marked'
 import {
   manualLink,
@@ -7,6 +8,9 @@ import {
   type ManualGroup,
 } from '../../../../protocols/http/manual.ts'
 import { plainText } from './markdown.ts'
+
+/** The served manual shows this file as its list of contents, not as a page. */
+export const indexPath = 'docs/README.md'
 
 /** `docs/hive.md` is `hive`, `SECURITY.md` is `security`, and `test/README.md` is `test`. */
 export const pageNameOf = (path: string): string =>
@@ -23,9 +27,9 @@ const readmeEntry: ManualEntry = { name: 'readme', title: 'About Promhive', abou
 
 type Pages = ReadonlyMap<string, Readonly<{ path: string; page: Readonly<{ title: string }> }>>
 
-/** Pages of docs/ that the README does not list come last. */
-export function groupsOf(readme: string, pages: Pages): ManualGroup[] {
-  const groups = listedGroups(readme)
+/** Pages of docs/ that the index does not list come last. */
+export function groupsOf(index: string, pages: Pages): ManualGroup[] {
+  const groups = listedGroups(index)
   const listed = new Set(groups.flatMap(({ entries }) => entries.map(({ name }) => name)))
   const others = [...pages]
     .filter(([name, { path }]) => path.startsWith('docs/') && !listed.has(name))
@@ -34,13 +38,12 @@ export function groupsOf(readme: string, pages: Pages): ManualGroup[] {
   return others.length === 0 ? groups : [...groups, { title: 'More', entries: others }]
 }
 
-function listedGroups(readme: string): ManualGroup[] {
-  const section = readme.split(/^## /m).find((text) => text.startsWith('Documentation')) ?? ''
-  const tables = (lexer(section) as MarkedToken[]).filter((token) => token.type === 'table')
+function listedGroups(index: string): ManualGroup[] {
+  const tables = (lexer(index) as MarkedToken[]).filter((token) => token.type === 'table')
 
-  return tables.map(({ header, rows }, index) => ({
+  return tables.map(({ header, rows }, position) => ({
     title: capitalized(header[0]!.text),
-    entries: [...(index === 0 ? [readmeEntry] : []), ...rows.flatMap(entriesOf)],
+    entries: [...(position === 0 ? [readmeEntry] : []), ...rows.flatMap(entriesOf)],
   }))
 }
 
@@ -49,7 +52,7 @@ function entriesOf([links, about]: readonly Tokens.TableCell[]): ManualEntry[] {
   return (links!.tokens as MarkedToken[])
     .filter((token) => token.type === 'link')
     .map(({ href, tokens }) => ({
-      name: pageNameOf(href),
+      name: pageNameOf(posix.join('docs', href)),
       title: capitalized(plainText(tokens)),
       about: plainText(about!.tokens),
     }))

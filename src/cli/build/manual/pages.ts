@@ -1,8 +1,8 @@
 // Collects the manual: the README, docs/, and all pages, images and examples that they link to.
 import { globSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, posix } from 'node:path'
-import { manualLink } from '../../../../protocols/http/manual.ts'
-import { pageNameOf } from './contents.ts'
+import { contentsPage, manualLink } from '../../../../protocols/http/manual.ts'
+import { indexPath, pageNameOf } from './contents.ts'
 import { renderMarkdown, type LinkTargets, type Rendered } from './markdown.ts'
 
 /** The links in `markdown` are those of the served manual. */
@@ -27,6 +27,8 @@ export function collectPages(root: string): Collected {
     if (href.startsWith('#')) return href
 
     const path = resolve(from, href)
+    if (path === indexPath) return manualLink(contentsPage)
+
     const stats = path.startsWith('..') ? undefined : statSync(join(root, path), { throwIfNoEntry: false })
     if (stats === undefined) {
       deadLinks.push(`${from}: ${href}`)
@@ -61,6 +63,10 @@ export function collectPages(root: string): Collected {
     const markdown = source.replace(/(?<=\]\()[^)\s]+(?=\))/g, (href) => served.get(href) ?? href)
     return { ...rendered, path, markdown }
   }
+
+  // The index is no page itself, but it adds the pages outside docs/ that it lists
+  pagePaths.delete(indexPath)
+  collect(indexPath)
 
   // The loop also visits the pages that it adds
   const pages = new Map<string, CollectedPage>()

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { contentsPage, type ManualContents, type ManualSection } from '../../../../protocols/http/manual.ts'
 import { manifestOf } from '../licences.ts'
-import { contentsMarkdown, groupsOf } from './contents.ts'
+import { contentsMarkdown, groupsOf, indexPath } from './contents.ts'
 import { collectPages, type Collected } from './pages.ts'
 
 export function writeManual(root: string, target: string): void {
@@ -21,7 +21,7 @@ export function writeManual(root: string, target: string): void {
   const { pages, files } = collectPages(root)
   const contents: ManualContents = {
     version: manifestOf(root).version,
-    groups: groupsOf(readFileSync(join(root, 'README.md'), 'utf8'), pages),
+    groups: groupsOf(readFileSync(join(root, indexPath), 'utf8'), pages),
   }
   writeJson('contents.json', contents)
   write(`pages/${contentsPage}.md`, contentsMarkdown(contents))
