@@ -1,7 +1,8 @@
 // Converts chunks to encodings 1 to 3, which every program that reads Prometheus' blocks knows.
-// Thanos refuses the newer encodings, which hold start times or XOR2.
+// Thanos refuses the newer encodings, which hold start times or XOR2, and dense chunks.
 import { SampleColumns } from '../../model/samples.ts'
 import { chunkEncoding, decodeChunk } from './decode.ts'
+import { inPrometheusEncodings } from './dense/convert.ts'
 import { type ChunkData, encodeChunks } from './encode.ts'
 
 const columns = new SampleColumns()
@@ -12,7 +13,7 @@ const columns = new SampleColumns()
  */
 export function inCommonEncodings(chunks: readonly ChunkData[]): readonly ChunkData[] {
   if (chunks.every(({ encoding }) => encoding <= chunkEncoding.floatHistogram)) return chunks
-  return chunks.flatMap((chunk) => {
+  return inPrometheusEncodings(chunks).flatMap((chunk) => {
     if (chunk.encoding <= chunkEncoding.floatHistogram) return [chunk]
     columns.clear()
     decodeChunk(chunk.encoding, chunk.bytes, -Infinity, Infinity, columns)

@@ -1,6 +1,7 @@
 // Numbers of the chunk encodings, and one function that decodes them all.
 import { PromhiveError } from '../../base/errors.ts'
 import type { SampleColumns } from '../../model/samples.ts'
+import { decodeDense } from './dense/decode.ts'
 import { decodeFloatHistogram } from './float-histogram.ts'
 import { decodeHistogram, histogramHeader } from './histogram.ts'
 import { chunkSampleCount, decodeXor } from './xor.ts'
@@ -13,16 +14,18 @@ export const chunkEncoding = {
   xor2: 4,
   histogramSt: 5,
   floatHistogramSt: 6,
+  /** Promhive's own. The number leaves room for new encodings of Prometheus. */
+  dense: 64,
 } as const
 export type ChunkEncoding = (typeof chunkEncoding)[keyof typeof chunkEncoding]
 
 export function isChunkEncoding(code: number): code is ChunkEncoding {
-  return code >= 1 && code <= 6
+  return (code >= 1 && code <= 6) || code === chunkEncoding.dense
 }
 
-/** True for encodings 1 and 4, which hold floats. The others hold native histograms. */
+/** The other encodings hold native histograms. */
 export function holdsFloats(encoding: number): boolean {
-  return encoding === chunkEncoding.xor || encoding === chunkEncoding.xor2
+  return encoding === chunkEncoding.xor || encoding === chunkEncoding.xor2 || encoding === chunkEncoding.dense
 }
 
 export function sampleCount(encoding: number, chunk: Uint8Array): number {
@@ -53,6 +56,8 @@ export function decodeChunk(
 
 function decodeInto(encoding: number, chunk: Uint8Array, startMs: number, endMs: number, into: SampleColumns): void {
   switch (encoding) {
+    case chunkEncoding.dense:
+      return decodeDense(chunk, startMs, endMs, into)
     case chunkEncoding.xor2:
       return decodeXor2(chunk, startMs, endMs, into)
     case chunkEncoding.histogram:

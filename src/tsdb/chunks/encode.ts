@@ -11,6 +11,11 @@ import { encodeXor2 } from './xor2.ts'
  */
 export type ChunkData = Readonly<{ encoding: number; minTime: number; maxTime: number; bytes: Uint8Array }>
 
+export function isSameChunk(a: ChunkData, b: ChunkData): boolean {
+  const hasSameRange = a.minTime === b.minTime && a.maxTime === b.maxTime
+  return hasSameRange && a.encoding === b.encoding && Buffer.compare(a.bytes, b.bytes) === 0
+}
+
 /** How many samples Prometheus puts into a chunk. */
 export const samplesPerChunk = 120
 

@@ -5,7 +5,7 @@ import { forgetResets } from '../../model/histogram-reset.ts'
 import { SampleColumns } from '../../model/samples.ts'
 import { covers, type Interval, overlapsAny } from '../block/intervals.ts'
 import { dropDeleted } from '../block/reader.ts'
-import { type ChunkData, copySample, encodeChunks } from '../chunks/encode.ts'
+import { type ChunkData, copySample, encodeChunks, isSameChunk } from '../chunks/encode.ts'
 import { decodeChunk } from '../chunks/decode.ts'
 
 const decoded = new SampleColumns()
@@ -27,7 +27,7 @@ export function mergeChunks(chunks: readonly ChunkData[]): ChunkData[] {
     let next = i + 1
     for (; next < order.length && order[next]!.chunk.minTime <= end; next++) {
       const item = order[next]!
-      if (group.some(({ chunk }) => sameChunk(chunk, item.chunk))) continue
+      if (group.some(({ chunk }) => isSameChunk(chunk, item.chunk))) continue
       group.push(item)
       end = Math.max(end, item.chunk.maxTime)
     }
@@ -54,18 +54,6 @@ export function withoutDeleted(chunk: ChunkData, deleted: readonly Interval[]): 
   const before = decoded.length
   dropDeleted(decoded, 0, deleted)
   return decoded.length === before ? [chunk] : encodeChunks(decoded)
-}
-
-function sameChunk(a: ChunkData, b: ChunkData): boolean {
-  if (
-    a.encoding !== b.encoding ||
-    a.minTime !== b.minTime ||
-    a.maxTime !== b.maxTime ||
-    a.bytes.length !== b.bytes.length
-  )
-    return false
-  for (let i = 0; i < a.bytes.length; i++) if (a.bytes[i] !== b.bytes[i]) return false
-  return true
 }
 
 /** Sorts all samples into `merged`. Of samples with the same time, that of the first chunk counts. */

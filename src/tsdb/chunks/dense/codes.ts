@@ -1,0 +1,127 @@
+// The two ways in which a dense chunk writes an integer from 0 to 2^53 − 1. Its width is its number of binary digits.
+//
+//   number            the width in 6 bits, then the digits                 5 → 000011 101
+//   code of order k   if the width is at most k: 1, then k digits          k = 2:  1 → 1 01
+//                     otherwise: width − k zeros, then the digits                  9 → 00 1001
+//
+// Numbers are for headers. Codes are a variant of Exp-Golomb codes: short for values of about k bits, and at most twice
+// the width for outliers, such as the fall of a counter. Unlike Huffman codes, they need no table in each chunk.
+import { PromhiveError } from '../../../base/errors.ts'
+import { highHalf, type BitWriter } from '../bits.ts'
+
+export const widthMax = 53
+export const widthBits = 6
+/** How many bits a 32-bit word is sure to have if it is read from the byte of any bit position. */
+const wordBits = 25
+const wordBytes = 4
+
+export function widthOf(value: number): number {
+  return value < 2 ** 32 ? 32 - Math.clz32(value) : 64 - Math.clz32(value / 2 ** 32)
+}
+
+/** Maps 0, −1, 1, −2, … to 0, 1, 2, 3, … */
+export function toUnsigned(value: number): number {
+  return value < 0 ? -2 * value - 1 : 2 * value
+}
+
+/** The inverse of `toUnsigned`. It has no branch, because the signs in a column cannot be predicted. */
+export function toSigned(value: number): number {
+  const sign = value & 1
+  return (value + sign) * (0.5 - sign)
+}
+
+export function codeBits(width: number, order: number): number {
+  return width <= order ? 1 + order : 2 * width - order
+}
+
+export function writeNumber(out: BitWriter, value: number): void {
+  out.put(widthOf(value), widthBits)
+  writeDigits(out, value, widthOf(value))
+}
+
+export function writeCode(out: BitWriter, value: number, order: number): void {
+  const width = widthOf(value)
+  if (width <= order) out.put(1, 1)
+  else writeDigits(out, 0, width - order)
+  writeDigits(out, value, Math.max(width, order))
+}
+
+function writeDigits(out: BitWriter, value: number, count: number): void {
+  out.put64(highHalf(value), value | 0, count)
+}
+
+export function damage(why: string): PromhiveError {
+  return new PromhiveError('DECODE', `cannot decode dense chunk: ${why}`)
+}
+
+/** Throws DECODE for a read beyond the end. It works on a padded copy, so that it can always load whole words. */
+export class CodeReader {
+  /** In bits. */
+  position = 0
+  #end = 0
+  #bytes = new Uint8Array(0)
+  #view = new DataView(this.#bytes.buffer)
+
+  reset(chunk: Uint8Array): void {
+    if (this.#bytes.length < chunk.length + wordBytes) {
+      this.#bytes = new Uint8Array(2 * chunk.length + wordBytes)
+      this.#view = new DataView(this.#bytes.buffer)
+    }
+    this.#bytes.set(chunk)
+    this.position = 0
+    this.#end = chunk.length * 8
+  }
+
+  get remainingBits(): number {
+    return this.#end - this.position
+  }
+
+  skip(count: number): void {
+    if (count > this.#end - this.position) throw damage('it ends too early')
+    this.position = (this.position + count) | 0
+  }
+
+  /** Reads 1 to 25 bits. */
+  bits(count: number): number {
+    const word = this.#peek()
+    this.skip(count)
+    return word >>> (32 - count)
+  }
+
+  number(): number {
+    return this.#digits(this.bits(widthBits))
+  }
+
+  code(order: number): number {
+    const word = this.#peek()
+    const zeros = Math.clz32(word)
+    // 1 if the code begins with the 1 that is not part of its value. A branch here would often be mispredicted
+    const marker = word >>> 31
+    const length = 2 * zeros + marker + order
+    if (length > wordBits) return this.#longCode(order)
+    this.skip(length)
+    return (word >>> (32 - length)) - (marker << order)
+  }
+
+  #longCode(order: number): number {
+    let zeros = 0
+    while (this.bits(1) === 0) if (++zeros > widthMax) throw damage('a code is too long')
+    // After zeros, the 1 is the first digit
+    if (zeros > 0) this.position--
+    return this.#digits(order + zeros)
+  }
+
+  #digits(count: number): number {
+    if (count > widthMax) throw damage(`a number has ${count} bits`)
+    let value = 0
+    for (let left = count; left > 0; left -= wordBits) {
+      const part = Math.min(left, wordBits)
+      value = value * (1 << part) + this.bits(part)
+    }
+    return value
+  }
+
+  #peek(): number {
+    return this.#view.getInt32(this.position >>> 3) << (this.position & 7)
+  }
+}

@@ -1,0 +1,80 @@
+// Converts the chunks of a series to the dense encoding and back. All functions take chunks that are sorted by time and
+// do not overlap, hold only a few of them decoded, and throw DECODE if one is damaged.
+import { SampleColumns } from '../../../model/samples.ts'
+import { chunkEncoding, decodeChunk, holdsFloats, sampleCount } from '../decode.ts'
+import { samplesPerChunk, type ChunkData } from '../encode.ts'
+import { packXor } from '../xor-pack.ts'
+import { canEncodeDense, encodeDense } from './encode.ts'
+
+/** Six hours at a sample every 15 seconds. Longer chunks save little more, and slow down queries for an instant. */
+const denseSamplesMax = 1440
+/** As in the blocks that are cut from a head. */
+const xorSamplesMax = 4 * samplesPerChunk
+/** Lists of series go by the time ranges of chunks, so a chunk should not span a long absence of its series. */
+const joinedGapMsMax = 3_600_000
+/** About what a chunk takes besides its data: length, encoding, checksum and its entry in the index. */
+const chunkOverheadBytes = 12
+
+const samples = new SampleColumns()
+
+/**
+ * Joins neighbouring chunks of floats, and makes them dense. Histograms, samples with start times and chunks that would
+ * not shrink stay as they are. The result depends only on the chunks.
+ */
+export function inDenseEncoding(chunks: readonly ChunkData[]): ChunkData[] {
+  return groupsToJoin(chunks).flatMap((group) => {
+    const { encoding } = group[0]!
+    if (!holdsFloats(encoding) || (group.length === 1 && encoding === chunkEncoding.dense)) return group
+    decodeAll(group)
+    if (!canEncodeDense(samples)) return group
+    const dense = encodeAll(chunkEncoding.dense, denseSamplesMax, (from, to) => encodeDense(samples, from, to))
+    return storedBytes(dense) < storedBytes(group) ? dense : group
+  })
+}
+
+/** Turns dense chunks into XOR chunks, and leaves the others as they are. */
+export function inPrometheusEncodings(chunks: readonly ChunkData[]): ChunkData[] {
+  return chunks.flatMap((chunk) => {
+    if (chunk.encoding !== chunkEncoding.dense) return [chunk]
+    decodeAll([chunk])
+    return encodeAll(chunkEncoding.xor, xorSamplesMax, (from, to) => packXor(samples.times, samples.bits, from, to))
+  })
+}
+
+function groupsToJoin(chunks: readonly ChunkData[]): ChunkData[][] {
+  const groups: ChunkData[][] = []
+  let room = 0
+  for (const [i, chunk] of chunks.entries()) {
+    const count = sampleCount(chunk.encoding, chunk.bytes)
+    if (i === 0 || count > room || !canJoin(chunks[i - 1]!, chunk)) {
+      groups.push([])
+      room = denseSamplesMax
+    }
+    groups.at(-1)!.push(chunk)
+    room -= count
+  }
+  return groups
+}
+
+function canJoin(chunk: ChunkData, next: ChunkData): boolean {
+  return holdsFloats(chunk.encoding) && holdsFloats(next.encoding) && next.minTime - chunk.maxTime <= joinedGapMsMax
+}
+
+function decodeAll(chunks: readonly ChunkData[]): void {
+  samples.clear()
+  for (const { encoding, bytes } of chunks) decodeChunk(encoding, bytes, -Infinity, Infinity, samples)
+}
+
+function encodeAll(encoding: number, perChunk: number, encode: (from: number, to: number) => Uint8Array): ChunkData[] {
+  const { times, length } = samples
+  const chunks: ChunkData[] = []
+  for (let from = 0; from < length; from += perChunk) {
+    const to = Math.min(length, from + perChunk)
+    chunks.push({ encoding, minTime: times[from]!, maxTime: times[to - 1]!, bytes: encode(from, to) })
+  }
+  return chunks
+}
+
+function storedBytes(chunks: readonly ChunkData[]): number {
+  return chunks.reduce((sum, { bytes }) => sum + bytes.length + chunkOverheadBytes, 0)
+}

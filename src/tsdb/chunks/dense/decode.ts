@@ -1,0 +1,94 @@
+// Decodes a dense chunk, whose layout is in encode.ts. Dense chunks are long, so no column is read beyond the requested
+// range, and regular times are calculated. That keeps a query for one instant about as cheap as with short XOR chunks.
+import { firstAfter } from '../../../kernels/window.ts'
+import { SampleColumns } from '../../../model/samples.ts'
+import { CodeReader, damage } from './codes.ts'
+import { columnLengthMax, integerLimit } from './column-layout.ts'
+import { ColumnReader } from './column.ts'
+import { DecimalsReader } from './decimals.ts'
+import { sampleCountBits } from './encode.ts'
+
+const input = new CodeReader()
+const times = new ColumnReader(input)
+const runStarts = new ColumnReader(input)
+const decimals = new DecimalsReader(input)
+const runValues = new SampleColumns()
+
+/** Appends the samples with times in [startMs, endMs]. Throws DECODE, and then leaves `into` as it was. */
+export function decodeDense(chunk: Uint8Array, startMs: number, endMs: number, into: SampleColumns): void {
+  input.reset(chunk)
+  const count = input.bits(sampleCountBits)
+  times.open()
+  const runCount = input.number()
+  if (count > columnLengthMax || runCount < 1 || runCount > count) throw damage(`${count} samples in ${runCount} runs`)
+  if (runCount > 1 && runCount < count) runStarts.open()
+  decimals.open()
+  if (input.remainingBits >= 8) throw damage('bytes follow its end')
+
+  const isRegular = times.hasDeltas && times.divisor === 0 && times.base > 0
+  const knownTimes = isRegular ? count : times.decode(count, endMs)
+  const from = countUpTo(Math.ceil(startMs) - 1, knownTimes, isRegular)
+  const to = countUpTo(Math.floor(endMs), knownTimes, isRegular)
+  if (from >= to) return
+
+  into.reserve(to - from)
+  const end = into.length + to - from
+  if (isRegular) calculateTimes(from, to, into)
+  else copyTimes(from, to, into)
+  if (into.times[into.length]! <= -integerLimit || into.times[end - 1]! >= integerLimit)
+    throw damage('its times are out of range')
+
+  if (runCount === count) decimals.decode(from, to, into, into.length)
+  else expandRuns(runCount, from, to, into)
+
+  if (into.histograms !== null) for (let i = into.length; i < end; i++) into.histograms[i] = null
+  into.startTimes?.fill(0, into.length, end)
+  into.length = end
+}
+
+/** How many of the first `count` samples are not later than a time. */
+function countUpTo(timeMs: number, count: number, isRegular: boolean): number {
+  if (!isRegular) return firstAfter(times.integers, 0, count, timeMs)
+  const intervals = Math.floor((timeMs - times.first) / times.base)
+  return Math.max(0, Math.min(count, intervals + 1)) | 0
+}
+
+function calculateTimes(from: number, to: number, into: SampleColumns): void {
+  const { first, base } = times
+  const target = into.times
+  for (let i = from, at = into.length; i < to; i++, at++) target[at] = first + i * base
+}
+
+function copyTimes(from: number, to: number, into: SampleColumns): void {
+  const { integers } = times
+  const target = into.times
+  for (let i = from, at = into.length; i < to; i++, at++) {
+    if (i > from && integers[i]! <= integers[i - 1]!) throw damage('its times do not ascend')
+    target[at] = integers[i]!
+  }
+}
+
+/** Stores the values of the samples [from, to) after the last sample of `into`. */
+function expandRuns(runCount: number, from: number, to: number, into: SampleColumns): void {
+  const starts = runStarts.integers
+  starts[0] = 0
+  const knownRuns = runCount === 1 ? 1 : runStarts.decode(runCount, to)
+  const firstRun = firstAfter(starts, 0, knownRuns, from) - 1
+  const endRun = firstAfter(starts, 0, knownRuns, to - 1)
+  if (starts[0] !== 0 || endRun <= firstRun) throw damage('its runs do not ascend from 0')
+  runValues.reserve(endRun)
+  decimals.decode(firstRun, endRun, runValues, firstRun)
+
+  const { bits } = into
+  const shift = into.length - from
+  for (let run = firstRun, i = from; run < endRun; run++) {
+    const runEnd = run + 1 < endRun ? starts[run + 1]! | 0 : to
+    if (runEnd <= i || runEnd > to) throw damage('its runs do not ascend')
+    const low = runValues.bits[2 * run]!
+    const high = runValues.bits[2 * run + 1]!
+    for (; i < runEnd; i++) {
+      bits[2 * (i + shift)] = low
+      bits[2 * (i + shift) + 1] = high
+    }
+  }
+}

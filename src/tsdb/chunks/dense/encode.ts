@@ -1,0 +1,66 @@
+// Encodes a dense chunk: Promhive's own lossless encoding of floats, specified in docs/internals/formats.md.
+//
+//   ┌ samples <16> │ times │ number of runs │ starts of the runs │ values of the runs │ padding ┐
+//
+// A run is a sequence of samples with the same value. Most series have few runs. The starts are left out if there is
+// one run, or one for each sample. Times and starts are columns (column.ts), and values are decimals (decimals.ts).
+import { assert } from '../../../base/assert.ts'
+import { SampleColumns } from '../../../model/samples.ts'
+import { BitWriter } from '../bits.ts'
+import { writeNumber } from './codes.ts'
+import { chooseDeltaLayout, columnLengthMax, integerLimit } from './column-layout.ts'
+import { writeColumn } from './column.ts'
+import { likelyExponents, writeDecimals } from './decimals.ts'
+
+export const sampleCountBits = 16
+
+const out = new BitWriter(0)
+/** The values of the runs, with their starts in place of times. */
+const runs = new SampleColumns()
+
+/** Whether the samples are plain floats whose times ascend, and lie within 35,000 years of 1970. */
+export function canEncodeDense({ hasPlainFloats, times, length }: SampleColumns): boolean {
+  for (let i = 1; i < length; i++) if (times[i]! <= times[i - 1]!) return false
+  return hasPlainFloats && length > 0 && times[0]! > -integerLimit && times[length - 1]! < integerLimit
+}
+
+/** Encodes the samples [from, to) of columns that pass `canEncodeDense`. */
+export function encodeDense(samples: SampleColumns, from: number, to: number): Uint8Array {
+  const count = to - from
+  assert(count > 0 && count <= columnLengthMax, 'a dense chunk is empty or too long')
+  findRuns(samples.bits, from, to)
+
+  out.loadByte(0, 0)
+  out.put(count, sampleCountBits)
+  writeAscending(samples.times.subarray(from, to))
+  writeNumber(out, runs.length)
+  if (runs.length > 1 && runs.length < count) writeAscending(runs.times.subarray(0, runs.length))
+
+  const beginning = out.written()
+  const beginningBits = out.position
+  const candidates = Array.from(likelyExponents(runs), (exponent) => {
+    out.load(beginning, beginningBits)
+    writeDecimals(out, runs, exponent)
+    return out.written()
+  })
+  return candidates.reduce((shortest, chunk) => (chunk.length < shortest.length ? chunk : shortest))
+}
+
+function writeAscending(integers: Float64Array): void {
+  writeColumn(out, integers, chooseDeltaLayout(integers))
+}
+
+/** Compares and copies bits, because numbers would confuse 0 with −0, and staleness markers with other NaNs. */
+function findRuns(bits: Uint32Array, from: number, to: number): void {
+  runs.clear()
+  runs.reserve(to - from)
+  for (let i = from; i < to; i++) {
+    const low = bits[2 * i]!
+    const high = bits[2 * i + 1]!
+    if (i > from && low === bits[2 * i - 2] && high === bits[2 * i - 1]) continue
+    const run = runs.length++
+    runs.times[run] = i - from
+    runs.bits[2 * run] = low
+    runs.bits[2 * run + 1] = high
+  }
+}
