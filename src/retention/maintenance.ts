@@ -13,6 +13,7 @@ import type { BlockOptions, MaintainResponse } from '../storage/shared/worker-pr
 import type { StorageWorkers } from '../storage/main/workers.ts'
 import { ClockJump, trustAfterMs } from '../storage/main/clock-jump.ts'
 import { EndedHeads } from './ended-heads.ts'
+import { recordExpiry } from './expiry-record.ts'
 import type { ShardId } from '../model/ids.ts'
 import { LeavingBlocks, noticeMsMin } from './leaving-blocks.ts'
 import { LogRetention, type LogRoom, type OwnLog } from './log-retention.ts'
@@ -254,6 +255,7 @@ export class Maintenance {
 
     const wanted = planRetention(blocks, { ...limits, headBytes: headBytes + logFiles.size().bytes })
     const { shipping } = this
+    const isFirstRun = this.#blocks.length === 0
     this.#blocks = blocks
     const uploaded =
       shipping === null ? [] : await this.#checked(shipping, new Set([...wanted.beyondTime, ...wanted.beyondSize]))
@@ -285,6 +287,9 @@ export class Maintenance {
         ? workers.losses.all.filter(({ endMs }) => endMs < expiredMs)
         : this.#inBucket(uploaded, removed)
     await removeBlocks({ logger, removals: this.removals, drop: (some) => this.#drop(some) }, expiring)
+    // The first run also records what has expired under an earlier release
+    if (removed.size > 0 || isFirstRun)
+      recordExpiry(this.#deps.disk, this.#deps.options.dataDirectory, expiredMs, logger)
     if (ended.length > 0) await workers.requestAll(repairOperations.endLosses, ended)
     // With a bucket, no samples are lost
     if (shipping === null) {

@@ -1,12 +1,9 @@
 // `promhive migrate --finish`: removes the samples from Prometheus' old directory that Promhive is known to have taken
 // over. The old units, their configuration and the record of the migration stay, so `--back` still works.
-import { ifUsable } from '../../base/file-errors.ts'
-import { finishSteps } from '../../base/steps.ts'
 import { migrationSourceFile } from '../../data-directory/migration-source.ts'
-import type { Disk } from '../../ports/disk.ts'
 import { isRunning } from '../../ports/systemd.ts'
-import { verifyBlock } from '../../tsdb/block/verify.ts'
 import type { Context } from './context.ts'
+import { dispensableTest } from './copies.ts'
 import { formerPrefix, ownDirectories } from './directories.ts'
 import { entryOf, isAmong, sampleFolders } from './old-data.ts'
 import { inferCopied } from './older-records.ts'
@@ -28,7 +25,8 @@ export async function finish(context: Context, migration: Migration | null, opti
   const own = ownDirectories(context, plan).samples
   const unchanged = takenOver(context, migration)
   if (unchanged.length > 0) say(`Checking the copies in ${own} …`)
-  const names = unchanged.filter((name) => headFolders.includes(name) || !isCopyDamaged(disk, own, name))
+  const isDispensable = dispensableTest(disk, old, own)
+  const names = unchanged.filter((name) => headFolders.includes(name) || isDispensable(name))
   const kept = sampleFolders(disk, old).filter((name) => !names.includes(name))
   if (kept.length > 0)
     say(
@@ -80,13 +78,6 @@ function takenOver(context: Context, migration: Migration): string[] {
   )
   // The folders of the head refer to each other, so they stay or go together
   return [...blocks.filter(isUnchanged), ...(head.every(isUnchanged) ? head : [])]
-}
-
-/** Reads it all, because a block with damaged chunks still opens. A missing one counts as merged or expired. */
-function isCopyDamaged(disk: Disk, directory: string, ulid: string): boolean {
-  const path = `${directory}/${ulid}`
-  const isIntact = ifUsable(() => finishSteps(verifyBlock(disk, path))) !== null
-  return (!isIntact && disk.exists(path)) || disk.exists(`${directory}/damaged-${ulid}`)
 }
 
 /** Writes nothing before it has made room, because the disk may be full. */

@@ -18,6 +18,7 @@ import { simulatedCompute } from '../../../src/ports/simulated/compute.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 import { decompressors } from '../../../src/server/storage/decompressors.ts'
 import { openStorage } from '../../../src/server/storage/storage.ts'
+import type { StorageOptions } from '../../../src/server/storage/storage-options.ts'
 import { smallWorld } from '../../../src/simulation/small-storage.ts'
 import type { WorkerSetup } from '../../../src/storage/shared/worker-protocol.ts'
 import { writeBlock } from '../tsdb/blocks.ts'
@@ -44,11 +45,11 @@ function openPrometheus(directory: string): SampleStore {
   return { directory, append, close() {} }
 }
 
-export async function openPromhive(directory: string): Promise<SampleStore> {
+export async function openPromhive(directory: string, options: Partial<StorageOptions> = {}) {
   const ports = { disk, clock, random: simulatedRandom(1), logger: silentLogger }
   const chunkRangeMs = 2 * 3_600_000
   const storage = await openStorage(
-    { ...smallWorld, shards: 1, chunkRangeMs, dataDirectory: directory, lockFile: false },
+    { ...smallWorld, shards: 1, chunkRangeMs, dataDirectory: directory, lockFile: false, ...options },
     {
       ...ports,
       compute: simulatedCompute(1),
@@ -61,7 +62,7 @@ export async function openPromhive(directory: string): Promise<SampleStore> {
   const sample = { length: 1, handles: Uint32Array.of(appender.open(up)), values: Float64Array.of(1) }
   const append = (timeMs: number) =>
     appender.append({ ...sample, timeMs, times: null, startTimes: null, histograms: [], exemplars: [] })
-  return { directory, append, close: () => storage.close() }
+  return { directory, storage, append, close: () => storage.close() }
 }
 
 export async function sampleTimesIn(directory: string): Promise<number[]> {

@@ -4,8 +4,14 @@ import { describe, expect, it } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { enterPhase, readMigration } from '../../../src/cli/migrate/plan.ts'
 import { migrationReminder } from '../../../src/server/prometheus/migration-reminder.ts'
+import { smallWorld } from '../../../src/simulation/small-storage.ts'
 import { killWhen } from '../../support/host/machine.ts'
-import { monitoredMachine, oldUnits, type MonitoredMachine } from '../../support/host/monitored-machine.ts'
+import {
+  monitoredMachine,
+  oldUnits,
+  openPromhive,
+  type MonitoredMachine,
+} from '../../support/host/monitored-machine.ts'
 import { isLong, variants } from '../../support/long-tests.ts'
 import { writeBlock } from '../../support/tsdb/blocks.ts'
 
@@ -172,8 +178,8 @@ describe('--finish', () => {
     expect(await migrate()).toMatch(/needs about 65 MiB[^]*grows to about 68 MiB.*\nWARNING/)
 
     expect(await migrate({ ...finish, dryRun: true })).toContain('frees 1 MiB now, and 4 MiB as')
-    rmSync(`${root}/var/lib/promhive/${block}`, { recursive: true })
-    expect(await migrate({ ...finish, dryRun: true })).toContain('frees 4 MiB now, and 0 MiB as')
+    rmSync(`${root}/var/lib/promhive/${block}/padding`)
+    expect(await migrate({ ...finish, dryRun: true })).toContain('frees 4 MiB now, and 1 MiB as')
     await expect(migrate({ finish: true })).rejects.toThrow('Nothing was changed')
     expect(readdirSync(oldDirectory)).toEqual([block, 'wal'])
   })
@@ -191,13 +197,34 @@ describe('--finish', () => {
     expect(readdirSync(oldDirectory)).toEqual([ulid, 'snapshots', 'wal'])
   })
 
-  it.each(['*', '0*/index'])('keeps the block if Promhive has lost %s', async (pattern) => {
+  it.each(['*', '0*', '0*/index'])('keeps the block if Promhive has lost %s', async (pattern) => {
     const { root, systemd, migrate, oldDirectory, block } = await movedMachine()
     await systemd.shutDown()
     for (const path of globSync(`${root}/var/lib/promhive/${pattern}`)) rmSync(path, { recursive: true })
     await migrate(finish)
     expect(readdirSync(oldDirectory)).toContain(block)
   })
+
+  it.each([{ retentionMs: 60_000 }, { retentionBytes: 1 << 20 }])(
+    'removes a block that has expired by %o, and keeps a later one that was removed by hand',
+    async (limit) => {
+      const { root, host, systemd, migrate, oldDirectory, block } = await monitoredMachine()
+      const own = `${root}/var/lib/promhive`
+      const rows = [{ labels: { a: 'b'.repeat(2 << 20) }, samples: [[1, 1] as const] }]
+      const expiring = writeBlock(host.disk, oldDirectory, rows, { minTime: 0 }).ulid
+      await migrate()
+      await systemd.shutDown()
+
+      const { storage } = await openPromhive(own, { blocks: { ...smallWorld.blocks, ...limit } })
+      await storage.maintain()
+      await storage.close()
+      expect(readdirSync(own)).not.toContain(expiring)
+      rmSync(`${own}/${block}`, { recursive: true })
+
+      await migrate(finish)
+      expect(readdirSync(oldDirectory)).toEqual([block])
+    },
+  )
 
   it.each([true, false])('keeps a block only if its separate copy has a changed byte: %s', async (isChanged) => {
     const { root, systemd, migrate, oldDirectory, block } = await movedMachine()

@@ -1,0 +1,44 @@
+// Decides whether `promhive migrate --finish` may remove a block of Prometheus. Promhive's copy of it changes its name
+// when it is merged or made dense, so the absence of that name says nothing.
+import { ifUsable } from '../../base/file-errors.ts'
+import { finishSteps } from '../../base/steps.ts'
+import { expiredUntilMs } from '../../retention/expiry-record.ts'
+import type { Disk } from '../../ports/disk.ts'
+import { readMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
+import { verifyBlock } from '../../tsdb/block/verify.ts'
+import { hasSourcesOf, readableMetas } from '../tool/tsdb/block-sources.ts'
+
+/**
+ * Returns a test of whether a block in Prometheus' directory `old` has an intact copy in Promhive's directory `own`, or
+ * has expired there.
+ */
+export function dispensableTest(disk: Disk, old: string, own: string): (ulid: string) => boolean {
+  const isHive = disk.exists(`${own}/promhive/member.json`)
+  const verified = new Map<string, boolean>()
+  // Reads it all, because a block with damaged chunks still opens
+  const isIntact = ({ ulid }: BlockMeta): boolean => {
+    if (!verified.has(ulid))
+      verified.set(ulid, ifUsable(() => finishSteps(verifyBlock(disk, `${own}/${ulid}`))) !== null)
+    return verified.get(ulid)!
+  }
+
+  return function isDispensable(ulid): boolean {
+    const original = ifUsable(() => readMeta(disk, `${old}/${ulid}`))
+    if (original === null || disk.exists(`${own}/damaged-${ulid}`)) return false
+
+    const copies = disk.exists(`${own}/${ulid}`) ? [original] : successorsOf(original, readableMetas(disk, own), isHive)
+    if (copies.length === 0) return original.maxTime <= expiredUntilMs(disk, own)
+
+    const failed = copies.find((copy) => !isIntact(copy))
+    // The server may have replaced the block while it was read
+    return failed === undefined || (!disk.exists(`${own}/${failed.ulid}`) && isDispensable(ulid))
+  }
+}
+
+function successorsOf(original: BlockMeta, blocks: readonly BlockMeta[], isHive: boolean): BlockMeta[] {
+  const rewritten = blocks.filter((block) => hasSourcesOf(block, original))
+  if (rewritten.length > 0 || !isHive) return rewritten
+
+  // A hive divides a block among its shards, and the parts get new sources. So only their times are left to go by
+  return blocks.filter(({ minTime, maxTime }) => minTime < original.maxTime && maxTime > original.minTime)
+}

@@ -1,0 +1,23 @@
+// Recognizes the samples of a block in another directory. Merges and conversions rename blocks, but keep their sources.
+import { ifUsable } from '../../../base/file-errors.ts'
+import type { Disk } from '../../../ports/disk.ts'
+import { visitBlocks } from '../../../tsdb/block/directory.ts'
+import { readMeta, type BlockMeta } from '../../../tsdb/block/meta.ts'
+
+export const sourcesOf = ({ ulid, compaction: { sources } }: BlockMeta): readonly string[] =>
+  sources.length === 0 ? [ulid] : sources
+
+/** Whether `whole` was made from everything that `part` was made from. */
+export function hasSourcesOf(whole: BlockMeta, part: BlockMeta): boolean {
+  return new Set(sourcesOf(whole)).isSupersetOf(new Set(sourcesOf(part)))
+}
+
+/** The blocks of a directory that a server may be changing. Leaves out damaged and renamed ones. */
+export function readableMetas(disk: Disk, directory: string): BlockMeta[] {
+  const metas = new Map<string, BlockMeta>()
+  const names = visitBlocks(disk, directory, (name) => {
+    const meta = ifUsable(() => readMeta(disk, `${directory}/${name}`))
+    if (meta?.ulid === name) metas.set(name, meta)
+  })
+  return names.flatMap((name) => metas.get(name) ?? [])
+}
