@@ -21,7 +21,8 @@ export function isFinishDue(disk: Disk, dataDirectory: string): boolean {
   const source = readState(disk, migrationSourceFile(dataDirectory), format)
   if (source === null || typeof source === 'string' || !source.sharesDisk) return false
 
-  const { freeBytes, totalBytes } = disk.space(dataDirectory)
+  const { freeBytes, totalBytes, rootBytes = 0 } = disk.space(dataDirectory)
+  const isFilling = freeBytes < freeShareMin * (totalBytes - rootBytes)
   // The blocks may have been removed by hand
-  return freeBytes < freeShareMin * totalBytes && ifUsable(() => blockNames(disk, source.directory))?.length !== 0
+  return isFilling && ifUsable(() => blockNames(disk, source.directory))?.length !== 0
 }

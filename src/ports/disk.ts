@@ -44,8 +44,24 @@ export interface Disk {
   /** Disks that are always local lack this method. */
   isOnNfs?(path: string): boolean
   /** Free and total bytes of the file system with this path. */
-  space(path: string): { freeBytes: number; totalBytes: number }
+  space(path: string): DiskSpace
+  /** What `du` counts for one entry; a symbolic link is not followed. Disks in memory lack this method. */
+  allocation?(path: string): Allocation
 }
+
+export type DiskSpace = Readonly<{
+  freeBytes: number
+  totalBytes: number
+  /** The part of the total that is neither used nor free, because it is reserved for root. Default: 0. */
+  rootBytes?: number
+}>
+
+export type Allocation = Readonly<{
+  bytes: number
+  isDirectory: boolean
+  /** Identifies a file that has several hard links; null for all others. */
+  sharedId: string | null
+}>
 
 export type FileStat = Readonly<{ sizeBytes: number; modifiedMs: number; isDirectory: boolean }>
 

@@ -39,7 +39,9 @@ function samplesOf(nowMs) {
       ['node_memory_MemAvailable_bytes', {}, (minutes) => (minutes < -30 ? 90 : 60)],
       ['node_memory_MemTotal_bytes', {}, 100],
       ['node_filesystem_avail_bytes', { mountpoint: '/data' }, 15],
-      ['node_filesystem_size_bytes', { mountpoint: '/data' }, 100],
+      // 60 bytes are reserved for root
+      ['node_filesystem_free_bytes', { mountpoint: '/data' }, 75],
+      ['node_filesystem_size_bytes', { mountpoint: '/data' }, 160],
     ]),
     ...of('backup', 'db-1:81', [['up', {}, (minutes) => Number(minutes < -10)]]),
     ...of('sites', 'shop.example.org', [

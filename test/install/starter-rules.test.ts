@@ -119,3 +119,38 @@ it('the alert for a vanished metric names it and its rule, and outlasts a restar
   })
   expect(status, stdout + stderr).toBe(0)
 })
+
+it.skipIf(missing)(`a disk is as full as df says ${missing}`, () => {
+  const { path, remove } = temporaryDirectory()
+  onTestFinished(remove)
+  writeFileSync(join(path, 'machines.yml'), machineRules({ diskPercent: 70, downAfterMs: 300_000 }, 'backtest'))
+  const disks = [
+    // 20 % full, although only 28 % of its size are available
+    [{ size: 100, free: 93, avail: 28 }, []],
+    [{ size: 100, free: 24, avail: 4 }, ['95%']],
+    [{ size: 100, free: 3, avail: 0 }, ['100%']],
+    [{ size: 100, avail: 4 }, ['96%']],
+    [{ size: 0, free: 0, avail: 0 }, []],
+  ]
+  const series = (name, value) => ({
+    series: `node_filesystem_${name}{instance="a", mountpoint="/"}`,
+    values: `${value}`,
+  })
+  const alert = (fullness) => ({
+    exp_labels: { instance: 'a', mountpoint: '/', severity: 'warning' },
+    exp_annotations: {
+      summary: `/ on a is ${fullness} full`,
+      runbook_url: '/manual?page=runbook-targets#a-disk-is-filling-up',
+    },
+  })
+  const tests = disks.map(([bytes, alerts]) => ({
+    interval: '1m',
+    input_series: [series('readonly', 0), ...Object.entries(bytes).map(([kind, n]) => series(`${kind}_bytes`, n))],
+    alert_rule_test: [{ eval_time: '1m', alertname: 'DiskAlmostFull', exp_alerts: alerts.map(alert) }],
+  }))
+  writeFileSync(join(path, 'test.yml'), JSON.stringify({ rule_files: ['machines.yml'], tests }))
+  for (const [command, ...args] of [['promtool'], [node, program, 'tool']]) {
+    const run = spawnSync(command, [...args, 'test', 'rules', 'test.yml'], { cwd: path, encoding: 'utf8' })
+    expect(run.status, run.stdout + run.stderr).toBe(0)
+  }
+})

@@ -1,6 +1,7 @@
 // The alerting rules that `promhive init` writes. Each summary says where and what is wrong, because it is the title of
 // a notification.
 import { manualLink } from '../../../protocols/http/manual.ts'
+import { diskFullness } from '../../../protocols/http/disk-fullness.ts'
 import { printDuration } from '../../model/duration.ts'
 import { checkAnnotation } from '../../rules/selectors/needs.ts'
 import { knownExporters, type Exporter } from './exporters.ts'
@@ -45,7 +46,10 @@ groups:
   - name: machine
     rules:
       - alert: DiskAlmostFull
-        expr: (1 - node_filesystem_avail_bytes / node_filesystem_size_bytes ${writableDisks}) > ${Number((diskPercent / 100).toPrecision(10))}
+        # As in df, the blocks that are reserved for root count neither as used nor as available
+        expr: >-
+          (${diskFullness()}
+          ${writableDisks}) > ${Number((diskPercent / 100).toPrecision(10))}
         keep_firing_for: 5m # a disk that stays near the threshold notifies only once
         labels:
           severity: warning
@@ -56,7 +60,7 @@ groups:
       - alert: DiskFullSoon
         expr: >-
           predict_linear(node_filesystem_avail_bytes[6h], 4 * 3600) < 0
-          and node_filesystem_avail_bytes / node_filesystem_size_bytes < 0.2
+          and ${diskFullness()} > 0.8
           ${writableDisks}
         for: 1h
         labels:

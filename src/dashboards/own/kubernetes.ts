@@ -100,7 +100,7 @@ export const cluster = dashboard({
           width: 24,
           queries: {
             '{{namespace}}/{{persistentvolumeclaim}}':
-              'topk(12, max by (namespace, persistentvolumeclaim) (kubelet_volume_stats_used_bytes / kubelet_volume_stats_capacity_bytes))',
+              'topk(12, max by (namespace, persistentvolumeclaim) (kubelet_volume_stats_used_bytes / (kubelet_volume_stats_used_bytes + kubelet_volume_stats_available_bytes or kubelet_volume_stats_capacity_bytes)))',
           },
         },
       ],

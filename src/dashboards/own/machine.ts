@@ -1,4 +1,5 @@
 // A dashboard for a machine, from the metrics of node_exporter.
+import { diskFullness } from '../../../protocols/http/disk-fullness.ts'
 import { dashboard, gauge, graph, opposite, stack, stat } from './build.ts'
 
 const of = 'instance="$instance"'
@@ -6,7 +7,7 @@ const disks = `${of}, device!~"loop.*|ram.*|dm-.*|sr.*"`
 const systems = `${of}, fstype!~"tmpfs|ramfs|overlay|squashfs|nsfs|iso9660", mountpoint!~"/(run|sys|proc)($|/.*)"`
 const networks = `${of}, device!~"lo|veth.*|br-.*|docker.*|cali.*"`
 const available = `node_filesystem_avail_bytes{${systems}}`
-const used = `1 - ${available} / node_filesystem_size_bytes{${systems}}`
+const used = diskFullness(`{${systems}}`)
 const idle = `node_cpu_seconds_total{${of}, mode="idle"}`
 // `rate` would count the time without samples as busy. Without `and`, a machine that is down would keep its value for
 // the whole range

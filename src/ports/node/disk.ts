@@ -5,7 +5,7 @@ import { dirname } from 'node:path'
 import { PromhiveError } from '../../base/errors.ts'
 import { pathExists } from './exists.ts'
 import { errnoOf, isShortage } from '../../base/file-errors.ts'
-import type { Disk, DiskFile } from '../disk.ts'
+import type { Disk, DiskFile, DiskSpace } from '../disk.ts'
 import { checkRoom } from '../disk-reserve.ts'
 import { isForeignFile } from '../foreign-files.ts'
 import { linkOrCopy } from './link.ts'
@@ -21,6 +21,13 @@ export function nodeDisk(): Disk {
     stat(path) {
       const stat = attempt('stat', path, () => fs.statSync(path))
       return { sizeBytes: stat.size, modifiedMs: stat.mtimeMs, isDirectory: stat.isDirectory() }
+    },
+    allocation(path) {
+      // Inode numbers can exceed 2^53
+      const stat = attempt('stat', path, () => fs.lstatSync(path, { bigint: true }))
+      const isDirectory = stat.isDirectory()
+      const sharedId = !isDirectory && stat.nlink > 1n ? `${stat.dev}:${stat.ino}` : null
+      return { bytes: Number(stat.blocks) * 512, isDirectory, sharedId }
     },
     list(path) {
       try {
@@ -199,11 +206,11 @@ function asBytes(buffer: Buffer): Uint8Array {
 }
 
 /** Space of the file system with this path. If the path does not exist, uses the nearest existing parent. */
-function space(path: string): { freeBytes: number; totalBytes: number } {
+function space(path: string): DiskSpace {
   for (let at = path; ; at = dirname(at)) {
     try {
-      const { bavail, blocks, bsize } = fs.statfsSync(at)
-      return { freeBytes: bavail * bsize, totalBytes: blocks * bsize }
+      const { bavail, bfree, blocks, bsize } = fs.statfsSync(at)
+      return { freeBytes: bavail * bsize, totalBytes: blocks * bsize, rootBytes: Math.max(0, bfree - bavail) * bsize }
     } catch (thrown) {
       if (errnoOf(thrown) !== 'ENOENT' || dirname(at) === at) throw thrown
     }

@@ -1,6 +1,7 @@
 // The machines of the overview, from one query over the metrics of node_exporter. A query, unlike the list of targets,
 // also finds machines whose samples arrive by remote write, and the server restricts it to the caller's tenants.
 import type { WireSample } from '../../../../protocols/http/prometheus-responses.ts'
+import { diskFullness } from '../../../../protocols/http/disk-fullness.ts'
 import { largest } from '../../graphs/extremes.ts'
 import { levelOf } from '../../alerts/severity.ts'
 import { commonLabels, type LabelSet } from '../../text.ts'
@@ -20,7 +21,7 @@ export function usageExpressions(matcher: string): Readonly<Record<Resource, str
     // `rate` would count the time before a machine's first sample as busy
     cpu: `1 - avg without (cpu, mode) (irate(node_cpu_seconds_total{mode="idle", ${matcher}}[5m]))`,
     memory: `1 - node_memory_MemAvailable_bytes{${matcher}} / node_memory_MemTotal_bytes{${matcher}}`,
-    disk: `topk without (${diskLabels.join()}) (1, 1 - node_filesystem_avail_bytes${disks} / (node_filesystem_size_bytes${disks} > 0))`,
+    disk: `topk without (${diskLabels.join()}) (1, ${diskFullness(disks)})`,
   }
 }
 
