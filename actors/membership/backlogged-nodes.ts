@@ -1,7 +1,7 @@
 // Tracks the backlogged nodes of a hive. A node spools its records on its own disk while it cannot reach NATS. After a
 // long partition, its new samples queue behind a spool that no current replica has, so no rule can read them yet
 // (src/replication/spooling/backlog-check.ts detects this). An outage of that node's targets would page nobody, so it
-// leaves its work to the others (work-assigner.ts).
+// leaves its work to the others (offered-jobs.ts).
 import type { Heartbeat } from '../../protocols/bus/heartbeat.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { NodeId } from '../../src/model/ids.ts'

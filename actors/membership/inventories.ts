@@ -7,7 +7,7 @@ import type { Bus } from '../../cluster/ports.ts'
 import { subjects, type InventoryListing } from '../../protocols/bus/subjects.ts'
 import { sendRequest, serve } from '../../cluster/messaging.ts'
 import type { Inventory } from '../../cluster/placement/node-facts.ts'
-import type { WorkItem } from '../../cluster/placement/work-owner.ts'
+import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import { inventoryOfOlder } from './older-nodes.ts'
 import { viewDeadlineMs } from './timers.ts'
 

@@ -8,7 +8,7 @@ import type { DiskReport, ScrapeTrouble, SlowPart, WorkCosts } from '../../proto
 import { DiskSpace, listsShard } from '../../cluster/placement/disk-space.ts'
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import { planShards } from '../../cluster/placement/plan-shards.ts'
-import type { WorkItem } from '../../cluster/placement/work-owner.ts'
+import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import type { ClockCheck } from './clock-check.ts'
 import type { BackloggedNodes } from './backlogged-nodes.ts'
 import type { FullNodes } from './full-nodes.ts'
@@ -82,11 +82,6 @@ export function isPlanner(membership: Pick<Membership, 'number' | 'table' | 'isA
     membership.table.nodes.find(({ number, state }) => state === 'member' && membership.isAlive(number))?.number ===
     membership.number
   )
-}
-
-/** Whether the planner may give a node work. */
-export function isFitForWork(membership: Pick<Membership, 'isAlive' | 'slowPartOf'>, node: NodeId): boolean {
-  return membership.isAlive(node) && membership.slowPartOf(node) === undefined
 }
 
 /** Whether a node has been unresponsive for so long that nothing waits for it, and others replace its replicas. */

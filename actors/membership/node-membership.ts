@@ -33,12 +33,13 @@ import { scopedBus } from './scoped-bus.ts'
 import { join, randomHex, type Joined, type MembershipOptions, type MembershipDependencies } from './joining.ts'
 import { LostTable, type FindOthers } from './lost-table.ts'
 import { Liveness } from './liveness.ts'
-import { isFitForWork, leaderOf, type KnownWork, type Membership } from './membership.ts'
+import { leaderOf, type KnownWork, type Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
 import { Planner } from './planner.ts'
 import { SlowNodes } from './slow-nodes.ts'
 import { UnreachedNodes } from './unreached-nodes.ts'
 import { WorkAssigner } from './work-assigner.ts'
+import type { IdleReason } from './working-nodes.ts'
 import type { OwnWork } from './work-share.ts'
 import { busyPollMs, heartbeatEveryMs, lostMs, partitionedMs, unresponsiveMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
@@ -144,6 +145,7 @@ export class NodeMembership implements Membership {
       ...deps,
       membership: this,
       localTable,
+      slotHolders: () => this.#assigner.nodes.slotHolders,
       weights: () => this.#assigner.weights,
       pinned: () => this.#assigner.pinnedSlots,
       isNeeded: (node) => this.#isNeeded(node),
@@ -191,7 +193,7 @@ export class NodeMembership implements Membership {
   }
 
   isTakenOver(node: NodeId): boolean {
-    return !this.#assigner.works(node)
+    return !this.#assigner.nodes.works(node)
   }
 
   get isAdmitted(): boolean {
@@ -312,8 +314,8 @@ export class NodeMembership implements Membership {
     return this.isAlive(node) ? this.#liveness.latestOf(node)?.scrapes : undefined
   }
 
-  idleReasonOf(node: ClusterNode): ReturnType<WorkAssigner['idleReasonOf']> {
-    return this.#assigner.idleReasonOf(node)
+  idleReasonOf(node: ClusterNode): IdleReason | undefined {
+    return this.#assigner.nodes.idleReasonOf(node)
   }
 
   reportSyncsBy(syncMs: () => number): void {
@@ -360,7 +362,7 @@ export class NodeMembership implements Membership {
 
   /** The checksum of a node's configuration; '' if it takes no work, undefined before its first heartbeat. */
   configurationOf(node: NodeId): string | undefined {
-    return this.#assigner.configurationOf(node)
+    return this.#assigner.nodes.configurationOf(node)
   }
 
   /** Each node's fraction of the hive's work, by the slot weights that this node knows. */
@@ -448,7 +450,8 @@ export class NodeMembership implements Membership {
   /** Distributes targets and rule groups evenly now, even if the nodes differ only slightly. */
   async rebalance(): Promise<void> {
     await this.#localTable.change((table) => {
-      const work = planWork(table, (node) => isFitForWork(this, node), this.#assigner.weights, { uneven: 0 })
+      const { nodes, weights } = this.#assigner
+      const work = planWork(table, (node) => nodes.slotHolders.includes(node), weights, { uneven: 0 })
       return work === table.work ? null : { work }
     }, changeDeadlineMs)
   }
@@ -556,7 +559,7 @@ export class NodeMembership implements Membership {
   #describeLiveNodes(): string {
     return this.table.nodes
       .filter(({ number }) => this.isAlive(number))
-      .map(({ number }) => `${number}:${this.#assigner.works(number)}`)
+      .map(({ number }) => `${number}:${this.#assigner.nodes.works(number)}`)
       .join()
   }
 

@@ -1,7 +1,7 @@
 // Shares work with older nodes during an upgrade. Releases up to 0.3 place targets by their full keys. Nodes of 0.1
 // also have no inventories, and share work only with nodes that send the same checksum of the configuration.
 import type { Inventory } from '../../cluster/placement/node-facts.ts'
-import { groupItem, targetItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
+import { groupItem, targetItem, type WorkItem } from '../../cluster/placement/work-item.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { channels, statusSubject, type Channel } from '../../protocols/bus/control.ts'
 import type { Heartbeat, SentHeartbeat } from '../../protocols/bus/heartbeat.ts'

@@ -12,7 +12,7 @@ import { assertPlan } from '../../protocols/bus/table-invariants.ts'
 import type { MembershipDependencies } from './joining.ts'
 import type { LocalTable } from './local-table.ts'
 import { isEstablished } from './member-machine.ts'
-import { diskSpaceOf, isFitForWork, isLost, isPlanner, plannedRows, type Membership } from './membership.ts'
+import { diskSpaceOf, isLost, isPlanner, plannedRows, type Membership } from './membership.ts'
 import { heartbeatEveryMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 
@@ -20,6 +20,8 @@ export type PlannerDependencies = Pick<MembershipDependencies, 'clock' | 'logger
   Readonly<{
     membership: Membership
     localTable: LocalTable
+    /** The nodes that may get slots of work. */
+    slotHolders: () => readonly NodeId[]
     weights: () => SlotWeights
     /** The slots that must not move for the sake of balance. */
     pinned: () => ReadonlySet<number>
@@ -74,7 +76,7 @@ export class Planner {
 
   /** What a plan depends on, as a string that is easy to compare. */
   #describeInputs(): string {
-    const { membership, pinned, isNeeded } = this.#deps
+    const { membership, slotHolders, pinned, isNeeded } = this.#deps
     const { table } = membership
     const space = diskSpaceOf(membership)
 
@@ -84,7 +86,15 @@ export class Planner {
     const slow = table.nodes.map(({ number }) => membership.slowPartOf(number))
     const starting = table.nodes.map(({ number }) => this.#isStarting(number))
     const heldDrains = table.nodes.filter(({ number, state }) => state === 'draining' && isNeeded(number))
-    return [table.revision, pinned().size, heldDrains.length, ...liveness, ...slow, ...starting].join()
+    return [
+      table.revision,
+      pinned().size,
+      heldDrains.length,
+      ...liveness,
+      ...slow,
+      ...starting,
+      ...slotHolders(),
+    ].join()
   }
 
   get #mayPlan(): boolean {
@@ -103,14 +113,14 @@ export class Planner {
 
   /** The next change of the table that improves the distribution of shards and work; null if none is needed. */
   #next(table: ClusterTable): Partial<ClusterTable> | null {
-    const { membership, weights, pinned, isNeeded } = this.#deps
+    const { membership, slotHolders, weights, pinned, isNeeded } = this.#deps
     const isAlive = (node: NodeId): boolean => membership.isAlive(node)
     const space = diskSpaceOf(membership, table)
     const hasFiles = (node: NodeId, shard: ShardId): boolean => space.hasFiles(node, shard)
     const planned = markLost(plannedRows(membership, table, this.#isStarting), isAlive, this.#isThere)
     const rows = planPartial(table, planned, isAlive, this.#isThere, hasFiles, this.#isStarting)
     assertPlan(table, rows, this.#isThere)
-    const work = planWork(table, (node) => isFitForWork(membership, node), weights(), { pinned: pinned() })
+    const work = planWork(table, (node) => slotHolders().includes(node), weights(), { pinned: pinned() })
 
     const isDrained = ({ number, state }: ClusterNode): boolean =>
       state === 'draining' &&

@@ -5,7 +5,7 @@
 // from this node's for two rounds, and then at most once per round, however quickly the targets change.
 import { sendRequest } from '../../cluster/messaging.ts'
 import type { Inventory, MissingTargets } from '../../cluster/placement/node-facts.ts'
-import type { WorkItem } from '../../cluster/placement/work-owner.ts'
+import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { subjects } from '../../protocols/bus/subjects.ts'
 import { PromhiveError } from '../../src/base/errors.ts'

@@ -9,13 +9,8 @@
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { candidatesOf, type NodeFacts } from '../../cluster/placement/node-facts.ts'
-import {
-  hasDifferentKeys,
-  isPinned,
-  ownerOf,
-  type Assignment,
-  type WorkItem,
-} from '../../cluster/placement/work-owner.ts'
+import type { WorkItem } from '../../cluster/placement/work-item.ts'
+import { hasDifferentKeys, isPinned, ownerOf, type Assignment } from '../../cluster/placement/work-owner.ts'
 import { ownerText } from '../../cluster/placement/owner-texts.ts'
 import type { ScrapeDuty, WorkShare } from './membership.ts'
 import { heartbeatEveryMs } from './timers.ts'

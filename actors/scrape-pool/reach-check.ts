@@ -8,7 +8,7 @@
 // Such an extra request is a probe, and nodes name its target by a key hash. A failed scrape is suspicious if this
 // node's own network may be the cause (failed-scrapes.ts).
 import { sendRequest, serve } from '../../cluster/messaging.ts'
-import { targetItem } from '../../cluster/placement/work-owner.ts'
+import { targetItem } from '../../cluster/placement/work-item.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import type { ScrapeTrouble } from '../../protocols/bus/heartbeat.ts'
 import { subjects, type ProbeResult } from '../../protocols/bus/subjects.ts'

@@ -1,7 +1,7 @@
 // The targets of one discovered group after relabelling. Every node of a hive relabels all targets, because their
 // labels decide who owns them. But it keeps only the hashes of a target that another node owns, and relabels that
 // target again if it takes it over.
-import type { WorkItem } from '../../cluster/placement/work-owner.ts'
+import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import type { Labels } from '../../src/model/labels.ts'
 import type { TargetGroup } from '../../src/model/target-group.ts'
 import type { JobDependencies } from '../../src/scrape/dependencies.ts'

@@ -29,11 +29,9 @@ export type Absence = 'left' | 'down' | 'unheard' | 'not-ready' | 'wrong-clock' 
  */
 export type MissingTargets = ReadonlyMap<number, 'unknown' | 'removed'>
 
-export type NodeFacts = Readonly<{
+/** The facts that hold for any kind of work. */
+export type NodeCondition = Readonly<{
   number: NodeId
-  name: string
-  /** The host in its address. */
-  host: string
   /** Undefined if it offers to work. */
   absence?: Absence | undefined
   /** Whether it can store no samples. It still offers to work while no other node can. */
@@ -41,21 +39,34 @@ export type NodeFacts = Readonly<{
   /** Whether it has taken no work for longer than a restart lasts. */
   isOverdue?: boolean
   isSlow?: boolean
-  /** Whether it runs a release up to 0.7, which decides without `isOverdue`, `isSlow` and `missingTargets`. */
-  isOlder?: boolean
-  missingTargets?: MissingTargets | undefined
-  /** Null while all nodes have the same configuration. */
-  inventory: Inventory | null
-  /** Jobs of which it may not know or reach all targets, or that it leaves to others because of its backlog. */
-  failingJobs: readonly string[]
 }>
 
+export type NodeFacts = NodeCondition &
+  Readonly<{
+    name: string
+    /** The host in its address. */
+    host: string
+    /** Whether it runs a release up to 0.7, which decides without `isOverdue`, `isSlow` and `missingTargets`. */
+    isOlder?: boolean
+    missingTargets?: MissingTargets | undefined
+    /** Null while all nodes have the same configuration. */
+    inventory: Inventory | null
+    /** Jobs of which it may not know or reach all targets, or that it leaves to others because of its backlog. */
+    failingJobs: readonly string[]
+  }>
+
 /** The nodes that take work. Full nodes count only if there are no others, so that rules are still evaluated. */
-export function candidatesOf<Node extends Pick<NodeFacts, 'absence' | 'isFull'>>(
-  nodes: readonly Node[],
-): readonly Node[] {
+export function candidatesOf<Node extends NodeCondition>(nodes: readonly Node[]): readonly Node[] {
   const present = nodes.filter(({ absence }) => absence === undefined)
   return preferring(present, ({ isFull }) => isFull !== true)
+}
+
+/**
+ * Whether the planner gives a node slots of work. A node that responds but takes no work keeps its slots: others stand
+ * in for it without a change of the table, and it gets the same items back.
+ */
+export function mayHoldSlots({ absence, isSlow }: NodeCondition): boolean {
+  return absence !== 'left' && absence !== 'down' && isSlow !== true
 }
 
 /** The nodes that pass the test, or all if none does. */

@@ -57,19 +57,19 @@ export function workShares({ work }: ClusterTable, weights: readonly number[]): 
  * Reassigns the slots of nodes that are down or draining. Then balances the rule groups, the targets, and the number of
  * slots, which decides where new work lands. Each step leaves the slots of the earlier ones alone, so targets that come
  * and go never move a rule group.
- * @param isAlive false for nodes that have been unresponsive or slow for some seconds.
+ * @param mayHoldSlots see node-facts.ts.
  * @param uneven the fraction by which a node's load may differ from the average.
  * @param pinned slots that do not move for the sake of balance.
  * @returns the owner of each slot; the same array if there is nothing to do.
  */
 export function planWork(
   table: ClusterTable,
-  isAlive: (node: number) => boolean,
+  mayHoldSlots: (node: number) => boolean,
   { groups, targets }: SlotWeights,
   { uneven = unevenMax, pinned = new Set() }: Readonly<{ uneven?: number; pinned?: ReadonlySet<number> }> = {},
 ): readonly number[] {
   const nodes = table.nodes
-    .filter(({ number, state }) => state === 'member' && isAlive(number))
+    .filter(({ number, state }) => state === 'member' && mayHoldSlots(number))
     .map(({ number }) => number)
   if (nodes.length === 0) return table.work
 

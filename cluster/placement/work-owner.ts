@@ -4,70 +4,10 @@
 // A local target, such as localhost:9100, is another program on each machine. No other machine scrapes it, because the
 // samples of two machines would meet in one series. A stand-in only records that it is down.
 import type { NodeId } from '../../src/model/ids.ts'
-import { labelValue, type Labels } from '../../src/model/labels.ts'
-import { isLoopbackUrl, isProbeUrl } from '../../src/model/net/url.ts'
 import { lacksKey, placementOf } from './item-versions.ts'
 import { candidatesOf, preferring, type Absence, type NodeFacts } from './node-facts.ts'
-import { hashOf, mixed, standIn } from './plan-work.ts'
-
-/** Something that one node does for the whole hive. */
-export type WorkItem = Readonly<{
-  /**
-   * Selects the slot. A target's key is its URL and labels. Options such as the interval are left out, so that a change
-   * to them does not move the target away from the node that knows its series.
-   */
-  keyHash: number
-  /** Of a target: the hash of its full key, which adds the options. Releases up to 0.3 select the slot by it. */
-  fullKeyHash?: number
-  /** Identifies the item across configurations; null if every node can do it, whatever its configuration. */
-  nameHash: number | null
-  /** The scrape job of a target; otherwise ''. */
-  job: string
-  /** Whether two nodes must not do it at the same time. */
-  isExclusive: boolean
-  /** Of a loopback or local target: the host in its label `instance`. */
-  machine?: string
-  /** Of a local target: what ties it to a machine. */
-  local?: 'loopback' | 'socket'
-}>
-
-/** @param isSameEverywhere whether its loopback address gives the same samples on every machine. */
-export function targetItem(
-  job: string,
-  { url, labels, key, unixSocket = '' }: Readonly<{ url: string; labels: Labels; key: string; unixSocket?: string }>,
-  isSameEverywhere = false,
-): WorkItem {
-  // The address is usually in both the URL and `instance`, and text that occurs twice cancels out in the low bits of
-  // FNV-1a
-  const keyHash = mixed(hashOf([url, ...labels].join('\xff')))
-  const item = { keyHash, fullKeyHash: hashOf(key), nameHash: hashOf(`${job}\xff${url}`), job, isExclusive: false }
-
-  const isLoopback = isLoopbackUrl(url)
-  // A probe, such as one by a local blackbox exporter, reports on another host, so it is not tied to a machine
-  if ((!isLoopback && unixSocket === '') || isProbeUrl(url)) return item
-
-  const machine = labelValue(labels, 'instance').replace(/:\d+$/, '')
-  if (!isLoopback) return { ...item, machine, local: 'socket' }
-  return isSameEverywhere ? { ...item, machine } : { ...item, machine, local: 'loopback' }
-}
-
-/** The item as releases up to 0.3 place it. */
-export function withFullKey(item: WorkItem): WorkItem {
-  return { ...item, keyHash: item.fullKeyHash ?? item.keyHash }
-}
-
-/**
- * Groups are identified by the base name of their file, because nodes may keep their files in different directories.
- */
-export function groupItem({ file, name }: Readonly<{ file: string; name: string }>): WorkItem {
-  const hash = hashOf(`${file.slice(file.lastIndexOf('/') + 1)};${name}`)
-  return { keyHash: hash, nameHash: hash, job: '', isExclusive: true }
-}
-
-/** A task that does not depend on the configuration. */
-export function taskItem(name: string): WorkItem {
-  return { keyHash: hashOf(name), nameHash: null, job: '', isExclusive: false }
-}
+import { standIn } from './plan-work.ts'
+import { withFullKey, type WorkItem } from './work-item.ts'
 
 /** All that ownership depends on. */
 export type Assignment = Readonly<{

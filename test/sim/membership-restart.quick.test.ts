@@ -7,7 +7,7 @@ import { simulatedClock } from '../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { simulatedRandom } from '../../src/ports/simulated/random.ts'
 import { simulatedNats } from '../../cluster/simulated/nats.ts'
-import { taskItem } from '../../cluster/placement/work-owner.ts'
+import { taskItem } from '../../cluster/placement/work-item.ts'
 import { NodeMembership } from '../../actors/membership/node-membership.ts'
 
 it.each([

@@ -4,7 +4,7 @@
 import { currentNodes, otherNodes } from '../../../protocols/http/node-states.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { hashOf } from '../../../cluster/placement/plan-work.ts'
-import type { WorkItem } from '../../../cluster/placement/work-owner.ts'
+import type { WorkItem } from '../../../cluster/placement/work-item.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import { subjects, type SetupSummary } from '../../../protocols/bus/subjects.ts'
 import { publish, subscribe } from '../../../cluster/messaging.ts'

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { NodeMembership } from '../../../actors/membership/node-membership.ts'
-import { groupItem, targetItem } from '../../../cluster/placement/work-owner.ts'
+import { groupItem, targetItem } from '../../../cluster/placement/work-item.ts'
 import { simulatedNats } from '../../../cluster/simulated/nats.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'

@@ -1,6 +1,7 @@
 // `ownerOf` over all combinations of facts. Node 1 has the slot, and is the machine of the local target.
 import { expect, it } from 'vitest'
-import { ownerOf, targetItem } from '../../../cluster/placement/work-owner.ts'
+import { targetItem } from '../../../cluster/placement/work-item.ts'
+import { ownerOf } from '../../../cluster/placement/work-owner.ts'
 
 const itemAt = (host, rest = {}) => targetItem('j', { url: `http://${host}/`, labels: [], key: '', ...rest })
 const remote = itemAt('app')

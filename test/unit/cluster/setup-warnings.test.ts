@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { targetItem } from '../../../cluster/placement/work-owner.ts'
+import { targetItem } from '../../../cluster/placement/work-item.ts'
 import { simulatedNats } from '../../../cluster/simulated/nats.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'

@@ -1,7 +1,8 @@
 // The slots of targets.
 import { expect, it } from 'vitest'
 import { standIn, workSlots } from '../../../cluster/placement/plan-work.ts'
-import { groupItem, hasDifferentKeys, ownerOf, targetItem, taskItem } from '../../../cluster/placement/work-owner.ts'
+import { groupItem, targetItem, taskItem } from '../../../cluster/placement/work-item.ts'
+import { hasDifferentKeys, ownerOf } from '../../../cluster/placement/work-owner.ts'
 
 const nodeOf = (assignment, item) => ownerOf(assignment, item).node
 const keyHashOf = (address, key = '') =>

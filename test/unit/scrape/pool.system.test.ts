@@ -1,6 +1,6 @@
 // A whole pool under a virtual clock: slots, staleness, reloads, limits, leaving and returning targets.
 import { describe, expect, it, vi } from 'vitest'
-import { targetItem } from '../../../cluster/placement/work-owner.ts'
+import { targetItem } from '../../../cluster/placement/work-item.ts'
 import { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
 import { targetsPerStep } from '../../../actors/scrape-pool/pool.ts'
 import { Pauses } from '../../../actors/runtime/pauses.ts'

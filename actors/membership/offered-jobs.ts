@@ -1,0 +1,48 @@
+// The jobs that a working node offers to the others, because they can do them better. The node stays a candidate, and
+// so keeps the items that no other node has. Heartbeats carry these jobs in the field `unseen`.
+import type { NodeId } from '../../src/model/ids.ts'
+import type { BackloggedNodes } from './backlogged-nodes.ts'
+import type { Liveness } from './liveness.ts'
+import type { KnownWork, Membership } from './membership.ts'
+
+type OfferedJobsDependencies = Readonly<{
+  node: Pick<Membership, 'number' | 'isPartitioned'>
+  liveness: Pick<Liveness, 'latestOf'>
+  backlogged: Pick<BackloggedNodes, 'has'>
+  known: () => KnownWork
+  /** The nodes that take work. */
+  candidates: () => readonly NodeId[]
+}>
+
+export class OfferedJobs {
+  readonly #deps: OfferedJobsDependencies
+
+  constructor(deps: OfferedJobsDependencies) {
+    this.#deps = deps
+  }
+
+  /**
+   * For this node's next heartbeat: the jobs whose targets it fails to discover or reach. While its new samples wait
+   * behind its spool, it adds every job that a node without such a backlog can do. Rule groups have the job ''.
+   */
+  get own(): readonly string[] {
+    const { node, backlogged, candidates } = this.#deps
+    const known = this.#deps.known()
+    const failing = known.failingJobs()
+    if (!backlogged.has(node.number)) return failing
+
+    const others = candidates().filter((other) => !backlogged.has(other))
+    const jobs = new Set([...known.targets(), ...known.groups()].map(({ job }) => job))
+    const possibleElsewhere = [...jobs].filter((job) => others.some((other) => !this.of(other).includes(job)))
+    return [...new Set([...failing, ...possibleElsewhere])]
+  }
+
+  of(number: NodeId): readonly string[] {
+    const { node, liveness } = this.#deps
+    const announced = liveness.latestOf(number)?.unseen ?? []
+    if (number !== node.number) return announced
+
+    // A partitioned node cannot announce further jobs, so it gives up only those that its last heartbeat listed
+    return node.isPartitioned ? this.own.filter((job) => announced.includes(job)) : this.own
+  }
+}

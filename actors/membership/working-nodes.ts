@@ -1,0 +1,136 @@
+// Knows which nodes take work (the candidates), why each other node does not, and since when. All reasons for which a
+// whole node loses its work meet here. For single jobs, see offered-jobs.ts.
+import { candidatesOf, mayHoldSlots, type Absence, type NodeCondition } from '../../cluster/placement/node-facts.ts'
+import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
+import { hasLeft } from '../../protocols/http/node-states.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import type { BackloggedNodes } from './backlogged-nodes.ts'
+import type { FullNodes } from './full-nodes.ts'
+import type { Liveness } from './liveness.ts'
+import type { Membership } from './membership.ts'
+import { heartbeatEveryMs, lostMs, unresponsiveMs } from './timers.ts'
+import type { UnreachedNodes } from './unreached-nodes.ts'
+
+export type LocalNode = Pick<Membership, 'number' | 'table' | 'fence' | 'isPartitioned' | 'slowPartOf'>
+
+export type WorkingNodesDependencies = Readonly<{
+  clock: Clock
+  liveness: Liveness
+  /** The nodes that were found dead by HTTP during a NATS outage. */
+  unreached: Pick<UnreachedNodes, 'has' | 'idleMs'>
+  /** The nodes that have no disk space for samples. */
+  full: Pick<FullNodes, 'has'>
+  /** The nodes whose new samples wait behind their spool. */
+  backlogged: Pick<BackloggedNodes, 'has' | 'hear' | 'poll'>
+}>
+
+export type IdleReason = Absence | 'backlogged'
+
+/** A node that crashes may lose the samples of its last moments, because writes are batched. */
+export const unwrittenMs = 3_000
+
+export class WorkingNodes {
+  /** The checksum of the configuration that this node has applied; '' while it starts. */
+  appliedChecksum = ''
+  readonly #node: LocalNode
+  readonly #deps: WorkingNodesDependencies
+  /** For each node that is known to take no work: since when, by the monotonic clock. */
+  #idleSinceMs = new Map<NodeId, number>()
+
+  constructor(node: LocalNode, deps: WorkingNodesDependencies) {
+    this.#node = node
+    this.#deps = deps
+  }
+
+  get candidates(): NodeId[] {
+    return candidatesOf(this.#conditions).map(({ number }) => number)
+  }
+
+  /** The nodes to which the planner may give slots of work. */
+  get slotHolders(): NodeId[] {
+    return this.#conditions.filter(mayHoldSlots).map(({ number }) => number)
+  }
+
+  get #conditions(): NodeCondition[] {
+    return this.#node.table.nodes.map((node) => this.conditionOf(node))
+  }
+
+  conditionOf(node: ClusterNode): NodeCondition {
+    const { number } = node
+    const nowMs = this.#deps.clock.monotonicMs()
+    const idleMs = nowMs - (this.#idleSinceMs.get(number) ?? nowMs)
+    return {
+      number,
+      absence: this.#absenceOf(node),
+      isFull: this.#deps.full.has(number),
+      isOverdue: hasLeft(node) || idleMs >= lostMs,
+      isSlow: this.#node.slowPartOf(number) !== undefined,
+    }
+  }
+
+  /** The checksum of a node's configuration; '' if it takes no work, undefined before its first heartbeat. */
+  configurationOf(node: NodeId): string | undefined {
+    return node === this.#node.number ? this.ownChecksum : this.#deps.liveness.latestOf(node)?.checksum
+  }
+
+  /**
+   * The checksum of this node's configuration; '' if it takes no work, because it is starting, is fenced or has a wrong
+   * clock.
+   */
+  get ownChecksum(): string {
+    return this.#node.fence !== null || this.#deps.liveness.clocks.problem !== null ? '' : this.appliedChecksum
+  }
+
+  /** Whether a node is neither dead nor shutting down. */
+  works(node: NodeId): boolean {
+    return !this.#deps.unreached.has(node) && this.#deps.liveness.idleMs(node) <= unresponsiveMs
+  }
+
+  #absenceOf(node: ClusterNode): Absence | undefined {
+    const { number } = node
+    if (hasLeft(node)) return 'left'
+    if (!this.works(number)) return 'down'
+
+    const checksum = this.configurationOf(number)
+    // A node without a heartbeat so far is assumed to take work, unless this node receives no heartbeats at all
+    if (checksum === undefined) return this.#node.isPartitioned ? 'unheard' : undefined
+    if (checksum !== '') return undefined
+
+    if (this.#deps.full.has(number)) return 'full'
+    return this.#deps.liveness.clocks.isWrong(number) ? 'wrong-clock' : 'not-ready'
+  }
+
+  /** Notes which nodes are idle. To be called with every heartbeat. */
+  poll(): void {
+    const { clock, unreached, full } = this.#deps
+    const { candidates } = this
+    // Without NATS, a node may have returned since its last heartbeat, so only the polls by HTTP count
+    const isCertain = (node: NodeId): boolean => !this.#node.isPartitioned || unreached.has(node) || full.has(node)
+
+    const idle = this.#node.table.nodes.filter(({ number }) => !candidates.includes(number) && isCertain(number))
+    const nowMs = clock.monotonicMs()
+    this.#idleSinceMs = new Map(idle.map(({ number }) => [number, this.#idleSinceMs.get(number) ?? nowMs]))
+  }
+
+  /** Why the new samples of a node do not reach the hive's rules; undefined if they do, or if that is unknown. */
+  idleReasonOf(node: ClusterNode): IdleReason | undefined {
+    const { full, backlogged } = this.#deps
+    if (this.#idleSinceMs.has(node.number)) return full.has(node.number) ? 'full' : this.#absenceOf(node)
+    return backlogged.has(node.number) ? 'backlogged' : undefined
+  }
+
+  /** The wall time from which a node that has just stopped working may have left gaps; Infinity for other nodes. */
+  stoppedMs(node: NodeId): number {
+    const idleMs = Math.max(this.#deps.liveness.idleMs(node), this.#deps.unreached.idleMs(node))
+    // The node is either still working, or has been gone for too long to make up for its gaps
+    if (idleMs <= 2 * heartbeatEveryMs || idleMs >= lostMs) return Infinity
+
+    const nowMs = this.#deps.clock.nowMs()
+    // If this process was suspended, heartbeats arrived late, and the other node stopped earlier than their arrival
+    // suggests.
+    const lastSignMs = this.#deps.liveness.lastSignMs(node)
+    const recentSignMs = nowMs - lastSignMs < lostMs ? lastSignMs : Infinity
+    return Math.min(nowMs - idleMs, recentSignMs) - unwrittenMs
+  }
+}
