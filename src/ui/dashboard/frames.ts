@@ -28,6 +28,8 @@ export type Field = Readonly<{
   steps?: readonly number[]
   /** Whether calculations read empty cells as 0 instead of NaN, as Grafana does after some transformations. */
   isEmptyZero?: boolean
+  /** For a bucket of native histograms: its upper bound. Unlike a classic bucket, it excludes the lower ones. */
+  nativeBound?: number
 }>
 export type Frame = Readonly<{ /** Letter of its query. */ ref: string; fields: readonly Field[] }>
 
@@ -75,14 +77,22 @@ export function framesOf(
       ],
     }
   }
-  if (!series.some((one) => histogramsOf(one).length > 0)) return series.map(frameOf)
 
-  const floats = series.filter((one) => one.column ?? one.values ?? one.value)
-  const buckets = bucketsOf(series, request, times)
-  if (panelKind !== 'heat' && query.format !== 'heatmap') return [...floats.map(frameOf), ...buckets]
+  // A heat map subtracts classic buckets itself, because it also adds up the histograms of several queries
+  const subtractsBuckets = query.format === 'heatmap' && panelKind !== 'heat'
+  if (!series.some((one) => histogramsOf(one).length > 0)) {
+    const frames = series.map(frameOf)
+    return subtractsBuckets && frames.every(isClassicBucket) ? nonCumulative(frames) : frames
+  }
 
-  // A heat map shows buckets only. Classic ones are converted here, because native ones are not cumulative
-  return [...nonCumulative(floats.filter(({ metric }) => 'le' in metric).map(frameOf)), ...buckets]
+  const floats = series.filter((one) => one.column ?? one.values ?? one.value).map(frameOf)
+  const classic = floats.filter(isClassicBucket)
+  const native = bucketsOf(series, request, times)
+  if (panelKind === 'heat') return [...classic, ...native]
+  if (!subtractsBuckets) return [...floats, ...native]
+
+  const others = floats.filter((frame) => !isClassicBucket(frame))
+  return [...others, ...summedByBound([...nonCumulative(classic), ...native])]
 }
 
 /** Removes the steps at which a series has no sample. Grafana's transformations and single values never see them. */
@@ -116,15 +126,34 @@ export function withPadding(frame: Frame): Frame {
   return { ...frame, fields: frame.fields.map(padded) }
 }
 
-/**
- * Converts the cumulative buckets of classic histograms to counts per bucket, ordered and named by their `le`. Changes
- * nothing unless all frames are buckets.
- */
-export function nonCumulative(frames: readonly Frame[]): readonly Frame[] {
-  const labelsOf = ({ fields }: Frame): LabelSet => fields[1]!.labels
-  if (!frames.every((frame) => 'le' in labelsOf(frame))) return frames
+const labelsOf = ({ fields }: Frame): LabelSet => fields[1]!.labels
+const isClassicBucket = (frame: Frame): boolean => 'le' in labelsOf(frame)
+const boundOf = (frame: Frame): number => frame.fields[1]!.nativeBound ?? numberOf(labelsOf(frame)['le']!)!
 
-  const boundOf = (frame: Frame): number => numberOf(labelsOf(frame)['le']!)!
+/** Adds up the buckets that have the same upper bound, and orders them by it. */
+function summedByBound(buckets: readonly Frame[]): readonly Frame[] {
+  const ordered = buckets.toSorted((a, b) => boundOf(a) - boundOf(b))
+
+  return Array.from(Map.groupBy(ordered, boundOf).values(), (same) => {
+    const { times, columns } = joined(same)
+    const values = times.map((_, i) => {
+      const counts = columns.map((column) => column[i]).filter((count) => typeof count === 'number')
+      return counts.length === 0 ? null : counts.reduce((sum, count) => sum + count)
+    })
+
+    const { ref, fields } = same[0]!
+    return {
+      ref,
+      fields: [
+        { ...fields[0]!, values: times },
+        { ...fields[1]!, values },
+      ],
+    }
+  })
+}
+
+/** Converts the cumulative buckets of classic histograms to counts per bucket, ordered and named by their `le`. */
+function nonCumulative(frames: readonly Frame[]): readonly Frame[] {
   return [...Map.groupBy(frames, (frame) => seriesText(labelsOf(frame), new Set(['le']))).values()].flatMap((buckets) =>
     buckets
       .sort((a, b) => boundOf(a) - boundOf(b))
@@ -163,7 +192,10 @@ function bucketsOf(
     .sort(([a], [b]) => Number(a.replace('Inf', 'Infinity')) - Number(b.replace('Inf', 'Infinity')))
     .map(([upper, values]) => ({
       ref: query.ref,
-      fields: [time, { name: 'Value', kind: 'number', values, labels: {}, legend: upper }],
+      fields: [
+        time,
+        { name: 'Value', kind: 'number', values, labels: {}, legend: upper, nativeBound: numberOf(upper)! },
+      ],
     }))
 }
 

@@ -14,7 +14,8 @@ type Heat = Readonly<{
 
 /** One series of the result. */
 type Bucket = Readonly<{
-  /** The upper bound, from the label `le` or the name. NaN if there is none. */
+  kind: 'classic' | 'native' | 'other'
+  /** The upper bound. Other series than buckets may have one as their name, or else it is NaN. */
   edge: number
   /** False for infinity, and if the number is only the beginning of a name such as `2xx`. */
   isNumeric: boolean
@@ -30,6 +31,11 @@ const rangeCount = 24
 const edgeOf = (name: string): number => (/\binf(inity)?\b/i.test(name) ? Infinity : Number.parseFloat(name))
 const countOf = (value: unknown): number => (typeof value === 'number' && Number.isFinite(value) ? value : 0)
 const byEdge = (a: Bucket, b: Bucket): number => a.edge - b.edge
+
+function kindOf({ nativeBound, labels }: Item['field']): Bucket['kind'] {
+  if (nativeBound !== undefined) return 'native'
+  return 'le' in labels ? 'classic' : 'other'
+}
 
 const summedByEdge = (buckets: readonly Bucket[]): Bucket[] =>
   Array.from(Map.groupBy(buckets, ({ edge }) => edge).values(), (same) =>
@@ -51,7 +57,17 @@ function nonCumulative(buckets: readonly Bucket[]): readonly Bucket[] {
       below = totals
     }
   }
-  return summedByEdge(all)
+  return all
+}
+
+/** Makes one row for each bound, if all series are buckets. */
+function combined(rows: readonly Bucket[], hasHeatmapFormat: boolean): readonly Bucket[] {
+  const { classic = [], native = [], other = [] } = Object.groupBy(rows, ({ kind }) => kind)
+
+  // Classic buckets include all lower ones. These are subtracted if the query's format asks for it, and beside native
+  // buckets, with which they could not be compared otherwise
+  const subtractsBuckets = hasHeatmapFormat || native.length > 0
+  return subtractsBuckets && other.length === 0 ? summedByEdge([...nonCumulative(classic), ...native]) : rows
 }
 
 export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>): Heat {
@@ -69,23 +85,21 @@ export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>):
     const { le, ...labels } = field.labels
     const name = le === '+Inf' ? le : (nameOf.get(field) ?? '')
     const histogram = JSON.stringify([frame.ref, labels])
+    const bound = String(field.nativeBound ?? le ?? name)
     return {
-      edge: edgeOf(le ?? name),
-      isNumeric: Number.isFinite(Number(le ?? name)),
+      kind: kindOf(field),
+      edge: edgeOf(bound),
+      isNumeric: Number.isFinite(Number(bound)),
       name,
       histogram,
       counts: columns[i]!.map(countOf),
     }
   })
 
-  // Prometheus' `le` buckets include all lower ones. The query format `heatmap` asks to subtract these
   const hasBounds = rows.every(({ edge }) => !Number.isNaN(edge))
   if (hasBounds) rows.sort(byEdge)
-  const isCumulative =
-    hasBounds &&
-    fields.every(({ field }) => 'le' in field.labels) &&
-    panel.queries.some(({ format }) => format === 'heatmap')
-  const buckets = isCumulative ? nonCumulative(rows) : rows
+  const hasHeatmapFormat = panel.queries.some(({ format }) => format === 'heatmap')
+  const buckets = hasBounds ? combined(rows, hasHeatmapFormat) : rows
 
   const own = buckets.map(({ edge, isNumeric, name, counts }) => ({
     name: hasBounds && isNumeric ? withUnit(edge, unit) : name,

@@ -2,7 +2,7 @@
 // run.
 import type { PanelData, PanelKind } from '../../../../protocols/http/dashboards.ts'
 import { itemsOf, requestPatterns, type Item } from '../fields.ts'
-import { framesOf, nonCumulative, withPadding, type Frame } from '../frames.ts'
+import { framesOf, withPadding, type Frame } from '../frames.ts'
 import { settlePatterns } from '../patterns/patterns.ts'
 import type { PanelRequest } from '../queries.ts'
 import type { QueryResponse } from '../requests.ts'
@@ -16,11 +16,7 @@ export async function preparedFrames(
   answers: readonly (QueryResponse & Readonly<{ request: PanelRequest }>)[],
 ): Promise<Readonly<{ frames: readonly Frame[]; untransformed: readonly Frame[]; items: readonly Item[] }>> {
   const hasSeveralTables = panel.queries.filter(({ format, isHidden }) => format === 'table' && !isHidden).length > 1
-  const untransformed = answers.flatMap(({ request, data }) => {
-    const frames = framesOf(request, data, hasSeveralTables, panel.kind)
-    // A heat map subtracts the buckets itself, because it also adds up histograms with different bounds
-    return request.query.format === 'heatmap' && panel.kind !== 'heat' ? nonCumulative(frames) : frames
-  })
+  const untransformed = answers.flatMap(({ request, data }) => framesOf(request, data, hasSeveralTables, panel.kind))
 
   // Few panels have transformations, so their code is loaded separately
   const tables = panel.transformations.length > 0 ? await import('../transformations/tables.ts') : null
