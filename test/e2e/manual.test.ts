@@ -74,6 +74,7 @@ describe.skipIf(missing !== '')(`the manual ${missing}`, { timeout: 120_000 }, (
 
     expect(await text('manual/')).toContain('(manual?page=runbook)')
     expect(await text('manual?page=migration')).toMatch(/^# Migration/)
+    expect(await text('manual?page=nats-subjects')).toContain('## NATS subjects')
     expect((await get('manual?page=none')).status).toBe(404)
     expect((await get('manual?page=../../../../README')).status).toBe(404)
     expect((await fetch(`${urls[program]}/manual/search.json`)).status).toBe(401)

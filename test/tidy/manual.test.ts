@@ -6,7 +6,7 @@ import { parse } from 'yaml'
 import { manualTopics } from '../../protocols/http/manual-topics.ts'
 import { contentsPage } from '../../protocols/http/manual.ts'
 import { groupsOf, indexPath } from '../../src/cli/build/manual/contents.ts'
-import { collectPages } from '../../src/cli/build/manual/pages.ts'
+import { collectPages, mergedPages } from '../../src/cli/build/manual/pages.ts'
 import { sectionsOf } from '../../src/cli/build/manual/write.ts'
 import { heartbeatRules, machineRules, siteRules } from '../../src/cli/init/starter-rules.ts'
 import { searchOf } from '../../src/ui/pages/manual/search-index.ts'
@@ -40,6 +40,14 @@ it('the navigation has all pages of docs/', () => {
 
 it('notices and the trial link to sections that exist', () => {
   expect(deadOf(Object.values(manualTopics))).toEqual([])
+})
+
+it.each([
+  ['nats-subjects', 'nats-subjects'],
+  ['nats-subjects', 'permissions'],
+  ['internals/notification-sizes', 'sizes-of-notifications'],
+])('the former address %s#%s still has its heading', (name, anchor) => {
+  expect(deadOf([`${mergedPages.get(name)}#${anchor}`])).toEqual([])
 })
 
 const thresholds = { diskPercent: 90, downAfterMs: 300_000 }

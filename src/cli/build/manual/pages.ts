@@ -17,6 +17,12 @@ export type Collected = Readonly<{
   deadLinks: readonly string[]
 }>
 
+/** Former pages, each with the page that now has its headings. Their addresses show that page. */
+export const mergedPages: ReadonlyMap<string, string> = new Map([
+  ['nats-subjects', 'nats'],
+  ['internals/notification-sizes', 'receivers'],
+])
+
 export function collectPages(root: string): Collected {
   const pagePaths = new Set(['README.md', ...globSync('docs/**/*.md', { cwd: root }).sort()])
   const files = new Set<string>()

@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib'
 import { contentsPage, type ManualContents, type ManualSection } from '../../../../protocols/http/manual.ts'
 import { manifestOf } from '../licences.ts'
 import { contentsMarkdown, groupsOf, indexPath } from './contents.ts'
-import { collectPages, type Collected } from './pages.ts'
+import { collectPages, mergedPages, type Collected } from './pages.ts'
 
 export function writeManual(root: string, target: string): void {
   const write = (path: string, content: string | Uint8Array): void => {
@@ -26,7 +26,8 @@ export function writeManual(root: string, target: string): void {
   writeJson('contents.json', contents)
   write(`pages/${contentsPage}.md`, contentsMarkdown(contents))
 
-  for (const [name, { page, markdown }] of pages) {
+  for (const name of [...pages.keys(), ...mergedPages.keys()]) {
+    const { page, markdown } = pages.get(mergedPages.get(name) ?? name)!
     writeJson(`pages/${name}.json`, page)
     write(`pages/${name}.md`, markdown)
   }
