@@ -125,7 +125,9 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     'src/notifier',
     'src/alerting',
     'src/discovery',
+    'src/ports/node/exists.ts',
     'protocols/http',
+    'protocols/bus/member-messages.ts',
   ],
   // libraries for other programs: the metrics, and what is exported of them
   'src/library/client': ['src/base', 'src/model', 'protocols'],
@@ -172,10 +174,11 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   protocols: ['src/base', 'src/model'],
   'cluster/ports.ts': ['src/model'],
   cluster: ['src/base', 'src/model', 'src/ports', 'protocols', 'cluster'],
+  'cluster/nats/managed/peer-port.ts': ['src/base', 'src/model', 'src/api/edge', 'protocols', 'cluster'],
   actors: [
     'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/relabel', 'src/template', 'src/discovery',
     'src/scrape', 'src/rules', 'src/notifier', 'src/alerting', 'src/schema', 'src/cloud', 'src/config', 'src/documents', 'protocols', 'cluster/ports.ts', 'cluster/placement', 'actors',
-    'cluster/messaging.ts', 'cluster/gossip', 'cluster/shared-state', 'src/storage', 'src/query',
+    'cluster/messaging.ts', 'cluster/generations/ports.ts', 'cluster/gossip', 'cluster/shared-state', 'src/storage', 'src/query',
   ], // prettier-ignore
 }
 const rooms = Object.keys(allowed).sort((a, b) => b.length - a.length)

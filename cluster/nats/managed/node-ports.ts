@@ -1,37 +1,18 @@
-// In a hive that runs NATS itself, each node uses three consecutive ports: for requests of other nodes (the peer port),
-// for clients of its NATS server, and for the connections between NATS servers (routes). This file derives, checks and
-// reserves them.
+// Checks and reserves the three ports of a node (cluster/generations/addresses.ts) on the real network.
 import { createServer, type Server } from 'node:net'
+import { networkInterfaces } from 'node:os'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import { errnoOf } from '../../../src/base/file-errors.ts'
-import { parseAddress, printAddress, type Address } from '../../../src/model/net/address.ts'
+import { printAddress, type Address } from '../../../src/model/net/address.ts'
 import { openSocket } from '../../../src/ports/node/net/dial.ts'
 import { listenTcp } from '../../../src/ports/node/net/listen.ts'
+import { allAddresses } from '../../generations/addresses.ts'
+import type { LocalNetwork } from '../../generations/ports.ts'
 
-export const defaultPeerPort = 7090
-const peerPortMax = 65_533
 const connectMs = 3_000
 
-export const clientAddress = ({ host, port }: Address): Address => ({ host, port: port + 1 })
-export const routeAddress = ({ host, port }: Address): Address => ({ host, port: port + 2 })
-export const allAddresses = (peer: Address): Address[] => [peer, clientAddress(peer), routeAddress(peer)]
-
-/**
- * Reads `HOST`, `HOST:PORT`, or a URL as the status of the hive shows it.
- * @param what names the argument in an error.
- */
-export function parsePeerAddress(text: string, what: string, defaultPort = defaultPeerPort): Address {
-  const address = parseAddress(text.trim().replace(/^https:\/\/|\/$/g, ''), defaultPort)
-  if (address !== null && /^[\w.:-]*$/.test(address.host) && address.port > 0 && address.port <= peerPortMax)
-    return address
-  throw new PromhiveError(
-    'CONFIG_INVALID',
-    `cannot use ${what}: give HOST or HOST:PORT, with a port from 1 to ${peerPortMax}`,
-  )
-}
-
 /** Those ports of another node that accept no connection. */
-export async function closedPorts(peer: Address): Promise<number[]> {
+async function closedPorts(peer: Address): Promise<number[]> {
   const addresses = allAddresses(peer)
   const areOpen = await Promise.all(addresses.map(acceptsConnection))
   return addresses.filter((_, i) => !areOpen[i]).map(({ port }) => port)
@@ -80,12 +61,21 @@ export class ReservedPorts {
   }
 }
 
-/** Throws like `listenOn` unless all ports of a node are free. */
-export async function checkPortsAreFree(peer: Address): Promise<void> {
+async function whileListening(peer: Address, task: () => Promise<unknown>): Promise<void> {
   const ports = new ReservedPorts()
   try {
     await ports.holdOnly(allAddresses(peer))
+    await task()
   } finally {
     await ports.holdOnly([])
   }
 }
+
+/** Throws like `listenOn` unless all ports of a node are free. */
+export const checkPortsAreFree = (peer: Address): Promise<void> => whileListening(peer, async () => {})
+
+function hasAddress(host: string): boolean {
+  return Object.values(networkInterfaces()).some((addresses) => addresses?.some(({ address }) => address === host))
+}
+
+export const localNetwork: LocalNetwork = { hasAddress, closedPorts, whileListening }

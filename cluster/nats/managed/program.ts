@@ -5,6 +5,7 @@ import { promisify } from 'node:util'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import { isAbsent } from '../../../src/base/file-errors.ts'
 import { pathExists } from '../../../src/ports/node/exists.ts'
+import { isOlderVersion } from '../../versions.ts'
 
 /** The version in packages. */
 export const natsVersion = '2.15.3'
@@ -15,9 +16,6 @@ const versionMin = '2.10.4'
 const versionTimeoutMs = 10_000
 
 const included = fileURLToPath(new URL('../../../nats-server', import.meta.url))
-
-export const isBefore = (version: string, other: string): boolean =>
-  version.localeCompare(other, 'en', { numeric: true }) < 0
 
 /** Returns the command of a suitable server. @throws PromhiveError CONFIG_INVALID, which says how to get one. */
 export async function findNatsServer(program = pathExists(included) ? included : 'nats-server'): Promise<string> {
@@ -36,7 +34,7 @@ export async function findNatsServer(program = pathExists(included) ? included :
   )
 
   const version = /\d+\.\d+\.\d+/.exec(stdout)?.[0] ?? '0'
-  if (isBefore(version, versionMin))
+  if (isOlderVersion(version, versionMin))
     throw refusal(`${program} has version ${version}, and ${versionMin} or newer is needed`)
   return program
 }

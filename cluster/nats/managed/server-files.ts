@@ -6,16 +6,9 @@ import { resolve } from 'node:path'
 import { utf8Bytes } from '../../../src/base/bytes.ts'
 import { isWildcard, printAddress, type Address } from '../../../src/model/net/address.ts'
 import { makeDurableDirectory, type Disk } from '../../../src/ports/disk.ts'
+import { clientAddress, routeAddress } from '../../generations/addresses.ts'
+import type { ServerPlan } from '../../generations/ports.ts'
 import { natsCredentials } from './certificates.ts'
-import { clientAddress, routeAddress } from './node-ports.ts'
-
-/** What a server is started with. Addresses are those of peer ports. */
-export type ServerPlan = Readonly<{
-  generationId: string
-  name: string
-  /** Null for the only server of a generation. */
-  cluster: Readonly<{ own: Address; others: readonly Address[] }> | null
-}>
 
 export type ServerHost = Readonly<{ directory: string; listen: Address; secret: string; disk: Disk }>
 

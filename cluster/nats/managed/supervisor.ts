@@ -11,21 +11,21 @@ import { backOffMs, type RestartPolicy } from '../../../src/base/back-off.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { Serial } from '../../../src/base/serial.ts'
-import { isWildcard, type Address } from '../../../src/model/net/address.ts'
-import type { Clock, Timer } from '../../../src/ports/clock.ts'
+import type { Address } from '../../../src/model/net/address.ts'
+import type { Timer, Clock } from '../../../src/ports/clock.ts'
 import type { Random } from '../../../src/ports/random.ts'
+import { clientAddress, locally, routeAddress } from '../../generations/addresses.ts'
+import type { LocalServer, ServerPlan } from '../../generations/ports.ts'
 import { memberName, natsCredentials, type Credentials } from './certificates.ts'
-import { clientAddress, ReservedPorts, routeAddress } from './node-ports.ts'
+import { ReservedPorts, checkPortsAreFree } from './node-ports.ts'
 import { findNatsServer } from './program.ts'
-import { writeServerFiles, type ServerHost, type ServerPlan } from './server-files.ts'
+import { writeServerFiles, type ServerHost } from './server-files.ts'
 import { probeEveryMs, ServerProbes } from './server-probes.ts'
 import { ServerProcess } from './server-process.ts'
 
 export type SupervisorDependencies = ServerHost &
   Readonly<{
     memoryBytes: number
-    /** The number of messages that this node has received; 0 unless it is connected to the server of this name. */
-    messagesFrom: (server: string) => number
     clock: Clock
     random: Random
     logger: Logger
@@ -46,10 +46,7 @@ const checkEveryMs = 1_000
 const startMsMax = 600_000
 const freeBytesMin = 32 << 20
 
-/** Where programs on this machine reach a listener. */
-export const locally = ({ host, port }: Address): Address => ({ host: isWildcard(host) ? '127.0.0.1' : host, port })
-
-export class NatsSupervisor {
+export class NatsSupervisor implements LocalServer {
   /** Why this node's server does not work, or why the node could not run one; '' if all is well. */
   problem = ''
   readonly #deps: SupervisorDependencies
@@ -64,9 +61,21 @@ export class NatsSupervisor {
   #failures = 0
   #timer: Timer | null = null
   #isClosed = false
+  /** The number of messages that this node has received; 0 unless it is connected to the server of this name. */
+  #messagesFrom: (server: string) => number = () => 0
 
   constructor(deps: SupervisorDependencies) {
     this.#deps = deps
+  }
+
+  /** Called by the NATS client once it has connected. A server from which messages arrive needs fewer probes. */
+  countMessagesBy(count: (server: string) => number): void {
+    this.#messagesFrom = count
+  }
+
+  async checkRequirements(): Promise<void> {
+    await findNatsServer()
+    await checkPortsAreFree(this.#deps.listen)
   }
 
   /**
@@ -188,7 +197,7 @@ export class NatsSupervisor {
       return nowMs - run.startMs > startMsMax ? 'nats-server does not finish its start' : null
 
     const probe = (): Promise<boolean> => greets(clientAddress(locally(this.#deps.listen)), run.credentials)
-    const isHung = await run.probes.check(nowMs, this.#deps.messagesFrom(run.plan.name), probe)
+    const isHung = await run.probes.check(nowMs, this.#messagesFrom(run.plan.name), probe)
     return isHung ? 'nats-server has stopped responding' : null
   }
 }

@@ -3,11 +3,11 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { allAddresses, defaultPeerPort } from '../../../cluster/nats/managed/node-ports.ts'
 import { findNatsServer } from '../../../cluster/nats/managed/program.ts'
 import { isFree } from '../free-port.ts'
 import { Child } from './children.ts'
 import { hasSeparateNats, startSeparateNats, urlOf } from './older-nats-server.ts'
+import { allAddresses, defaultPeerPort } from '../../../cluster/generations/addresses.ts'
 
 const nodes = 3
 const firstPort = 9090

@@ -4,14 +4,14 @@
 // values. The command can be repeated: on an existing node, it prints the same invitation.
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
-import { checkPortsAreFree, defaultPeerPort } from '../../../cluster/nats/managed/node-ports.ts'
+import { checkPortsAreFree } from '../../../cluster/nats/managed/node-ports.ts'
 import { newSecret } from '../../../cluster/nats/managed/secret.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { serviceDirectory, serviceSecretFile } from '../../config/init-layout.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import { needsOneWorker } from '../../data-directory/worker-count.ts'
 import { printAddress } from '../../model/net/address.ts'
-import { MemberClient } from '../../server/hive/managed/member-client.ts'
+import { MemberClient } from '../../../cluster/nats/managed/member-client.ts'
 import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
 import { hiveRulesFile } from '../../server/hive/shipped-rules.ts'
 import type { NewFile } from '../init/new-files.ts'
@@ -20,6 +20,7 @@ import { readMigration } from '../migrate/plan.ts'
 import { spaceProblem } from './founding-space.ts'
 import { dataOf, nodeFiles, serviceUnit, type CommandDependencies, type NodeService } from './node-service.ts'
 import { flagsOf, joinedWords, nodeWords, withArguments, type NodeChoices } from './service-flags.ts'
+import { defaultPeerPort } from '../../../cluster/generations/addresses.ts'
 
 export type InviteFlags = NodeChoices & Readonly<{ yes?: true }>
 

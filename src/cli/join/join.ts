@@ -5,19 +5,19 @@
 // of the service, and `flags` their parsed values.
 import { closeSync, constants, openSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { parsePeerAddress } from '../../../cluster/nats/managed/node-ports.ts'
+import { localNetwork } from '../../../cluster/nats/managed/node-ports.ts'
 import { parseSecret, readSecret } from '../../../cluster/nats/managed/secret.ts'
 import type { ServiceFile } from '../../../protocols/bus/member-messages.ts'
 import { findNode, hasLeft } from '../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { ifUsable } from '../../base/file-errors.ts'
 import { serviceDirectory, serviceSecretFile } from '../../config/init-layout.ts'
-import { pathsToRead } from '../../server/hive/managed/named-paths.ts'
+import { pathsToRead } from '../../config/node/named-paths.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import { printAddress, type Address } from '../../model/net/address.ts'
 import type { Account } from '../../ports/systemd.ts'
-import { addressOf, checkApplicant, checkPorts, findMember, tableOf } from '../../server/hive/managed/admission.ts'
-import { MemberClient } from '../../server/hive/managed/member-client.ts'
+import { addressOf, checkApplicant, checkPorts, findMember, tableOf } from '../../../cluster/generations/admission.ts'
+import { MemberClient } from '../../../cluster/nats/managed/member-client.ts'
 import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import { isFree } from '../free-port.ts'
@@ -32,6 +32,8 @@ import { followJoin } from './progress.ts'
 import { flagsOf, inheritedWords, nodeWords, webPortsOf, withArguments, type NodeChoices } from './service-flags.ts'
 import { unreachedReceivers, unreachedTargets } from './target-check.ts'
 import { creatableLogs, unitSettingsFor } from './unit-access.ts'
+import { toleranceMs } from '../../../actors/membership/clock-check.ts'
+import { parsePeerAddress } from '../../../cluster/generations/addresses.ts'
 
 /** `yes` skips the question about the blackbox exporter, and `force` accepts missing files and unreachable servers. */
 export type JoinFlags = NodeChoices & OutsideOptions & Readonly<{ secretFile?: string; force?: true; wait: boolean }>
@@ -138,8 +140,9 @@ async function checkMachine(client: MemberClient, seed: Address, options: JoinFl
   const introduction = await client.send(member, 'introduce', { dialed: member.host })
 
   const { freeBytes } = disk.space(files.locate(files.exists(dataDirectory) ? dataDirectory : dirname(dataDirectory)))
-  checkApplicant({ ...node, release: buildInfo.version, nowMs: clock.nowMs(), freeBytes }, introduction)
-  await checkPorts(client, node, introduction)
+  const applicant = { ...node, release: buildInfo.version, nowMs: clock.nowMs(), skewMsMax: toleranceMs, freeBytes }
+  checkApplicant(applicant, introduction)
+  await checkPorts(node, introduction, { client, network: localNetwork })
 
   const fetched = await fetchFiles(client, member, deps)
   const memberHosts = [

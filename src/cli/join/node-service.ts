@@ -3,13 +3,12 @@
 import { chmodSync, chownSync, constants } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { readSecret } from '../../../cluster/nats/managed/secret.ts'
-import { locally } from '../../../cluster/nats/managed/supervisor.ts'
 import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { serviceDirectory, serviceSecretFile, targetDirectories } from '../../config/init-layout.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import type { Host } from '../../ports/host.ts'
-import { hasOtherSecret, type MemberClient } from '../../server/hive/managed/member-client.ts'
+import type { MemberClient } from '../../../cluster/nats/managed/member-client.ts'
 import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
 import type { Dialog } from '../init/dialog.ts'
 import { serviceArguments } from '../init/local-service.ts'
@@ -19,6 +18,7 @@ import { dataDirectory, flagsFile } from '../init/setup.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { MachineFiles } from './machine-files.ts'
 import { flagsOf, withArguments } from './service-flags.ts'
+import { locally } from '../../../cluster/generations/addresses.ts'
 
 /** What the three commands work with. */
 export type CommandDependencies = Readonly<{
@@ -131,7 +131,7 @@ export class NodeService {
       const status = await client
         .send(locally(nodeOptionsOf(flags).listen), 'status', null, 2 * pollEveryMs)
         .catch((thrown: unknown) => {
-          if (!hasOtherSecret(thrown)) return null
+          if (!client.hasOtherSecret(thrown)) return null
           throw new PromhiveError(
             'CONFIG_INVALID',
             `The service runs with another secret than ${serviceSecretFile} has now: sudo systemctl restart promhive`,

@@ -5,15 +5,13 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, isAbsolute, join, resolve } from 'node:path'
-import { parsePeerAddress } from '../../../cluster/nats/managed/node-ports.ts'
-import { locally } from '../../../cluster/nats/managed/supervisor.ts'
 import type { ServiceFile } from '../../../protocols/bus/member-messages.ts'
 import { findNode } from '../../../protocols/http/node-states.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { localDirectory, serviceDirectory, serviceSecretFile } from '../../config/init-layout.ts'
-import { pathsToRead } from '../../server/hive/managed/named-paths.ts'
-import { findMember } from '../../server/hive/managed/admission.ts'
-import { MemberClient } from '../../server/hive/managed/member-client.ts'
+import { pathsToRead } from '../../config/node/named-paths.ts'
+import { findMember } from '../../../cluster/generations/admission.ts'
+import { MemberClient } from '../../../cluster/nats/managed/member-client.ts'
 import { nodeOptionsOf } from '../../server/hive/managed/node-options.ts'
 import { readOutsideFiles, readServiceFiles } from '../../server/hive/managed/service-files.ts'
 import type { Dialog } from '../init/dialog.ts'
@@ -32,6 +30,7 @@ import {
 import { serviceUnit, type CommandDependencies, type NodeService } from './node-service.ts'
 import { planOutside, type OutsideOptions, type OutsidePlan } from './outside-files.ts'
 import { flagsOf, sharedWords } from './service-flags.ts'
+import { locally, parsePeerAddress } from '../../../cluster/generations/addresses.ts'
 
 export type PullFlags = OutsideOptions & Readonly<{ dryRun?: true }>
 

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { natsCredentials, peerCredentials, type Credentials } from '../../../cluster/nats/managed/certificates.ts'
-import { parsePeerAddress } from '../../../cluster/nats/managed/node-ports.ts'
+import { localNetwork } from '../../../cluster/nats/managed/node-ports.ts'
 import { findNatsServer, natsVersion } from '../../../cluster/nats/managed/program.ts'
 import { readSecret } from '../../../cluster/nats/managed/secret.ts'
 import { chooseServers, needsNewServers } from '../../../cluster/placement/plan-nats.ts'
@@ -11,11 +11,13 @@ import { encodeTable, type ClusterNode } from '../../../protocols/bus/cluster-ta
 import { relationOf, type Generation } from '../../../protocols/bus/nats-generation.ts'
 import { flagsOf } from '../../../src/cli/join/service-flags.ts'
 import { parseServeFlags } from '../../../src/config/serve-flags.ts'
-import { checkApplicant } from '../../../src/server/hive/managed/admission.ts'
-import { Roster } from '../../../src/server/hive/managed/roster.ts'
+import { checkApplicant } from '../../../cluster/generations/admission.ts'
+import { Roster } from '../../../cluster/generations/roster.ts'
 import { budgetOf, checkHiveMode, natsMemoryBytes, settingsOf } from '../../../src/server/prometheus/settings.ts'
 import { temporaryDirectory } from '../../support/processes.ts'
 import { root, ServerHome } from '../../support/server.ts'
+import { toleranceMs } from '../../../actors/membership/clock-check.ts'
+import { parsePeerAddress } from '../../../cluster/generations/addresses.ts'
 
 const secret = '0123456789abcdef'.repeat(4)
 const directory = temporaryDirectory()
@@ -150,8 +152,8 @@ it('a roster learns its own address once, and keeps the newest of the others', (
   const contact = (node: number, host: string, version: number) => ({ node, host, port: 7090, version })
   const roster = new Roster(
     { generation: generationOn([1]), own: contact(1, '127.0.0.1', 1), contacts: [] },
-    7090,
-    null,
+    { name: 'a', listen: { host: '', port: 7090 }, advertised: null },
+    localNetwork,
   )
 
   for (const host of ['127.0.1.1', '203.0.113.1', '203.0.113.2']) roster.noteOwnHost(host)
@@ -188,6 +190,7 @@ it.each([
     Buffer.from(encodeTable({ format: 1, revision: 1, hive: '', secret: '', copies: 3, nodes, rows: [], work: [] })),
   )
   const applicant = {
+    skewMsMax: toleranceMs,
     name: 'new',
     listen: { host: '', port: 7090 },
     advertised: null,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { findOriginal } from '../../../src/server/hive/managed/original-node.ts'
+import { findOriginal } from '../../../cluster/generations/original-node.ts'
 
 const generation = { root: 'r', id: 'r', number: 1, servers: [], takeovers: [] }
 const at = (node, host) => ({ node, host, port: 7090, version: 1 })

@@ -3,7 +3,8 @@ import { serverOn } from '../../../cluster/placement/plan-nats.ts'
 import { recordFormats } from '../../../protocols/bus/older-members.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
-import { ServerChanges } from '../../../src/server/hive/managed/server-changes.ts'
+import { ServerChanges } from '../../../cluster/generations/server-changes.ts'
+import { hiveMember } from '../../../actors/membership/managed-member.ts'
 
 const verifying = { ready: [1, 2, 3], learning: [], verified: [1] }
 
@@ -31,7 +32,8 @@ it.each([
     changeServers: vi.fn(),
   }
   const greetings = { of: (node) => (down.includes(node) ? undefined : { problem: '' }) }
-  const deps = { membership, greetings, roster: { generation }, storage: { isOpen: true }, random: simulatedRandom(1) }
+  const member = hiveMember({ membership, storage: { isOpen: true } } as never)
+  const deps = { member, greetings, roster: { generation }, random: simulatedRandom(1) }
 
   await new ServerChanges(deps as never).poll()
   expect(membership.changeServers).toHaveBeenCalledTimes(moves)
@@ -51,7 +53,8 @@ it('reports a move of NATS until the node has contact through the new servers', 
     slowPartOf: () => undefined,
   }
   const storage = { isOpen: true, saveRecords: async () => {} }
-  const changes = new ServerChanges({ membership, roster, storage, clock, greetings: { of: () => undefined } } as never)
+  const member = hiveMember({ membership, storage } as never)
+  const changes = new ServerChanges({ member, roster, clock, greetings: { of: () => undefined } } as never)
   const progressAfter = async (ms) => {
     await clock.advance(ms)
     await changes.poll()

@@ -1,24 +1,33 @@
-// Shares configuration between the nodes of a hive. Their greetings (greetings.ts) carry digests:
+// Shares configuration between the nodes of a hive. Their greetings carry digests:
 // - that of the target files of `promhive add`. A node that sees a different one fetches the files;
 // - those of the Alertmanager's configuration ("routes") and of its variables. A difference is only reported.
 // A digest is '' if the node has no such files. A node that is installed as a service also serves its configuration
 // directory, for `promhive join` and `promhive cluster pull`.
 import { hash } from 'node:crypto'
 import { dirname, resolve } from 'node:path'
-import type { Greeting } from '../../../../protocols/bus/member-messages.ts'
+import type { NodeOptions } from '../../../../cluster/generations/addresses.ts'
+import type { PeerClient, PeerListener, SharedFiles } from '../../../../cluster/generations/ports.ts'
+import type { Contact, Greeting } from '../../../../protocols/bus/member-messages.ts'
 import { PromhiveError } from '../../../base/errors.ts'
 import { ifUsable } from '../../../base/file-errors.ts'
+import type { Logger } from '../../../base/logger.ts'
 import { serviceSecretFile } from '../../../config/init-layout.ts'
 import { processEnvironment } from '../../../config/node/environment.ts'
+import { SharedTargets } from '../../../config/node/shared-targets.ts'
+import type { NodeId } from '../../../model/ids.ts'
+import type { Disk } from '../../../ports/disk.ts'
 import { variableValuesIn } from '../../../yaml/environment.ts'
-import type { StartDependencies } from './first-roster.ts'
-import type { Greetings } from './greetings.ts'
-import type { PeerPort } from './peer-port.ts'
-import type { Roster } from './roster.ts'
+import type { Settings } from '../../prometheus/settings.ts'
 import { readConfiguration } from './service-files.ts'
-import { SharedTargets } from './shared-targets.ts'
 
-type Dependencies = StartDependencies & Readonly<{ port: PeerPort; roster: Roster; greetings: Greetings }>
+type Dependencies = Readonly<{
+  settings: Settings
+  node: NodeOptions
+  client: PeerClient
+  port: PeerListener
+  disk: Disk
+  logger: Logger
+}>
 type RouteDigests = Pick<Greeting, 'routesDigest' | 'routeVariablesDigest'>
 
 const timeoutMs = 2_000
@@ -32,7 +41,7 @@ export function routeDigests(content: Uint8Array, expandsEnv: boolean): RouteDig
   }
 }
 
-export class ConfigSharing {
+export class ConfigSharing implements SharedFiles {
   /** The main file of the configuration, and those with its jobs and rules. */
   loadedFiles: readonly string[] = []
   readonly #deps: Dependencies
@@ -61,8 +70,8 @@ export class ConfigSharing {
   }
 
   /** Reads this node's files again, and fetches the targets of the nodes whose greetings show a difference. */
-  async poll(): Promise<void> {
-    const { settings, node, roster, greetings, client, disk, logger } = this.#deps
+  async poll(others: readonly Contact[], greetingOf: (node: NodeId) => Greeting | undefined): Promise<void> {
+    const { settings, node, client, disk, logger } = this.#deps
     const routesFile = settings.flags['alertmanager.config.file']
     if (routesFile !== '') {
       const content = ifUsable(() => disk.read(routesFile)) ?? new Uint8Array()
@@ -75,8 +84,10 @@ export class ConfigSharing {
     // equal
     ifUsable(() => this.#targets.mark(node.name))
 
-    for (const contact of roster.others) {
-      if (['', this.#targets.digest].includes(greetings.of(contact.node)?.targetsDigest ?? '')) continue
+    for (const contact of others) {
+      const digest = greetingOf(contact.node)?.targetsDigest ?? ''
+      if (digest === '' || digest === this.#targets.digest) continue
+
       const theirs = await client.send(contact, 'targetFiles', null, timeoutMs).catch(() => [])
       for (const { path, base64 } of this.#targets.merge(theirs))
         logger.info(

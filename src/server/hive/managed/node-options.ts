@@ -1,16 +1,9 @@
 // What the flags say about a node of a hive that manages NATS.
 import { hostname } from 'node:os'
-import { defaultPeerPort, parsePeerAddress } from '../../../../cluster/nats/managed/node-ports.ts'
+import { defaultPeerPort, parsePeerAddress, type NodeOptions } from '../../../../cluster/generations/addresses.ts'
 import { PromhiveError } from '../../../base/errors.ts'
 import type { ServeFlags } from '../../../config/serve-flags.ts'
-import { isWildcard, type Address } from '../../../model/net/address.ts'
-
-export type NodeOptions = Readonly<{
-  name: string
-  listen: Address
-  /** Where others reach the peer port. Null: the node finds that out. */
-  advertised: Address | null
-}>
+import { isWildcard } from '../../../model/net/address.ts'
 
 export type NodeFlags = Pick<ServeFlags, 'cluster.name' | 'cluster.listen-address' | 'cluster.address'>
 

@@ -5,10 +5,10 @@
 import { hash } from 'node:crypto'
 import { lstatSync, readdirSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import type { TargetFile } from '../../../../protocols/bus/member-messages.ts'
-import { unlessAbsent } from '../../../base/file-errors.ts'
-import { removedSuffix, sharedMarker, targetDirectories } from '../../../config/init-layout.ts'
-import { pathExists } from '../../../ports/node/exists.ts'
+import type { TargetFile } from '../../../protocols/bus/member-messages.ts'
+import { unlessAbsent } from '../../base/file-errors.ts'
+import { removedSuffix, sharedMarker, targetDirectories } from '../init-layout.ts'
+import { pathExists } from '../../ports/node/exists.ts'
 
 const fileBytesMax = 1 << 20
 

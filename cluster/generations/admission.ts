@@ -1,20 +1,19 @@
 // The checks that a new node, the applicant, makes before it joins a hive. Most use the introduction, in which a member
 // describes the hive. Each error says how to fix the problem. Its code is UNAVAILABLE if waiting may help, and
 // CONFIG_INVALID otherwise.
-import { toleranceMs } from '../../../../actors/membership/clock-check.ts'
-import { allAddresses, closedPorts, ReservedPorts } from '../../../../cluster/nats/managed/node-ports.ts'
-import { isBefore } from '../../../../cluster/nats/managed/program.ts'
-import { decodeTable, type ClusterTable } from '../../../../protocols/bus/cluster-table.ts'
-import type { Introduction } from '../../../../protocols/bus/member-messages.ts'
-import { currentNodes } from '../../../../protocols/http/node-states.ts'
-import { utf8Bytes } from '../../../base/bytes.ts'
-import { PromhiveError } from '../../../base/errors.ts'
-import { errnoOf } from '../../../base/file-errors.ts'
-import { printAddress, type Address } from '../../../model/net/address.ts'
-import { peerUrl, type MemberClient } from './member-client.ts'
-import type { NodeOptions } from './node-options.ts'
+import { decodeTable, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import type { Introduction } from '../../protocols/bus/member-messages.ts'
+import { currentNodes } from '../../protocols/http/node-states.ts'
+import { utf8Bytes } from '../../src/base/bytes.ts'
+import { PromhiveError } from '../../src/base/errors.ts'
+import { errnoOf } from '../../src/base/file-errors.ts'
+import { printAddress, type Address } from '../../src/model/net/address.ts'
+import { isOlderVersion } from '../versions.ts'
+import { peerUrl, type NodeOptions } from './addresses.ts'
+import type { LocalNetwork, PeerClient } from './ports.ts'
 
-export type Applicant = NodeOptions & Readonly<{ release: string; freeBytes: number; nowMs: number }>
+/** `skewMsMax` is how far its clock may differ from that of the hive. */
+export type Applicant = NodeOptions & Readonly<{ release: string; freeBytes: number; nowMs: number; skewMsMax: number }>
 
 /** Disk space that the spool and NATS need in addition to the replicas. */
 const spareBytes = 64e6
@@ -29,7 +28,7 @@ export const addressOf = ({ advertised, listen }: NodeOptions, { seenAs }: Intro
   advertised ?? { host: seenAs, port: listen.port }
 
 /** Returns the IP address and port of the node at `seed`, if that has the same secret. */
-export async function findMember(client: MemberClient, seed: Address): Promise<Address> {
+export async function findMember(client: PeerClient, seed: Address): Promise<Address> {
   const where = printAddress(seed)
   const { kind, ip } = await client.identify(seed).catch((thrown: unknown) => {
     const isUnknown = (thrown as NodeJS.ErrnoException).syscall === 'getaddrinfo'
@@ -55,13 +54,13 @@ export function checkApplicant(applicant: Applicant, introduction: Introduction)
     `run \`promhive cluster drain --dead ${node}\` on a member if that machine is gone`
 
   const withoutPatch = (version: string): string => version.split('.', 2).join('.')
-  if (isBefore(withoutPatch(release), withoutPatch(introduction.release)))
+  if (isOlderVersion(withoutPatch(release), withoutPatch(introduction.release)))
     throw refusal(
       `this is Promhive ${release} and the hive runs ${introduction.release}, so upgrade this machine first`,
     )
 
   const skewMs = applicant.nowMs - introduction.nowMs
-  if (Math.abs(skewMs) > toleranceMs) {
+  if (Math.abs(skewMs) > applicant.skewMsMax) {
     const skew = `${Math.round(Math.abs(skewMs) / 1000)} s ${skewMs > 0 ? 'ahead of' : 'behind'}`
     throw refusal(
       `the clock of this machine is ${skew} the member's, so synchronize both, as with \`timedatectl set-ntp true\``,
@@ -90,14 +89,17 @@ export function checkApplicant(applicant: Applicant, introduction: Introduction)
 }
 
 /** Tests all ports between this machine and every live member, in both directions. */
-export async function checkPorts(client: MemberClient, node: NodeOptions, introduction: Introduction): Promise<void> {
+export async function checkPorts(
+  node: NodeOptions,
+  introduction: Introduction,
+  { client, network }: Readonly<{ client: PeerClient; network: LocalNetwork }>,
+): Promise<void> {
   const own = addressOf(node, introduction)
   const names = new Map(currentNodes(tableOf(introduction)).map(({ number, name }) => [number, name]))
   const members = introduction.greeting.contacts.filter((contact) => introduction.alive.includes(contact.node))
-  const ports = new ReservedPorts()
 
   const check = async (member: Address, name: string): Promise<void> => {
-    const closedThere = await closedPorts(member)
+    const closedThere = await network.closedPorts(member)
     if (closedThere.length > 0)
       throw temporaryRefusal(
         `this machine cannot reach ${name} at ${member.host}, so open TCP port ${closedThere.join(', ')} in the firewall there`,
@@ -110,11 +112,8 @@ export async function checkPorts(client: MemberClient, node: NodeOptions, introd
       )
   }
 
-  try {
-    // Listens on this node's ports during the test, so that members can probe them
-    await ports.holdOnly(allAddresses(node.listen))
-    await Promise.all(members.map((member) => check(member, names.get(member.node) ?? member.host)))
-  } finally {
-    await ports.holdOnly([])
-  }
+  // Members can only probe ports on which something listens
+  await network.whileListening(node.listen, () =>
+    Promise.all(members.map((member) => check(member, names.get(member.node) ?? member.host))),
+  )
 }

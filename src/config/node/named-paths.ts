@@ -1,15 +1,15 @@
 // Finds all files that a server's flags and configuration name. It reads the YAML without its schemas, so it also works
 // on a configuration that is invalid, or of a newer release.
 import { dirname, isAbsolute, resolve } from 'node:path'
-import type { NamedPaths } from '../../../../protocols/bus/member-messages.ts'
-import { ifUsable } from '../../../base/file-errors.ts'
-import { finishSteps } from '../../../base/steps.ts'
-import { decodeText } from '../../../base/text-file.ts'
-import { expandEnvironment, type Environment } from '../../../yaml/environment.ts'
-import { isNull } from '../../../yaml/scalar.ts'
-import { parseYaml, type YamlNode } from '../../../yaml/tree.ts'
-import type { ConfigFiles } from '../../../config/config-files.ts'
-import type { ServeFlags } from '../../../config/serve-flags.ts'
+import type { NamedPaths } from '../../../protocols/bus/member-messages.ts'
+import { ifUsable } from '../../base/file-errors.ts'
+import { finishSteps } from '../../base/steps.ts'
+import { decodeText } from '../../base/text-file.ts'
+import { expandEnvironment, type Environment } from '../../yaml/environment.ts'
+import { isNull } from '../../yaml/scalar.ts'
+import { parseYaml, type YamlNode } from '../../yaml/tree.ts'
+import type { ConfigFiles } from '../config-files.ts'
+import type { ServeFlags } from '../serve-flags.ts'
 
 const yamlFlags = [
   'config.file',

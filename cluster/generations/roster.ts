@@ -5,20 +5,21 @@
 // The file is outside ‹data›/promhive, which is emptied when a node brings samples into a hive.
 //
 //   ‹data›/cluster/roster.json   {generation, own, contacts, check}
-import { networkInterfaces } from 'node:os'
-import { parsePeerAddress } from '../../../../cluster/nats/managed/node-ports.ts'
-import type { ClusterTable } from '../../../../protocols/bus/cluster-table.ts'
-import type { Contact } from '../../../../protocols/bus/member-messages.ts'
-import { generationShape, type Generation } from '../../../../protocols/bus/nats-generation.ts'
-import { count, list, object, text } from '../../../base/shape.ts'
-import type { NodeId } from '../../../model/ids.ts'
-import type { Address } from '../../../model/net/address.ts'
-import { isLoopbackUrl } from '../../../model/net/url.ts'
-import type { Disk } from '../../../ports/disk.ts'
-import { readState, writeState, type StateFormat } from '../../../ports/state-file.ts'
-import { peerUrl } from './member-client.ts'
+import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import type { Contact } from '../../protocols/bus/member-messages.ts'
+import { generationShape, type Generation } from '../../protocols/bus/nats-generation.ts'
+import { count, list, object, text } from '../../src/base/shape.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import type { Address } from '../../src/model/net/address.ts'
+import { isLoopbackUrl } from '../../src/model/net/url.ts'
+import type { Disk } from '../../src/ports/disk.ts'
+import { readState, writeState, type StateFormat } from '../../src/ports/state-file.ts'
+import { parsePeerAddress, peerUrl, type NodeOptions } from './addresses.ts'
+import type { LocalNetwork } from './ports.ts'
 
-/** `own.node` is 0 until a joining node has its number. */
+/** The number of a joining node, until the hive assigns one. */
+export const unnumbered: NodeId = 0
+
 export type RosterState = Readonly<{ generation: Generation; own: Contact; contacts: readonly Contact[] }>
 
 const contact = object({ node: count, host: text, port: count, version: count })
@@ -26,9 +27,11 @@ const format: StateFormat<RosterState> = {
   shape: object({ generation: generationShape, own: contact, contacts: list(contact) }),
 }
 
+const pathIn = (dataDirectory: string): string => `${dataDirectory}/cluster/roster.json`
+
 /** Null if the file is missing or damaged. */
-export function readRoster(disk: Disk, directory: string): RosterState | null {
-  const state = readState(disk, `${directory}/roster.json`, format)
+export function readRoster(disk: Disk, dataDirectory: string): RosterState | null {
+  const state = readState(disk, pathIn(dataDirectory), format)
   return typeof state === 'string' ? null : state
 }
 
@@ -37,8 +40,6 @@ export const contactsIn = ({ nodes }: ClusterTable): Contact[] =>
   nodes.map(({ number, address }) => ({ ...parsePeerAddress(address, address), node: number, version: 0 }))
 
 const isLoopback = (host: string): boolean => isLoopbackUrl(peerUrl({ host, port: 0 }))
-const isOfThisMachine = (host: string): boolean =>
-  Object.values(networkInterfaces()).some((all) => all?.some((one) => one.address === host))
 const isSame = (a: Address, b: Address): boolean => a.host === b.host && a.port === b.port
 
 export class Roster {
@@ -47,11 +48,13 @@ export class Roster {
   #saved: RosterState | null = null
   /** Whether flags set this node's address. Otherwise the node learns it from other nodes. */
   readonly #isAddressGiven: boolean
+  readonly #network: Pick<LocalNetwork, 'hasAddress'>
 
-  constructor(state: RosterState, listenPort: number, advertised: Address | null) {
+  constructor(state: RosterState, { listen, advertised }: NodeOptions, network: Pick<LocalNetwork, 'hasAddress'>) {
     this.#state = state
     this.#isAddressGiven = advertised !== null
-    this.#moveTo(advertised ?? { host: state.own.host, port: listenPort })
+    this.#network = network
+    this.#moveTo(advertised ?? { host: state.own.host, port: listen.port })
   }
 
   get generation(): Generation {
@@ -67,7 +70,7 @@ export class Roster {
   }
 
   get all(): readonly Contact[] {
-    return this.own.node === 0 ? this.others : [this.own, ...this.others]
+    return this.own.node === unnumbered ? this.others : [this.own, ...this.others]
   }
 
   adopt(generation: Generation): void {
@@ -102,12 +105,14 @@ export class Roster {
   noteOwnHost(host: string): void {
     const { host: current, port } = this.own
     if (this.#isAddressGiven || host === '' || host === current || isLoopback(host)) return
-    if (isLoopback(current) || (isOfThisMachine(host) && !isOfThisMachine(current))) this.#moveTo({ host, port })
+
+    const hasNewAddress = this.#network.hasAddress(host) && !this.#network.hasAddress(current)
+    if (isLoopback(current) || hasNewAddress) this.#moveTo({ host, port })
   }
 
   /** Does nothing if the file is up to date. */
-  save(disk: Disk, directory: string): void {
-    if (this.#saved !== this.#state) writeState(disk, `${directory}/roster.json`, format, this.#state)
+  save(disk: Disk, dataDirectory: string): void {
+    if (this.#saved !== this.#state) writeState(disk, pathIn(dataDirectory), format, this.#state)
     this.#saved = this.#state
   }
 

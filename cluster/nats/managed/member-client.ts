@@ -3,33 +3,26 @@
 import { once } from 'node:events'
 import { connect } from 'node:tls'
 import {
-  clientTls,
-  memberName,
-  peerCredentials,
-  type Credentials,
-} from '../../../../cluster/nats/managed/certificates.ts'
-import { lineageHeader, memberPath } from '../../../../protocols/bus/member-messages.ts'
-import type { MemberMessages, MemberRequest, MemberResponse } from '../../../../protocols/bus/member-messages.ts'
-import { decodeFailure } from '../../../../protocols/bus/peer-message.ts'
-import { utf8Bytes, utf8Text } from '../../../base/bytes.ts'
-import { printAddress, type Address } from '../../../model/net/address.ts'
-import type { Http, HttpClient } from '../../../ports/http.ts'
-import { nodeHttp } from '../../../ports/node/http/http.ts'
+  memberPath,
+  lineageHeader,
+  type MemberMessages,
+  type MemberRequest,
+  type MemberResponse,
+} from '../../../protocols/bus/member-messages.ts'
+import { decodeFailure } from '../../../protocols/bus/peer-message.ts'
+import { utf8Bytes, utf8Text } from '../../../src/base/bytes.ts'
+import type { Address } from '../../../src/model/net/address.ts'
+import type { Http, HttpClient } from '../../../src/ports/http.ts'
+import { nodeHttp } from '../../../src/ports/node/http/http.ts'
+import { peerUrl } from '../../generations/addresses.ts'
+import type { PeerClient } from '../../generations/ports.ts'
+import { clientTls, memberName, peerCredentials, type Credentials } from './certificates.ts'
 
 const responseBytesMax = 64 << 20
 const defaultTimeoutMs = 10_000
 const identifyMs = 5_000
 
-export const peerUrl = (address: Address): string => `https://${printAddress(address)}`
-
-/**
- * Whether `send` has failed because the other node has another secret. The certificate authorities of all secrets have
- * the same name but different keys, so the signature is what fails.
- */
-export const hasOtherSecret = (thrown: unknown): boolean =>
-  thrown instanceof Error && (thrown.cause as NodeJS.ErrnoException | undefined)?.code === 'CERT_SIGNATURE_FAILURE'
-
-export class MemberClient {
+export class MemberClient implements PeerClient {
   readonly credentials: Credentials
   readonly #client: HttpClient
 
@@ -40,7 +33,6 @@ export class MemberClient {
     this.#client = http.client({ followRedirects: false, enableHttp2: false, tls: clientTls(this.credentials) })
   }
 
-  /** Throws the error of the other node, or that of the connection. */
   async send<Name extends keyof MemberMessages>(
     to: Address,
     name: Name,
@@ -59,11 +51,15 @@ export class MemberClient {
     return JSON.parse(utf8Text(body)) as MemberResponse<Name>
   }
 
-  /** Finds out what listens at an address, by a handshake alone. `ip` is the address that has responded. */
-  async identify({
-    host,
-    port,
-  }: Address): Promise<Readonly<{ kind: 'member' | 'otherSecret' | 'otherProgram'; ip: string }>> {
+  /** The certificate authorities of all secrets have the same name but different keys, so the signature fails. */
+  hasOtherSecret(thrown: unknown): boolean {
+    return (
+      thrown instanceof Error && (thrown.cause as NodeJS.ErrnoException | undefined)?.code === 'CERT_SIGNATURE_FAILURE'
+    )
+  }
+
+  /** Needs only a TLS handshake. */
+  async identify({ host, port }: Address): ReturnType<PeerClient['identify']> {
     const socket = connect({ host, port, ...this.credentials, servername: memberName, rejectUnauthorized: false }).on(
       'error',
       () => {},

@@ -1,11 +1,11 @@
 // Keeps a copy of a data directory, such as a cloned machine, from starting while its original runs. The check through
 // NATS (actors/membership/one-process.ts) comes too late for a hive that manages NATS: by then, the copy has announced
 // its address and started a second NATS server of the same name.
-import type { Greeting } from '../../../../protocols/bus/member-messages.ts'
-import { relationOf } from '../../../../protocols/bus/nats-generation.ts'
-import { printAddress, type Address } from '../../../model/net/address.ts'
-import type { MemberClient } from './member-client.ts'
-import type { RosterState } from './roster.ts'
+import type { Greeting } from '../../protocols/bus/member-messages.ts'
+import { relationOf } from '../../protocols/bus/nats-generation.ts'
+import { printAddress, type Address } from '../../src/model/net/address.ts'
+import type { PeerClient } from './ports.ts'
+import { type RosterState, unnumbered } from './roster.ts'
 
 /** The original may be busy. A restart on the same machine does not wait, because its own port refuses at once. */
 const originalTimeoutMs = 5_000
@@ -16,11 +16,11 @@ const otherTimeoutMs = 1_000
  * The address at which another process responds as this node; null if none does. Must be called before this process
  * opens its own peer port.
  */
-export async function findOriginal(stored: RosterState, client: Pick<MemberClient, 'send'>): Promise<Address | null> {
+export async function findOriginal(stored: RosterState, client: Pick<PeerClient, 'send'>): Promise<Address | null> {
   const { own, contacts, generation } = stored
   // Like that of a joining node, this greeting says nothing about any member
   const greeting = {
-    node: 0,
+    node: unnumbered,
     generation,
     contacts: [],
     preparation: null,

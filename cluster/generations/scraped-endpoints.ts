@@ -1,10 +1,10 @@
 // Selects the addresses of healthy targets that a new machine should test before it joins a hive, because it will have
 // to scrape them too.
-import type { Endpoint } from '../../../../protocols/bus/member-messages.ts'
-import type { ActiveTarget } from '../../../../protocols/bus/status.ts'
-import { labelValue } from '../../../model/labels.ts'
-import { parseAddress } from '../../../model/net/address.ts'
-import { isLoopbackUrl, isProbeUrl } from '../../../model/net/url.ts'
+import type { Endpoint } from '../../protocols/bus/member-messages.ts'
+import type { ActiveTarget } from '../../protocols/bus/status.ts'
+import { labelValue } from '../../src/model/labels.ts'
+import { parseAddress } from '../../src/model/net/address.ts'
+import { isLoopbackUrl, isProbeUrl } from '../../src/model/net/url.ts'
 
 export type ScrapedTarget = Pick<ActiveTarget, 'scrapePool' | 'scrapeUrl' | 'health' | 'labels'>
 

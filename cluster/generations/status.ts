@@ -1,41 +1,25 @@
-// Extends the API and the metrics of a hive that runs its own NATS servers. The generation is the set of nodes that run
-// one. `greetings.of(node)` is what a node last reported about itself, and undefined if it does not respond.
-import type { Greeting } from '../../../../protocols/bus/member-messages.ts'
-import { runsNats } from '../../../../protocols/bus/nats-generation.ts'
-import type { NodeMembership } from '../../../../actors/membership/node-membership.ts'
-import type { ClusterStatus } from '../../../../protocols/http/cluster-responses.ts'
-import { currentNodes } from '../../../../protocols/http/node-states.ts'
-import type { ClusterBackend } from '../../../api/prometheus/cluster-routes.ts'
-import { singleMetric, type MetricFamily } from '../../../base/metrics.ts'
-import { nodeNamed } from '../cluster-backend.ts'
+// Extends the status and the metrics of a hive that runs its own NATS servers. The generation is the set of nodes that
+// run one. `greetings.of(node)` is what a node last reported about itself, and undefined if it does not respond.
+import type { Greeting } from '../../protocols/bus/member-messages.ts'
+import { runsNats } from '../../protocols/bus/nats-generation.ts'
+import type { ClusterStatus } from '../../protocols/http/cluster-responses.ts'
+import { currentNodes } from '../../protocols/http/node-states.ts'
+import { singleMetric, type MetricFamily } from '../../src/base/metrics.ts'
 import type { Chores } from './chores.ts'
 import type { Greetings } from './greetings.ts'
+import type { HiveMember } from './ports.ts'
 import type { Roster } from './roster.ts'
 import type { ServerChanges } from './server-changes.ts'
 
 export type StatusDependencies = Readonly<{
-  membership: NodeMembership
+  member: HiveMember
   changes: ServerChanges
   roster: Roster
   greetings: Greetings
   chores: Chores
 }>
 
-export function managedBackend(backend: ClusterBackend, deps: StatusDependencies): ClusterBackend {
-  return {
-    ...backend,
-    status: () => extended(backend.status(), deps),
-    async okToStop(node) {
-      const check = await backend.okToStop(node)
-      // A change of the NATS servers needs all nodes
-      const { progress } = deps.changes
-      return progress === null ? check : { ...check, ok: false, reasons: [...check.reasons, progress] }
-    },
-    drainDead: (names) => deps.changes.drainDead(names.map((name) => nodeNamed(backend.status().nodes, name).number)),
-  }
-}
-
-function extended(status: ClusterStatus, deps: StatusDependencies): ClusterStatus {
+export function managedStatus(status: ClusterStatus, deps: StatusDependencies): ClusterStatus {
   const { generation } = deps.roster
   const { progress } = deps.changes
   const members = status.nodes.filter(({ state }) => state === 'member')
@@ -83,13 +67,13 @@ function* warningsOf(status: ClusterStatus, { roster, greetings, chores }: Statu
     yield `NATS waits for ${names.join(', ')}. To give up a machine that is gone for good: promhive cluster drain --dead ${names.join(' ')}`
 }
 
-export function managedMetrics({ membership, greetings }: StatusDependencies): MetricFamily[] {
-  const nodes = currentNodes(membership.table)
+export function managedMetrics({ member, greetings }: StatusDependencies): MetricFamily[] {
+  const nodes = currentNodes(member.table())
   const responding = nodes.flatMap(({ number }) => greetings.of(number) ?? [])
   const versionsOf = (digestOf: (greeting: Greeting) => string | undefined): number =>
     new Set(responding.map(digestOf).filter(Boolean)).size
   const configurations = Math.max(
-    versionsOf(({ node }) => membership.configurationOf(node)),
+    versionsOf(({ node }) => member.configurationOf(node)),
     versionsOf(({ routesDigest }) => routesDigest),
     versionsOf(({ routeVariablesDigest }) => routeVariablesDigest),
     versionsOf(({ targetsDigest }) => targetsDigest),

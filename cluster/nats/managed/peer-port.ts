@@ -1,35 +1,33 @@
 // The listener for requests of other nodes. TLS refuses every client that lacks the secret, before any HTTP is read.
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import { createServer, type Server } from 'node:https'
-import type { Credentials } from '../../../../cluster/nats/managed/certificates.ts'
-import { listenOn } from '../../../../cluster/nats/managed/node-ports.ts'
 import {
   memberPath,
   type MemberMessages,
   type MemberRequest,
   type MemberResponse,
-} from '../../../../protocols/bus/member-messages.ts'
-import { encodeFailure, peerPath } from '../../../../protocols/bus/peer-message.ts'
-import { readBody } from '../../../api/edge/read-body.ts'
-import { RequestMemory } from '../../../api/edge/request-memory.ts'
-import { utf8Text } from '../../../base/bytes.ts'
-import { PromhiveError } from '../../../base/errors.ts'
-import { unmapped, type Address } from '../../../model/net/address.ts'
-
-/** `from` is the IP address of the client. */
-type Handler<Request, Response> = (request: Request, from: string) => Response | Promise<Response>
+} from '../../../protocols/bus/member-messages.ts'
+import { encodeFailure, peerPath } from '../../../protocols/bus/peer-message.ts'
+import { readBody } from '../../../src/api/edge/read-body.ts'
+import { RequestMemory } from '../../../src/api/edge/request-memory.ts'
+import { utf8Text } from '../../../src/base/bytes.ts'
+import { PromhiveError } from '../../../src/base/errors.ts'
+import { unmapped, type Address } from '../../../src/model/net/address.ts'
+import type { PeerHandler, PeerListener } from '../../generations/ports.ts'
+import type { Credentials } from './certificates.ts'
+import { listenOn } from './node-ports.ts'
 
 const requestBytesMax = 1 << 20
 const handshakeTimeout = 10_000
 /** Clients without the secret must not use up the file descriptors that scrapes and notifications need. */
 const connectionsMax = 4096
 
-export class PeerPort {
+export class PeerPort implements PeerListener {
   /** Handles the requests of peer-message.ts. */
   servePeer: RequestListener = (_, response) => void response.writeHead(503).end()
   readonly #server: Server
   readonly #address: Address
-  readonly #handlers = new Map<string, Handler<never, unknown>>()
+  readonly #handlers = new Map<string, PeerHandler<never, unknown>>()
 
   constructor(address: Address, credentials: Credentials) {
     this.#address = address
@@ -54,7 +52,7 @@ export class PeerPort {
 
   handle<Name extends keyof MemberMessages>(
     name: Name,
-    handler: Handler<MemberRequest<Name>, MemberResponse<Name>>,
+    handler: PeerHandler<MemberRequest<Name>, MemberResponse<Name>>,
   ): void {
     this.#handlers.set(memberPath + name, handler)
   }

@@ -1,28 +1,25 @@
 // Exchanges greetings with the other nodes: direct requests in which both sides describe themselves. They spread
 // changed addresses and the newest generation (the set of nodes that run NATS) without using NATS, and show which nodes
 // could run a NATS server.
-import type { Contact, Greeting } from '../../../../protocols/bus/member-messages.ts'
-import { relationOf } from '../../../../protocols/bus/nats-generation.ts'
-import type { Logger } from '../../../base/logger.ts'
-import type { NodeId } from '../../../model/ids.ts'
-import { printAddress, type Address } from '../../../model/net/address.ts'
-import type { Clock } from '../../../ports/clock.ts'
-import { hasOtherSecret, type MemberClient } from './member-client.ts'
-import type { PeerPort } from './peer-port.ts'
+import type { Contact, Greeting, MemberResponse } from '../../protocols/bus/member-messages.ts'
+import { relationOf } from '../../protocols/bus/nats-generation.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import { printAddress, type Address } from '../../src/model/net/address.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import type { PeerClient, PeerListener } from './ports.ts'
 import type { Roster } from './roster.ts'
+import { conflictKeptMs, greetingTimeoutMs, surveyTimeoutMs } from './timers.ts'
 
 export type GreetingDependencies = Readonly<{
   roster: Roster
-  client: MemberClient
-  port: PeerPort
+  client: PeerClient
+  listener: PeerListener
+  /** Returns this node's greeting. */
   own: () => Greeting
   clock: Clock
   logger: Logger
 }>
-
-const exchangeTimeoutMs = 2_000
-const surveyTimeoutMs = 10_000
-const conflictKeptMs = 60_000
 
 const conflictTexts = {
   foreign: (host: string) =>
@@ -40,7 +37,7 @@ export class Greetings {
 
   constructor(deps: GreetingDependencies) {
     this.#deps = deps
-    deps.port.handle('greet', ({ greeting, dialed }, from) => {
+    deps.listener.handle('greet', ({ greeting, dialed }, from) => {
       this.#receive(greeting, from, dialed)
       return { greeting: deps.own(), seenAs: from }
     })
@@ -67,10 +64,11 @@ export class Greetings {
   /** Never rejects. @param seeds further addresses at which a member may be. */
   async exchange(contacts: readonly Contact[], seeds: readonly Address[] = []): Promise<void> {
     const greetContact = async (contact: Contact): Promise<void> => {
+      const greeting = await this.#greet(contact, greetingTimeoutMs)
       // Another node may have taken over the address
-      if ((await this.#greet(contact, exchangeTimeoutMs))?.node !== contact.node) this.#latest.delete(contact.node)
+      if (greeting?.node !== contact.node) this.#latest.delete(contact.node)
     }
-    await Promise.all([...contacts.map(greetContact), ...seeds.map((seed) => this.#greet(seed, exchangeTimeoutMs))])
+    await Promise.all([...contacts.map(greetContact), ...seeds.map((seed) => this.#greet(seed, greetingTimeoutMs))])
   }
 
   /**
@@ -88,19 +86,20 @@ export class Greetings {
   /** Null unless a node of this hive responds. */
   async #greet(address: Address, timeoutMs: number): Promise<Greeting | null> {
     const { client, own } = this.#deps
-    let isRefused = false
-    const response = await client
-      .send(address, 'greet', { greeting: own(), dialed: address.host }, timeoutMs)
-      .catch((thrown: unknown) => {
-        isRefused = hasOtherSecret(thrown)
-        return null
-      })
+    const where = printAddress(address)
 
-    if (isRefused) this.#addressesWithOtherSecret.add(printAddress(address))
-    else this.#addressesWithOtherSecret.delete(printAddress(address))
-    return response !== null && this.#receive(response.greeting, address.host, response.seenAs)
-      ? response.greeting
-      : null
+    let response: MemberResponse<'greet'>
+    try {
+      response = await client.send(address, 'greet', { greeting: own(), dialed: address.host }, timeoutMs)
+    } catch (thrown) {
+      if (client.hasOtherSecret(thrown)) this.#addressesWithOtherSecret.add(where)
+      else this.#addressesWithOtherSecret.delete(where)
+      return null
+    }
+
+    this.#addressesWithOtherSecret.delete(where)
+    const isOfThisHive = this.#receive(response.greeting, address.host, response.seenAs)
+    return isOfThisHive ? response.greeting : null
   }
 
   /**

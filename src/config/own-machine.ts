@@ -2,11 +2,11 @@
 // `promhive init --service` writes these targets with a loopback address and the name of the first machine. This file
 // replaces that name: on the node `b`, instance="a:9100" becomes instance="b:9100". Each node scrapes its own loopback
 // targets (cluster/placement/work-owner.ts).
-import type { Loaded } from '../../../config/loaded.ts'
-import type { ScrapeJob } from '../../../config/scrape-config.ts'
-import { labelValue, withLabel } from '../../../model/labels.ts'
-import { isLoopbackUrl } from '../../../model/net/url.ts'
-import type { TargetGroup } from '../../../model/target-group.ts'
+import type { Loaded } from './loaded.ts'
+import type { ScrapeJob } from './scrape-config.ts'
+import { labelValue, withLabel } from '../model/labels.ts'
+import { isLoopbackUrl } from '../model/net/url.ts'
+import type { TargetGroup } from '../model/target-group.ts'
 
 /** Other exporters of the first machine, such as that of a database, need not run on every node. */
 const jobsOfEveryNode = ['promhive', 'alertmanager', 'node']

@@ -1,0 +1,37 @@
+// In a hive that runs NATS itself, each node uses three consecutive ports: for requests of other nodes (the peer port),
+// for clients of its NATS server, and for the connections between NATS servers (routes).
+import { PromhiveError } from '../../src/base/errors.ts'
+import { isWildcard, parseAddress, printAddress, type Address } from '../../src/model/net/address.ts'
+
+export type NodeOptions = Readonly<{
+  name: string
+  listen: Address
+  /** Where others reach the peer port. Null: the node finds that out. */
+  advertised: Address | null
+}>
+
+export const defaultPeerPort = 7090
+const peerPortMax = 65_533
+
+export const clientAddress = ({ host, port }: Address): Address => ({ host, port: port + 1 })
+export const routeAddress = ({ host, port }: Address): Address => ({ host, port: port + 2 })
+export const allAddresses = (peer: Address): Address[] => [peer, clientAddress(peer), routeAddress(peer)]
+
+/**
+ * Reads `HOST`, `HOST:PORT`, or a URL as the status of the hive shows it.
+ * @param what names the argument in an error.
+ */
+export function parsePeerAddress(text: string, what: string, defaultPort = defaultPeerPort): Address {
+  const address = parseAddress(text.trim().replace(/^https:\/\/|\/$/g, ''), defaultPort)
+  if (address !== null && /^[\w.:-]*$/.test(address.host) && address.port > 0 && address.port <= peerPortMax)
+    return address
+  throw new PromhiveError(
+    'CONFIG_INVALID',
+    `cannot use ${what}: give HOST or HOST:PORT, with a port from 1 to ${peerPortMax}`,
+  )
+}
+
+/** Where programs on this machine reach a listener. */
+export const locally = ({ host, port }: Address): Address => ({ host: isWildcard(host) ? '127.0.0.1' : host, port })
+
+export const peerUrl = (address: Address): string => `https://${printAddress(address)}`

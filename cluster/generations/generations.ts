@@ -1,0 +1,285 @@
+// One node's part in the protocol by which a hive runs its own NATS servers. It starts before the node becomes a
+// member, because membership needs NATS. docs/internals/managed-nats.md explains the protocol.
+//
+//   generation   the set of nodes that run a NATS server
+//   roster       the current generation and the addresses of all nodes
+//   greeting     a direct request by which two nodes exchange their rosters, also while NATS is down
+//
+//   greetings.ts       another node has a newer generation ─┐              ┌─▶ this node's NATS server
+//   server-changes.ts  a node has joined or is draining ────┼─▶ roster.ts ─┤
+//   takeover.ts        `drain --dead` without a quorum ─────┘              └─▶ this node's NATS client
+import { encodeTable, nodeOf } from '../../protocols/bus/cluster-table.ts'
+import type { Greeting, Introduction } from '../../protocols/bus/member-messages.ts'
+import { runsNats, type Generation } from '../../protocols/bus/nats-generation.ts'
+import type { ClusterStatus } from '../../protocols/http/cluster-responses.ts'
+import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
+import { assert } from '../../src/base/assert.ts'
+import { utf8Text } from '../../src/base/bytes.ts'
+import { PromhiveError } from '../../src/base/errors.ts'
+import type { MetricFamily } from '../../src/base/metrics.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import type { Address } from '../../src/model/net/address.ts'
+import { every } from '../../src/ports/clock.ts'
+import { clientAddress, locally, peerUrl } from './addresses.ts'
+import { Chores } from './chores.ts'
+import { firstRoster, type Start, type StartDependencies } from './first-roster.ts'
+import { Greetings } from './greetings.ts'
+import type { HiveMember, PeerListener, ServerPlan, SharedFiles } from './ports.ts'
+import { contactsIn, Roster } from './roster.ts'
+import { ServerChanges } from './server-changes.ts'
+import { managedMetrics, managedStatus, type StatusDependencies } from './status.ts'
+import { drainDead } from './takeover.ts'
+import { oldStorageKeptMs, pollEveryMs, quietGreetingEveryMs, serverWaitMs, shareEveryMs } from './timers.ts'
+
+export type GenerationsDependencies = StartDependencies & Readonly<{ listener: PeerListener; files: SharedFiles }>
+
+export class Generations {
+  /** Whether this node has founded a hive at this start. */
+  readonly isFounder: boolean
+  readonly #deps: GenerationsDependencies
+  readonly #roster: Roster
+  readonly #greetings: Greetings
+  /** Runs repeated tasks. Their failures are logged and shown in the status, and not thrown. */
+  readonly #chores: Chores
+  readonly #changeHandlers: (() => void)[] = []
+  /** Null until the node has become a member. */
+  #joined: Readonly<{ member: HiveMember; changes: ServerChanges }> | null = null
+  #stopPolling = (): void => {}
+
+  // When the slower tasks are next due, by the monotonic clock
+  #greetingDueMs = 0
+  #sharingDueMs = 0
+  #cleanupDueMs: number
+
+  private constructor({ role, state }: Start, deps: GenerationsDependencies) {
+    this.isFounder = role === 'founder'
+    this.#deps = deps
+    this.#roster = new Roster(state, deps.node, deps.network)
+    this.#greetings = new Greetings({ ...deps, roster: this.#roster, own: () => this.#ownGreeting() })
+    this.#chores = new Chores(deps.logger)
+    this.#cleanupDueMs = deps.clock.monotonicMs() + oldStorageKeptMs
+  }
+
+  /** An existing member starts even if its ports or NATS are unusable. For a new node, such a problem is thrown. */
+  static async open(deps: GenerationsDependencies): Promise<Generations> {
+    const start = await firstRoster(deps)
+    const generations = new Generations(start, deps)
+    await generations.#start(start.role)
+    return generations
+  }
+
+  get current(): Generation {
+    return this.#roster.generation
+  }
+
+  /** The URL of this node's peer port. */
+  get address(): string {
+    return peerUrl(this.#roster.own)
+  }
+
+  /** Where the NATS client connects. The node's own server is first, because it survives the loss of other machines. */
+  get serverAddresses(): Address[] {
+    const own = runsNats(this.current, this.#roster.own.node) ? [locally(this.#deps.node.listen)] : []
+    return [...own, ...this.#otherServers].map(clientAddress)
+  }
+
+  /** Whether the servers are about to be replaced, so that their logs must not grow. */
+  get isRetiring(): boolean {
+    return this.#joined !== null && this.#joined.changes.preparation !== null
+  }
+
+  /** Describes a change of the servers that is due or in progress; null if there is none. */
+  get progress(): string | null {
+    return this.#memberParts.changes.progress
+  }
+
+  /** Calls the handler whenever `current` or `serverAddresses` may have changed. */
+  onChange(handler: () => void): void {
+    this.#changeHandlers.push(handler)
+  }
+
+  /** To be called when the node has become a member. From then on, it admits others and takes part in changes. */
+  attach(member: HiveMember): void {
+    const { listener, network } = this.#deps
+    const roster = this.#roster
+    const changes = new ServerChanges({ ...this.#deps, member, roster, greetings: this.#greetings })
+    this.#joined = { member, changes }
+
+    roster.setNumber(member.number)
+    roster.merge(contactsIn(member.table()))
+    member.onTableChange(() => roster.merge(contactsIn(member.table())))
+
+    listener.handle('probe', (address) => network.closedPorts(address))
+    listener.handle('introduce', ({ dialed }, from) => {
+      roster.noteOwnHost(dialed)
+      return this.#introduction(member, from)
+    })
+    this.#poll()
+  }
+
+  drainDead(dead: readonly NodeId[]): Promise<void> {
+    return drainDead(dead, { ...this.#deps, ...this.#memberParts })
+  }
+
+  /** Adds the state of NATS to the status of the hive. */
+  extendStatus(status: ClusterStatus): ClusterStatus {
+    return managedStatus(status, this.#memberParts)
+  }
+
+  metrics(): MetricFamily[] {
+    return managedMetrics(this.#memberParts)
+  }
+
+  async close(): Promise<void> {
+    this.#stopPolling()
+    this.#roster.onChange = () => {}
+    this.#deps.listener.close()
+    await this.#deps.server.close()
+  }
+
+  get #memberParts(): StatusDependencies {
+    assert(this.#joined !== null, 'the node is not a member yet')
+    return { ...this.#joined, roster: this.#roster, greetings: this.#greetings, chores: this.#chores }
+  }
+
+  get #hasWorkingNats(): boolean {
+    return this.#joined?.member.hasWorkingNats() === true
+  }
+
+  async #start(role: Start['role']): Promise<void> {
+    const { server, disk, dataDirectory, clock } = this.#deps
+    if (role !== 'member') this.#roster.save(disk, dataDirectory)
+    await this.#listen()
+    // The hive may have changed its servers while this node was down
+    await this.#greet()
+    // Fetch the target files before joining, or this node would be assigned targets that it does not know
+    await this.#shareFiles()
+
+    this.#roster.onChange = () => void this.#followRoster()
+    const serverStart = this.#followRoster()
+    if (role === 'member') await Promise.race([serverStart, clock.sleep(serverWaitMs)])
+    else await serverStart
+
+    if (role === 'founder' && server.problem !== '')
+      throw new PromhiveError('UNAVAILABLE', `cannot found a hive: ${server.problem}`)
+
+    this.#stopPolling = every(clock, pollEveryMs, () => this.#poll())
+  }
+
+  #poll(): void {
+    const nowMs = this.#deps.clock.monotonicMs()
+    const isQuiet = this.#hasWorkingNats && this.progress === null
+
+    // These two only have work to do if an earlier attempt has failed
+    void this.#listen()
+    void this.#saveRoster()
+
+    if (!isQuiet || nowMs >= this.#greetingDueMs) void this.#greet()
+    if (nowMs >= this.#sharingDueMs) void this.#shareFiles()
+
+    void this.#chores.run('change the NATS servers', () => this.#joined?.changes.poll())
+    void this.#chores.run('remove the storage of former NATS servers', () => this.#removeOldStorage(isQuiet))
+  }
+
+  #listen(): Promise<void> {
+    return this.#chores.run('open the peer port', () => this.#deps.listener.listen())
+  }
+
+  #saveRoster(): Promise<void> {
+    const { disk, dataDirectory } = this.#deps
+    return this.#chores.run('save the addresses of the hive', () => this.#roster.save(disk, dataDirectory))
+  }
+
+  #shareFiles(): Promise<void> {
+    const { files, clock } = this.#deps
+    this.#sharingDueMs = clock.monotonicMs() + shareEveryMs
+    return this.#chores.run('share the targets of `promhive add`', () =>
+      files.poll(this.#roster.others, (node) => this.#greetings.of(node)),
+    )
+  }
+
+  #greet(): Promise<void> {
+    this.#greetingDueMs = this.#deps.clock.monotonicMs() + quietGreetingEveryMs
+
+    const contacts = this.#roster.others.filter(({ node }) => this.#shouldGreet(node))
+    const seeds = this.#hasWorkingNats ? [] : this.#deps.seeds
+    return this.#chores.run('greet the other nodes', () => this.#greetings.exchange(contacts, seeds))
+  }
+
+  #shouldGreet(node: NodeId): boolean {
+    const table = this.#joined?.member.table()
+    if (table === undefined || !hasLeft(nodeOf(table, node))) return true
+
+    // A node that the last takeover gave up may be alive behind a partition, and have made a takeover of its own
+    return this.current.takeovers.at(-1)?.dead.includes(node) === true
+  }
+
+  /** Saves the roster, and makes the NATS client and this node's server match it. */
+  #followRoster(): Promise<void> {
+    void this.#saveRoster()
+    for (const handler of this.#changeHandlers) handler()
+    return this.#deps.server.follow(this.#serverPlan())
+  }
+
+  get #otherServers(): Address[] {
+    const { others, generation } = this.#roster
+    return others.filter(({ node }) => runsNats(generation, node)).map(({ host, port }) => ({ host, port }))
+  }
+
+  /** How to run this node's NATS server; null if it should run none. */
+  #serverPlan(): ServerPlan | null {
+    const { generation, own } = this.#roster
+    const server = generation.servers.find(({ node }) => node === own.node)
+    if (server === undefined) return null
+
+    const cluster =
+      generation.servers.length === 1 ? null : { own: { host: own.host, port: own.port }, others: this.#otherServers }
+    return { generationId: generation.id, name: server.name, cluster }
+  }
+
+  #ownGreeting(): Greeting {
+    const { own, generation, all } = this.#roster
+    return {
+      node: own.node,
+      generation,
+      contacts: all,
+      preparation: this.#joined?.changes.preparation ?? null,
+      problem: this.#deps.server.problem,
+      ...this.#deps.files.digests,
+    }
+  }
+
+  /**
+   * Describes the hive to a node that wants to join or take over.
+   * @param seenAs the IP address from which that node's request came.
+   */
+  async #introduction(member: HiveMember, seenAs: string): Promise<Introduction> {
+    const { hiveName, release, clock } = this.#deps
+    const [refresh] = await Promise.allSettled([member.refreshTable()])
+    const table = member.table()
+    const numbers = currentNodes(table).map(({ number }) => number)
+
+    return {
+      greeting: this.#ownGreeting(),
+      table: utf8Text(encodeTable(table)),
+      hasQuorum: refresh.status === 'fulfilled' && !member.isPartitioned(),
+      alive: numbers.filter((number) => member.isAlive(number)),
+      hiveName,
+      release,
+      nowMs: clock.nowMs(),
+      usedBytes: member.usedBytes(),
+      seenAs,
+    }
+  }
+
+  /** Removes the NATS data of earlier generations, once the hive has no replicas left to move or repair. */
+  #removeOldStorage(isQuiet: boolean): void {
+    const { server, clock } = this.#deps
+    const nowMs = clock.monotonicMs()
+    if (!isQuiet) this.#cleanupDueMs = nowMs + oldStorageKeptMs
+    if (nowMs < this.#cleanupDueMs) return
+
+    this.#cleanupDueMs = nowMs + oldStorageKeptMs
+    if (this.#joined?.member.isHiveSettled() === true) server.removeOthers(this.current.id)
+  }
+}

@@ -1,0 +1,136 @@
+// What the protocol of generations (generations.ts) needs from outside. The adapters for a real machine are in
+// cluster/nats/managed/, and those for the node's membership in actors/membership/managed-member.ts.
+import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import type {
+  Contact,
+  Greeting,
+  MemberMessages,
+  MemberRequest,
+  MemberResponse,
+} from '../../protocols/bus/member-messages.ts'
+import type { Generation } from '../../protocols/bus/nats-generation.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import type { Address } from '../../src/model/net/address.ts'
+
+/** Sends requests to the peer ports of other nodes. They work without NATS. */
+export interface PeerClient {
+  /** Throws the error of the other node, or that of the connection. */
+  send<Name extends keyof MemberMessages>(
+    to: Address,
+    name: Name,
+    request: MemberRequest<Name>,
+    timeoutMs?: number,
+  ): Promise<MemberResponse<Name>>
+  /** Whether `send` has thrown this error because the other node has another secret. */
+  hasOtherSecret(thrown: unknown): boolean
+  /** Finds out what listens at an address. `ip` is the address that has responded. Throws if nothing does. */
+  identify(address: Address): Promise<Readonly<{ kind: 'member' | 'otherSecret' | 'otherProgram'; ip: string }>>
+}
+
+/** `from` is the IP address of the client. */
+export type PeerHandler<Request, Response> = (request: Request, from: string) => Response | Promise<Response>
+
+/** This node's peer port. A request that has no handler yet fails with UNAVAILABLE. */
+export interface PeerListener {
+  handle<Name extends keyof MemberMessages>(
+    name: Name,
+    handler: PeerHandler<MemberRequest<Name>, MemberResponse<Name>>,
+  ): void
+  /** Does nothing if the port is open already. */
+  listen(): Promise<void>
+  close(): void
+}
+
+/** The network as this machine sees it. `peer` stands for all three ports of a node (addresses.ts). */
+export interface LocalNetwork {
+  /** Whether an interface of this machine has this IP address. */
+  hasAddress(host: string): boolean
+  /** Those ports of another node that accept no connection from here. */
+  closedPorts(peer: Address): Promise<number[]>
+  /** Accepts connections on this node's ports while the task runs. Throws UNAVAILABLE if a port is taken. */
+  whileListening(peer: Address, task: () => Promise<unknown>): Promise<void>
+}
+
+/** What a server is started with. Addresses are those of peer ports. */
+export type ServerPlan = Readonly<{
+  generationId: string
+  name: string
+  /** Null for the only server of a generation. */
+  cluster: Readonly<{ own: Address; others: readonly Address[] }> | null
+}>
+
+/** This node's NATS server. */
+export interface LocalServer {
+  /** Why the server does not work, or why the node could not run one; '' if all is well. */
+  readonly problem: string
+  /** Throws unless a server is installed, and the node's ports are free. */
+  checkRequirements(): Promise<void>
+  /**
+   * Keeps a server running with this plan, or none if the plan is null. Resolves when the first attempt has succeeded
+   * or failed, and `problem` says which.
+   */
+  follow(plan: ServerPlan | null): Promise<void>
+  /** Removes the storage of all generations but this one. */
+  removeOthers(generationId: string): void
+  close(): Promise<void>
+}
+
+/** The configuration files that nodes compare by the digests in their greetings. */
+export interface SharedFiles {
+  readonly digests: Pick<Greeting, 'targetsDigest' | 'routesDigest' | 'routeVariablesDigest'>
+  /** Reads this node's files again, and fetches the targets of the nodes whose greetings show a difference. */
+  poll(others: readonly Contact[], greetingOf: (node: NodeId) => Greeting | undefined): Promise<void>
+}
+
+/** What an earlier run of this node has left in the data directory. */
+export interface StoredMember {
+  readonly number: NodeId
+  /** Null if the saved table is missing or damaged. */
+  readTable(): ClusterTable | null
+  /** The error with which the start fails if this node runs at another address. */
+  alreadyRunningAt(address: string): Error
+}
+
+/** This node as a running member of the hive. */
+export interface HiveMember {
+  readonly number: NodeId
+  /** After this long without a heartbeat, a node counts as down. */
+  readonly unresponsiveMs: number
+
+  /** This node's copy of the hive's table. */
+  table(): ClusterTable
+  onTableChange(handler: () => void): void
+  /** Reads the table from NATS. Throws if NATS does not respond. */
+  refreshTable(): Promise<void>
+  /** Adopts another node's table if that is newer. */
+  learnTable(table: ClusterTable): void
+
+  /** Whether the storage is open, and no newer process has replaced this one. */
+  isActive(): boolean
+  /** Whether this is the one node that plans changes of the table. */
+  isPlanner(): boolean
+  /** Whether this node has lost contact with the hive through NATS. */
+  isPartitioned(): boolean
+  /** Whether NATS both relays this node's heartbeats and stores its records. */
+  hasWorkingNats(): boolean
+  /** Whether this node's NATS servers respond, but do not have the table yet. */
+  awaitsTable(): boolean
+  /** Whether the hive has no replicas left to move or repair. */
+  isHiveSettled(): boolean
+  /** Whether the planner is about to move replicas of this table. */
+  plansReplicaMoves(table: ClusterTable): boolean
+  isAlive(node: NodeId): boolean
+  /** The checksum of a node's configuration; '' or undefined if that is not known. */
+  configurationOf(node: NodeId): string | undefined
+  /** The disk space that this node's replicas take. */
+  usedBytes(): number
+
+  /** Applies the logs to their ends, and writes their records to this node's disk. */
+  saveRecords(): Promise<void>
+  /** Writes a generation to the table, unless `plan` returns null. Throws UNAVAILABLE. */
+  announce(plan: (table: ClusterTable) => Generation | null): Promise<void>
+  /** Marks nodes as draining in the table. Throws UNAVAILABLE without a quorum. */
+  drain(nodes: readonly NodeId[]): Promise<void>
+  /** Like `drain` and `announce`, but without NATS: saves both in this node's table, which then outranks all others. */
+  forceDrain(nodes: readonly NodeId[], generation: Generation): void
+}

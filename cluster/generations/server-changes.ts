@@ -1,0 +1,157 @@
+// Moves NATS to another set of nodes after a join or a drain. Each such set is a generation.
+//
+//   the planner announces it in the table ─▶ all stop appending ─▶ all save their records ─▶ each adopts it
+//
+// A node adopts a generation by putting it in its roster. Nodes see each other's progress in greetings, which work
+// without NATS. The new servers are empty, so the hive then restores its table and begins new logs, as it does whenever
+// NATS has lost its storage. takeover.ts changes the servers when the table cannot be written.
+import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import type { Greeting } from '../../protocols/bus/member-messages.ts'
+import { relationOf, type Generation } from '../../protocols/bus/nats-generation.ts'
+import { currentNodes } from '../../protocols/http/node-states.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import type { Random } from '../../src/ports/random.ts'
+import { chooseServers, needsNewServers } from '../placement/plan-nats.ts'
+import type { Greetings } from './greetings.ts'
+import { nextGeneration } from './new-generation.ts'
+import type { HiveMember } from './ports.ts'
+import type { Roster } from './roster.ts'
+import { prepareMsMax } from './timers.ts'
+
+export type ChangeDependencies = Readonly<{
+  member: HiveMember
+  roster: Roster
+  greetings: Greetings
+  clock: Clock
+  random: Random
+}>
+
+/** This node's progress in saving the records of the old logs to disk, before it adopts the generation `id`. */
+type Preparation = { readonly id: string; readonly sinceMs: number; state: 'due' | 'saving' | 'saved' }
+
+const namesOf = (nodes: readonly Readonly<{ name: string }>[]): string => nodes.map(({ name }) => name).join(', ')
+
+export class ServerChanges {
+  readonly #deps: ChangeDependencies
+  #preparation: Preparation | null = null
+  /** When this node last prepared for new servers; null once it has contact with the hive through them. */
+  #movingMs: number | null = null
+
+  constructor(deps: ChangeDependencies) {
+    this.#deps = deps
+  }
+
+  /**
+   * This node's progress towards the next generation, for its greetings; null if no change is announced. While this is
+   * set, the node spools its records. The old logs then stop growing, so that all replicas can reach their ends.
+   */
+  get preparation(): Greeting['preparation'] {
+    const next = this.#announced
+    if (next === null) return null
+
+    const isSaved = this.#preparation?.id === next.id && this.#preparation.state === 'saved'
+    return { id: next.id, isSaved }
+  }
+
+  /** Describes a change that is due or in progress; null if there is none. */
+  get progress(): string | null {
+    const { member, roster } = this.#deps
+    const { generation } = roster
+    const { nodes, nats } = member.table()
+
+    const isMoving = nats?.id !== generation.id || member.awaitsTable() || this.#movingMs !== null
+    if (isMoving) return `NATS is starting on ${namesOf((this.#announced ?? generation).servers)}`
+
+    if (!needsNewServers(nodes, generation)) return null
+    if (chooseServers(nodes, generation, this.#canRunNats) !== null)
+      return 'NATS will move when the copies are complete'
+
+    const unable = nodes.filter(({ number, state }) => state === 'member' && !this.#canRunNats(number))
+    return `NATS waits for ${namesOf(unable)} before it moves`
+  }
+
+  /** Advances an announced change, or on the planner announces one that is due. Throws UNAVAILABLE. */
+  async poll(): Promise<void> {
+    const { member, clock } = this.#deps
+    if (!member.isActive()) return
+
+    // A node takes some seconds to notice that the old servers are gone, and must not seem settled meanwhile
+    const hasNoticed = this.#movingMs !== null && clock.monotonicMs() - this.#movingMs > member.unresponsiveMs
+    if (hasNoticed && !member.isPartitioned()) this.#movingMs = null
+
+    const next = this.#announced
+    if (next !== null) return this.#prepare(next)
+
+    const mayAnnounce = member.isPlanner() && !member.isPartitioned()
+    if (mayAnnounce && this.#plan(member.table()) !== null) await member.announce((table) => this.#plan(table))
+  }
+
+  readonly #responds = (node: NodeId): boolean => this.#deps.greetings.of(node) !== undefined
+  readonly #canRunNats = (node: NodeId): boolean => this.#deps.greetings.of(node)?.problem === ''
+
+  /** The generation that the table announces, until this node has adopted it. */
+  get #announced(): Generation | null {
+    const { member, roster } = this.#deps
+    const { nats } = member.table()
+    return nats !== undefined && relationOf(nats, roster.generation) === 'newer' ? nats : null
+  }
+
+  /** The generation to write to the table; null if the table should stay as it is. */
+  #plan(table: ClusterTable): Generation | null {
+    const { roster, random } = this.#deps
+    const { generation } = roster
+    // The table is new, or was restored by a node that had missed a change
+    if (table.nats === undefined || relationOf(table.nats, generation) === 'older') return generation
+
+    const isDue = table.nats.id === generation.id && needsNewServers(table.nodes, generation)
+    if (!isDue || this.#mustWaitForReplicas(table)) return null
+
+    const servers = chooseServers(table.nodes, generation, this.#canRunNats)
+    return servers === null ? null : nextGeneration(generation, servers, random)
+  }
+
+  #mustWaitForReplicas(table: ClusterTable): boolean {
+    const { member, roster } = this.#deps
+
+    // If no in-sync replica of a shard responds, the old servers may have the only copy of its newest records
+    const areShardsAvailable = table.rows.every(({ ready }) => ready.some(this.#responds))
+    if (!areShardsAvailable) return true
+
+    // With a server missing, the next failure would end the quorum, so the change is urgent
+    const isServerMissing = roster.generation.servers.some(({ node }) => !this.#responds(node))
+    if (isServerMissing) return false
+
+    // New logs would restart the copying of replicas, and drop those of a draining node before the rest are verified
+    const isCopying = table.rows.some(({ learning }) => learning.some(this.#responds))
+    const isVerifying = table.rows.some(({ verified }) => verified !== undefined)
+    return isCopying || isVerifying || member.plansReplicaMoves(table)
+  }
+
+  /** Saves the records once all nodes have stopped appending, and adopts `next` once all have saved theirs. */
+  #prepare(next: Generation): void {
+    const { member, roster, greetings, clock } = this.#deps
+    const nowMs = clock.monotonicMs()
+    this.#movingMs = nowMs
+    if (this.#preparation?.id !== next.id) this.#preparation = { id: next.id, sinceMs: nowMs, state: 'due' }
+
+    const responding = currentNodes(member.table()).flatMap(({ number }) => greetings.of(number) ?? [])
+    const haveStopped = responding.every(({ preparation }) => preparation?.id === next.id)
+    if (haveStopped && this.#preparation.state === 'due') void this.#saveRecords(this.#preparation)
+
+    const haveSaved = haveStopped && responding.every(({ preparation }) => preparation?.isSaved === true)
+    const isOverdue = nowMs - this.#preparation.sinceMs > prepareMsMax
+    if (haveSaved || isOverdue) roster.adopt(next)
+  }
+
+  async #saveRecords(preparation: Preparation): Promise<void> {
+    preparation.state = 'saving'
+    try {
+      await this.#deps.member.saveRecords()
+      preparation.state = 'saved'
+    } catch {
+      // The next poll tries again
+      preparation.state = 'due'
+    }
+  }
+}

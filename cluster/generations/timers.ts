@@ -1,0 +1,37 @@
+// The times of the protocol of generations. docs/internals/managed-nats.md describes the steps that they belong to.
+import { assert } from '../../src/base/assert.ts'
+
+// Greetings
+
+/** A node advances a change of the servers this often. While NATS is down or moving, it also greets this often. */
+export const pollEveryMs = 1_000
+/** While NATS works and no change is due, nodes greet each other only this often. */
+export const quietGreetingEveryMs = 10 * pollEveryMs
+export const greetingTimeoutMs = 2 * pollEveryMs
+/** For the greetings before `drain --dead`, which must tell a busy node from a dead one. */
+export const surveyTimeoutMs = 5 * greetingTimeoutMs
+/** A node of another hive is reported for this long after its last greeting. */
+export const conflictKeptMs = 6 * quietGreetingEveryMs
+/** Files are read more often than greetings are sent, so that each greeting has fresh digests. */
+export const shareEveryMs = quietGreetingEveryMs / 2
+
+// Changes of the servers
+
+/** The longest round of greetings: it waits for a dead node, and the next round begins at the following poll. */
+const slowRoundMs = greetingTimeoutMs + pollEveryMs
+/**
+ * How long a change waits for nodes to save their records, because the old servers may have failed meanwhile. Its two
+ * steps need a round of greetings each, and the rest is for the disks.
+ */
+export const prepareMsMax = 5 * slowRoundMs
+/** The storage of earlier generations is kept until NATS has worked for this long. */
+export const oldStorageKeptMs = 60_000
+
+// The start of a node
+
+/** How long a returning member waits for its own server. It then starts as in any outage of NATS. */
+export const serverWaitMs = 2_000
+/** How long a join is retried. The first node may be starting too, or the hive may be changing its servers. */
+export const joinMsMax = 120_000
+
+assert(prepareMsMax < joinMsMax, 'a join must outlast a change of the servers')
