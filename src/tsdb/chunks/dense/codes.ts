@@ -41,6 +41,10 @@ export function writeNumber(out: BitWriter, value: number): void {
 
 export function writeCode(out: BitWriter, value: number, order: number): void {
   const width = widthOf(value)
+  const length = codeBits(width, order)
+  // Fast path: the code fits into one word
+  if (length <= wordBits) return out.put(width <= order ? value | (1 << order) : value, length)
+
   if (width <= order) out.put(1, 1)
   else writeDigits(out, 0, width - order)
   writeDigits(out, value, Math.max(width, order))
@@ -93,26 +97,44 @@ export class CodeReader {
   }
 
   code(order: number): number {
-    const word = this.#peek()
-    const zeros = Math.clz32(word)
-    // 1 if the code begins with the 1 that is not part of its value. A branch here would often be mispredicted
-    const marker = word >>> 31
-    const length = 2 * zeros + marker + order
-    if (length > wordBits) return this.#longCode(order)
-    this.skip(length)
-    return (word >>> (32 - length)) - (marker << order)
-  }
-
-  #longCode(order: number): number {
-    let zeros = 0
-    while (this.bits(1) === 0) if (++zeros > widthMax) throw damage('a code is too long')
-    // After zeros, the 1 is the first digit
-    if (zeros > 0) this.position--
+    let zeros = Math.clz32(this.#peek())
+    if (zeros < wordBits) this.skip(Math.max(1, zeros))
+    else zeros = this.#skipManyZeros()
     return this.#digits(order + zeros)
   }
 
+  /** Reads a code for each index in [from, to). Queries spend most of their decoding time in this loop. */
+  codes(order: number, into: Float64Array, from: number, to: number): void {
+    const view = this.#view
+    const end = this.#end
+    let { position } = this
+    for (let i = from; i < to; i++) {
+      const word = view.getInt32(position >>> 3) << (position & 7)
+      // 1 if the code begins with the 1 that is not part of its value. A branch on this would often be mispredicted
+      const marker = word >>> 31
+      const length = (2 * Math.clz32(word) + marker + order) | 0
+      const next = (position + length) | 0
+      if (length <= wordBits && next <= end) {
+        // Fast path: the word has the whole code
+        into[i] = (word >>> (32 - length)) ^ (marker << order)
+        position = next
+      } else {
+        this.position = position
+        into[i] = this.code(order)
+        position = this.position
+      }
+    }
+    this.position = position
+  }
+
+  #skipManyZeros(): number {
+    let zeros = 0
+    for (; this.#peek() >= 0 && zeros <= widthMax; zeros++) this.skip(1)
+    return zeros
+  }
+
   #digits(count: number): number {
-    if (count > widthMax) throw damage(`a number has ${count} bits`)
+    if (count > widthMax) throw damage('a number is too long')
     let value = 0
     for (let left = count; left > 0; left -= wordBits) {
       const part = Math.min(left, wordBits)

@@ -9,6 +9,9 @@ import type { BitWriter } from '../bits.ts'
 import { damage, toSigned, toUnsigned, widthBits, writeCode, writeNumber, type CodeReader } from './codes.ts'
 import { chooseLayout, columnLengthMax, deltasOf, residueOf, type ColumnLayout } from './column-layout.ts'
 
+/** How many codes are read between two checks whether the rest is needed. */
+const codesPerBatch = 64
+
 export function writeColumn(out: BitWriter, integers: Float64Array, layout = chooseLayout(integers)): void {
   out.put(Number(layout.hasDeltas), 1)
   if (layout.hasDeltas) writeNumber(out, toUnsigned(integers[0]!))
@@ -100,16 +103,18 @@ export class ColumnReader {
 
   #decodeEach(from: number, count: number, limit: number): number {
     const { integers, hasDeltas, base, divisor } = this
-    const input = this.#input
-    const order = this.#order
     const isSigned = this.#isSigned
     let integer = integers[0]!
-    for (let i = from; i < count; i++) {
-      const residue = input.code(order)
-      const term = base + divisor * (isSigned ? toSigned(residue) : residue)
-      integer = hasDeltas ? integer + term : term
-      integers[i] = integer
-      if (integer > limit) return i + 1
+    for (let i = from; i < count; ) {
+      const batchEnd = Math.min(count, i + codesPerBatch)
+      this.#input.codes(this.#order, integers, i, batchEnd)
+      for (; i < batchEnd; i++) {
+        const residue = integers[i]!
+        const term = base + divisor * (isSigned ? toSigned(residue) : residue)
+        integer = hasDeltas ? integer + term : term
+        integers[i] = integer
+      }
+      if (integer > limit) return batchEnd
     }
     return count
   }

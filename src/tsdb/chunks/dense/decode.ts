@@ -8,6 +8,9 @@ import { ColumnReader } from './column.ts'
 import { DecimalsReader } from './decimals.ts'
 import { sampleCountBits } from './encode.ts'
 
+/** Up to this length, a loop is faster than a call of `fill`. */
+const shortRunMax = 64
+
 const input = new CodeReader()
 const times = new ColumnReader(input)
 const runStarts = new ColumnReader(input)
@@ -79,16 +82,23 @@ function expandRuns(runCount: number, from: number, to: number, into: SampleColu
   runValues.reserve(endRun)
   decimals.decode(firstRun, endRun, runValues, firstRun)
 
-  const { bits } = into
+  const { values, bits } = into
   const shift = into.length - from
   for (let run = firstRun, i = from; run < endRun; run++) {
     const runEnd = run + 1 < endRun ? starts[run + 1]! | 0 : to
     if (runEnd <= i || runEnd > to) throw damage('its runs do not ascend')
-    const low = runValues.bits[2 * run]!
-    const high = runValues.bits[2 * run + 1]!
-    for (; i < runEnd; i++) {
-      bits[2 * (i + shift)] = low
-      bits[2 * (i + shift) + 1] = high
-    }
+    const value = runValues.values[run]!
+    // A NaN that is copied as a number may lose the bits that make it a staleness marker
+    if (Number.isNaN(value)) fillWithBits(bits, run, i + shift, runEnd + shift)
+    else if (runEnd - i > shortRunMax) values.fill(value, i + shift, runEnd + shift)
+    else for (; i < runEnd; i++) values[i + shift] = value
+    i = runEnd
+  }
+}
+
+function fillWithBits(bits: Uint32Array, run: number, from: number, to: number): void {
+  for (let i = from; i < to; i++) {
+    bits[2 * i] = runValues.bits[2 * run]!
+    bits[2 * i + 1] = runValues.bits[2 * run + 1]!
   }
 }

@@ -13,6 +13,8 @@ import { writeColumn } from './column.ts'
 import { likelyExponents, writeDecimals } from './decimals.ts'
 
 export const sampleCountBits = 16
+/** The share of a chunk that short runs must save, because they take longer to decode than single values. */
+const runsSavingMin = 0.02
 
 const out = new BitWriter(0)
 /** The values of the runs, with their starts in place of times. */
@@ -28,11 +30,22 @@ export function canEncodeDense({ hasPlainFloats, times, length }: SampleColumns)
 export function encodeDense(samples: SampleColumns, from: number, to: number): Uint8Array {
   const count = to - from
   assert(count > 0 && count <= columnLengthMax, 'a dense chunk is empty or too long')
-  findRuns(samples.bits, from, to)
+  const times = samples.times.subarray(from, to)
+  findRuns(samples.bits, from, to, 'joined')
+  const withRuns = encodeRuns(times)
+  if (runs.length === count || runs.length < count / 2) return withRuns
 
+  // Short runs may save less than their starts cost
+  findRuns(samples.bits, from, to, 'separate')
+  const withoutRuns = encodeRuns(times)
+  return withRuns.length < withoutRuns.length * (1 - runsSavingMin) ? withRuns : withoutRuns
+}
+
+function encodeRuns(times: Float64Array): Uint8Array {
+  const count = times.length
   out.loadByte(0, 0)
   out.put(count, sampleCountBits)
-  writeAscending(samples.times.subarray(from, to))
+  writeAscending(times)
   writeNumber(out, runs.length)
   if (runs.length > 1 && runs.length < count) writeAscending(runs.times.subarray(0, runs.length))
 
@@ -51,13 +64,13 @@ function writeAscending(integers: Float64Array): void {
 }
 
 /** Compares and copies bits, because numbers would confuse 0 with −0, and staleness markers with other NaNs. */
-function findRuns(bits: Uint32Array, from: number, to: number): void {
+function findRuns(bits: Uint32Array, from: number, to: number, repeats: 'joined' | 'separate'): void {
   runs.clear()
   runs.reserve(to - from)
   for (let i = from; i < to; i++) {
     const low = bits[2 * i]!
     const high = bits[2 * i + 1]!
-    if (i > from && low === bits[2 * i - 2] && high === bits[2 * i - 1]) continue
+    if (repeats === 'joined' && i > from && low === bits[2 * i - 2] && high === bits[2 * i - 1]) continue
     const run = runs.length++
     runs.times[run] = i - from
     runs.bits[2 * run] = low
