@@ -210,6 +210,16 @@ describe('the conversion of a series', () => {
   })
 
   it.each([
+    [2 ** 9, [1440]],
+    [2 ** 12, [720, 720]],
+  ])('gives random integers below %i chunks of %j', (limit, counts) => {
+    const rng = seededRng(6)
+    const converted = inDenseEncoding(encodeChunks(series(Array.from({ length: 1440 }, () => rng.below(limit)))))
+    expect(countsOf(converted)).toEqual(counts)
+    expect(inDenseEncoding(converted)[0]).toBe(converted[0])
+  })
+
+  it.each([
     [3_600_000, [240]],
     [3_600_001, [120, 120]],
   ])('at a gap of %i ms gives chunks of %j', (gapMs, counts) => {

@@ -109,14 +109,18 @@ export class CodeReader {
     const end = this.#end
     let { position } = this
     for (let i = from; i < to; i++) {
-      const word = view.getInt32(position >>> 3) << (position & 7)
+      const word = wordAt(view, position)
+      const zeros = Math.clz32(word)
       // 1 if the code begins with the 1 that is not part of its value. A branch on this would often be mispredicted
       const marker = word >>> 31
-      const length = (2 * Math.clz32(word) + marker + order) | 0
+      const length = (2 * zeros + marker + order) | 0
       const next = (position + length) | 0
       if (length <= wordBits && next <= end) {
         // Fast path: the word has the whole code
         into[i] = (word >>> (32 - length)) ^ (marker << order)
+        position = next
+      } else if (zeros < wordBits && zeros + order <= 2 * wordBits && next <= end) {
+        into[i] = digitsAt(view, position + zeros + marker, zeros + order)
         position = next
       } else {
         this.position = position
@@ -144,6 +148,20 @@ export class CodeReader {
   }
 
   #peek(): number {
-    return this.#view.getInt32(this.position >>> 3) << (this.position & 7)
+    return wordAt(this.#view, this.position)
   }
+}
+
+/** The bits from a position on, beginning at the word's highest bit. */
+function wordAt(view: DataView, position: number): number {
+  return view.getInt32(position >>> 3) << (position & 7)
+}
+
+/** Reads 2 to 50 bits, in two halves. */
+function digitsAt(view: DataView, position: number, count: number): number {
+  const lowBits = count >>> 1
+  const highBits = count - lowBits
+  const high = wordAt(view, position) >>> (32 - highBits)
+  const low = wordAt(view, position + highBits) >>> (32 - lowBits)
+  return high * (1 << lowBits) + low
 }

@@ -105,7 +105,7 @@ export class ColumnReader {
     const { integers, hasDeltas, base, divisor } = this
     const isSigned = this.#isSigned
     let integer = integers[0]!
-    for (let i = from; i < count; ) {
+    for (let i = from; i < count;) {
       const batchEnd = Math.min(count, i + codesPerBatch)
       this.#input.codes(this.#order, integers, i, batchEnd)
       for (; i < batchEnd; i++) {

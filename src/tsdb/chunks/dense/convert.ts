@@ -8,6 +8,8 @@ import { canEncodeDense, encodeDense } from './encode.ts'
 
 /** Six hours at a sample every 15 seconds. Longer chunks save little more, and slow down queries for an instant. */
 const denseSamplesMax = 1440
+/** A query decodes half a chunk to find one sample, so values that are hard to predict get shorter chunks. */
+const denseBytesMax = 2048
 /** As in the blocks that are cut from a head. */
 const xorSamplesMax = 4 * samplesPerChunk
 /** Lists of series go by the time ranges of chunks, so a chunk should not span a long absence of its series. */
@@ -27,7 +29,7 @@ export function inDenseEncoding(chunks: readonly ChunkData[]): ChunkData[] {
     if (!holdsFloats(encoding) || (group.length === 1 && encoding === chunkEncoding.dense)) return group
     decodeAll(group)
     if (!canEncodeDense(samples)) return group
-    const dense = encodeAll(chunkEncoding.dense, denseSamplesMax, (from, to) => encodeDense(samples, from, to))
+    const dense = encodeAllDense()
     return storedBytes(dense) < storedBytes(group) ? dense : group
   })
 }
@@ -43,15 +45,20 @@ export function inPrometheusEncodings(chunks: readonly ChunkData[]): ChunkData[]
 
 function groupsToJoin(chunks: readonly ChunkData[]): ChunkData[][] {
   const groups: ChunkData[][] = []
-  let room = 0
+  let groupSamples = 0
+  let groupBytes = 0
   for (const [i, chunk] of chunks.entries()) {
     const count = sampleCount(chunk.encoding, chunk.bytes)
-    if (i === 0 || count > room || !canJoin(chunks[i - 1]!, chunk)) {
+    // The size of a plain chunk says little about its dense size
+    const bytes = chunk.encoding === chunkEncoding.dense ? chunk.bytes.length : 0
+    const fits = groupSamples + count <= denseSamplesMax && groupBytes + bytes <= denseBytesMax
+    if (i === 0 || !fits || !canJoin(chunks[i - 1]!, chunk)) {
       groups.push([])
-      room = denseSamplesMax
+      groupSamples = groupBytes = 0
     }
     groups.at(-1)!.push(chunk)
-    room -= count
+    groupSamples += count
+    groupBytes += bytes
   }
   return groups
 }
@@ -63,6 +70,14 @@ function canJoin(chunk: ChunkData, next: ChunkData): boolean {
 function decodeAll(chunks: readonly ChunkData[]): void {
   samples.clear()
   for (const { encoding, bytes } of chunks) decodeChunk(encoding, bytes, -Infinity, Infinity, samples)
+}
+
+function encodeAllDense(): ChunkData[] {
+  const encode = (from: number, to: number): Uint8Array => encodeDense(samples, from, to)
+  const longest = encodeAll(chunkEncoding.dense, denseSamplesMax, encode)
+  const chunksNeeded = Math.ceil(storedBytes(longest) / denseBytesMax)
+  if (chunksNeeded <= longest.length) return longest
+  return encodeAll(chunkEncoding.dense, Math.ceil(samples.length / chunksNeeded), encode)
 }
 
 function encodeAll(encoding: number, perChunk: number, encode: (from: number, to: number) => Uint8Array): ChunkData[] {
