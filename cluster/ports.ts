@@ -157,3 +157,6 @@ export interface Table extends VersionedValue {
   watch(handler: (value: TableValue) => void): () => void
 }
 export type TableValue = Readonly<{ value: Uint8Array; version: number }>
+
+/** Whether NATS would work without any one machine, or else why not. */
+export type NatsRedundancy = 'redundant' | 'unknown' | 'too-few-replicas' | 'server-lost' | 'shared-machine'

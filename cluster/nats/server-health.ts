@@ -8,6 +8,7 @@ import type { MetricFamily } from '../../src/base/metrics.ts'
 import { compareText } from '../../src/model/labels.ts'
 import { splitHostPort } from '../../src/model/net/address.ts'
 import { every, type Clock } from '../../src/ports/clock.ts'
+import type { NatsRedundancy } from '../ports.ts'
 
 export type ServerHealthDependencies = Readonly<{
   /** The names of the streams that the hive needs. */
@@ -20,8 +21,6 @@ export type ServerHealthDependencies = Readonly<{
   logger: Logger
 }>
 
-/** Whether NATS would work without any one machine, or else why not. */
-export type NatsRedundancy = 'redundant' | 'unknown' | 'too-few-replicas' | 'server-lost' | 'shared-machine'
 export type NatsHealth = Readonly<{
   servers: readonly NatsServerStatus[]
   redundancy: NatsRedundancy

@@ -3,10 +3,11 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { Cancel } from '../../src/base/cancel.ts'
 import { seededRng } from '../../src/base/rng.ts'
-import { clusterBackend, clusterMetrics } from '../../src/server/hive/cluster-backend.ts'
+import { clusterBackend } from '../../src/server/hive/cluster-backend.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { honest } from '../../src/simulation/mistakes.ts'
+import { clusterMetrics } from '../../src/replication/status/hive-metrics.ts'
 
 vi.setConfig({ testTimeout: 120_000 })
 const series = 12

@@ -4,10 +4,10 @@ import { channels } from '../../protocols/bus/control.ts'
 import { utf8Bytes } from '../../src/base/bytes.ts'
 import { Cancel } from '../../src/base/cancel.ts'
 import { seededRng } from '../../src/base/rng.ts'
-import { clusterMetrics } from '../../src/server/hive/cluster-backend.ts'
 import { configurationOf } from '../../src/simulation/configuration.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
+import { clusterMetrics } from '../../src/replication/status/hive-metrics.ts'
 
 vi.setConfig({ testTimeout: 120_000 })
 const local = 'localhost:9100'

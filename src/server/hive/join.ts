@@ -20,9 +20,9 @@ import { scopeOf } from '../../../protocols/bus/cluster-table.ts'
 import { isSealed } from '../../replication/replicas/sealed-blocks.ts'
 import { readIdentity } from '../../../actors/membership/identity.ts'
 import { NodeMembership } from '../../../actors/membership/node-membership.ts'
-import { clusterMetrics } from './cluster-backend.ts'
 import type { ManagedNode } from './managed/managed-node.ts'
 import { checkIsOnly, announcePresence } from '../../../actors/membership/one-process.ts'
+import { clusterMetrics } from '../../replication/status/hive-metrics.ts'
 
 export type JoinOptions = Readonly<{
   flags: ServeFlags

@@ -4,11 +4,12 @@ import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 import { seededRng } from '../../../src/base/rng.ts'
-import { clusterBackend, clusterMetrics } from '../../../src/server/hive/cluster-backend.ts'
+import { clusterBackend } from '../../../src/server/hive/cluster-backend.ts'
 import { printStatus } from '../../../src/cli/tool/cluster.ts'
 import { simulatedNats } from '../../../cluster/simulated/nats.ts'
 import { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import { verifyOnRequest } from '../../support/hive/verified.ts'
+import { clusterMetrics } from '../../../src/replication/status/hive-metrics.ts'
 
 it('shows the hive, and takes orders by name', async () => {
   const clock = simulatedClock(1.7e12)

@@ -3,7 +3,7 @@ import { utf8Bytes } from '../../../src/base/bytes.ts'
 import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
 import { printAddress } from '../../../src/model/net/address.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { machineLoss } from '../../../src/server/hive/machine-loss.ts'
+import { machineLoss } from '../../../src/replication/status/machine-loss.ts'
 import { ReceiverCheck } from '../../../src/server/hive/receiver-check.ts'
 
 const text = `

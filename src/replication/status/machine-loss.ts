@@ -1,6 +1,6 @@
 // Says whether a hive, as it is now, would survive the loss of any one machine. Machines are told apart by the hosts in
 // their addresses.
-import type { NatsRedundancy } from '../../../cluster/nats/server-health.ts'
+import type { NatsRedundancy } from '../../../cluster/ports.ts'
 import type { ClusterNodeStatus, ClusterStatus, MachineLoss } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { machineOf } from '../../model/net/url.ts'

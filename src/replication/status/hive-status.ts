@@ -1,0 +1,153 @@
+// The state of the hive for the API, from this node's membership.
+//
+// The hive's table has a row for each shard. `ready` lists the nodes with an in-sync replica, and `learning` those that
+// are still building one. The API calls replicas "copies". A hive is settled when nothing remains to be moved or
+// repaired.
+//
+// A node is apart (`isApart`, `cutOff`) while it is partitioned, or while the logs on NATS do not respond.
+import { diskSpaceOf, plannedRows } from '../../../actors/membership/membership.ts'
+import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
+import { lostMs } from '../../../actors/membership/timers.ts'
+import { capacityBytes, usedBytes, type DiskSpace } from '../../../cluster/placement/disk-space.ts'
+import { shardsWithoutRoom } from '../../../cluster/placement/plan-shards.ts'
+import { wantedShards } from '../../../cluster/placement/plan-splits.ts'
+import type { ClusterTable } from '../../../protocols/bus/cluster-table.ts'
+import type { ClusterNodeStatus, ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
+import { currentNodes } from '../../../protocols/http/node-states.ts'
+import { withoutCredentials } from '../../model/net/url.ts'
+import { goneStatus } from '../replicas/data-loss-logger.ts'
+
+/** What other parts of this node add to the status. */
+export type NodeDetails = Readonly<{
+  /** Descriptions of what this node still has to do for its own replicas. */
+  unsettled: () => readonly string[]
+  /** The addresses of the receivers to which a node cannot connect. */
+  missingReceiversOf?: (node: number) => readonly string[]
+}>
+
+export function clusterStatus(
+  hive: string,
+  membership: NodeMembership,
+  sources: NodeDetails | undefined,
+): Omit<ClusterStatus, 'recordsKept' | 'natsFull' | 'warnings'> {
+  const { table, isApart } = membership
+  const names = new Map(table.nodes.map(({ number, name }) => [number, name]))
+  const named = (numbers: readonly number[]): string[] => numbers.map((number) => names.get(number) ?? String(number))
+  const space = diskSpaceOf(membership)
+  const underWay = [...stepsLeft(membership, space), ...(sources?.unsettled() ?? [])]
+  const work = membership.workShares()
+  const receiverStatus = (node: number): Pick<ClusterNodeStatus, 'missingReceivers'> => {
+    const missingReceivers = sources?.missingReceiversOf?.(node) ?? []
+    return missingReceivers.length === 0 ? {} : { missingReceivers }
+  }
+
+  return {
+    hive,
+    node: names.get(membership.number) ?? '',
+    revision: table.revision,
+    cutOff: isApart,
+    copies: table.copies,
+    gone: goneStatus(table),
+    nodes: table.nodes.map(({ number, ...node }) => ({
+      ...node,
+      address: withoutCredentials(node.address),
+      number,
+      alive: membership.isAlive(number),
+      slow: membership.slowPartOf(number),
+      scrapes: membership.scrapeTroubleOf(number),
+      silentSeconds: Math.round(membership.sinceHeartbeatMs(number) / 1000),
+      shards: table.rows.filter(({ ready }) => ready.includes(number)).length,
+      copying: table.rows.filter(({ learning }) => learning.includes(number)).length,
+      workPercent: Math.round(100 * (work.get(number) ?? 0)),
+      configuration: membership.configurationOf(number) ?? '',
+      ...receiverStatus(number),
+      ...diskStatus(membership, number, space),
+    })),
+    shards: table.rows.map(({ ready, learning }) => ({ ready: named(ready), copying: named(learning) })),
+    shardsWanted: wantedShards(table),
+    settled: underWay.length === 0,
+    underWay,
+  }
+}
+
+function diskStatus(membership: NodeMembership, node: number, space: DiskSpace): Pick<ClusterNodeStatus, 'disk'> {
+  const report = membership.diskOf(node)
+  if (report === undefined) return {}
+  const used = usedBytes(report)
+  // A node has room if one of the shards that it lacks would fit. If it has all shards, its current data must fit
+  const otherSizes = membership.table.rows.flatMap(({ ready }, shard) =>
+    ready.includes(node) ? [] : [space.sizeOf(node, shard)],
+  )
+  const hasRoom = (otherSizes.length === 0 ? [0] : otherSizes).some((bytes) => space.fits(node, used + bytes))
+  return { disk: { usedBytes: used, capacityBytes: capacityBytes(report), hasRoom } }
+}
+
+/** Descriptions of what remains to be done until the hive is settled. */
+function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
+  const { table } = membership
+  const counted = (count: number, one: string, more: string): string[] =>
+    count === 0 ? [] : [`${count} ${count === 1 ? one : more}`]
+  const copying = table.rows.reduce((sum, { learning }) => sum + learning.length, 0)
+  const underReplicated = underReplicatedShards(membership)
+  const leaving = table.nodes.filter(({ state }) => state === 'draining')
+  // Set only while this node's NATS servers have no table: the nodes that are connected to them
+  const { here } = membership
+  const members = currentNodes(table).length
+  // After `lostMs` without a heartbeat, the hive replaces a node's replicas
+  const isNotLost = (node: number): boolean => membership.sinceHeartbeatMs(node) <= lostMs
+  const wrongClocks = currentNodes(table).filter(
+    ({ number }) => membership.isAlive(number) && membership.clocks.isWrong(number),
+  )
+
+  const steps = [
+    ...wrongClocks.map(({ name }) => `the clock of ${name} is wrong`),
+    ...(membership.fence === null ? [] : [`this process takes no more writes: ${membership.fence.why}`]),
+    ...(here === undefined
+      ? []
+      : [`the NATS servers of this node do not have the table: ${here.length} of ${members} nodes are there`]),
+    ...counted(copying, 'copy is being made', 'copies are being made'),
+    ...counted(
+      // `verified` is set while the remaining replicas are checked before one is dropped
+      table.rows.filter(({ verified }) => verified !== undefined).length,
+      'shard is verified before a copy is dropped',
+      'shards are verified before copies are dropped',
+    ),
+    ...counted(
+      unavailableShards(membership),
+      'shard has no whole copy on a living node',
+      'shards have no whole copy on a living node',
+    ),
+    ...counted(underReplicated, 'shard has fewer copies than it should', 'shards have fewer copies than they should'),
+    ...counted(
+      shardsWithoutRoom(table, isNotLost, space).length,
+      'copy waits for disk space',
+      'copies wait for disk space',
+    ),
+    ...leaving.map(({ name, number }) => {
+      const shards = table.rows.filter(({ ready }) => ready.includes(number)).length
+      return `${name} still has ${shards} ${shards === 1 ? 'shard' : 'shards'}`
+    }),
+  ]
+
+  // The planner returns the same array if it would change nothing
+  const isAsPlanned = plannedRows(membership) === table.rows
+  return steps.length > 0 || isAsPlanned ? steps : ['shards are about to move']
+}
+
+/** Replicas on unresponsive nodes are not counted, because they may be lost. */
+export function underReplicatedShards(membership: NodeMembership): number {
+  const { table } = membership
+  return table.rows.filter(
+    ({ ready }) => ready.filter((node) => membership.isAlive(node)).length < wantedReplicas(table),
+  ).length
+}
+
+/** The number of shards without an in-sync replica on a live node: answers lack their older samples, or all. */
+export function unavailableShards(membership: NodeMembership): number {
+  return membership.table.rows.filter(({ ready }) => !ready.some((node) => membership.isAlive(node))).length
+}
+
+/** The number of replicas per shard, limited by the number of nodes. */
+function wantedReplicas({ copies: replicas, nodes }: ClusterTable): number {
+  return Math.min(replicas, nodes.filter(({ state }) => state === 'member').length)
+}
