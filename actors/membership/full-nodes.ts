@@ -11,8 +11,6 @@ const freeBytesMin = 2 << 20
 const recoveryMs = 30_000
 
 export class FullNodes {
-  /** Set when the storage is open. */
-  isNatsRefusing = (): boolean => false
   readonly #own: NodeId
   readonly #clock: Clock
   readonly #logger: Logger
@@ -40,12 +38,12 @@ export class FullNodes {
    * Updates whether this node is full. Only free disk space ends that state: a node without work writes nothing, and so
    * would not notice whether NATS has recovered.
    */
-  checkOwnDisk(freeBytes: number): void {
+  checkOwnDisk(freeBytes: number, isNatsRefusing: boolean): void {
     const nowMs = this.#clock.monotonicMs()
     const hasRoom = freeBytes >= freeBytesMin
     if (!hasRoom) this.#lastFullMs = nowMs
 
-    if (!this.has(this.#own) && !hasRoom && this.isNatsRefusing()) {
+    if (!this.has(this.#own) && !hasRoom && isNatsRefusing) {
       this.#nodes.add(this.#own)
       this.#logger.warn(
         { free_bytes: freeBytes },

@@ -15,7 +15,7 @@ import { recordFormats } from '../../protocols/bus/older-members.ts'
 import { subjects } from '../../protocols/bus/subjects.ts'
 import { sendRequest } from '../../cluster/messaging.ts'
 import { readIdentity, writeIdentity, type Identity } from './identity.ts'
-import { LocalTable } from './local-table.ts'
+import { LocalTable, type LocalTableDependencies } from './local-table.ts'
 import { pollEveryMs, replyMs } from './timers.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 
@@ -70,7 +70,10 @@ const nodesMax = 64
  * Founds a hive if NATS has none, joins the existing one, or rejoins it as the same node. Throws with the reason if it
  * cannot.
  */
-export async function join(options: MembershipOptions, deps: MembershipDependencies): Promise<Joined> {
+export async function join(
+  options: MembershipOptions,
+  deps: MembershipDependencies & Pick<LocalTableDependencies, 'isDiskSlow'>,
+): Promise<Joined> {
   const { directory } = options
   makeDurableDirectory(deps.disk, directory)
   // The hive's id (`hive`), its name (`called`) and the node's number, as an earlier start has saved them; null for a

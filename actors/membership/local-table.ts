@@ -22,7 +22,15 @@ import { assertChange, assertTable } from '../../protocols/bus/table-invariants.
 import { retryMs, slowSyncMs } from './timers.ts'
 import { readState, writeState, type StateFormat } from '../../src/ports/state-file.ts'
 
-export type LocalTableDependencies = Readonly<{ table: Table; disk: Disk; clock: Clock; logger: Logger; path: string }>
+export type LocalTableDependencies = Readonly<{
+  table: Table
+  disk: Disk
+  clock: Clock
+  logger: Logger
+  path: string
+  /** Whether other syncs of this node are slow. See `#adopt`. */
+  isDiskSlow: () => boolean
+}>
 
 const format: StateFormat<Readonly<{ table: string }>> = {
   shape: object({ table: text }),
@@ -57,8 +65,6 @@ export class LocalTable {
    * join another.
    */
   #savesToDisk: boolean
-  /** Set by the membership, which times other syncs. See `#adopt`. */
-  isDiskSlow: () => boolean = () => false
   /** When the last slow save ended. */
   #slowSaveMs = -Infinity
   /** When NATS last responded to a read. */
@@ -253,7 +259,7 @@ export class LocalTable {
     // Saving blocks the main thread, so on a slow disk this node would look dead, which changes the table again.
     // Changes of leaders and work need not be saved: after a restart, the node learns of them as if it had been down
     // when they happened.
-    const isSlow = this.isDiskSlow() || this.#deps.clock.monotonicMs() - this.#slowSaveMs < afterSlowSaveMs
+    const isSlow = this.#deps.isDiskSlow() || this.#deps.clock.monotonicMs() - this.#slowSaveMs < afterSlowSaveMs
     const maySkip = this.#table !== null && isSlow && changesOnlyRoles(this.#table, table)
     this.#table = table
     if (this.#savesToDisk && !maySkip) this.#save()

@@ -11,23 +11,24 @@ import { revisionsAhead, type LocalTable } from './local-table.ts'
 import { unresponsiveMs } from './timers.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 
-/**
- * Queries all other members by HTTP, and adopts the newest table among theirs. `hearing` counts the members that are
- * connected to NATS servers with the table. `unresponsive` lists those that did not respond. `groups` has, for each
- * member whose servers lack the table, the members whose heartbeats it receives.
- */
-export type FindOthers = () => Promise<
-  Readonly<{ hearing: number; unresponsive: readonly NodeId[]; groups: readonly (readonly number[])[] }>
->
+/** What the other members have said about their connection to NATS. */
+export type OtherMembers = Readonly<{
+  /** The number of members whose NATS servers have the table. */
+  connectedToNats: number
+  unresponsive: readonly NodeId[]
+  /** For each member whose NATS servers lack the table, the members whose heartbeats it receives. */
+  groups: readonly (readonly NodeId[])[]
+}>
+
+/** Queries all other members by HTTP, and adopts the newest table among theirs. */
+export type FindOthers = () => Promise<OtherMembers>
 
 /** While NATS has the table, it is read once per this many heartbeats. */
-const pollEvery = 3
+const heartbeatsPerRead = 3
 /** How long unresponsive members delay a restore, since they may be connected to servers that have the table. */
 const unresponsiveMsMax = 15_000
 
 export class LostTable {
-  /** Null until this node can send requests to the others. */
-  others: FindOthers | null = null
   readonly #own: NodeId
   /** The time of each member's last heartbeat that arrived while the table was missing. */
   readonly #heard = new Map<number, number>()
@@ -52,17 +53,18 @@ export class LostTable {
     this.#heard.set(node, this.#clock.monotonicMs())
   }
 
+  /** The members that are connected to the same NATS servers as this node. */
   get here(): number[] {
     const sinceMs = this.#clock.monotonicMs() - unresponsiveMs
     return [...this.#heard].flatMap(([node, atMs]) => (atMs > sinceMs ? [node] : [])).sort((a, b) => a - b)
   }
 
   /** To be called with every heartbeat. Never rejects. */
-  async poll(): Promise<void> {
-    if (this.#isPolling || (!this.#localTable.isMissing && ++this.#heartbeats % pollEvery !== 0)) return
+  async poll(findOthers: FindOthers | null): Promise<void> {
+    if (this.#isPolling || (!this.#localTable.isMissing && ++this.#heartbeats % heartbeatsPerRead !== 0)) return
     this.#isPolling = true
     try {
-      await this.#poll()
+      await this.#poll(findOthers)
     } catch (thrown) {
       // If NATS did not respond, a later poll tries again.
       if (!(thrown instanceof PromhiveError)) throw thrown
@@ -71,7 +73,7 @@ export class LostTable {
     }
   }
 
-  async #poll(): Promise<void> {
+  async #poll(findOthers: FindOthers | null): Promise<void> {
     const localTable = this.#localTable
     const own = localTable.table!
     const found = await localTable.refresh()
@@ -82,34 +84,44 @@ export class LostTable {
       if (found.revision < own.revision || found.rows.length < own.rows.length) await localTable.change(() => ({}), 0)
       return
     }
+
     if (!this.#hasWarned)
       this.#logger.warn(
         { hive: own.hive },
         'These NATS servers do not have the table of the hive: this node looks for the others',
       )
     this.#hasWarned = true
-    if (this.others === null) return
-    const { hearing, unresponsive, groups } = await this.others()
+    if (findOthers === null) return
+
+    const { connectedToNats, unresponsive, groups } = await findOthers()
     const nowMs = this.#clock.monotonicMs()
     const { here } = this
     // If the members are spread over several NATS clusters without a table, only the largest group restores it.
-    const isElsewhere = hearing > 0 || groups.some((group) => !group.includes(this.#own) && isBefore(group, here))
-    if (isElsewhere) this.#elsewhereMs = nowMs
-    if (
-      isElsewhere ||
-      !here.includes(this.#own) ||
-      (unresponsive.length > 0 && nowMs - this.#elsewhereMs < unresponsiveMsMax)
-    )
+    const isOutranked = groups.some((group) => !group.includes(this.#own) && outranks(group, here))
+    if (connectedToNats > 0 || isOutranked) {
+      this.#elsewhereMs = nowMs
       return
-    // another node may have restored it meanwhile
+    }
+
+    const waitsForUnresponsive = unresponsive.length > 0 && nowMs - this.#elsewhereMs < unresponsiveMsMax
+    if (here.includes(this.#own) && !waitsForUnresponsive) await this.#restore()
+  }
+
+  async #restore(): Promise<void> {
+    const localTable = this.#localTable
+    // Another node may have restored the table meanwhile.
     if (!localTable.isMissing) return
+
+    // Of two hives with the same name, only the older one may replace the other's table.
     const table = localTable.table!
     if (localTable.foreign !== null && !isOlder(table, localTable.foreign)) return
+
     if (await localTable.found({ ...table, revision: table.revision + revisionsAhead }))
       this.#logger.warn({ hive: table.hive }, 'NATS has lost the table of the hive: restoring it from this node')
   }
 }
 
-function isBefore(group: readonly number[], other: readonly number[]): boolean {
+/** The larger group wins, and the lowest node number breaks a tie. */
+function outranks(group: readonly number[], other: readonly number[]): boolean {
   return group.length === other.length ? smallest(group) < smallest(other) : group.length > other.length
 }

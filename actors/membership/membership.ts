@@ -2,7 +2,7 @@
 // and which work is this node's. node-membership.ts implements it.
 //
 // The table lists the members, each shard's replicas (`ready` are the in-sync ones), and who does which work. An item
-// of work is a target or a rule group. The methods named `…By` register callbacks of other parts of the node.
+// of work is a target or a rule group.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { DiskReport, ScrapeTrouble, SlowPart, WorkCosts } from '../../protocols/bus/heartbeat.ts'
 import { DiskSpace, listsShard } from '../../cluster/placement/disk-space.ts'
@@ -12,10 +12,10 @@ import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import type { ClockCheck } from './clock-check.ts'
 import type { BackloggedNodes } from './backlogged-nodes.ts'
 import type { FullNodes } from './full-nodes.ts'
-import type { FindOthers } from './lost-table.ts'
 import type { Fence } from './member-machine.ts'
 import { lostMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import type { StorageFacts } from './storage-facts.ts'
 
 /** What a node does when one of its targets is due. Only local targets of other machines are not scraped. */
 export type ScrapeDuty = 'scrape' | 'record-down' | 'skip'
@@ -136,7 +136,7 @@ export interface Membership {
   /** Tells whether this node's wall clock disagrees with those of the other nodes. */
   readonly clocks: Pick<ClockCheck, 'problem' | 'isWrong' | 'isDoubted' | 'whenCompared'>
   /** The nodes that have no disk space for samples, and leave their work to others. */
-  readonly fullNodes: Pick<FullNodes, 'has' | 'hear' | 'isNatsRefusing'>
+  readonly fullNodes: Pick<FullNodes, 'has' | 'hear'>
   /** The nodes whose new samples wait behind their spool, and that leave their work to others. */
   readonly backloggedNodes: Pick<BackloggedNodes, 'has' | 'confirmOwn'>
   /**
@@ -194,8 +194,6 @@ export interface Membership {
   isAlive(node: NodeId): boolean
   /** What is slow about a live node that gives its work and its leadership to others; undefined for all other nodes. */
   slowPartOf(node: NodeId): SlowPart | undefined
-  /** Sets the function that returns how long this node's recent disk syncs took, which reveals a slow disk. */
-  reportSyncsBy(syncMs: () => number): void
   /** The time since a node's last heartbeat; 0 for this node. */
   sinceHeartbeatMs(node: NodeId): number
   /**
@@ -219,7 +217,7 @@ export interface Membership {
    * Changes a shard's logs in the table (cluster/placement/later-logs.ts).
    * @param step returns null if no change is necessary.
    */
-  changeLogs?(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void>
+  changeLogs(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void>
   /**
    * Adds the shard that a split has created (cluster/placement/plan-splits.ts).
    * @param step returns null if no change is necessary.
@@ -229,18 +227,14 @@ export interface Membership {
   reshard(shards: number): Promise<void>
   /** The revision of a node's table at its last heartbeat. */
   revisionOf(node: NodeId): number
-  /** Sets the source of the disk space that this node's heartbeats report. */
-  reportDiskBy(report: () => DiskReport | undefined): void
-  /** Sets the test of whether a draining node must stay a member although it has no replicas and no work. */
-  holdDrainsBy(isNeeded: (node: NodeId) => boolean): void
+  /** Supplies facts as the storage opens. Those that are left out stay as they are. */
+  attachStorage(facts: Partial<StorageFacts>): void
   /** A node's disk space at its last heartbeat; undefined if it is starting, or runs an older release. */
   diskOf(node: NodeId): DiskReport | undefined
   /** Reads the table from NATS. Throws UNAVAILABLE. */
   refresh(): Promise<void>
   /** While NATS lacks the hive's table, the members whose heartbeats still arrive through NATS; otherwise undefined. */
   readonly here?: readonly NodeId[] | undefined
-  /** Sets the function that queries the other members by HTTP while this node is partitioned. */
-  findOthersBy?(others: FindOthers): void
   /**
    * Marks this node as a learner again, because its replica lacks records that the log no longer has and must be
    * rebuilt.

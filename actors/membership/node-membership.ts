@@ -31,9 +31,9 @@ import { readEpoch, writeEpoch } from './identity.ts'
 import { isEstablished, memberMachine, needsNoAdmission, type Fence } from './member-machine.ts'
 import { scopedBus } from './scoped-bus.ts'
 import { join, randomHex, type Joined, type MembershipOptions, type MembershipDependencies } from './joining.ts'
-import { LostTable, type FindOthers } from './lost-table.ts'
+import { LostTable } from './lost-table.ts'
 import { Liveness } from './liveness.ts'
-import { leaderOf, type KnownWork, type Membership } from './membership.ts'
+import { isLost, leaderOf, type KnownWork, type Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
 import { Planner } from './planner.ts'
 import { SlowNodes } from './slow-nodes.ts'
@@ -41,12 +41,13 @@ import { UnreachedNodes } from './unreached-nodes.ts'
 import { WorkAssigner } from './work-assigner.ts'
 import type { IdleReason } from './working-nodes.ts'
 import type { OwnWork } from './work-share.ts'
-import { busyPollMs, heartbeatEveryMs, lostMs, partitionedMs, unresponsiveMs } from './timers.ts'
+import { busyPollMs, heartbeatEveryMs, partitionedMs, unresponsiveMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 import { currentHeartbeat, knowsOfJoin } from './older-nodes.ts'
 import { NodeWarnings } from './node-warnings.ts'
 import { OwnEntry } from './own-entry.ts'
 import { withDemoted, withPartialDropped, withPromoted } from './replica-changes.ts'
+import { beforeStorageOpens, type StorageFacts } from './storage-facts.ts'
 
 const changeDeadlineMs = 30_000
 /** How long the start of a new node waits for a heartbeat that admits it, so that its first writes are not refused. */
@@ -79,12 +80,7 @@ export class NodeMembership implements Membership {
   readonly #handlers = new Set<() => void>()
   readonly #cleanups: (() => void)[]
   readonly #warnings: NodeWarnings
-  /**
-   * Whether a draining node must stay a member; see `holdDrainsBy`. The default keeps all live nodes, because until its
-   * storage is open, this node cannot know which nodes have foreign blocks.
-   */
-  #isNeeded = (node: NodeId): boolean => this.isAlive(node)
-  #diskReport: () => DiskReport | undefined = () => undefined
+  #storage = beforeStorageOpens((node) => this.isAlive(node))
   readonly #assigner: WorkAssigner
   /** The result of `#describeLiveNodes` when the handlers were last called. */
   #liveNodes = ''
@@ -126,8 +122,7 @@ export class NodeMembership implements Membership {
     this.#unreached = new UnreachedNodes(deps.clock, deps.logger)
     this.backloggedNodes = new BackloggedNodes(this, deps.clock, deps.logger)
     this.fullNodes = new FullNodes(number, deps.clock, deps.logger)
-    this.#slow = new SlowNodes(this, deps.clock, deps.logger)
-    localTable.isDiskSlow = () => this.#slow.isDiskSlow
+    this.#slow = new SlowNodes(this, () => this.#storage.syncMs(), deps.clock, deps.logger)
 
     this.#assigner = new WorkAssigner(this, {
       bus: this.bus,
@@ -148,7 +143,7 @@ export class NodeMembership implements Membership {
       slotHolders: () => this.#assigner.nodes.slotHolders,
       weights: () => this.#assigner.weights,
       pinned: () => this.#assigner.pinnedSlots,
-      isNeeded: (node) => this.#isNeeded(node),
+      isNeeded: (node) => this.#storage.holdsDrain(node),
     })
 
     this.#cleanups = [
@@ -165,19 +160,22 @@ export class NodeMembership implements Membership {
 
   /** Throws as `join` does. */
   static async open(options: MembershipOptions, deps: MembershipDependencies): Promise<NodeMembership> {
-    const membership = new NodeMembership(await join(options, deps), options, deps)
-    for (
-      let waitedMs = 0;
-      membership.#lifeCycle.state === 'joining' && waitedMs < admissionWaitMs;
-      waitedMs += busyPollMs
-    )
+    let membership: NodeMembership | null = null
+    const isDiskSlow = (): boolean => membership !== null && membership.#slow.isDiskSlow
+    membership = new NodeMembership(await join(options, { ...deps, isDiskSlow }), options, deps)
+
+    for (let waitedMs = 0; membership.#isJoining && waitedMs < admissionWaitMs; waitedMs += busyPollMs)
       await deps.clock.sleep(busyPollMs)
-    if (membership.#lifeCycle.state === 'joining')
+    if (membership.#isJoining)
       deps.logger.warn(
         {},
         'No member of the hive has contact: this node takes no writes until one has, or all are drained',
       )
     return membership
+  }
+
+  get #isJoining(): boolean {
+    return this.#lifeCycle.state === 'joining'
   }
 
   get table(): ClusterTable {
@@ -263,22 +261,14 @@ export class NodeMembership implements Membership {
 
     // A drained node that is taken back returns to `joining`, and must be admitted again
     const hasChangedState = this.#lifeCycle.send({ type: state })
-    if (hasChangedState && this.#lifeCycle.state === 'joining') this.#joinedRevision = table.revision
-    if (
-      this.#lifeCycle.state === 'joining' &&
-      needsNoAdmission(table, number, (node) => this.sinceHeartbeatMs(node) > lostMs)
-    )
+    if (hasChangedState && this.#isJoining) this.#joinedRevision = table.revision
+    if (this.#isJoining && needsNoAdmission(table, number, (node) => isLost(this, node)))
       this.#lifeCycle.send({ type: 'admitted' })
   }
 
-  /**
-   * Whether JetStream is not responding. A NATS server without quorum still relays core messages, such as heartbeats.
-   */
-  isLogUnresponsive: () => boolean = () => false
-
   /** Whether this node may lack samples that other nodes write. */
   get isApart(): boolean {
-    return this.isPartitioned || this.isLogUnresponsive()
+    return this.isPartitioned || this.#storage.isLogUnresponsive()
   }
 
   get connectedForMs(): number {
@@ -291,10 +281,6 @@ export class NodeMembership implements Membership {
 
   get here(): readonly number[] | undefined {
     return this.#localTable.isMissing ? this.#lostTable.here : undefined
-  }
-
-  findOthersBy(others: FindOthers): void {
-    this.#lostTable.others = this.#unreached.others = others
   }
 
   learn(table: ClusterTable): void {
@@ -316,10 +302,6 @@ export class NodeMembership implements Membership {
 
   idleReasonOf(node: ClusterNode): IdleReason | undefined {
     return this.#assigner.nodes.idleReasonOf(node)
-  }
-
-  reportSyncsBy(syncMs: () => number): void {
-    this.#slow.syncMs = syncMs
   }
 
   sinceHeartbeatMs(node: NodeId): number {
@@ -403,16 +385,12 @@ export class NodeMembership implements Membership {
     return node === this.number ? this.table.revision : (this.#liveness.latestOf(node)?.revision ?? 0)
   }
 
-  holdDrainsBy(isNeeded: (node: NodeId) => boolean): void {
-    this.#isNeeded = isNeeded
-  }
-
-  reportDiskBy(report: () => DiskReport | undefined): void {
-    this.#diskReport = report
+  attachStorage(facts: Partial<StorageFacts>): void {
+    this.#storage = { ...this.#storage, ...facts }
   }
 
   diskOf(node: NodeId): DiskReport | undefined {
-    return node === this.number ? this.#diskReport() : this.#liveness.latestOf(node)?.disk
+    return node === this.number ? this.#storage.diskReport() : this.#liveness.latestOf(node)?.disk
   }
 
   async refresh(): Promise<void> {
@@ -481,9 +459,9 @@ export class NodeMembership implements Membership {
     if (this.fence !== null) return
 
     this.#assigner.poll()
-    void this.#lostTable.poll()
+    void this.#lostTable.poll(this.#storage.findOthers)
     void this.#fetchTableIfSlow()
-    void this.#unreached.poll(this)
+    void this.#unreached.poll(this, this.#storage.findOthers)
     void this.#entry.publish()
     void this.#planner.poll()
     this.#timer = this.#deps.clock.after(untilMark(this.#deps.clock, heartbeatEveryMs), () => this.#heartbeat())
@@ -499,15 +477,15 @@ export class NodeMembership implements Membership {
     const { nodes, revision } = this.table
     if (!nodes.some(({ number }) => this.isAlive(number) && this.revisionOf(number) > revision)) return
     this.#isFetchingTable = true
-    await this.#unreached.others?.().catch(() => {})
+    await this.#storage.findOthers?.().catch(() => {})
     this.#isFetchingTable = false
   }
 
   #sendHeartbeat(): void {
     if (this.fence !== null) return
-    const disk = this.#diskReport()
+    const disk = this.#storage.diskReport()
     const scrapes = this.scrapeTroubleOf(this.number)
-    if (disk !== undefined) this.fullNodes.checkOwnDisk(disk.freeBytes)
+    if (disk !== undefined) this.fullNodes.checkOwnDisk(disk.freeBytes, this.#storage.isNatsRefusing())
 
     const heartbeat: Heartbeat & SentHeartbeat = {
       ...this.clocks.read(),
@@ -539,11 +517,7 @@ export class NodeMembership implements Membership {
     this.#slow.hear(heartbeat)
 
     // A joining node is admitted, and may take writes, once a node with replicas or work has a table that lists it
-    if (
-      this.#lifeCycle.state === 'joining' &&
-      knowsOfJoin(heartbeat, this.#joinedRevision) &&
-      isEstablished(this.table, number)
-    )
+    if (this.#isJoining && knowsOfJoin(heartbeat, this.#joinedRevision) && isEstablished(this.table, number))
       this.#lifeCycle.send({ type: 'admitted' })
 
     this.#unreached.hear(number)

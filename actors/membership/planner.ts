@@ -25,7 +25,7 @@ export type PlannerDependencies = Pick<MembershipDependencies, 'clock' | 'logger
     weights: () => SlotWeights
     /** The slots that must not move for the sake of balance. */
     pinned: () => ReadonlySet<number>
-    /** See `Membership.holdDrainsBy`. */
+    /** See `StorageFacts.holdsDrain`. */
     isNeeded: (node: NodeId) => boolean
   }>
 

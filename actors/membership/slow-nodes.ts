@@ -34,7 +34,7 @@ const recoveryMs = { first: 120_000, max: 3_600_000 } as const
 
 export class SlowNodes {
   /** The duration of this node's recent syncs; undefined until its storage is open. */
-  syncMs: () => number | undefined = () => undefined
+  readonly #syncMs: () => number | undefined
   readonly #node: LocalNode
   readonly #clock: Clock
   readonly #logger: Logger
@@ -50,7 +50,8 @@ export class SlowNodes {
   /** The nodes that are treated as slow, which may be fewer than have declared it. */
   #slowParts: ReadonlyMap<NodeId, SlowPart> = new Map()
 
-  constructor(node: LocalNode, clock: Clock, logger: Logger) {
+  constructor(node: LocalNode, syncMs: () => number | undefined, clock: Clock, logger: Logger) {
+    this.#syncMs = syncMs
     this.#node = node
     this.#clock = clock
     this.#logger = logger
@@ -64,7 +65,7 @@ export class SlowNodes {
 
   /** Whether this node's syncs take long, even if it has not declared itself slow. */
   get isDiskSlow(): boolean {
-    return this.#ownSlowPart === 'disk' || (this.syncMs() ?? 0) > slowSyncMs
+    return this.#ownSlowPart === 'disk' || (this.#syncMs() ?? 0) > slowSyncMs
   }
 
   hear({ number, latency }: Heartbeat): void {
@@ -78,7 +79,7 @@ export class SlowNodes {
     return {
       ...this.#roundTrips.report(peers),
       roundTripMs: this.#roundTrips.medianMs,
-      syncMs: this.syncMs(),
+      syncMs: this.#syncMs(),
       slow: this.#ownSlowPart,
     }
   }

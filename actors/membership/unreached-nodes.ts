@@ -12,8 +12,6 @@ import { heartbeatEveryMs, partitionedMs, unresponsiveMs } from './timers.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 
 export class UnreachedNodes {
-  /** Polls all other nodes by HTTP. Null until this node can send requests to them. */
-  others: FindOthers | null = null
   /** Whether the last poll reached too few nodes for a takeover, and none of them was connected to NATS. */
   isIsolated = false
   readonly #clock: Clock
@@ -50,13 +48,16 @@ export class UnreachedNodes {
   }
 
   /** To be called with every heartbeat. */
-  async poll(membership: Pick<Membership, 'isPartitioned' | 'table' | 'diskOf'>): Promise<void> {
+  async poll(
+    membership: Pick<Membership, 'isPartitioned' | 'table' | 'diskOf'>,
+    findOthers: FindOthers | null,
+  ): Promise<void> {
     this.isIsolated &&= membership.isPartitioned
-    if (this.#isPolling || this.others === null || !membership.isPartitioned) return
+    if (this.#isPolling || findOthers === null || !membership.isPartitioned) return
 
     this.#isPolling = true
     const startMs = this.#clock.monotonicMs()
-    const { hearing: connectedToNats, unresponsive } = await this.others().finally(() => (this.#isPolling = false))
+    const { connectedToNats, unresponsive } = await findOthers().finally(() => (this.#isPolling = false))
     // heartbeats may have come meanwhile
     if (!membership.isPartitioned) return
 
@@ -68,16 +69,16 @@ export class UnreachedNodes {
     this.isIsolated = connectedToNats === 0 && !mayTakeOver
 
     for (const { number, name } of nodes) {
+      const failingSinceMs = this.#failingSinceMs.get(number)
       if (connectedToNats > 0 || !unresponsive.includes(number)) this.hear(number)
-      else if (!this.#failingSinceMs.has(number)) this.#failingSinceMs.set(number, startMs)
-      else if (
-        mayTakeOver &&
-        !this.has(number) &&
-        this.#clock.monotonicMs() - this.#failingSinceMs.get(number)! > unresponsiveMs
-      ) {
-        this.#down.add(number)
-        this.#logger.warn({ node: name }, 'NATS is down, and a node does not respond: others do its work')
-      }
+      else if (failingSinceMs === undefined) this.#failingSinceMs.set(number, startMs)
+      else if (mayTakeOver && this.#clock.monotonicMs() - failingSinceMs > unresponsiveMs) this.#markDown(number, name)
     }
+  }
+
+  #markDown(node: NodeId, name: string): void {
+    if (this.has(node)) return
+    this.#down.add(node)
+    this.#logger.warn({ node: name }, 'NATS is down, and a node does not respond: others do its work')
   }
 }

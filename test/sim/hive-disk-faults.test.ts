@@ -40,12 +40,14 @@ it('drops a copy that is larger than its source has reported, and keeps its own 
   const { world } = await runningHive(3, ['a', 'b', 'c'], 40_000)
   await world.clock.advance(158_000)
   for (const name of ['a', 'b'])
-    world.node(name).membership.reportDiskBy(() => ({
-      limitBytes: 0,
-      freeBytes: 2 ** 30,
-      shards: 4,
-      replicas: [0, 1, 2, 3].map((shard) => [shard, 1, 0]),
-    }))
+    world.node(name).membership.attachStorage({
+      diskReport: () => ({
+        limitBytes: 0,
+        freeBytes: 2 ** 30,
+        shards: 4,
+        replicas: [0, 1, 2, 3].map((shard) => [shard, 1, 0]),
+      }),
+    })
   const { membership } = world.node('c')
   const replicas = replicasOf(world, 3)
   const blocks = blockNames(world.disk('c'), '/data')

@@ -33,7 +33,7 @@ function adminsOf({ world }, isAlone = false) {
       alertmanagerDirectory: '',
       onDeleted() {},
     })
-    member.obey = (order) => admin.obey(order)
+    member.serve({ obey: (order) => admin.obey(order) })
     return admin
   })
 }

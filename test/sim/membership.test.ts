@@ -56,7 +56,7 @@ function hive(seed) {
     if (node instanceof Error) throw node
     node.configure('one')
     // There is no storage that could report foreign blocks
-    node.holdDrainsBy(() => false)
+    node.attachStorage({ holdsDrain: () => false })
     // a replica takes a moment
     const look = () => {
       node.table.rows.forEach(({ learning }, shard) => {

@@ -44,7 +44,6 @@ export class DiskRoom {
   constructor(deps: DiskRoomDependencies) {
     this.#deps = deps
     if (this.#held().length === 0) this.#sizes = { replicas: [], shards: deps.membership.table.rows.length }
-    deps.membership.reportDiskBy(() => this.#report())
     void this.#poll()
   }
 
@@ -73,7 +72,8 @@ export class DiskRoom {
     })
   }
 
-  #report(): DiskReport | undefined {
+  /** For this node's heartbeats; undefined until the replicas have been measured. */
+  report(): DiskReport | undefined {
     const { disk, dataDirectory, limitBytes } = this.#deps
     if (this.#sizes === null) return undefined
     try {

@@ -12,6 +12,7 @@ import type { Peers } from '../peers/peers.ts'
 import type { OwnReplicas } from '../reading/replica-responder.ts'
 import type { NodeReport } from './stop-obstacles.ts'
 import { testQuery } from './test-query.ts'
+import { viewRequest } from '../peers/questions.ts'
 
 export type NodeReportDependencies = Readonly<{
   membership: Membership
@@ -34,7 +35,7 @@ async function reportOf(node: NodeId, deps: NodeReportDependencies): Promise<Nod
   const shards = [...rows.keys()]
   const view = await (node === membership.number
     ? own.view(shards, revision)
-    : peers.request(node, { kind: 'look', shards, revision }, viewDeadlineMs))
+    : peers.request(node, viewRequest(shards, revision), viewDeadlineMs))
 
   const listed = shards.filter((shard) => rows[shard]!.ready.includes(node))
   return {

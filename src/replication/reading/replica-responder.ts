@@ -28,6 +28,7 @@ import type { ShardProgress } from '../../../protocols/bus/append-report.ts'
 import type { Isolation } from '../../storage/shared/isolation.ts'
 import { isolationOf } from './shard-isolation.ts'
 import { UnackedWait } from './unacked-wait.ts'
+import { missingRecordsRequest } from '../peers/questions.ts'
 
 /** This node's own replicas, and its knowledge of the logs. */
 export interface OwnReplicas {
@@ -119,7 +120,7 @@ export class ReplicaResponder implements OwnReplicas {
 
   lacks(spooled: readonly SpooledId[]): Promise<number[]> {
     // A hint request without records only checks for the records in `after`
-    return addHints(this.#deps.workers, { kind: 'early', records: [], after: spooled })
+    return addHints(this.#deps.workers, missingRecordsRequest(spooled))
   }
 
   written(shard: ShardId): Offset {

@@ -9,6 +9,7 @@ import type { NodeId, ShardId } from '../../model/ids.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Peers } from '../peers/peers.ts'
 import type { OwnReplicas } from './replica-responder.ts'
+import { viewRequest } from '../peers/questions.ts'
 
 type UnsentSpoolsDependencies = Readonly<{
   membership: Pick<Membership, 'table' | 'number'>
@@ -46,7 +47,7 @@ export class UnsentSpools {
     const { membership, peers, clock } = this.#deps
     while (!this.#isStopped && !hasLeft(nodeOf(membership.table, node))) {
       const { rows, revision } = membership.table
-      const request = { kind: 'look', shards: [...rows.keys()], revision } as const
+      const request = viewRequest([...rows.keys()], revision)
       const view = await peers.request(node, request, viewDeadlineMs).catch(() => null)
 
       const newest = view?.kept ?? this.#newest.get(node) ?? []

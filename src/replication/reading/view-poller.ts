@@ -2,11 +2,17 @@
 // dead machine takes seconds to fail, so queries must not repeat it.
 //
 // A view is what one node knows about the table and the logs of some shards. Queries need views when NATS is down, or
-// when records wait in a writer's spool. On the wire, `look` requests a view, and `kept` has a node's newest spooled
-// records. `early` without records asks which shards lack the records in `after`.
+// when records wait in a writer's spool. A poll has two rounds of requests:
 //
-// A node that a query has failed to reach is avoided for a while (`isReached`). If it fails a poll too, it is polled
-// less often. Once others have taken over its work, it is gone (`isGone`), and is only pinged in the background.
+//   1. `viewRequest`, to all nodes. Each view also names its node's newest spooled records.
+//   2. `missingRecordsRequest`, to the replicas of the shards with such records, to find the replicas that lack them.
+//
+// A node that does not respond is asked less and less:
+//
+//   it has failed                                    queries                  polls
+//   a query                                          avoid it (`isReached`)   include it, with a short timeout
+//   a poll too                                       avoid it                 include it every few seconds
+//   a poll, and others do its work (`isGone`)        leave it out             only ping it in the background
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { absentPeerMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
@@ -17,6 +23,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Peers } from '../peers/peers.ts'
 import { HiveView, type InSyncReplicas } from './hive-view.ts'
 import type { OwnReplicas } from './replica-responder.ts'
+import { missingRecordsRequest, viewRequest } from '../peers/questions.ts'
 
 export type ViewPollerDependencies = Readonly<{ membership: Membership; own: OwnReplicas; peers: Peers; clock: Clock }>
 
@@ -96,9 +103,15 @@ export class ViewPoller {
     const collect = async (node: NodeId): Promise<void> => void views.set(node, await this.#viewOf(node, shards))
     await Promise.allSettled(polled.filter((node) => this.#isWorthPolling(node)).map(collect))
 
+    // `kept` lists a node's newest spooled records.
     const writers = onlyOwnSpool ? [membership.number] : [...views.keys()]
     const spooled = writers.flatMap((node) => views.get(node)?.kept ?? [])
-    const lacksSpooled = await this.#shardsWithoutSpooled(views, spooled)
+    const lacksSpooled = new Map<NodeId, readonly ShardId[]>()
+    await Promise.all(
+      membership.table.nodes.map(async ({ number }) => {
+        lacksSpooled.set(number, await this.#shardsWithoutSpooled(number, views.has(number), spooled))
+      }),
+    )
 
     // The poll may have brought a newer table with more nodes.
     const unreached = [...new Set([...polled, ...members()])].filter((node) => !views.has(node))
@@ -126,7 +139,7 @@ export class ViewPoller {
     if (node === membership.number) return own.view(shards, revision)
 
     const deadlineMs = this.isReached(node) && !membership.isTakenOver(node) ? viewDeadlineMs : pollUnresponsiveMs
-    const view = await peers.request(node, { kind: 'look', shards, revision }, deadlineMs).catch((thrown: unknown) => {
+    const view = await peers.request(node, viewRequest(shards, revision), deadlineMs).catch((thrown: unknown) => {
       this.#pollFailedMs.set(node, clock.monotonicMs())
       throw thrown
     })
@@ -145,25 +158,24 @@ export class ViewPoller {
   }
 
   /**
-   * Returns, by node, the shards whose replica lacks the newest spooled record of some writer. Writers send such
-   * records as hinted records, but a node that has restarted or was unreachable gets them late.
+   * The shards whose replica on a node lacks the newest spooled record of some writer. Writers send such records as
+   * hints, but a node that has restarted or was unreachable gets them late. A node that does not respond lacks all.
    */
   async #shardsWithoutSpooled(
-    views: ReadonlyMap<NodeId, PeerView>,
+    node: NodeId,
+    hasResponded: boolean,
     spooled: readonly SpooledId[],
-  ): Promise<Map<NodeId, readonly ShardId[]>> {
+  ): Promise<readonly ShardId[]> {
     const { membership, own, peers } = this.#deps
-    const { table, number } = membership
-    const request = async (node: NodeId): Promise<[NodeId, readonly ShardId[]]> => {
-      const after = spooled.filter(({ shard }) => table.rows[shard]!.ready.includes(node))
-      // A node that does not respond counts as lacking all these records
-      const all = after.map(({ shard }) => shard)
-      if (after.length === 0 || !views.has(node)) return [node, all]
-      const response =
-        node === number ? own.lacks(after) : peers.request(node, { kind: 'early', records: [], after }, viewDeadlineMs)
-      return [node, await response.catch(() => all)]
-    }
-    return new Map(await Promise.all(table.nodes.map((one) => request(one.number))))
+    const expected = spooled.filter(({ shard }) => membership.table.rows[shard]!.ready.includes(node))
+    const allShards = expected.map(({ shard }) => shard)
+    if (expected.length === 0 || !hasResponded) return allShards
+
+    const response =
+      node === membership.number
+        ? own.lacks(expected)
+        : peers.request(node, missingRecordsRequest(expected), viewDeadlineMs)
+    return response.catch(() => allShards)
   }
 
   /** The shard's in-sync replicas. Records the time if one has been removed since the last call. */

@@ -90,8 +90,6 @@ export class BlockImports {
   constructor(deps: BlockImportsDependencies, directory: string) {
     this.#deps = deps
     this.#sizes = new MeasuredSizes(deps, directory)
-    // A draining node must stay until its foreign blocks are imported
-    deps.membership.holdDrainsBy((node) => this.#mayHaveBlocks(node))
   }
 
   /** False while a member runs an older release, whose replicas read foreign blocks instead of importing them. */
@@ -115,7 +113,7 @@ export class BlockImports {
   }
 
   /** Whether a node may still have a foreign block. A node that is known to have such a block gets time to restart. */
-  #mayHaveBlocks(node: NodeId): boolean {
+  mayHaveBlocks(node: NodeId): boolean {
     const { membership } = this.#deps
     if (!this.isOn) return false
     const blocks = this.#states.get(node)?.blocks
@@ -320,7 +318,7 @@ export class BlockImports {
     const hasReplicas = membership.table.rows.some((_, shard) => workers.holds(shard))
 
     // A drain waits until the node is known to have no blocks, so do not pause then
-    if (membership.table.nodes.some(({ number, state }) => state === 'draining' && this.#mayHaveBlocks(number)))
+    if (membership.table.nodes.some(({ number, state }) => state === 'draining' && this.mayHaveBlocks(number)))
       this.#idleUntilMs = -Infinity
     if (!this.isOn || (hasReplicas && pending.length === 0 && clock.monotonicMs() < this.#idleUntilMs)) return
 

@@ -234,7 +234,7 @@ export class ReplicaRepair {
       if (verified === undefined || verified.includes(number) === isVerified) return null
       return { ...row, verified: isVerified ? [...verified, number] : verified.filter((node) => node !== number) }
     }
-    if (!this.#isStopped && step(membership.table.rows[shard]!) !== null) await membership.changeLogs!(shard, step)
+    if (!this.#isStopped && step(membership.table.rows[shard]!) !== null) await membership.changeLogs(shard, step)
   }
 
   /** Tries all sources for all losses, and then throws the last error. A lack of disk space is only reported. */

@@ -41,6 +41,7 @@ import {
   viewDeadlineMs,
 } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+import { viewRequest } from '../peers/questions.ts'
 
 export type LogChangesDependencies = Readonly<{
   membership: Membership
@@ -253,7 +254,7 @@ export class LogChanges {
       gone,
       owed,
     }
-    await membership.changeLogs!(shard, (newest) => {
+    await membership.changeLogs(shard, (newest) => {
       if (isOver()) return null
       return isRebased ? withBase(newest, membership.number, next) : withNewLog(newest, membership.number, first, next)
     })
@@ -354,7 +355,7 @@ export class LogChanges {
     const acked = new Map([[number, this.#deps.ackedTo(shard)]])
     let isUnresponsive = false
     const poll = async (node: NodeId): Promise<void> => {
-      const view = await request(node, { kind: 'look', shards: [shard], revision: table.revision }, viewDeadlineMs)
+      const view = await request(node, viewRequest([shard], table.revision), viewDeadlineMs)
       applied.push(view.applied[0]!)
       acked.set(node, view.acked[0]!)
       const position = view.places[0]

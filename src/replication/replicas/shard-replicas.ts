@@ -278,7 +278,7 @@ export class ShardReplicas {
     const { table, number } = membership
     for (const [shard, row] of table.rows.entries())
       if (isMarkedLost(row, number) && !this.#stopped)
-        await membership.changeLogs!(shard, (newest) => withoutLostMark(newest, number)).catch(() => {})
+        await membership.changeLogs(shard, (newest) => withoutLostMark(newest, number)).catch(() => {})
   }
 
   /** Whether to delete a replica that the table does not list. */
@@ -421,7 +421,7 @@ export class ShardReplicas {
     const { membership, hiveLog, clock } = this.#deps
     const hasResent = (row: TableRow): boolean => hiveLog.writer(shard).hasResent(logOf(row))
     const reported = hasResent(membership.table.rows[shard]!)
-      ? membership.changeLogs!(shard, (row) => (hasResent(row) ? withBrought(row, membership.number) : null))
+      ? membership.changeLogs(shard, (row) => (hasResent(row) ? withBrought(row, membership.number) : null))
       : clock.sleep(retryMs)
     reported
       .catch(() => clock.sleep(slowRetryMs))
@@ -561,16 +561,16 @@ export class ShardReplicas {
       } = await handOver(shard, offset, () => !this.#stopped && workers.holds(shard))
       if (this.#stopped) return
       const had = { offset: position.offset, newestMs, isTorn: this.#deps.isTorn(shard, position.offset) }
-      await membership.changeLogs!(shard, (row) => withReturned(row, position.log, had))
+      await membership.changeLogs(shard, (row) => withReturned(row, position.log, had))
       if (diverged !== null)
-        await membership.changeLogs!(shard, (row) => withReturned(row, diverged.log, { ...had, offset: diverged.to }))
+        await membership.changeLogs(shard, (row) => withReturned(row, diverged.log, { ...had, offset: diverged.to }))
       const from = new Date(Math.max(0, Math.min(fromMs, 8.64e15))).toISOString()
       logger.info(
         { shard, samples, from },
         'Samples that only this replica of a shard had are in the log of the hive now',
       )
     }
-    await membership.changeLogs!(shard, (row) => withBrought(row, membership.number))
+    await membership.changeLogs(shard, (row) => withBrought(row, membership.number))
     replica.isHandedOver = true
 
     const { learning, partial = [] } = membership.table.rows[shard]!
@@ -586,7 +586,7 @@ export class ShardReplicas {
     if (!this.#of(shard).isHandedOver) await this.#checkLogHasRecords(shard)
     // As a learner, the node keeps its samples of the gap. The others fetch them before the planner removes a replica.
     if (await this.#mayFillGap(shard, removal.inSync))
-      await membership.changeLogs!(shard, (row) => withLearner(row, membership.number))
+      await membership.changeLogs(shard, (row) => withLearner(row, membership.number))
     else if (mayDelete(membership, shard, removal)) await this.#drop(shard, removal)
     else await clock.sleep(slowRetryMs)
   }

@@ -8,8 +8,6 @@
 // node has kept in blocks.
 //
 // On the wire, a request with hints has the kind `early`. Its response lists the shards whose hints were refused.
-//
-// A request without records only checks `after`, and so asks whether the node has certain records.
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
@@ -23,6 +21,7 @@ import { skippedBefore } from '../writing/shard-writer.ts'
 import { backlogRecordsMin, type Spool } from './spool.ts'
 import { pollEveryMs, replyMs, requestDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+import { missingRecordsRequest } from '../peers/questions.ts'
 
 export type HintSenderDependencies = Readonly<{
   spool: Pick<Spool, 'isSettled' | 'unapplied' | 'unappliedRange'>
@@ -201,7 +200,7 @@ export class HintSender {
   async #probe(node: NodeId): Promise<void> {
     // Only a request that names a record of a shard reaches its worker. Any record will do
     const after = this.#spooledShardsOf(node).map((shard) => ({ shard, publisher: 0, sequence: 0 }))
-    await this.#request(node, { kind: 'early', records: [], after })
+    await this.#request(node, missingRecordsRequest(after))
   }
 
   /**
@@ -290,7 +289,7 @@ export class HintSender {
    * @param previous the record before `record`, which went through the log.
    */
   async #missingAnnouncements(node: NodeId, previous: SpooledId, record: RecordId): Promise<HintedRecord[]> {
-    const lacking = await this.#request(node, { kind: 'early', records: [], after: [previous] })
+    const lacking = await this.#request(node, missingRecordsRequest([previous]))
     return lacking.length === 0 ? [] : this.#deps.hiveLog.writer(previous.shard).announcementsFor(record)
   }
 
@@ -305,7 +304,7 @@ export class HintSender {
       const middle = await this.#recordFrom(shard, Math.floor((first + last) / 2))
       if (middle === undefined) break
 
-      const lacking = await this.#request(node, { kind: 'early', records: [], after: [middle] })
+      const lacking = await this.#request(node, missingRecordsRequest([middle]))
       if (lacking.length > 0) last = Math.floor((first + last) / 2)
       else {
         kept = middle

@@ -13,7 +13,7 @@ export class LogStatus {
   /** Up to what time each local replica is known to be complete. */
   readonly confirmed = new ConfirmedEnds()
   /** Gets the duration of each append that has succeeded or timed out. */
-  onAppend: (shard: ShardId, durationMs: number) => void = () => {}
+  readonly onAppend: (shard: ShardId, durationMs: number) => void
   readonly #log: Pick<SharedLog, 'refresh'>
   readonly #clock: Clock
   /** When NATS last rejected a record because the log was full. */
@@ -26,7 +26,8 @@ export class LogStatus {
   /** When the last NATS outage longer than `partitionedMs` ended. */
   #sureSinceMs: number
 
-  constructor(log: Pick<SharedLog, 'refresh'>, clock: Clock) {
+  constructor(log: Pick<SharedLog, 'refresh'>, clock: Clock, onAppend: LogStatus['onAppend'] = () => {}) {
+    this.onAppend = onAppend
     this.#log = log
     this.#clock = clock
     this.#respondedMs = this.#sureSinceMs = clock.monotonicMs()

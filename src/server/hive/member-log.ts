@@ -4,15 +4,15 @@
 //   announced/   the labels of the series that spooled records refer to
 //   received/    records that this node's replicas have received from NATS
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
-import { logOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import { logOf } from '../../../protocols/bus/cluster-table.ts'
 import { HiveLog } from '../../replication/writing/hive-log.ts'
 import type { LogStatus } from '../../replication/writing/log-status.ts'
 import { ReceivedRecords } from '../../replication/writing/received-records.ts'
 import type { SpoolDependencies } from '../../replication/spooling/spool.ts'
 import { SpooledSeries } from '../../replication/spooling/spooled-series.ts'
 import { newestSnapshotOffset } from '../../storage/shared/shard-files.ts'
-import type { NodeId } from '../../model/ids.ts'
 import type { MemberStorageDependencies } from './member-parts.ts'
+import { isAlone } from '../../replication/replicas/stored-replicas.ts'
 
 export type LocalRecords = Readonly<{
   log: HiveLog
@@ -23,11 +23,6 @@ export type LocalRecords = Readonly<{
 
 /** The limit for records that wait on disk for the NATS servers. */
 const spoolBytesMax = 16 * 2 ** 30
-
-/** Whether this node is the only one with a shard. The founder of a hive has all shards, even if they are empty. */
-export function isAlone({ ready }: TableRow, node: NodeId): boolean {
-  return ready.length === 1 && ready[0] === node
-}
 
 export async function openMemberLog(
   deps: MemberStorageDependencies,

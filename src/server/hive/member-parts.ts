@@ -1,17 +1,11 @@
 // Starts and connects the parts of replication on a node of a hive, once its storage is open.
 // Each part is explained at the head of its file in src/replication/.
-//
-// The spool keeps this node's records on disk while NATS does not accept them. If NATS loses a shard's log, a new log
-// replaces it, and replicas with samples that the new log lacks append them again. Until then, the samples are owed.
-import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { Http } from '../../ports/http.ts'
 import type { Random } from '../../ports/random.ts'
-import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
 import type { Bus, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
-import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
 import { broughtBlocksReceiver, distributeBroughtBlocks } from '../../replication/older-releases/brought-blocks.ts'
 import { ReplicaResponder } from '../../replication/reading/replica-responder.ts'
 import { UnsentSpools } from '../../replication/reading/unsent-spools.ts'
@@ -36,13 +30,12 @@ import { ShardSplitter } from '../../replication/splitting/shard-splitter.ts'
 import type { Spool } from '../../replication/spooling/spool.ts'
 import { ShardReplicas } from '../../replication/replicas/shard-replicas.ts'
 import { trimLogs } from '../../replication/writing/trimming.ts'
-import type { FindOthers } from '../../../actors/membership/lost-table.ts'
 import type { Fence } from '../../../actors/membership/member-machine.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
 import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
-import { absentPeerMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
+import { absentPeerMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
 import { BlockImports } from '../../replication/repair/block-imports.ts'
 import { repairDirectory, ReplicaRepair } from '../../replication/repair/replica-repair.ts'
@@ -50,6 +43,8 @@ import { LossReports } from '../../replication/repair/loss-reports.ts'
 import type { BlockOrigins } from '../../replication/repair/block-origins.ts'
 import { repeatLostDeletions } from '../../replication/replicas/lost-deletions.ts'
 import { originOf } from '../../data-directory/origin.ts'
+import { findOthers } from '../../replication/peers/find-others.ts'
+import { unsettledLogs } from '../../replication/status/log-reports.ts'
 
 export type MemberStorageDependencies = Readonly<{
   bus: Bus
@@ -124,10 +119,22 @@ const copyBytesPerSecond = 50_000_000
 export function startMemberParts(deps: MemberStorageDependencies & OpenMember): MemberParts {
   const { membership, workers, hiveLog, peers, origins, clock, logger } = deps
 
-  // Building and dropping replicas
-  const fetcher = new ReplicaFetcher({ ...deps, hive: membership.table.hive, bytesPerSecond: copyBytesPerSecond })
+  // What heartbeats and the planner need to know of this storage
   const imports = new BlockImports(deps, `${repairDirectory(deps.dataDirectory)}/sizes`)
   const diskRoom = new DiskRoom({ ...deps, imports })
+  const syncTimer = new SyncTimer(clock)
+  membership.attachStorage({
+    diskReport: () => diskRoom.report(),
+    // Records are written with O_DSYNC. Snapshots need fsync, which may be slow on its own, so `syncTimer` probes it
+    syncMs: () => Math.max(deps.writeTimer.durationMs, syncTimer.durationMs),
+    isNatsRefusing: () => hiveLog.status.isDown || hiveLog.status.isFull,
+    // A draining node must stay until its foreign blocks are imported
+    holdsDrain: (node) => imports.mayHaveBlocks(node),
+    findOthers: () => findOthers(membership, peers),
+  })
+
+  // Building and dropping replicas
+  const fetcher = new ReplicaFetcher({ ...deps, hive: membership.table.hive, bytesPerSecond: copyBytesPerSecond })
   const replicas = new ShardReplicas({
     ...deps,
     diskRoom,
@@ -143,8 +150,6 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   // Queries assume for a while that other nodes have spooled records: NATS may have been down together with this node,
   // and their reports have not arrived yet
   holders.noteBacklog(absentPeerMs)
-  membership.findOthersBy?.(() => findOthers(membership, peers))
-  membership.fullNodes.isNatsRefusing = () => hiveLog.status.isDown || hiveLog.status.isFull
   const hints = new HintSender(deps)
   for (const shard of deps.outdated) replicas.renew(shard)
 
@@ -163,11 +168,6 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   })
   const repair = new ReplicaRepair({ ...deps, imports, replicas, own, fetcher, responder })
   const lossReports = new LossReports(deps, workers.losses, imports, origins)
-
-  // Reports the latency of the disk, so that the hive can move work off a slow node. Records are written with O_DSYNC.
-  // Snapshots need fsync, which may be slow on its own, but are too rare to be measured, so `syncTimer` probes it.
-  const syncTimer = new SyncTimer(clock)
-  membership.reportSyncsBy(() => Math.max(deps.writeTimer.durationMs, syncTimer.durationMs))
 
   // Background tasks, each of which returns the function that stops it
   const stops = [
@@ -214,57 +214,5 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
         part?.stop()
       for (const stop of stops) stop()
     },
-  }
-}
-
-/** Describes what is left to do after an outage of NATS or the loss of logs, for the status of the hive. */
-function unsettledLogs(
-  { membership, workers, hiveLog }: MemberStorageDependencies & OpenMember,
-  replicas: ShardReplicas,
-): string[] {
-  const { rows } = membership.table
-  // Counts only the shards that this node leads, as the first of their in-sync replicas
-  const shardsLackingSamples = rows.filter(
-    ({ ready }, shard) => ready[0] === membership.number && owedUntilMs(membership, shard) > -Infinity,
-  ).length
-  const shardsWithoutLog = rows.filter(
-    (_, shard) => workers.isFollowing(shard) === false && !replicas.isSplitting(shard),
-  ).length
-  const { outdated } = replicas
-  const recordsSpooled = hiveLog.spool.records
-
-  return [
-    ...(shardsWithoutLog === 0
-      ? []
-      : [`the NATS servers lack the logs of ${shardsWithoutLog} shards, and new ones are begun`]),
-    ...(shardsLackingSamples === 0
-      ? []
-      : [`${shardsLackingSamples} shards lack samples that other nodes may have, and wait for them`]),
-    ...(outdated === 0 ? [] : [`${outdated} replicas of this node have missed records, and wait to be updated`]),
-    ...(recordsSpooled === 0 ? [] : [`${recordsSpooled} records wait on this node’s disk for the NATS servers`]),
-  ]
-}
-
-/**
- * Called if NATS has no table: asks the other members whether they have contact with the hive on other NATS servers.
- */
-async function findOthers(membership: Membership, peers: Peers): ReturnType<FindOthers> {
-  const { revision } = membership.table
-  const others = otherNodes(membership.table, membership.number)
-  const views = await Promise.allSettled(
-    others.map(({ number }) => peers.request(number, { kind: 'look', shards: [], revision }, viewDeadlineMs)),
-  )
-
-  const responses = views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : []))
-  for (const { table } of responses) if (table !== null) membership.learn(decodeTable(table))
-  for (const [i, view] of views.entries())
-    if (view.status === 'fulfilled') membership.fullNodes.hear(others[i]!.number, view.value.isFull === true)
-
-  return {
-    // The number of members whose NATS servers have the table
-    hearing: responses.filter(({ isCutOff }) => !isCutOff).length,
-    unresponsive: others.flatMap(({ number }, i) => (views[i]!.status === 'rejected' ? [number] : [])),
-    // For each member whose servers lack the table, the nodes whose heartbeats it receives
-    groups: responses.flatMap(({ here }) => (here === undefined ? [] : [here])),
   }
 }

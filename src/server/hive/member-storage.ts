@@ -7,14 +7,12 @@
 // two kinds of records on disk: its own that NATS has not accepted (the spool), and those that its replicas have
 // received from NATS, in case NATS loses them.
 //
-// HivePart (../storage/hive-part.ts) and OtherReplicas (src/storage/main/other-replicas.ts) say when the storage calls
-// each method.
+// HivePart (../storage/hive-part.ts) says when the storage calls each method.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { orderOthers } from '../../replication/peers/admin-orders.ts'
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
-import type { LogRecord } from '../../../cluster/ports.ts'
+import type { MetricFamily } from '../../base/metrics.ts'
 import { peerPath, type AdminOrder } from '../../../protocols/bus/peer-message.ts'
 import { firstShardsOf, logOf, shardHeadBytes, totalOf } from '../../../protocols/bus/cluster-table.ts'
 import { accountingOf, allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
@@ -23,36 +21,36 @@ import { RecordAcks } from '../../replication/writing/record-acks.ts'
 import type { HiveLog } from '../../replication/writing/hive-log.ts'
 import { LogStatus } from '../../replication/writing/log-status.ts'
 import { SlowServers } from '../../replication/writing/slow-servers.ts'
-import { DowntimeGaps } from '../../replication/replicas/downtime-gaps.ts'
-import { LogChanges } from '../../replication/replicas/log-changes.ts'
 import type { PeerResponderDependencies } from '../../replication/peers/peer-responder.ts'
 import { Peers } from '../../replication/peers/peers.ts'
 import { HiveRemoteWrite } from '../../replication/sending/remote-write.ts'
 import { RetentionHorizon } from '../../replication/disk/retention-horizon.ts'
 import { SplitWriter } from '../../replication/splitting/split-writer.ts'
 import { nextToSplit } from '../../../cluster/placement/plan-splits.ts'
-import { hiveShardsMax, modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { PeerResponse } from '../../../protocols/bus/peer-responses.ts'
 import { operationRequest } from '../../replication/peers/operation-request.ts'
 import { collectedBlocks, collectWindow, type BlockLists } from '../../replication/bucket/window-collector.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
 import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
 import { publisherEpochs } from '../../storage/shared/publishers.ts'
-import { newestSnapshotOffset, shardDirectory } from '../../storage/shared/shard-files.ts'
-import type { ReplicaPosition } from '../../storage/main/other-replicas.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import type { HivePart, RemoteWriteOfHive } from '../storage/hive-part.ts'
-import { busyPollMs, heartbeatDueMs } from '../../../actors/membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
 import { respondToPeer, servePeer } from './peer-route.ts'
 import { BlockOrigins } from '../../replication/repair/block-origins.ts'
 import { placeSealed } from '../../replication/replicas/sealed-blocks.ts'
-import { isAlone, openMemberLog, type LocalRecords } from './member-log.ts'
+import { openMemberLog, type LocalRecords } from './member-log.ts'
 import { startMemberParts, type MemberParts, type MemberStorageDependencies } from './member-parts.ts'
+import { ReplicaRecovery } from '../../replication/replicas/replica-recovery.ts'
+import { shardsToOpen } from '../../replication/replicas/stored-replicas.ts'
+import { logMetrics, slowServerWarnings } from '../../replication/status/log-reports.ts'
+import { acknowledge } from '../../replication/writing/applied-records.ts'
 
 /** The kinds of requests that exchange the state of embedded Alertmanagers ('gossip'), of rules and of incidents. */
 type GossipKind = 'gossip' | 'rules' | 'incidents'
+/** `obey` executes this node's part of an admin order. `pushgateway` responds to the Pushgateway of another node. */
+type PeerHandlers = Pick<PeerResponderDependencies, 'obey' | 'pushgateway'>
 
 export class MemberStorage implements HivePart {
   /** The id of the hive. */
@@ -61,6 +59,7 @@ export class MemberStorage implements HivePart {
   readonly held: readonly ShardId[]
   /** The time up to which all nodes delete blocks, for retention by size. */
   readonly horizon: RetentionHorizon
+  readonly recovery: ReplicaRecovery
   readonly #opened = Promise.withResolvers<MemberParts>()
   /** Resolves if this process may no longer act as a member, once its samples are safe and it should exit. */
   readonly fenced = this.#opened.promise.then(({ fenced }) => fenced)
@@ -74,68 +73,53 @@ export class MemberStorage implements HivePart {
   readonly #origins: BlockOrigins
   /** Null until the storage is open. */
   #parts: MemberParts | null = null
-  /** Moves replicas to a new log, after a split or when NATS has lost the old one. */
-  readonly #logChanges: LogChanges
-  readonly #downtimeGaps: DowntimeGaps
   #workers: StorageWorkers | null = null
-  /** The offset of each replica's snapshot at the start, by shard. */
-  readonly #snapshotOffsets: ReadonlyMap<number, number>
   #lastRunEndedCleanly = true
   /** The log with its spool, and the received records. Null until `openLog` has resolved. */
   #records: LocalRecords | null = null
-  /** Replicas that could not follow their log at the start, and are rebuilt once the storage is open. */
-  readonly #outdated = new Set<number>()
   readonly #gossipHandlers: Partial<Record<GossipKind, Parameters<GossipHive['serve']>[0]>> = {}
   #remoteWrite: HiveRemoteWrite | null = null
   readonly #split = Promise.withResolvers<void>()
   /** Resolves once a split has been requested. */
   readonly whenSplit = this.#split.promise
-  /** Executes this node's part of an order. */
-  obey: PeerResponderDependencies['obey'] = () =>
-    Promise.reject(new PromhiveError('UNAVAILABLE', 'this node is starting'))
-  /** Responds to the Pushgateway of another node. The default is for a node that runs none. */
-  pushgateway: PeerResponderDependencies['pushgateway'] = async () => ({ groups: null })
+  /** The handlers of parts that start after the storage. The defaults apply until then, or if a part does not run. */
+  #handlers: PeerHandlers = {
+    obey: () => Promise.reject(new PromhiveError('UNAVAILABLE', 'this node is starting')),
+    pushgateway: async () => ({ groups: null }),
+  }
   readonly requestPeer: Peers['request'] = (...request) => this.#peers.request(...request)
 
   constructor(deps: MemberStorageDependencies) {
     this.#deps = deps
-    const { membership, disk, dataDirectory } = deps
+    const { membership } = deps
     this.id = membership.table.hive
     this.#origins = new BlockOrigins({ ...deps, hive: this.id })
     this.horizon = new RetentionHorizon(deps.bus, deps.clock)
-    this.#logStatus = new LogStatus(deps.log, deps.clock)
     this.#slowServers = new SlowServers(deps)
-    this.#logStatus.onAppend = (shard, durationMs) => this.#slowServers.note(shard, durationMs)
+    this.#logStatus = new LogStatus(deps.log, deps.clock, (shard, durationMs) =>
+      this.#slowServers.note(shard, durationMs),
+    )
     this.#acks = new RecordAcks(deps.bus, membership, deps.clock, this.#logStatus)
     this.#peers = new Peers(deps.http, membership, deps.clock)
-    this.#downtimeGaps = new DowntimeGaps({ ...deps, confirmed: this.#logStatus.confirmed })
-    this.#logChanges = new LogChanges({
+    this.held = shardsToOpen(deps)
+    this.recovery = new ReplicaRecovery({
       ...deps,
+      held: this.held,
+      logStatus: this.#logStatus,
+      acks: this.#acks,
       request: this.requestPeer,
-      renew: (shard) => this.#renew(shard),
-      save: (shard) => this.#workers?.requestOwner(shard, operations.save, { shard }) ?? Promise.resolve(false),
-      begins: (...log) => this.#onLogBegins(...log),
-      parentOf: (child) => this.#parts?.replicas.parentOf(child) ?? 'waiting',
-      joined: () => this.#parts?.replicas.joined(),
-      discardedTo: (shard) => this.#records?.log.writer(shard).discardedTo ?? 0,
-      ackedTo: (shard) => this.#records?.log.writer(shard).ackedTo ?? 0,
-      newestMs: async (shard) =>
-        (await this.#workers?.requestOwner(shard, operations.since, { shard, offset: 0 }))?.toMs ?? -Infinity,
-      isTorn: (...replica) => this.#isTorn(...replica),
+      records: () => this.#records,
+      workers: () => this.#workers,
+      parts: () => this.#parts,
+      remoteWrite: () => this.#remoteWrite,
+      hasCrashed: () => !this.#lastRunEndedCleanly,
+      onLogReplaced: (shard, first) => void this.#opened.promise.then((parts) => parts.onLogReplaced(shard, first)),
     })
+    membership.attachStorage({ isLogUnresponsive: () => this.#logStatus.isUnresponsive })
 
     const { rows, split } = membership.table
     rows.forEach((row, shard) => deps.log.expect(shard, logOf(row)))
     if (split !== undefined) this.#split.resolve()
-
-    // Every replica on disk is opened, even if the table does not list it: a dropped replica may have samples that
-    // others lack, and that of a child is created before its row. Only a founder's shards are opened without files
-    const isFirstOwner = (shard: ShardId): boolean =>
-      shard < this.firstShards && isAlone(rows[shard]!, membership.number)
-    this.held = Array.from({ length: Math.max(rows.length, hiveShardsMax) }, (_, shard) => shard).filter(
-      (shard) => isFirstOwner(shard) || disk.exists(shardDirectory(dataDirectory, shard)),
-    )
-    this.#snapshotOffsets = new Map(this.held.map((shard) => [shard, newestSnapshotOffset(disk, dataDirectory, shard)]))
   }
 
   /** Runs before blocks are opened. Adds those that this node has brought into the hive (the sealed blocks). */
@@ -153,31 +137,6 @@ export class MemberStorage implements HivePart {
     return firstShardsOf(this.#deps.membership.table)
   }
 
-  /**
-   * Called when a replica begins a new log, after a split or in place of a lost log. Remote write must note the series
-   * that are known at the start of a child's log, so such a replica waits until remote write has started.
-   */
-  async #onLogBegins(shard: ShardId, first: Offset): Promise<void> {
-    const { membership, clock } = this.#deps
-    const isAfterSplit = membership.table.rows[shard]!.logs?.at(-1)?.splitMs !== undefined
-    if (isAfterSplit) while (this.#remoteWrite === null) await clock.sleep(busyPollMs)
-    else void this.#opened.promise.then((parts) => parts.onLogReplaced(shard, first))
-    if (!isAfterSplit && this.#workers !== null) await this.#downtimeGaps.record(shard, this.#workers)
-    await this.#remoteWrite?.begins(shard, first)
-  }
-
-  /**
-   * Whether a replica that ends at this offset may lack records that it had applied before a crash: it has not advanced
-   * beyond its snapshot, and the disk has no received records to replay.
-   */
-  #isTorn(shard: ShardId, offset: Offset): boolean {
-    return (
-      !this.#lastRunEndedCleanly &&
-      this.#records?.received.isNew !== false &&
-      offset <= (this.#snapshotOffsets.get(shard) ?? -1)
-    )
-  }
-
   /** Available once `openLog` has resolved. */
   get #log(): HiveLog {
     return this.#records!.log
@@ -188,12 +147,6 @@ export class MemberStorage implements HivePart {
     const { rows, split } = this.#deps.membership.table
     rows.forEach((row, shard) => this.#log.writer(shard).setLogStart(logOf(row)))
     if (split !== undefined) this.#split.resolve()
-  }
-
-  /** Has an outdated replica rebuilt, now or once the storage is open. */
-  #renew(shard: ShardId): void {
-    if (this.#parts === null) this.#outdated.add(shard)
-    else this.#parts.replicas.renew(shard)
   }
 
   get recordBytesMax(): number {
@@ -213,7 +166,7 @@ export class MemberStorage implements HivePart {
   #appliedHere(shard: ShardId): Offset | null {
     const workers = this.#workers
     if (workers === null || !workers.holds(shard) || !workers.isFollowing(shard)) return null
-    // Flush the records that are deferred for a batch (see `mayWait`), so that the offset advances
+    // Flush the records that are deferred for a batch (see `OtherReplicas.mayWait`), so that the offset advances
     workers.sendDeferred([shard])
     return workers.appliedTo(shard)
   }
@@ -227,39 +180,9 @@ export class MemberStorage implements HivePart {
     return membership.number * publisherEpochs + membership.incarnate(newest, hasEnded)
   }
 
-  /** Passes a record that a local replica has applied on to the acks. `refusals` are its rejected samples. */
-  applied(
-    shard: ShardId,
-    offset: Offset,
-    refusals: Uint32Array | null,
-    publisher: number,
-    replicaModulus: number,
-  ): void {
-    if (!this.isListed(shard)) return
-    // A shard has the series whose hash, modulo this number, is the shard's number. Acks say 1 for a shard that never
-    // split
-    const modulus = Math.max(replicaModulus, modulusOf(shard, this.shards))
-    const isOwn = Math.floor(publisher / publisherEpochs) === this.#deps.membership.number
-    // If this node failed now, only NATS might have the record, so it is written to disk before it is acknowledged.
-    const written =
-      this.#acks.acknowledges(shard) && this.#mayBeOnlyReplica(shard, isOwn)
-        ? this.#records!.received.writeSoon()
-        : undefined
-    this.#acks.applied(shard, offset, refusals, publisher, modulus > this.firstShards ? modulus : 1, written)
-  }
-
-  /**
-   * Whether no other in-sync replica can be assumed to have a record. Another node's record shows that NATS delivers
-   * between nodes, so any live replica counts. A record of this node (`isOwn`) does not show that, so a replica counts
-   * only if none of its heartbeats is overdue.
-   */
-  #mayBeOnlyReplica(shard: ShardId, isOwn: boolean): boolean {
-    const { membership } = this.#deps
-    const { ready } = membership.table.rows[shard]!
-    const hasIt = (node: NodeId): boolean =>
-      node !== membership.number &&
-      (isOwn ? membership.sinceHeartbeatMs(node) < heartbeatDueMs : membership.isAlive(node))
-    return (isOwn || ready.length > 1) && !ready.some(hasIt)
+  applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, modulus: number): void {
+    const deps = { membership: this.#deps.membership, acks: this.#acks, received: this.#records!.received }
+    acknowledge(deps, { shard, offset, refusals, publisher, modulus })
   }
 
   isLeader(shard: ShardId): boolean {
@@ -269,76 +192,7 @@ export class MemberStorage implements HivePart {
 
   serves(shard: ShardId): boolean {
     const { membership } = this.#deps
-    return membership.table.rows[shard]?.ready.includes(membership.number) === true || this.isPartial(shard)
-  }
-
-  isPartial(shard: ShardId): boolean {
-    const { membership } = this.#deps
-    return membership.table.rows[shard]?.partial?.includes(membership.number) === true
-  }
-
-  /** Called if the log lacks records that a replica needs. Rebuilds it; false if it is the only in-sync one. */
-  isCopiedAnew(shard: ShardId): boolean {
-    const { membership, logger } = this.#deps
-    if (isAlone(membership.table.rows[shard]!, membership.number)) return false
-    logger.warn(
-      { shard },
-      'The log no longer contains the records that the replica of a shard lacks: the replica is replaced',
-    )
-    this.#renew(shard)
-    return true
-  }
-
-  /** Replays the records that this node has stored on its own disk since they came from NATS. */
-  async *received(shard: ShardId, from: Offset): AsyncGenerator<LogRecord, void, undefined> {
-    try {
-      yield* this.#records!.received.read(shard, from)
-    } catch (thrown) {
-      if (!(thrown instanceof PromhiveError)) throw thrown
-      this.#deps.logger.error(
-        { shard, from, err: thrown.message },
-        'Stored records for a replica of a shard cannot be read completely',
-      )
-    }
-  }
-
-  saved(shard: ShardId, offset: Offset): void {
-    this.#records!.received.saved(shard, offset)
-  }
-
-  /** Whether the replica may defer records and apply them in a batch, because this node sends no acks for the shard. */
-  mayWait(shard: ShardId): boolean {
-    return this.#parts !== null && !this.#acks.acknowledges(shard)
-  }
-
-  isLogDown(shard: ShardId): Promise<boolean> {
-    return this.#logStatus.refresh(shard).then(
-      () => false,
-      () => true,
-    )
-  }
-
-  isInUse(shard: ShardId, log: Offset): boolean {
-    return this.isListed(shard) && logOf(this.#deps.membership.table.rows[shard]!) === log
-  }
-
-  /** Whether the table has a row for the shard. A child's replica exists before its row. */
-  isListed(shard: ShardId): boolean {
-    return shard < this.shards
-  }
-
-  isMoving(shard: ShardId): boolean {
-    return this.#parts?.replicas.isMoving(shard) ?? false
-  }
-
-  /** A replica that cannot split applies no records, so this node leaves the shard to another replica. */
-  cannotSplit(shard: ShardId): void {
-    void this.#parts?.splitter.stepDown(shard)
-  }
-
-  /** Resumes the work on replicas that was waiting for a split. */
-  hasSplit(): void {
-    this.#parts?.replicas.joined()
+    return membership.table.rows[shard]?.ready.includes(membership.number) === true || this.recovery.isPartial(shard)
   }
 
   /** Called before appends to an unresponsive shard succeed without an ack. */
@@ -346,10 +200,6 @@ export class MemberStorage implements HivePart {
     // Records that land after the split marker reach only the parent. This node must send them to the child too, even
     // after a crash.
     if (nextToSplit(this.#deps.membership.table) === shard) await this.#log.writer(shard).spoolUnacked()
-  }
-
-  continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null> {
-    return this.#logChanges.continueLog(shard, replica, isOver)
   }
 
   opened(workers: StorageWorkers, appender: LogAppender, hasEnded: boolean, limitBytes: () => number): SeriesHolders {
@@ -376,19 +226,19 @@ export class MemberStorage implements HivePart {
       peers: this.#peers,
       origins: this.#origins,
       hasCrashed: !hasEnded,
-      outdated: this.#outdated,
-      isTorn: (...replica) => this.#isTorn(...replica),
+      outdated: this.recovery.outdatedAtStart,
+      isTorn: (...replica) => this.recovery.isTorn(...replica),
       importsBlocks: () => this.importsBlocks,
       limitBytes,
-      obey: (order) => this.obey(order),
-      pushgateway: (request) => this.pushgateway(request),
+      obey: (order) => this.#handlers.obey(order),
+      pushgateway: (request) => this.#handlers.pushgateway(request),
       baseOf: (shard, before) => this.#remoteWrite?.baseOf(shard, before) ?? null,
       sentOf: (shard) => this.#remoteWrite?.sentOf(shard) ?? null,
     })
 
     // a node that becomes the leader of a shard acknowledges records for which writers are still waiting
     membership.onChange(() =>
-      workers.sendDeferred(membership.table.rows.flatMap((_, shard) => (this.mayWait(shard) ? [] : [shard]))),
+      workers.sendDeferred(membership.table.rows.flatMap((_, shard) => (this.recovery.mayWait(shard) ? [] : [shard]))),
     )
     this.#opened.resolve(this.#parts)
     return this.#parts.holders
@@ -425,55 +275,18 @@ export class MemberStorage implements HivePart {
     return this.#records?.log.spool.records ?? 0
   }
 
-  get isLogUnresponsive(): boolean {
-    return this.#logStatus.isUnresponsive
-  }
-
   warnings(): string[] {
-    const { server } = this.#slowServers
-    const losses = this.#parts?.lossWarnings() ?? []
-    return server === null
-      ? losses
-      : [
-          ...losses,
-          `The NATS server ${server} was slow in the last ten minutes, and was asked to hand over its streams`,
-        ]
+    return [...(this.#parts?.lossWarnings() ?? []), ...slowServerWarnings(this.#slowServers.server)]
   }
 
   metrics(): MetricFamily[] {
-    const { server } = this.#slowServers
-    return [
-      singleMetric(
-        'gauge',
-        'promhive_cluster_records_kept',
-        'Records that wait on this node’s disk because the NATS servers do not accept them.',
-        this.recordsSpooled,
-      ),
-      ...this.#spoolRoomMetric(),
-      {
-        name: 'promhive_cluster_slow_nats_server',
-        help: 'Is 1 for a NATS server that was much slower than the others in the last ten minutes.',
-        kind: 'gauge',
-        samples: server === null ? [] : [{ suffix: '', labels: ['server', server], value: 1 }],
-      },
-    ]
-  }
-
-  #spoolRoomMetric(): MetricFamily[] {
     const { membership } = this.#deps
-    const disk = membership.diskOf(membership.number)
-    if (this.#records === null || disk === undefined) return []
-
-    const help =
-      'How much more this node can spool while NATS accepts no records, by the limit of the spool and the free disk space.'
-    return [
-      singleMetric(
-        'gauge',
-        'promhive_cluster_spool_room_bytes',
-        help,
-        Math.min(this.#records.spoolRoomBytes(), disk.freeBytes),
-      ),
-    ]
+    return logMetrics({
+      recordsSpooled: this.recordsSpooled,
+      spoolRoomBytes: this.#records?.spoolRoomBytes(),
+      diskFreeBytes: membership.diskOf(membership.number)?.freeBytes,
+      slowServer: this.#slowServers.server,
+    })
   }
 
   replicas(): readonly ReplicaStatus[] {
@@ -555,6 +368,11 @@ export class MemberStorage implements HivePart {
     }
   }
 
+  /** Registers handlers for requests of other nodes. */
+  serve(handlers: Partial<PeerHandlers>): void {
+    this.#handlers = { ...this.#handlers, ...handlers }
+  }
+
   /** The path and handler for requests of other nodes. */
   endpoint(
     routePrefix: string,
@@ -604,7 +422,7 @@ export class MemberStorage implements HivePart {
   }
 
   stop(): void {
-    this.#logChanges.stop()
+    this.recovery.stop()
     this.#parts?.stop()
     this.#acks.stop()
     this.#slowServers.stop()

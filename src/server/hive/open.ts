@@ -162,7 +162,6 @@ export async function openHiveNode(
     dataDirectory,
     autoSplit: flags['cluster.auto-split'],
   })
-  hive.membership.isLogUnresponsive = () => storage.isLogUnresponsive
   managed?.attach(hive.membership, storage)
   storage.watchAvailability()
 

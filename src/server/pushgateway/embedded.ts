@@ -13,6 +13,7 @@ import type { AccessFile } from '../../access/access-file.ts'
 import type { HiveNode } from '../hive/open.ts'
 import { budgetOf } from '../prometheus/settings.ts'
 import { PushgatewayServer } from './server.ts'
+import { viewRequest } from '../../replication/peers/questions.ts'
 
 export function embeddedPushgateway(
   flags: ServeFlags,
@@ -39,7 +40,7 @@ export function embeddedPushgateway(
   const request = member.storage.requestPeer
   const learnTable = async (node: number): Promise<void> => {
     const { revision } = membership.table
-    const { table } = await request(node, { kind: 'look', shards: [], revision }, viewDeadlineMs)
+    const { table } = await request(node, viewRequest([], revision), viewDeadlineMs)
     if (table !== null) membership.learn(decodeTable(table))
   }
   // Revisions belong to one hive, and this directory is emptied when the node joins another
@@ -54,6 +55,6 @@ export function embeddedPushgateway(
     hive: { peers: { membership, request, learnTable }, record },
     memory,
   })
-  member.storage.pushgateway = (received) => server.replication!.respond(received)
+  member.storage.serve({ pushgateway: (received) => server.replication!.respond(received) })
   return server
 }

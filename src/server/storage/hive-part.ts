@@ -17,7 +17,9 @@ import type { Layout } from '../../data-directory/layout.ts'
  * The functions that differ in a hive: all nodes share the log, this node has replicas of some shards,
  * and other nodes answer for the others.
  */
-export interface HivePart extends OtherReplicas, RetentionInHive {
+export interface HivePart extends RetentionInHive {
+  /** Decides how a replica continues whose log was trimmed, lost or replaced. */
+  readonly recovery: OtherReplicas
   /** The identity of the hive. */
   readonly id: string
   /** Called before any block is opened. @param previous the layout of the last run. */

@@ -471,7 +471,7 @@ function newWorkers(
     collectGarbage: deps.collectGarbage,
     freeBytes: deps.freeBytes,
     ...hooks,
-    ...(hive !== undefined && { held: hive.held, others: hive }),
+    ...(hive !== undefined && { held: hive.held, others: hive.recovery }),
   })
 }
 

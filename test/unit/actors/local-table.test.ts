@@ -31,8 +31,7 @@ it.each([
   const disk = simulatedDisk(seededRng(1))
   disk.syncDirectory = () => (nowMs += saveMs)
   const deps = { disk, clock: { monotonicMs: () => nowMs }, logger: silentLogger, path: '/table.json' }
-  const local = new LocalTable(deps, true)
-  local.isDiskSlow = () => isDiskSlow
+  const local = new LocalTable({ ...deps, isDiskSlow: () => isDiskSlow }, true)
 
   local.learn(first)
   nowMs += pauseMs

@@ -13,8 +13,7 @@ function hiveOf(syncsMs) {
   const nodes = syncsMs.map((syncMs, i) => ({ number: i + 1, state: 'member', syncMs }))
   for (const node of nodes) {
     Object.assign(node, { table: { nodes }, isAlive: (number) => !nodes[number - 1].isDown })
-    node.detector = new SlowNodes(node, clock, silentLogger)
-    node.detector.syncMs = () => node.syncMs
+    node.detector = new SlowNodes(node, () => node.syncMs, clock, silentLogger)
   }
 
   function exchangeHeartbeats() {

@@ -35,7 +35,7 @@ it('shows the hive, and takes orders by name', async () => {
   const a = await join('a')
   const b = await join('b')
   // There is no storage that could report foreign blocks
-  a.holdDrainsBy(() => false)
+  a.attachStorage({ holdsDrain: () => false })
   const backend = clusterBackend('h', a, async () => [])
   await clock.advance(10_000)
   expect(backend.status()).toMatchObject({ hive: 'h', node: 'a', settled: false, cutOff: false, copies: 2 })

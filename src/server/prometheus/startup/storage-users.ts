@@ -129,7 +129,7 @@ export function connectToHive(
   if (member === null) return null
 
   const { control } = roles
-  member.storage.obey = (order) => admin.obey(order)
+  member.storage.serve({ obey: (order) => admin.obey(order) })
   control.handle(channels.writtenMetadata, (metric) => receiving.metadata.list(metric))
   control.handle(channels.shardReplicas, () => member.storage.replicas())
   control.handle(channels.historyWork, async () => (await history?.work()) ?? [])

@@ -1,0 +1,35 @@
+// What the membership needs from its node's storage. A node joins its hive before it opens its storage, which can take
+// minutes, so these cannot be dependencies of the constructor. `Membership.attachStorage` supplies them later.
+import type { DiskReport } from '../../protocols/bus/heartbeat.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import type { FindOthers } from './lost-table.ts'
+
+export type StorageFacts = Readonly<{
+  /**
+   * Whether JetStream is not responding. A NATS server without quorum still relays core messages, such as heartbeats.
+   */
+  isLogUnresponsive: () => boolean
+  /** Whether NATS accepts no records, because it is down or full. */
+  isNatsRefusing: () => boolean
+  /** The disk space that this node's heartbeats report. */
+  diskReport: () => DiskReport | undefined
+  /** How long this node's recent disk syncs took, which reveals a slow disk. */
+  syncMs: () => number | undefined
+  /** Whether a draining node must stay a member although it has no replicas and no work. */
+  holdsDrain: (node: NodeId) => boolean
+  /** Queries the other members by HTTP. Null until this node can send requests to them. */
+  findOthers: FindOthers | null
+}>
+
+/** What the membership assumes until the storage is open. */
+export function beforeStorageOpens(isAlive: (node: NodeId) => boolean): StorageFacts {
+  return {
+    isLogUnresponsive: () => false,
+    isNatsRefusing: () => false,
+    diskReport: () => undefined,
+    syncMs: () => undefined,
+    // Any live node may have foreign blocks that the hive has yet to import.
+    holdsDrain: isAlive,
+    findOthers: null,
+  }
+}

@@ -1,0 +1,28 @@
+// Replaces heartbeats while this node is partitioned from NATS, or NATS has lost the hive's table: asks the other
+// members by HTTP whether they are alive and connected to NATS.
+import type { OtherMembers } from '../../../actors/membership/lost-table.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { viewDeadlineMs } from '../../../actors/membership/timers.ts'
+import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
+import { otherNodes } from '../../../protocols/http/node-states.ts'
+import type { Peers } from './peers.ts'
+import { viewRequest } from './questions.ts'
+
+/** Also passes on to the membership what NATS would have brought: newer tables, and whose disk is full. */
+export async function findOthers(membership: Membership, peers: Peers): Promise<OtherMembers> {
+  const request = viewRequest([], membership.table.revision)
+  const others = otherNodes(membership.table, membership.number).map(({ number }) => number)
+  const outcomes = await Promise.allSettled(others.map((node) => peers.request(node, request, viewDeadlineMs)))
+  const views = outcomes.flatMap((outcome, i) =>
+    outcome.status === 'fulfilled' ? [{ ...outcome.value, node: others[i]! }] : [],
+  )
+
+  for (const { table } of views) if (table !== null) membership.learn(decodeTable(table))
+  for (const { node, isFull } of views) membership.fullNodes.hear(node, isFull === true)
+
+  return {
+    connectedToNats: views.filter(({ isCutOff }) => !isCutOff).length,
+    unresponsive: others.filter((_, i) => outcomes[i]!.status === 'rejected'),
+    groups: views.flatMap(({ here }) => (here === undefined ? [] : [here])),
+  }
+}

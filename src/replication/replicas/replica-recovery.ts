@@ -1,0 +1,188 @@
+// Tells the storage what to do when a replica cannot simply read on in its log, because the log was trimmed, lost or
+// replaced, or because the shard splits. `OtherReplicas` says when the storage calls each method.
+//
+// The storage already calls them while it opens its replicas, when most parts of replication do not exist yet. A log is
+// identified by its first offset.
+import { busyPollMs } from '../../../actors/membership/timers.ts'
+import type { LogRecord } from '../../../cluster/ports.ts'
+import { logOf } from '../../../protocols/bus/cluster-table.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { OtherReplicas, ReplicaPosition } from '../../storage/main/other-replicas.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { operations } from '../../storage/shared/operations.ts'
+import { newestSnapshotOffset } from '../../storage/shared/shard-files.ts'
+import type { HiveRemoteWrite } from '../sending/remote-write.ts'
+import type { ShardSplitter } from '../splitting/shard-splitter.ts'
+import type { HiveLog } from '../writing/hive-log.ts'
+import type { LogStatus } from '../writing/log-status.ts'
+import type { ReceivedRecords } from '../writing/received-records.ts'
+import type { RecordAcks } from '../writing/record-acks.ts'
+import { DowntimeGaps } from './downtime-gaps.ts'
+import { LogChanges, type LogChangesDependencies } from './log-changes.ts'
+import type { ShardReplicas } from './shard-replicas.ts'
+import { isAlone } from './stored-replicas.ts'
+
+export type ReplicaRecoveryDependencies = Pick<
+  LogChangesDependencies,
+  'membership' | 'log' | 'clock' | 'random' | 'nextLog' | 'logger' | 'request'
+> &
+  Readonly<{
+    disk: Disk
+    dataDirectory: string
+    /** The shards whose replicas the storage opens at the start. */
+    held: readonly ShardId[]
+    logStatus: LogStatus
+    acks: Pick<RecordAcks, 'acknowledges'>
+    /** Whether the last run of this node ended uncleanly. */
+    hasCrashed: () => boolean
+    /** Called when a replica begins to follow a log that replaces a lost one. */
+    onLogReplaced: (shard: ShardId, first: Offset) => void
+
+    // These parts start in this order. Each is null until then.
+    records: () => Readonly<{ log: HiveLog; received: ReceivedRecords }> | null
+    workers: () => StorageWorkers | null
+    parts: () => Readonly<{ replicas: ShardReplicas; splitter: ShardSplitter }> | null
+    remoteWrite: () => Pick<HiveRemoteWrite, 'begins'> | null
+  }>
+
+export class ReplicaRecovery implements OtherReplicas {
+  /** Replicas that could not follow their log at the start, and are rebuilt once the storage is open. */
+  readonly outdatedAtStart = new Set<ShardId>()
+  readonly #deps: ReplicaRecoveryDependencies
+  /** Moves replicas to a new log, after a split or when NATS has lost the old one. */
+  readonly #logChanges: LogChanges
+  readonly #downtimeGaps: DowntimeGaps
+  /** The offset of each replica's snapshot at the start, by shard. */
+  readonly #snapshotOffsets: ReadonlyMap<number, number>
+
+  constructor(deps: ReplicaRecoveryDependencies) {
+    const { held, disk, dataDirectory } = deps
+    this.#deps = deps
+    this.#snapshotOffsets = new Map(held.map((shard) => [shard, newestSnapshotOffset(disk, dataDirectory, shard)]))
+    this.#downtimeGaps = new DowntimeGaps({ ...deps, confirmed: deps.logStatus.confirmed })
+    this.#logChanges = new LogChanges({
+      ...deps,
+      renew: (shard) => this.#renew(shard),
+      save: (shard) => deps.workers()?.requestOwner(shard, operations.save, { shard }) ?? Promise.resolve(false),
+      begins: (...log) => this.#onLogBegins(...log),
+      parentOf: (child) => deps.parts()?.replicas.parentOf(child) ?? 'waiting',
+      joined: () => deps.parts()?.replicas.joined(),
+      discardedTo: (shard) => deps.records()?.log.writer(shard).discardedTo ?? 0,
+      ackedTo: (shard) => deps.records()?.log.writer(shard).ackedTo ?? 0,
+      newestMs: async (shard) =>
+        (await deps.workers()?.requestOwner(shard, operations.since, { shard, offset: 0 }))?.toMs ?? -Infinity,
+      isTorn: (...replica) => this.isTorn(...replica),
+    })
+  }
+
+  continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null> {
+    return this.#logChanges.continueLog(shard, replica, isOver)
+  }
+
+  /** Called if the log lacks records that a replica needs. Rebuilds it; false if it is the only in-sync one. */
+  isCopiedAnew(shard: ShardId): boolean {
+    const { membership, logger } = this.#deps
+    if (isAlone(membership.table.rows[shard]!, membership.number)) return false
+    logger.warn(
+      { shard },
+      'The log no longer contains the records that the replica of a shard lacks: the replica is replaced',
+    )
+    this.#renew(shard)
+    return true
+  }
+
+  /** Replays the records that this node has stored on its own disk since they came from NATS. */
+  async *received(shard: ShardId, from: Offset): AsyncGenerator<LogRecord, void, undefined> {
+    try {
+      yield* this.#deps.records()!.received.read(shard, from)
+    } catch (thrown) {
+      if (!(thrown instanceof PromhiveError)) throw thrown
+      this.#deps.logger.error(
+        { shard, from, err: thrown.message },
+        'Stored records for a replica of a shard cannot be read completely',
+      )
+    }
+  }
+
+  saved(shard: ShardId, offset: Offset): void {
+    this.#deps.records()!.received.saved(shard, offset)
+  }
+
+  isLogDown(shard: ShardId): Promise<boolean> {
+    return this.#deps.logStatus.refresh(shard).then(
+      () => false,
+      () => true,
+    )
+  }
+
+  isInUse(shard: ShardId, log: Offset): boolean {
+    return this.isListed(shard) && logOf(this.#deps.membership.table.rows[shard]!) === log
+  }
+
+  /** Whether the table has a row for the shard. A child's replica exists before its row. */
+  isListed(shard: ShardId): boolean {
+    return shard < this.#deps.membership.table.rows.length
+  }
+
+  isPartial(shard: ShardId): boolean {
+    const { membership } = this.#deps
+    return membership.table.rows[shard]?.partial?.includes(membership.number) === true
+  }
+
+  isMoving(shard: ShardId): boolean {
+    return this.#deps.parts()?.replicas.isMoving(shard) ?? false
+  }
+
+  /** Whether the replica may defer records and apply them in a batch, because this node sends no acks for the shard. */
+  mayWait(shard: ShardId): boolean {
+    return this.#deps.parts() !== null && !this.#deps.acks.acknowledges(shard)
+  }
+
+  /** A replica that cannot split applies no records, so this node leaves the shard to another replica. */
+  cannotSplit(shard: ShardId): void {
+    void this.#deps.parts()?.splitter.stepDown(shard)
+  }
+
+  /** Resumes the work on replicas that was waiting for a split. */
+  hasSplit(): void {
+    this.#deps.parts()?.replicas.joined()
+  }
+
+  /**
+   * Whether a replica that ends at this offset may lack records that it had applied before a crash: it has not advanced
+   * beyond its snapshot, and the disk has no received records to replay.
+   */
+  isTorn(shard: ShardId, offset: Offset): boolean {
+    const hasReceivedRecords = this.#deps.records()?.received.isNew === false
+    return this.#deps.hasCrashed() && !hasReceivedRecords && offset <= (this.#snapshotOffsets.get(shard) ?? -1)
+  }
+
+  stop(): void {
+    this.#logChanges.stop()
+  }
+
+  /** Has an outdated replica rebuilt, now or once the storage is open. */
+  #renew(shard: ShardId): void {
+    const parts = this.#deps.parts()
+    if (parts === null) this.outdatedAtStart.add(shard)
+    else parts.replicas.renew(shard)
+  }
+
+  /** Called before a replica begins a new log, after a split or in place of a lost log. */
+  async #onLogBegins(shard: ShardId, first: Offset): Promise<void> {
+    const { membership, clock, remoteWrite, onLogReplaced } = this.#deps
+    const isAfterSplit = membership.table.rows[shard]!.logs?.at(-1)?.splitMs !== undefined
+
+    if (isAfterSplit) {
+      // Remote write must note the series that are known at the start of the new shard's log.
+      while (remoteWrite() === null) await clock.sleep(busyPollMs)
+    } else {
+      onLogReplaced(shard, first)
+      const workers = this.#deps.workers()
+      if (workers !== null) await this.#downtimeGaps.record(shard, workers)
+    }
+    await remoteWrite()?.begins(shard, first)
+  }
+}

@@ -1,0 +1,25 @@
+// Decides which replicas a node opens when it starts.
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { firstShardsOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import { hiveShardsMax } from '../../../protocols/bus/shard-numbers.ts'
+import type { NodeId, ShardId } from '../../model/ids.ts'
+import type { Disk } from '../../ports/disk.ts'
+import { shardDirectory } from '../../storage/shared/shard-files.ts'
+
+type Dependencies = Readonly<{ membership: Membership; disk: Disk; dataDirectory: string }>
+
+/**
+ * Every replica on disk is opened, even if the table does not list it: a dropped replica may have samples that others
+ * lack, and a split creates a replica before the table lists its shard. Only a founder opens shards without files.
+ */
+export function shardsToOpen({ membership, disk, dataDirectory }: Dependencies): ShardId[] {
+  const { table, number } = membership
+  const isFoundedHere = (shard: ShardId): boolean => shard < firstShardsOf(table) && isAlone(table.rows[shard]!, number)
+  const possible = Array.from({ length: Math.max(table.rows.length, hiveShardsMax) }, (_, shard) => shard)
+  return possible.filter((shard) => isFoundedHere(shard) || disk.exists(shardDirectory(dataDirectory, shard)))
+}
+
+/** Whether this node is the only one with a shard. The founder of a hive has all shards, even if they are empty. */
+export function isAlone({ ready }: TableRow, node: NodeId): boolean {
+  return ready.length === 1 && ready[0] === node
+}

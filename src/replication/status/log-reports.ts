@@ -1,0 +1,77 @@
+// What the status and the metrics say about the logs in NATS, and about the spool, where this node's records wait while
+// NATS does not accept them.
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
+import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import type { ShardReplicas } from '../replicas/shard-replicas.ts'
+import type { HiveLog } from '../writing/hive-log.ts'
+
+type LogFacts = Readonly<{
+  recordsSpooled: number
+  /** How far the spool is below its limit. Like `diskFreeBytes`, it is unknown while the storage opens. */
+  spoolRoomBytes: number | undefined
+  diskFreeBytes: number | undefined
+  /** The name of a NATS server that was slow recently (slow-servers.ts). */
+  slowServer: string | null
+}>
+
+/** Describes what is left to do after an outage of NATS or the loss of logs. */
+export function unsettledLogs(
+  { membership, workers, hiveLog }: Readonly<{ membership: Membership; workers: StorageWorkers; hiveLog: HiveLog }>,
+  replicas: ShardReplicas,
+): string[] {
+  const { rows } = membership.table
+  // Counts only the shards that this node leads, as the first of their in-sync replicas
+  const shardsLackingSamples = rows.filter(
+    ({ ready }, shard) => ready[0] === membership.number && owedUntilMs(membership, shard) > -Infinity,
+  ).length
+  const shardsWithoutLog = rows.filter(
+    (_, shard) => workers.isFollowing(shard) === false && !replicas.isSplitting(shard),
+  ).length
+  const { outdated } = replicas
+  const recordsSpooled = hiveLog.spool.records
+
+  return [
+    ...(shardsWithoutLog === 0
+      ? []
+      : [`the NATS servers lack the logs of ${shardsWithoutLog} shards, and new ones are begun`]),
+    ...(shardsLackingSamples === 0
+      ? []
+      : [`${shardsLackingSamples} shards lack samples that other nodes may have, and wait for them`]),
+    ...(outdated === 0 ? [] : [`${outdated} replicas of this node have missed records, and wait to be updated`]),
+    ...(recordsSpooled === 0 ? [] : [`${recordsSpooled} records wait on this node’s disk for the NATS servers`]),
+  ]
+}
+
+export function slowServerWarnings(server: string | null): string[] {
+  if (server === null) return []
+  return [`The NATS server ${server} was slow in the last ten minutes, and was asked to hand over its streams`]
+}
+
+export function logMetrics(facts: LogFacts): MetricFamily[] {
+  const { recordsSpooled, slowServer } = facts
+  return [
+    singleMetric(
+      'gauge',
+      'promhive_cluster_records_kept',
+      'Records that wait on this node’s disk because the NATS servers do not accept them.',
+      recordsSpooled,
+    ),
+    ...spoolRoomMetric(facts),
+    {
+      name: 'promhive_cluster_slow_nats_server',
+      help: 'Is 1 for a NATS server that was much slower than the others in the last ten minutes.',
+      kind: 'gauge',
+      samples: slowServer === null ? [] : [{ suffix: '', labels: ['server', slowServer], value: 1 }],
+    },
+  ]
+}
+
+function spoolRoomMetric({ spoolRoomBytes, diskFreeBytes }: LogFacts): MetricFamily[] {
+  if (spoolRoomBytes === undefined || diskFreeBytes === undefined) return []
+
+  const help =
+    'How much more this node can spool while NATS accepts no records, by the limit of the spool and the free disk space.'
+  return [singleMetric('gauge', 'promhive_cluster_spool_room_bytes', help, Math.min(spoolRoomBytes, diskFreeBytes))]
+}

@@ -1,0 +1,50 @@
+// Passes the records that this node's replicas have applied on to the acks (record-acks.ts). Normally an ack does not
+// wait for the disk, because another replica has the record too. If that is in doubt, the record is written first.
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { heartbeatDueMs } from '../../../actors/membership/timers.ts'
+import { firstShardsOf } from '../../../protocols/bus/cluster-table.ts'
+import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
+import { publisherEpochs } from '../../storage/shared/publishers.ts'
+import type { ReceivedRecords } from './received-records.ts'
+import type { RecordAcks } from './record-acks.ts'
+
+type Dependencies = Readonly<{ membership: Membership; acks: RecordAcks; received: ReceivedRecords }>
+
+export type AppliedRecord = Readonly<{
+  shard: ShardId
+  offset: Offset
+  /** The samples that the replica has rejected; null if none. */
+  refusals: Uint32Array | null
+  /** Identifies the writer: its node's number, combined with the epoch of its process. */
+  publisher: number
+  /** The replica has the series whose hash, modulo this number, is `shard`. A split doubles it. */
+  modulus: number
+}>
+
+export function acknowledge({ membership, acks, received }: Dependencies, record: AppliedRecord): void {
+  const { table } = membership
+  const { shard, offset, refusals, publisher } = record
+  // A split creates the replica of a new shard before the table lists that shard.
+  if (shard >= table.rows.length) return
+
+  const mustWriteFirst = acks.acknowledges(shard) && mayBeOnlyReplica(membership, record)
+  const written = mustWriteFirst ? received.writeSoon() : undefined
+
+  const modulus = Math.max(record.modulus, modulusOf(shard, table.rows.length))
+  const hasSplit = modulus > firstShardsOf(table)
+  acks.applied(shard, offset, refusals, publisher, hasSplit ? modulus : 1, written)
+}
+
+/** Whether no other in-sync replica can be assumed to have the record. */
+function mayBeOnlyReplica(membership: Membership, { shard, publisher }: AppliedRecord): boolean {
+  const { ready } = membership.table.rows[shard]!
+  const others = ready.filter((node) => node !== membership.number)
+
+  // This node's own record does not show that NATS delivers between nodes. Only a punctual heartbeat does.
+  const isOwn = Math.floor(publisher / publisherEpochs) === membership.number
+  if (isOwn) return !others.some((node) => membership.sinceHeartbeatMs(node) < heartbeatDueMs)
+
+  // A shard with a single replica relies on the copy that the writer, another node, keeps for some seconds.
+  return ready.length > 1 && !others.some((node) => membership.isAlive(node))
+}
