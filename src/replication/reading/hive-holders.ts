@@ -1,7 +1,7 @@
 // Routes a query to one replica of each shard and collects the responses; replica-responder.ts is the other side. The
 // shard leader applies each record before the writer gets its ack, and therefore has all acknowledged samples. Any
 // other replica, and a new leader, must first catch up: to the query's read index, or else to the end of the log, which
-// it fetches from NATS. replica-choice.ts decides when a follower is worth that wait. If a node fails or has a loss,
+// it fetches from NATS. replica-ranking.ts decides when a follower is worth that wait. If a node fails or has a loss,
 // the next in-sync replica is tried.
 //
 // If all in-sync replicas of a shard fail, this node polls the others over HTTP for their views: what each knows about
@@ -25,18 +25,16 @@
 import { appendAll } from '../../base/append-all.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import { parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { nextToSplit } from '../../../cluster/placement/plan-splits.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
-import { totalOf } from '../../../protocols/bus/cluster-table.ts'
+import { nodeOf, totalOf } from '../../../protocols/bus/cluster-table.ts'
 import type { Gaps } from '../../storage/shared/gaps.ts'
 import { operations, type LocalRead, type Operation, type SeriesHolders } from '../../storage/shared/operations.ts'
 import { inSyncNodes, type Membership } from '../../../actors/membership/membership.ts'
 import type { Peers } from '../peers/peers.ts'
 import { absentPeerMs, longDeadlineMs, partitionedMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
-import { QueryLosses } from '../repair/query-losses.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { HiddenAppends, ShardProgress } from '../../../protocols/bus/append-report.ts'
 import { operationRequest } from '../peers/operation-request.ts'
@@ -45,15 +43,16 @@ import { priorities } from '../../base/query-memory/pool.ts'
 import { reservationOf } from '../../base/query-memory/reservation.ts'
 import type { HiveView } from './hive-view.ts'
 import { ViewPoller } from './view-poller.ts'
-import { ReplicaChoice } from './replica-choice.ts'
 import type { OwnReplicas } from './replica-responder.ts'
 import { narrowIsolation } from './shard-isolation.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
-import { assert } from '../../base/assert.ts'
 import { PartialReads, type ReplicaKind } from './partial-reads.ts'
 import type { UnsentSpools } from './unsent-spools.ts'
 import { SettledLeaders } from './settled-leaders.ts'
 import { UnavailableShards } from './unavailable-shards.ts'
+import { QueryProgress } from './query-progress.ts'
+import { onFewestNodes, rankReplicas, type Ranking, type ReplicaFacts } from './replica-ranking.ts'
+import { ResponseTimes } from './response-times.ts'
 
 /** The delay before the poll for the last attempt. Most broken connections are restored within this time. */
 const lastAttemptDelayMs = 250
@@ -94,7 +93,7 @@ export class HiveHolders implements SeriesHolders {
   readonly #leaders: SettledLeaders
   readonly #poller: ViewPoller
   readonly #unavailable: UnavailableShards
-  readonly #choice: ReplicaChoice
+  readonly #responseTimes: ResponseTimes
   readonly #partialReads: PartialReads
   readonly #unsentSpools: Pick<UnsentSpools, 'isEmpty' | 'lackingShards'>
   /**
@@ -124,7 +123,7 @@ export class HiveHolders implements SeriesHolders {
     this.#peers = deps.peers
     this.#clock = deps.clock
     this.#poller = new ViewPoller(deps)
-    this.#choice = new ReplicaChoice(deps.membership, deps.clock)
+    this.#responseTimes = new ResponseTimes(deps.clock)
     this.#leaders = new SettledLeaders(deps)
     this.#unavailable = new UnavailableShards(deps)
     this.#partialReads = new PartialReads({ ...deps, isGone: (node) => this.#poller.isGone(node) })
@@ -198,117 +197,65 @@ export class HiveHolders implements SeriesHolders {
     index?: ReadIndex,
   ): Promise<A[]> {
     const responses: A[] = []
-    /** Shards for which no in-sync replica responds. */
-    const unreadable: number[] = []
+    const query = new QueryProgress(this.#membership, gaps)
     let unreadableError: PromhiveError | null = null
-    /** The nodes that are not tried again, with their error messages. */
-    const failures = new Map<number, string>()
-    const losses = new QueryLosses(gaps)
-    const haveAllReplicasFailed = (shard: ShardId): boolean =>
-      inSyncNodes(this.#membership, shard).every((node) => failures.has(node))
-    /** Shards that have yet to be read. */
-    let pending = this.#membership.table.rows.map((_, shard) => shard)
-    let knownShardCount = pending.length
-
-    /**
-     * Adds the children of unread shards that have split. A shard that was read before its split has already returned
-     * their series. Returns whether the table has new shards.
-     */
-    const followSplits = (): boolean => {
-      const { length } = this.#membership.table.rows
-      if (knownShardCount === length) return false
-      for (; knownShardCount < length; knownShardCount++)
-        for (const shards of [pending, unreadable])
-          if (shards.includes(parentOf(knownShardCount))) shards.push(knownShardCount)
-      if (gaps !== undefined) gaps.shards = knownShardCount
-      return true
-    }
 
     // Do not wait again for shards that earlier queries have found unavailable.
-    if (gaps !== undefined) {
-      gaps.shards = pending.length
-      if (this.#unavailable.size > 0) await this.#unavailable.ping()
-      appendAll(
-        unreadable,
-        pending.filter((shard) => this.#unavailable.has(shard)),
-      )
-      pending = pending.filter((shard) => !unreadable.includes(shard))
+    if (gaps !== undefined && this.#unavailable.size > 0) {
+      await this.#unavailable.ping()
+      query.markUnreadable(query.pending.filter((shard) => this.#unavailable.has(shard)))
     }
 
-    // Decide whether even the first attempt needs a poll
+    // Decide whether even the first attempt needs a poll.
     if (this.#own.quietMs > partitionedMs && !this.#isWithoutLogs) await this.#probe()
     const needsView = this.#isWithoutLogs || (gaps !== undefined && (await this.#needsViewForSpooled()))
-    let view: HiveView | null = null
-    let hasBegunLastAttempt = false
-    const readShards = new Set<ShardId>()
-    // Rules do without the spool of a node that is down
-    const unsent =
-      gaps?.isOfRule === false && !this.#unsentSpools.isEmpty ? await this.#unsentSpools.lackingShards() : []
+
+    // Clients are warned of records in the spool of a node that is down. Rules do without these records.
+    const warnsOfUnsent = gaps?.isOfRule === false && !this.#unsentSpools.isEmpty
+    const lackingUnsent = warnsOfUnsent ? await this.#unsentSpools.lackingShards() : []
 
     // Each round is one attempt. Shards whose request fails become pending again.
-    while (pending.length > 0) {
-      // A replica that has split refuses requests that assume the old number of shards, so the earlier failures may no
-      // longer apply.
-      if (followSplits()) {
-        failures.clear()
-        view = null
-        hasBegunLastAttempt = false
-      }
-      if (gaps !== undefined) pending = pending.filter((shard) => !this.#skipsForOwedSamples(shard, gaps))
+    while (query.pending.length > 0) {
+      query.followSplits()
+      query.pending = this.#withoutOwed(query.pending, gaps)
 
-      // Poll the nodes if all replicas of a shard have failed, if NATS cannot be relied on, or to learn of a split.
-      if (!hasBegunLastAttempt && failures.size > 0 && pending.some(haveAllReplicasFailed)) {
-        hasBegunLastAttempt = true
-        this.#hasFailedWhileSpooling = this.#own.isSpooling
-        if (!this.#membership.isPartitioned) await this.#clock.sleep(lastAttemptDelayMs)
-        view = await this.#prepareLastAttempt(pending, failures, gaps)
-      } else if (view === null && needsView) view = await this.#prepareLastAttempt(pending, failures, gaps)
-      else if (this.#isSplitting && pending.some(haveAllReplicasFailed)) await this.#poller.poll(pending)
-      // A poll may have brought a table with more shards.
-      if (knownShardCount < this.#membership.table.rows.length) continue
+      const mustBeginLastAttempt = !query.hasBegunLastAttempt && query.failures.size > 0 && query.isOutOfReplicas
+      if (mustBeginLastAttempt) await this.#beginLastAttempt(query, gaps)
+      else if (query.view === null && needsView) await this.#pollFor(query, gaps)
+      else if (this.#isSplitting && query.isOutOfReplicas) await this.#poller.poll(query.pending)
+      // Any of these polls may have brought a table with more shards.
+      if (query.hasMissedSplit) continue
 
-      const { shares, withoutReplica } = this.#assignShards(pending, failures, view, losses, index, signal)
+      const { shares, withoutReplica } = this.#assignShards(query, index, signal)
       if (withoutReplica.length > 0) {
-        unreadableError = this.#unreadableError(withoutReplica[0]!, failures)
+        unreadableError = this.#unreadableError(withoutReplica[0]!, query.failures)
         if (gaps === undefined) throw unreadableError
         for (const shard of withoutReplica) this.#unavailable.add(shard)
-        appendAll(unreadable, withoutReplica)
+        query.markUnreadable(withoutReplica)
       }
 
-      pending = []
-      const outcomes = await this.#sendAll(shares, (share) =>
-        this.#request(share, operation, request, { view, signal }),
-      )
-      outcomes.forEach((outcome, i) => {
+      const attempt = { view: query.view, signal }
+      const outcomes = await this.#sendAll(shares, (share) => this.#request(share, operation, request, attempt))
+      query.pending = []
+      for (const [i, outcome] of outcomes.entries()) {
         const share = shares[i]!
-        const { node, shards } = share
         if (outcome.status === 'rejected') {
-          // A replica that reports a loss has not failed: it may be read again, with a gap, if no other is better
-          const isLoss = losses.note(node, outcome.reason)
-          if (!isLoss) this.#noteFailure(share, outcome.reason, failures, signal)
-          return appendAll(pending, shards)
+          this.#noteFailure(share, outcome.reason, query, signal)
+          appendAll(query.pending, share.shards)
+        } else if (this.#withoutOwed(share.shards, gaps).length < share.shards.length) {
+          // NATS has lost a log during the request, so a shard must be skipped. The response mixes all its shards.
+          appendAll(query.pending, share.shards)
+        } else {
+          this.#noteResponse(share, query, gaps, lackingUnsent)
+          appendAll(responses, outcome.value)
         }
-
-        // NATS may have lost a log during the request, so that a shard must now be skipped (see
-        // `#skipsForOwedSamples`). The response covers all shards of the request together, so discard it and request
-        // the other shards again.
-        const owed = gaps === undefined ? [] : shards.filter((shard) => this.#skipsForOwedSamples(shard, gaps))
-        if (owed.length > 0) return appendAll(pending, shards)
-
-        for (const shard of shards) {
-          assert(!readShards.has(shard), 'a query has read a shard twice, and would count its series twice')
-          readShards.add(shard)
-          if (node === this.#membership.number && unsent.includes(shard)) gaps!.lacksSpooled(shard)
-        }
-        if (gaps !== undefined) for (const shard of shards) view?.noteGaps(gaps, shard, node)
-        appendAll(responses, outcome.value)
-      })
+      }
     }
 
     // As a last resort, read partial replicas.
-    followSplits()
-    if (gaps !== undefined && unreadable.length > 0)
-      appendAll(responses, await this.#requestPartial(unreadable, operation, request, gaps, signal))
+    query.followSplits()
+    if (gaps !== undefined && query.unreadable.length > 0)
+      appendAll(responses, await this.#requestPartial(query.unreadable, operation, request, gaps, signal))
 
     // A fenced process must not answer: a newer incarnation of its node may have more samples. No poll would reveal
     // those samples, because both processes have the same node number.
@@ -321,13 +268,32 @@ export class HiveHolders implements SeriesHolders {
     return responses
   }
 
+  /** Records that a node has read its shards, and adds what its replicas may lack to `gaps`. */
+  #noteResponse(
+    { node, shards }: Share,
+    query: QueryProgress,
+    gaps: Gaps | undefined,
+    lackingUnsent: readonly ShardId[],
+  ): void {
+    for (const shard of shards) {
+      query.markRead(shard)
+      if (gaps === undefined) continue
+      if (node === this.#membership.number && lackingUnsent.includes(shard)) gaps.lacksSpooled(shard)
+      query.view?.noteGaps(gaps, shard, node)
+    }
+  }
+
   /** Records a failed request for the next attempt. Rethrows an error that another replica would not avoid. */
   #noteFailure(
     { node, isOptional = false }: Share,
     reason: unknown,
-    failures: Map<NodeId, string>,
+    { failures, losses }: QueryProgress,
     signal: Cancellation | undefined,
   ): void {
+    // A replica that reports a loss has not failed: it may be read again, with a gap, if no other is better.
+    const isLoss = losses.note(node, reason)
+    if (isLoss) return
+
     if (signal?.aborted === true || !(reason instanceof PromhiveError)) throw reason
     // Older releases fail with STORAGE_CORRUPT instead of reporting a loss.
     if (!['UNAVAILABLE', 'STORAGE_CORRUPT'].includes(reason.code)) throw reason
@@ -350,7 +316,7 @@ export class HiveHolders implements SeriesHolders {
       parts.push({ node: share.node, shards: share.shards.length, ms: this.#clock.monotonicMs() - startMs })
       return response
     }
-    return Promise.allSettled(shares.map(timed)).finally(() => this.#choice.note(parts))
+    return Promise.allSettled(shares.map(timed)).finally(() => this.#responseTimes.note(parts))
   }
 
   /** Whether a split is pending, so that another node may already have a table with more shards. */
@@ -372,16 +338,18 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /**
-   * After a shard's log was lost and replaced, some nodes may have samples that they have yet to append to the new log.
-   * Adds a gap if such samples may lie in the query's range. Returns whether the shard must be skipped, because the
-   * query needs the whole range. Rules do without these samples, because their node may be dead for days.
+   * Adds a gap for each shard with owed samples in the query's range, and returns the shards that may still be read.
+   * Rules do without owed samples, because the node that has them may be dead for days.
    */
-  #skipsForOwedSamples(shard: ShardId, gaps: Gaps): boolean {
-    const untilMs = owedUntilMs(this.#membership, shard)
-    if (untilMs <= gaps.startMs || gaps.isOfRule) return false
-    if (gaps.needsWholeRange) gaps.lacksAll(shard)
-    else gaps.lacksBefore(shard, untilMs)
-    return gaps.needsWholeRange
+  #withoutOwed(shards: ShardId[], gaps: Gaps | undefined): ShardId[] {
+    if (gaps === undefined || gaps.isOfRule) return shards
+
+    const owed = shards.filter((shard) => owedUntilMs(this.#membership, shard) > gaps.startMs)
+    for (const shard of owed) {
+      if (gaps.needsWholeRange) gaps.lacksAll(shard)
+      else gaps.lacksBefore(shard, owedUntilMs(this.#membership, shard))
+    }
+    return gaps.needsWholeRange ? shards.filter((shard) => !owed.includes(shard)) : shards
   }
 
   /** Reads these shards from partial or stale replicas, and adds what those lack to `gaps`. */
@@ -441,22 +409,21 @@ export class HiveHolders implements SeriesHolders {
     return this.#peers.request(node, mayNarrow ? narrowIsolation(whole) : whole, longDeadlineMs, signal)
   }
 
-  /**
-   * Polls the nodes for a last attempt. Resets `failures`, so that all nodes are tried again unless known to be down.
-   */
-  async #prepareLastAttempt(
-    shards: readonly ShardId[],
-    failures: Map<NodeId, string>,
-    gaps: Gaps | undefined,
-  ): Promise<HiveView> {
-    const view = await this.#poller.poll(shards, {
-      acceptsGaps: gaps !== undefined,
-      isWithoutLogs: this.#isWithoutLogs,
-    })
-    failures.clear()
+  async #beginLastAttempt(query: QueryProgress, gaps: Gaps | undefined): Promise<void> {
+    query.hasBegunLastAttempt = true
+    this.#hasFailedWhileSpooling = this.#own.isSpooling
+    if (!this.#membership.isPartitioned) await this.#clock.sleep(lastAttemptDelayMs)
+    await this.#pollFor(query, gaps)
+  }
+
+  /** Polls the nodes for their views. The query then tries all nodes again, unless they are known to be down. */
+  async #pollFor(query: QueryProgress, gaps: Gaps | undefined): Promise<void> {
+    const options = { acceptsGaps: gaps !== undefined, isWithoutLogs: this.#isWithoutLogs }
+    query.view = await this.#poller.poll(query.pending, options)
+
+    query.failures.clear()
     for (const { number, name } of this.#membership.table.nodes)
-      if (this.#poller.isGone(number)) failures.set(number, `${name} is down`)
-    return view
+      if (this.#poller.isGone(number)) query.failures.set(number, `${name} is down`)
   }
 
   /**
@@ -475,49 +442,31 @@ export class HiveHolders implements SeriesHolders {
 
   /** Chooses a node for each shard. `withoutReplica` lists the shards whose in-sync replicas have all failed. */
   #assignShards(
-    shards: readonly ShardId[],
-    failures: ReadonlyMap<number, string>,
-    view: HiveView | null,
-    losses: QueryLosses,
+    query: QueryProgress,
     index: ReadIndex | undefined,
     signal: Cancellation | undefined,
-  ): Readonly<{ shares: Share[]; withoutReplica: number[] }> {
-    const membership = this.#membership
-    const shares = new Map<number, Share>()
-    const withoutReplica: number[] = []
-    // Only an undisturbed first attempt may prefer a follower to the leader
+  ): Readonly<{ shares: Share[]; withoutReplica: ShardId[] }> {
+    const { pending, failures, losses, view } = query
+    // Only an undisturbed first attempt may prefer a quicker follower to the leader.
     const hasChoice = view === null && failures.size === 0 && this.#mayReadFollowers
-    const isIndexed = hasChoice && this.#leaders.isValidIndex(index, shards)
+    const isIndexed = hasChoice && this.#leaders.isValidIndex(index, pending)
 
-    // Find each shard's default node, usually its leader, and the replicas that could be read in its place.
     const defaults = new Map<ShardId, NodeId>()
     const candidates = new Map<ShardId, readonly NodeId[]>()
-    for (const shard of shards) {
-      const unfailed = losses.preferred(
-        shard,
-        inSyncNodes(membership, shard).filter((node) => !failures.has(node)),
-      )
-      const left = view?.preferred(shard, unfailed) ?? unfailed
-      const best = this.#best(left)
-      if (best === undefined) {
-        withoutReplica.push(shard)
-        continue
-      }
-      defaults.set(shard, best)
-      if (hasChoice)
-        candidates.set(
-          shard,
-          left.filter((node) => membership.isAlive(node) && this.#poller.isReached(node)),
-        )
+    for (const shard of pending) {
+      const ranking = this.#rank(shard, query)
+      if (ranking === null) continue
+      defaults.set(shard, ranking.safest)
+      if (hasChoice) candidates.set(shard, ranking.quickest)
     }
 
-    // A follower is chosen if the leader is slow or in another zone. Rules with a read index also prefer this node
-    const chosen = this.#choice.choose(
-      candidates,
-      isIndexed && reservationOf(signal)?.rank.priority === priorities.rule,
-    )
-    for (const [shard, best] of defaults) {
-      const node = chosen.get(shard) ?? best
+    // Rules ask few nodes. Clients stay with the leaders, because more nodes finish a large query sooner.
+    const wantsFewNodes = isIndexed && reservationOf(signal)?.rank.priority === priorities.rule
+    const fewest = wantsFewNodes ? onFewestNodes(candidates, this.#membership.number) : null
+
+    const shares = new Map<NodeId, Share>()
+    for (const [shard, safest] of defaults) {
+      const node = fewest?.get(shard) ?? candidates.get(shard)?.[0] ?? safest
       const share: Share = shares.get(node) ?? { node, shards: [], isLookedUp: false }
       shares.set(node, share)
 
@@ -526,7 +475,7 @@ export class HiveHolders implements SeriesHolders {
       if (accepted === null) continue
       if (accepted.length > 0) share.accepted = [...(share.accepted ?? []), ...accepted]
       share.shards.push(shard)
-      if (node !== best) share.isOptional = true
+      if (node !== safest) share.isOptional = true
 
       // Decide how the replica catches up. A settled leader need not. Nor is NATS asked again after a poll that accepts
       // gaps: the poll has just asked, and a missing response is reported as a gap.
@@ -534,7 +483,7 @@ export class HiveHolders implements SeriesHolders {
       if (isIndexed) share.index = index
       else share.isLookedUp = true
     }
-    return { shares: [...shares.values()], withoutReplica }
+    return { shares: [...shares.values()], withoutReplica: pending.filter((shard) => !defaults.has(shard)) }
   }
 
   #unreadableError(shard: ShardId, failures: ReadonlyMap<number, string>): PromhiveError {
@@ -546,17 +495,24 @@ export class HiveHolders implements SeriesHolders {
     })
   }
 
-  /** Picks the replica to query. A recently unreachable node comes last, because it may again take seconds to fail. */
-  #best(nodes: readonly NodeId[]): number | undefined {
-    const { isPartitioned, number } = this.#membership
-    const isReached = (node: NodeId): boolean => this.#poller.isReached(node)
-    // A partitioned node misses other nodes' writes, so it prefers their replicas to its own.
-    if (isPartitioned)
-      return (
-        nodes.find((node) => node !== number && isReached(node)) ?? nodes.find((node) => node === number) ?? nodes[0]
-      )
-    const alive = nodes.filter((node) => this.#membership.isAlive(node))
-    return alive.find(isReached) ?? alive[0] ?? nodes[0]
+  /** Ranks the in-sync replicas of a shard that have not failed in this query; null if there is none. */
+  #rank(shard: ShardId, { failures, losses, view }: QueryProgress): Ranking | null {
+    const membership = this.#membership
+    const { table, number } = membership
+    const zone = nodeOf(table, number)?.zone ?? ''
+    const factsOf = (node: NodeId): ReplicaFacts => ({
+      node,
+      isLocal: node === number,
+      hasLoss: losses.has(shard, node),
+      isAlive: membership.isAlive(node),
+      isReachable: this.#poller.isReached(node),
+      isSlow: membership.slowPartOf(node) !== undefined || this.#responseTimes.isSlow(node),
+      isInSameZone: zone !== '' && nodeOf(table, node)?.zone === zone,
+      polled: view?.replica(shard, node) ?? null,
+    })
+
+    const nodes = inSyncNodes(membership, shard).filter((node) => !failures.has(node))
+    return rankReplicas(nodes.map(factsOf), membership.isPartitioned)
   }
 
   /** False while NATS may be down, because only a leader can respond without NATS. */

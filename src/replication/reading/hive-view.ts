@@ -1,5 +1,5 @@
 // Interprets a poll of the nodes (view-poller.ts), which a query makes when it cannot rely on NATS. From the nodes'
-// responses, their views, it derives where the logs end, which replica is best to read, and what that replica may lack.
+// responses, their views, it derives where the logs end, and what each replica may lack.
 //
 // A view has these flags for each shard:
 //
@@ -17,6 +17,7 @@ import type { PeerView } from '../../../protocols/bus/peer-message.ts'
 import { largest } from '../../base/extremes.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import type { Gaps } from '../../storage/shared/gaps.ts'
+import type { PolledReplica } from './replica-ranking.ts'
 
 /**
  * `ready`: the nodes with in-sync replicas of a shard. `droppedMs`: the wall time when one was last removed. That
@@ -82,21 +83,18 @@ export class HiveView {
     return offset < this.endOf(shard) ? offset : undefined
   }
 
-  /** The replicas among `nodes` that are most likely to have all samples. */
-  preferred(shard: ShardId, nodes: readonly NodeId[]): readonly NodeId[] {
+  /** The facts by which a query ranks a replica. */
+  replica(shard: ShardId, node: NodeId): PolledReplica {
     const { views } = this.#poll
-    const sure = this.#nodesWith('isSure', shard)
-    const preferences: ((node: NodeId) => boolean)[] = [
-      (node) => views.has(node),
-      (node) => !this.#isFarBehind(shard, node),
-      (node) => !this.#lacksSpooled(shard, node),
-      (node) => this.stuckAt(shard, node) === undefined,
-      (node) => views.get(node)?.isCutOff !== true,
-      (node) => this.#hasReachedEnd(shard, node),
-      (node) => sure.includes(node),
-    ]
-    // In order of importance, each preference narrows the choice, unless no node would remain
-    return preferences.reduce((left, isBetter) => (left.some(isBetter) ? left.filter(isBetter) : left), nodes)
+    return {
+      hasResponded: views.has(node),
+      isFarBehind: this.#isFarBehind(shard, node),
+      lacksSpooled: this.#lacksSpooled(shard, node),
+      isStuck: this.stuckAt(shard, node) !== undefined,
+      isPartitioned: views.get(node)?.isCutOff === true,
+      hasReachedEnd: this.#hasReachedEnd(shard, node),
+      isEndConfirmed: this.#nodesWith('isSure', shard).includes(node),
+    }
   }
 
   /** Adds to `gaps` the samples that may be missing after the shard was read from this node. */

@@ -20,9 +20,8 @@ export class QueryLosses {
     return losses.length > 0
   }
 
-  preferred(shard: ShardId, nodes: readonly NodeId[]): readonly NodeId[] {
-    const intact = nodes.filter((node) => this.#of(shard, node).length === 0)
-    return intact.length > 0 ? intact : nodes
+  has(shard: ShardId, node: NodeId): boolean {
+    return this.#of(shard, node).length > 0
   }
 
   /**

@@ -2,8 +2,14 @@
 import { expect, it } from 'vitest'
 import { HiveView } from '../../../src/replication/reading/hive-view.ts'
 import { Gaps } from '../../../src/storage/shared/gaps.ts'
+import { rankReplicas } from '../../../src/replication/reading/replica-ranking.ts'
 
 const end = 1_000
+
+function preferredIn(view, nodes) {
+  const replicas = nodes.map((node) => ({ node, isAlive: true, isReachable: true, polled: view.replica(0, node) }))
+  return rankReplicas(replicas, false).quickest
+}
 
 function viewOf({ behind, isSure, ready = [1, 2], lacking = [1] }) {
   const peerView = (offset) => ({
@@ -42,7 +48,7 @@ it.each([
     view.noteGaps(gaps, 0, 1)
     return !gaps.isEmpty
   }
-  expect(view.preferred(0, [1, 2])).toEqual([preferred])
+  expect(preferredIn(view, [1, 2])).toEqual([preferred])
   expect({ rule: hasGap(true), client: hasGap(false) }).toEqual({ rule: hasRuleGap, client: true })
 })
 
@@ -61,5 +67,5 @@ it.each([
   { behind: 0, preferred: [2, 1] },
   { behind: 1, preferred: [1] },
 ])('without a spool, $preferred may be read if the leader is $behind behind', ({ behind, preferred }) => {
-  expect(viewOf({ behind, isSure: true, lacking: [] }).preferred(0, [2, 1])).toEqual(preferred)
+  expect(preferredIn(viewOf({ behind, isSure: true, lacking: [] }), [2, 1])).toEqual(preferred)
 })

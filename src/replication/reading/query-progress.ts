@@ -1,0 +1,76 @@
+// The state of one query while hive-holders.ts tries replica after replica.
+//
+//   pending ──a replica responds──▶ read
+//      └──all in-sync replicas have failed──▶ unreadable
+//
+// Invariant: no shard is read twice, which would count its series twice.
+import { inSyncNodes, type Membership } from '../../../actors/membership/membership.ts'
+import { parentOf } from '../../../protocols/bus/shard-numbers.ts'
+import { appendAll } from '../../base/append-all.ts'
+import { assert } from '../../base/assert.ts'
+import type { NodeId, ShardId } from '../../model/ids.ts'
+import type { Gaps } from '../../storage/shared/gaps.ts'
+import { QueryLosses } from '../repair/query-losses.ts'
+import type { HiveView } from './hive-view.ts'
+
+export class QueryProgress {
+  /** The shards to request in the next attempt. */
+  pending: ShardId[]
+  readonly unreadable: ShardId[] = []
+  /** The nodes that are not tried again, with their error messages. */
+  readonly failures = new Map<NodeId, string>()
+  readonly losses: QueryLosses
+  /** The result of the latest poll of the nodes; null if the query has needed none. */
+  view: HiveView | null = null
+  hasBegunLastAttempt = false
+  readonly #membership: Membership
+  readonly #gaps: Gaps | undefined
+  readonly #read = new Set<ShardId>()
+  #shardCount: number
+
+  constructor(membership: Membership, gaps: Gaps | undefined) {
+    this.#membership = membership
+    this.#gaps = gaps
+    this.losses = new QueryLosses(gaps)
+    this.pending = [...membership.table.rows.keys()]
+    this.#shardCount = this.pending.length
+    if (gaps !== undefined) gaps.shards = this.#shardCount
+  }
+
+  /** Whether all in-sync replicas of some pending shard have failed. */
+  get isOutOfReplicas(): boolean {
+    return this.pending.some((shard) => inSyncNodes(this.#membership, shard).every((node) => this.failures.has(node)))
+  }
+
+  /** Whether a shard has split since `followSplits` was last called. */
+  get hasMissedSplit(): boolean {
+    return this.#shardCount < this.#membership.table.rows.length
+  }
+
+  /** Adds the children of unread shards that have split. A shard that was read before its split had their series. */
+  followSplits(): void {
+    if (!this.hasMissedSplit) return
+
+    while (this.hasMissedSplit) {
+      const child = this.#shardCount++
+      if (this.pending.includes(parentOf(child))) this.pending.push(child)
+      if (this.unreadable.includes(parentOf(child))) this.unreadable.push(child)
+    }
+    if (this.#gaps !== undefined) this.#gaps.shards = this.#shardCount
+
+    // A replica that has split refuses requests that assume the old number of shards, so all nodes get a new chance.
+    this.failures.clear()
+    this.view = null
+    this.hasBegunLastAttempt = false
+  }
+
+  markUnreadable(shards: readonly ShardId[]): void {
+    appendAll(this.unreadable, shards)
+    this.pending = this.pending.filter((shard) => !shards.includes(shard))
+  }
+
+  markRead(shard: ShardId): void {
+    assert(!this.#read.has(shard), 'a query has read a shard twice, and would count its series twice')
+    this.#read.add(shard)
+  }
+}

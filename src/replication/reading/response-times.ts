@@ -1,0 +1,33 @@
+// Notices nodes that respond to queries much later than the others, so that later queries prefer other replicas.
+import type { NodeId } from '../../model/ids.ts'
+import type { Clock } from '../../ports/clock.ts'
+
+/**
+ * A node is slow if it takes `slowFactor` times as long as the quickest node would for as many shards, and `slowMs`
+ * more.
+ */
+const slowFactor = 4
+const slowMs = 150
+/** After this time, a slow node is tried again. */
+const avoidedMs = 30_000
+
+export class ResponseTimes {
+  readonly #clock: Clock
+  readonly #slowUntilMs = new Map<NodeId, number>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Records how long each node took for its part of one read. */
+  note(parts: readonly Readonly<{ node: NodeId; shards: number; ms: number }>[]): void {
+    const shardMs = parts.reduce((least, { shards, ms }) => Math.min(least, ms / shards), Infinity)
+    for (const { node, shards, ms } of parts)
+      if (ms > slowFactor * shardMs * shards + slowMs)
+        this.#slowUntilMs.set(node, this.#clock.monotonicMs() + avoidedMs)
+  }
+
+  isSlow(node: NodeId): boolean {
+    return this.#clock.monotonicMs() < (this.#slowUntilMs.get(node) ?? -Infinity)
+  }
+}
