@@ -13,9 +13,9 @@ import type { Clock } from '../../ports/clock.ts'
 import { extendLateWindow, markSpooled } from '../../../protocols/bus/write-batch.ts'
 import type { HintedRecord, RecordId } from '../../storage/shared/operations.ts'
 import type { AppendOutcome, Log, LogRecord } from '../../../cluster/ports.ts'
-import { busyPollMs, logAfterMs, recentMs, replyMs, retryMs } from '../../../actors/membership/timers.ts'
+import { logAfterMs, recentMs, retryMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
-import { farBehindRecords } from '../reading/hive-view.ts'
+import { SpoolPace } from './spool-pace.ts'
 
 export type SpoolDependencies = Readonly<{
   /** The spool, on this node's disk. */
@@ -47,16 +47,6 @@ const lateWindowMs = 7 * dayMs
 /** This many unapplied records of one shard are a backlog. Scrapes write them in about three minutes. */
 export const backlogRecordsMin = 100
 
-/** While it sends a backlog, the spool pauses for the replicas whenever it has shrunk by this many records. */
-const recordsPerPause = 16
-/** The longest wait for replicas. A replica may have to cut blocks before it applies more records. */
-const applyMsMax = 10_000
-/**
- * Once the replicas have caught up, sending rests for this share of the time that it has waited for them. It is small,
- * because the spool must shrink while new records arrive.
- */
-const idleShare = 0.25
-
 /** One shard's position in the spool. */
 type ShardPosition = {
   /** Spool offsets of the last record that NATS has accepted, and of the last that a replica has applied. */
@@ -75,8 +65,6 @@ type ShardPosition = {
    * The highest offset of the shared log that has been acked. An ack may arrive before its record is in `awaitingAck`.
    */
   acked: Offset
-  /** `applied` when sending last paused for the replicas. */
-  appliedAtPause: Offset | null
   /** Incremented by `again`, so that sends and timers that began earlier can tell that sending has started over. */
   generation: number
   /**
@@ -84,6 +72,7 @@ type ShardPosition = {
    * disk.
    */
   newest: Promise<RecordId | null>
+  readonly pace: SpoolPace
 }
 
 /** The id of a shard's last spooled record. Never rejects: an unreadable record is reported when it is sent. */
@@ -136,7 +125,7 @@ export class Spool {
         writesInProgress: 0,
         awaitingAck: [],
         acked: 0,
-        appliedAtPause: null,
+        pace: this.#newPace(next),
         generation: 0,
         newest,
       })
@@ -274,12 +263,13 @@ export class Spool {
     if (awaitingAck.length === 0 || awaitingAck[0]!.offset > offset) return
 
     const firstUnacked = awaitingAck.findIndex((one) => one.offset > offset)
-    position.applied = awaitingAck.splice(0, firstUnacked < 0 ? awaitingAck.length : firstUnacked).at(-1)!.spoolOffset
+    const acked = awaitingAck.splice(0, firstUnacked < 0 ? awaitingAck.length : firstUnacked)
+    position.applied = acked.at(-1)!.spoolOffset
+
     const { applied, generation } = position
-    this.#deps.clock.after(
-      recentMs,
-      () => void (position.generation === generation && !this.#stopped && this.#trim(shard, applied)),
-    )
+    this.#deps.clock.after(recentMs, () => {
+      if (position.generation === generation && !this.#stopped) void this.#trim(shard, applied)
+    })
   }
 
   async #trim(shard: ShardId, offset: Offset): Promise<void> {
@@ -342,81 +332,60 @@ export class Spool {
       })
   }
 
+  /** Sends a shard's records in order, until NATS has accepted all of them. */
   async #send(shard: ShardId): Promise<void> {
-    const { log, send, clock } = this.#deps
+    const { log } = this.#deps
     const position = this.#positionOf(shard)
-    const unsent = (): number => log.end(shard) - position.sent
-    /** The number of unsent records at the last pause; null until NATS accepts a record. */
-    let unsentAtPause: number | null = null
+    const { pace } = position
+    pace.reset()
 
-    while (this.#hasUnsent(shard)) {
+    while (this.#hasUnsent(shard) && !this.#stopped) {
       const { generation } = position
-      for await (const { offset, bytes, publisher, sequence } of log.read(shard, position.sent + 1)) {
-        let sharedOffset: number | null = null
-        while (sharedOffset === null && position.generation === generation) {
-          if (this.#stopped) return
-          // However long the record has waited, shards must still accept its samples until a day from now
-          extendLateWindow(bytes, clock.nowMs() + dayMs)
-          const outcome = await send(shard, bytes, { publisher, sequence })
-          if (outcome.kind === 'ok') sharedOffset = outcome.offset
-          else {
-            this.#lastFailure = outcome.kind === 'tooBig' ? whyTooBig(bytes, outcome.bytesMax) : outcome.why
-            unsentAtPause = null
-            await clock.sleep(retryMs)
-          }
-        }
-        // `again` was called meanwhile, so start over with the first unapplied record.
-        if (position.generation !== generation) {
-          unsentAtPause = null
+      const isCurrent = (): boolean => position.generation === generation
+
+      for await (const record of log.read(shard, position.sent + 1)) {
+        const sharedOffset = await this.#sendUntilAccepted(shard, record, isCurrent)
+        // After a call of `again`, the outer loop starts over with the first unapplied record.
+        if (sharedOffset === null || !isCurrent()) {
+          pace.reset()
           break
         }
-        this.#accepted(shard, offset, sharedOffset!)
+        this.#accepted(shard, record.offset, sharedOffset)
 
-        // Pause only when the number of unsent records has fallen by `recordsPerPause`. Counting sent records instead
-        // could slow sending below the rate of new records. `+ 1` is the record that was just sent
-        unsentAtPause ??= unsent() + 1
-        if (unsentAtPause - unsent() < recordsPerPause) continue
-        unsentAtPause = unsent()
-        if (this.hasBacklog) await this.#waitForReplicas(shard, sharedOffset!)
+        const isPauseDue = pace.noteSent(log.end(shard) - position.sent)
+        if (isPauseDue && this.hasBacklog) await pace.pause(sharedOffset)
       }
     }
   }
 
-  /**
-   * NATS takes a backlog faster than replicas apply it. A query waits until its replica has applied what was sent,
-   * so rules would stop for minutes. Sending therefore waits until the replicas have caught up, and then leaves them
-   * some time.
-   * @param offset of the last sent record in the shared log. Later records do not count, because other writers may
-   * never pause.
-   */
-  async #waitForReplicas(shard: ShardId, offset: Offset): Promise<void> {
-    const { clock } = this.#deps
-    const position = this.#positionOf(shard)
-    const startMs = clock.monotonicMs()
-    const appliedBefore = position.applied
+  /** Returns the record's offset in the shared log; null if the spool has stopped or started over first. */
+  async #sendUntilAccepted(
+    shard: ShardId,
+    { bytes, publisher, sequence }: LogRecord,
+    isCurrent: () => boolean,
+  ): Promise<Offset | null> {
+    const { send, clock } = this.#deps
+    while (isCurrent() && !this.#stopped) {
+      // However long the record has waited, shards must still accept its samples until a day from now.
+      extendLateWindow(bytes, clock.nowMs() + dayMs)
+      const outcome = await send(shard, bytes, { publisher, sequence })
+      if (outcome.kind === 'ok') return outcome.offset
 
-    const isBusy = (): boolean => {
-      const waitedMs = clock.monotonicMs() - startMs
-      // If no ack has come since the last pause began, perhaps no replica is running, so wait only briefly
-      const ackMsMax = position.applied === position.appliedAtPause ? replyMs : applyMsMax
-      if (position.awaitingAck.length > 0 && waitedMs < ackMsMax) return true
-      return this.#isApplyingHere(shard, offset) && waitedMs < applyMsMax
+      this.#lastFailure = outcome.kind === 'tooBig' ? whyTooBig(bytes, outcome.bytesMax) : outcome.why
+      this.#positionOf(shard).pace.reset()
+      await clock.sleep(retryMs)
     }
-    while (isBusy() && !this.#stopped) await clock.sleep(busyPollMs)
-    position.appliedAtPause = appliedBefore
-
-    const waitedMs = clock.monotonicMs() - startMs
-    if (position.awaitingAck.length === 0 && waitedMs < applyMsMax) await clock.sleep(waitedMs * idleShare)
+    return null
   }
 
-  /**
-   * Whether sending should wait for this node's replica to reach `offset`. It may be the only replica that was shown
-   * all spooled records, so it must keep up to serve queries. One that is already far behind, as after a partition, is
-   * not read, and is not waited for.
-   */
-  #isApplyingHere(shard: ShardId, offset: Offset): boolean {
-    const behind = offset - (this.#deps.appliedHere?.(shard) ?? offset)
-    return behind > 0 && behind <= farBehindRecords
+  #newPace(shard: ShardId): SpoolPace {
+    return new SpoolPace({
+      clock: this.#deps.clock,
+      lastAcked: () => this.#positionOf(shard).applied,
+      awaitsAck: () => this.#positionOf(shard).awaitingAck.length > 0,
+      appliedHere: () => this.#deps.appliedHere?.(shard) ?? null,
+      isStopped: () => this.#stopped,
+    })
   }
 
   async close(): Promise<void> {
