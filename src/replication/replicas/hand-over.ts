@@ -1,4 +1,4 @@
-// Rescues the samples of a diverged replica before it is replaced (shard-replicas.ts). The replica has applied records
+// Rescues the samples of a diverged replica before it is replaced (replica-work.ts). The replica has applied records
 // that the shard's current log lacks, so their samples are read from the replica and appended to the current log, from
 // which all replicas get them.
 //

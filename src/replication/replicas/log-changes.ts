@@ -1,7 +1,7 @@
 // Recovers a shard after NATS has lost its log. The nodes compare their replicas over HTTP, and the in-sync replica
 // with the most records starts a new log and records it in the table. Replicas with exactly the same records switch to
 // the new log. Any other replica appends the samples that only it has to the new log, and is then replaced
-// (shard-replicas.ts).
+// (replica-work.ts).
 //
 // The shard's row in the table lists each new log with two offsets (cluster/placement/later-logs.ts):
 //

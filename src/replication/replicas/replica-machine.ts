@@ -1,6 +1,6 @@
 // Decides what a node must do with its replica of one shard, by comparing its role in the table (`Role`) with the
 // replica that it holds (`Held`). Each state except `idle` is one kind of work. shard-replicas.ts sends `reconcile`
-// whenever the table or the replica changes, does the work of the resulting state, and sends `done` when that work has
+// whenever the table or the replica changes, starts the work of the resulting state, and sends `done` when it has
 // ended or failed.
 import { setup } from 'xstate'
 

@@ -1,88 +1,29 @@
 // Reconciles this node's replicas with the hive's table. On every change, it compares the node's role in each shard
-// with the replica that it holds, and does the work that replica-machine.ts selects: create a replica from another
+// with the replica that it holds, and starts the work that replica-machine.ts selects: create a replica from another
 // node's files, build a partial one from the log, replace an outdated one, or drop one that is no longer assigned.
-// Failed work is retried.
+// replica-work.ts does that work, and failed work is retried.
 //
 // When NATS loses a shard's log, a new log continues from one replica (log-changes.ts). The newest log in the table is
 // the current log. A replica is outdated if it cannot follow that log, because their records differ or the log was
 // trimmed past the replica. Before an outdated replica is replaced, the samples that only it has are written to the
 // current log.
-import { logOf, nodeOf, totalOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import { logOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
+import { messageOf } from '../../base/errors.ts'
 import { firstModulusOf, modulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
-import { every, type Clock } from '../../ports/clock.ts'
-import { owes, divergenceOf, withBrought, withReturned } from '../../../cluster/placement/later-logs.ts'
+import { every } from '../../ports/clock.ts'
+import { divergenceOf, owes, withBrought } from '../../../cluster/placement/later-logs.ts'
 import { isMarkedLost, withoutLostMark } from '../../../cluster/placement/lost-replicas.ts'
-import type { SharedLog } from '../../../cluster/ports.ts'
-import { operationRequest } from '../peers/operation-request.ts'
-import { diskSpaceOf, type Membership } from '../../../actors/membership/membership.ts'
-import { withLearner } from '../../../actors/membership/replica-changes.ts'
 import { LifeCycle } from '../../../actors/runtime/life-cycle.ts'
-import { operations } from '../../storage/shared/operations.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
-import type { ReplicaFetcher } from './replica-fetcher.ts'
-import type { DiskRoom } from '../disk/disk-room.ts'
-import type { HandedOver } from './hand-over.ts'
-import type { HiveLog } from '../writing/hive-log.ts'
-import { endsAtBase, sharedUntil } from './log-changes.ts'
-import type { Peers } from '../peers/peers.ts'
+import { endsAtBase } from './log-changes.ts'
 import { replicaMachine, type Held, type Role } from './replica-machine.ts'
 import { ReplicaRoom } from './replica-room.ts'
-import {
-  busyPollMs,
-  housekeepingEveryMs,
-  requestDeadlineMs,
-  retryMs,
-  slowRetryMs,
-  transferDeadlineMs,
-} from '../../../actors/membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
-import { assert } from '../../base/assert.ts'
-import { beginsWithGap, gapId, gapsIn, isGap, lossesOf } from '../../storage/shared/losses.ts'
-import { repairOperations } from '../../storage/shared/repair-operations.ts'
-import { testQuery } from '../maintenance/test-query.ts'
-import { mayBeHandedBack, mayDelete, type Removal } from './replica-removal.ts'
-
-export type ShardReplicasDependencies = Readonly<{
-  workers: StorageWorkers
-  membership: Membership
-  hiveLog: HiveLog
-  log: SharedLog
-  fetcher: ReplicaFetcher
-  diskRoom: Pick<DiskRoom, 'admits' | 'keeps'>
-  /** Appends the samples that a replica received after an offset to the current log. */
-  handOver: (shard: ShardId, offset: Offset, isWanted: () => boolean) => Promise<HandedOver>
-  /**
-   * Whether a replica that ends at this offset was restored from a snapshot and may lack later records that it had once
-   * applied.
-   */
-  isTorn: (shard: ShardId, offset: Offset) => boolean
-  peers: Pick<Peers, 'request'>
-  clock: Clock
-  logger: Logger
-}>
-
-type Replica = {
-  readonly life: LifeCycle<typeof replicaMachine>
-  /**
-   * Counts attempts to create, replace or drop the replica, so that a query can detect an attempt that began during its
-   * read.
-   */
-  moves: number
-  /** Counts the deletions of the replica. */
-  drops: number
-  isOutdated: boolean
-  /** The samples that only this outdated replica had are in the current log. */
-  isHandedOver: boolean
-  /** This node has seen the planner prepare the replica's removal, so it was not removed during an absence. */
-  isGivenUp: boolean
-  /** A call of `#report` is in progress. */
-  isReporting: boolean
-}
-
-type Work = Exclude<Replica['life']['state'], 'idle'>
+import { housekeepingEveryMs, retryMs, slowRetryMs } from '../../../actors/membership/timers.ts'
+import type { NodeId, ShardId } from '../../model/ids.ts'
+import { isGap } from '../../storage/shared/losses.ts'
+import { mayBeHandedBack, mayDelete } from './replica-removal.ts'
+import { sourcesOf, type Replica, type ShardReplicasDependencies, type Work } from './local-replicas.ts'
+import { ReplicaWork } from './replica-work.ts'
 
 /** No replica begins to be copied or replaced while this many are being created, replaced or dropped. */
 const transfersAtOnceMax = 2
@@ -92,10 +33,19 @@ export class ShardReplicas {
   readonly #replicas: Replica[] = []
   readonly #stops: readonly (() => void)[]
   readonly #room: ReplicaRoom
+  readonly #work: ReplicaWork
   #stopped = false
 
   constructor(deps: ShardReplicasDependencies) {
     this.#deps = deps
+    this.#work = new ReplicaWork(deps, {
+      of: (shard) => this.#of(shard),
+      held: (shard) => this.#held(shard),
+      isInUse: (shard) => this.isInUse(shard),
+      isLastResort: (shard) => this.#isLastResort(shard),
+      mayDrop: (shard) => this.#mayDrop(shard),
+      isStopped: () => this.#stopped,
+    })
     this.#stops = [deps.membership.onChange(this.#poll), every(deps.clock, housekeepingEveryMs, this.#checkIdle)]
     this.#room = new ReplicaRoom(deps, this.#poll)
     this.#poll()
@@ -225,39 +175,58 @@ export class ShardReplicas {
 
   /** Starts the work that the table requires. */
   readonly #poll = (): void => {
-    const { membership } = this.#deps
     if (this.#stopped) return
-    membership.table.rows.forEach((row, shard) => {
-      if (this.#waitsForSplit(shard)) return
-      // A diverged replica may follow the current log, but has older samples that the other replicas lack. It is
-      // replaced only if there is an in-sync replica to copy from. If two have diverged, the node with the higher
-      // number replaces its own first, so that one remains.
-      const isDiverged = divergenceOf(row, membership.number) !== null && this.isInUse(shard)
-      const isSource = (node: NodeId): boolean =>
-        node < membership.number || (node > membership.number && divergenceOf(row, node) === null)
-      if (isDiverged && row.ready.some(isSource)) this.#of(shard).isOutdated = true
-      const held = this.#held(shard)
-      if (owes(row, membership.number) && !isDiverged && (held === 'nothing' || this.isInUse(shard)))
-        this.#report(shard)
-      if (this.isMoving(shard)) return
-      const replica = this.#of(shard)
-      const { life } = replica
-      const role = this.#roleIn(row, held)
-      if (role === 'ready') replica.isGivenUp = row.verified !== undefined
-      // In a large hive, a node has nothing to do with most shards, so skip the work below for such shards.
-      if (role === 'none' && held === 'nothing') return
-      const moving = [...this.#replicas.keys()].filter((other) => this.isMoving(other))
-      const isNew = role === 'learning' && held === 'nothing'
-      const mayDrop = role === 'none' && this.#mayDrop(shard)
-      const isLastResort = held === 'outdated' && this.#isLastResort(shard)
-      // An outdated replica that can be neither replaced nor dropped has nothing to do after its hand-over
-      const isKept = role === 'none' ? !mayDrop : role !== 'ready' && this.#sources(shard).length === 0
-      if (held === 'outdated' && replica.isHandedOver && isKept && !isLastResort && !owes(row, membership.number))
-        return
-      const mayCopy = moving.length < transfersAtOnceMax && (!isNew || this.#room.admits(shard, moving))
-      if (life.send({ type: 'reconcile', role, held, mayCopy, mayDrop, isLastResort }))
-        this.#enter(shard, life.state as Work)
-    })
+    for (const [shard, row] of this.#deps.membership.table.rows.entries()) {
+      if (this.#waitsForSplit(shard)) continue
+      this.#checkLostLogs(shard, row)
+      if (!this.isMoving(shard)) this.#reconcile(shard, row)
+    }
+  }
+
+  /** Acts on what the table says about samples that this node may have from a lost log. */
+  #checkLostLogs(shard: ShardId, row: TableRow): void {
+    const { membership, workers } = this.#deps
+    const { number } = membership
+
+    // A diverged replica may follow the current log, but has older samples that the other replicas lack. It is replaced
+    // only if there is an in-sync replica to copy from. If two have diverged, the node with the higher number replaces
+    // its own first, so that one remains.
+    if (divergenceOf(row, number) !== null && this.isInUse(shard)) {
+      const isSource = (node: NodeId): boolean => node < number || divergenceOf(row, node) === null
+      if (row.ready.some(isSource)) this.#of(shard).isOutdated = true
+      return
+    }
+
+    const hasNothingToHandOver = !workers.holds(shard) || this.isInUse(shard)
+    if (owes(row, number) && hasNothingToHandOver) this.#clearOwed(shard)
+  }
+
+  /** Gives the state machine the facts about a replica, and starts the work that it selects. */
+  #reconcile(shard: ShardId, row: TableRow): void {
+    const { membership } = this.#deps
+    const replica = this.#of(shard)
+    const held = this.#held(shard)
+    const role = this.#roleIn(row, held)
+    if (role === 'ready') replica.isGivenUp = row.verified !== undefined
+    // In a large hive, a node has nothing to do with most shards.
+    if (role === 'none' && held === 'nothing') return
+
+    const mayDrop = role === 'none' && this.#mayDrop(shard)
+    const isLastResort = held === 'outdated' && this.#isLastResort(shard)
+
+    // After its hand-over, an outdated replica has nothing to do until it can be replaced or dropped.
+    const isHandedOver = held === 'outdated' && replica.isHandedOver && !owes(row, membership.number)
+    if (isHandedOver && !isLastResort && role !== 'ready') {
+      const canProceed = role === 'none' ? mayDrop : sourcesOf(membership, shard).length > 0
+      if (!canProceed) return
+    }
+
+    const moving = [...this.#replicas.keys()].filter((other) => this.isMoving(other))
+    const needsRoom = role === 'learning' && held === 'nothing'
+    const mayCopy = moving.length < transfersAtOnceMax && (!needsRoom || this.#room.admits(shard, moving))
+
+    const hasNewWork = replica.life.send({ type: 'reconcile', role, held, mayCopy, mayDrop, isLastResort })
+    if (hasNewWork) this.#enter(shard, replica.life.state as Work)
   }
 
   /** Covers what no change of the table announces. */
@@ -284,24 +253,20 @@ export class ShardReplicas {
   /** Whether to delete a replica that the table does not list. */
   #mayDrop(shard: ShardId): boolean {
     const { membership } = this.#deps
-    if (!mayDelete(membership, shard, { kind: 'surplus', inSync: this.#sources(shard) })) return false
+    if (!mayDelete(membership, shard, { kind: 'surplus', inSync: sourcesOf(membership, shard) })) return false
     return this.#of(shard).isGivenUp || this.#room.isShort || !mayBeHandedBack(membership)
   }
 
   /** Whether an outdated replica must continue, as the only in-sync replica or as a partial one. */
   #isLastResort(shard: ShardId): boolean {
-    const { table, number } = this.#deps.membership
+    const { membership } = this.#deps
+    const { table, number } = membership
     const row = table.rows[shard]!
     if (row.ready.includes(number)) return row.ready.length === 1
-    // One of a lost log is only read as a stale replica, because it may have samples to hand over
-    const isOnlyBehind = this.followsLog(shard) && divergenceOf(row, number) === null
-    return isOnlyBehind && row.partial?.includes(number) === true && this.#sources(shard).length === 0
-  }
 
-  /** The other live nodes that the table lists with an in-sync replica. */
-  #sources(shard: ShardId): NodeId[] {
-    const { membership } = this.#deps
-    return membership.table.rows[shard]!.ready.filter((node) => node !== membership.number && membership.isAlive(node))
+    // A replica of a lost log is only read as a stale replica, because it may have samples to hand over
+    const isOnlyBehind = this.followsLog(shard) && divergenceOf(row, number) === null
+    return isOnlyBehind && row.partial?.includes(number) === true && sourcesOf(membership, shard).length === 0
   }
 
   /**
@@ -321,7 +286,8 @@ export class ShardReplicas {
     const { workers, clock, logger } = this.#deps
     const replica = this.#of(shard)
     if (this.isMoving(shard)) replica.moves++
-    this.#work(shard, state)
+    this.#work
+      .run(shard, state)
       .catch(async (thrown: unknown) => {
         if (this.#stopped) return
         if (state !== 'yielding')
@@ -338,83 +304,12 @@ export class ShardReplicas {
       })
   }
 
-  #work(shard: ShardId, state: Work): Promise<void> {
-    switch (state) {
-      case 'copying':
-        return this.#copy(shard)
-      case 'renewing':
-        return this.#renew(shard)
-      case 'demoting':
-        return this.#demote(shard)
-      case 'resuming':
-        return this.#resume(shard)
-      case 'startingPartial':
-        return this.#startPartial(shard)
-      case 'yielding':
-        return this.#dropPartial(shard)
-      case 'dropping':
-        return this.#dropSpare(shard)
-    }
-  }
-
-  async #demote(shard: ShardId): Promise<void> {
-    const { membership, workers, clock } = this.#deps
-    while (membership.isPartitioned && !this.#stopped) await clock.sleep(slowRetryMs)
-    if (!this.#stopped && !(workers.holds(shard) && this.#isLastResort(shard))) await membership.demote(shard)
-  }
-
-  async #resume(shard: ShardId): Promise<void> {
-    const { workers, logger } = this.#deps
-    this.#of(shard).isOutdated = false
-    await workers.followAgain(shard)
-    logger.warn(
-      { shard },
-      'No node with an in-sync replica of a shard is available: this node continues its older replica after a gap',
-    )
-  }
-
-  /**
-   * Creates a partial replica from the records that the log still contains, because no node with an in-sync replica is
-   * alive.
-   */
-  async #startPartial(shard: ShardId): Promise<void> {
-    const { membership, workers, fetcher, hiveLog, log, clock, logger } = this.#deps
-    const [, hasLog] = await Promise.all([hiveLog.status.refresh(shard), log.isThere(shard)])
-    if (this.#stopped || membership.table.rows[shard]!.partial?.includes(membership.number) !== true) return
-    fetcher.clear(shard)
-    const { rows } = membership.table
-    await workers.hold(shard, logOf(rows[shard]!), modulusOf(shard, rows.length))
-    // A lost log looks empty, so the replica skips no record, which would have recorded its gap
-    if (!hasLog)
-      await workers.requestOwner(shard, repairOperations.addLoss, {
-        shard,
-        id: gapId(0),
-        span: { startMs: -Infinity, endMs: Math.ceil(clock.nowMs()) },
-        cause: 'the replica was created after NATS had lost the log',
-      })
-    logger.warn(
-      { shard },
-      'All nodes with an in-sync replica of a shard are unavailable: this node has created a partial replica from the log',
-    )
-  }
-
-  /**
-   * Removes the partial replica from the table if an in-sync replica has caught up and responds. The state `dropping`
-   * then deletes the files, once the shard has all its replicas.
-   */
-  async #dropPartial(shard: ShardId): Promise<void> {
-    const { membership, clock, logger } = this.#deps
-    if ((await this.#inSyncElsewhere(shard)).length === 0) return clock.sleep(slowRetryMs)
-    logger.info({ shard }, 'A node with an in-sync replica of a shard responds again')
-    await membership.dropPartial(shard)
-  }
-
   /**
    * After the loss of a log, the table lists the nodes that may have samples which the new log lacks, and queries
    * report a gap while any is listed. This method takes this node off the list, once the records that it had to resend
    * have been applied.
    */
-  #report(shard: ShardId): void {
+  #clearOwed(shard: ShardId): void {
     const replica = this.#of(shard)
     if (replica.isReporting) return
     replica.isReporting = true
@@ -431,107 +326,6 @@ export class ShardReplicas {
       })
   }
 
-  /** The other nodes whose in-sync replica has reached the end of the log, and all records of the local replica. */
-  async #inSyncElsewhere(shard: ShardId): Promise<NodeId[]> {
-    const { membership, peers, hiveLog, workers } = this.#deps
-    const { end } = await hiveLog.status.refresh(shard)
-    // NATS reports a lost log as empty, so the local replica may be further ahead.
-    const offset = Math.max(end, workers.positionOf(shard)?.offset ?? 0)
-    const about = {
-      shards: [shard],
-      total: totalOf(membership.table),
-      offsets: [offset],
-      isLookedUp: false,
-      isLastAttempt: false,
-    }
-    const request = operationRequest(operations.lacking, null, about)
-    const nodes = this.#sources(shard)
-    const outcomes = await Promise.allSettled(nodes.map((node) => peers.request(node, request, requestDeadlineMs)))
-    return nodes.filter((_, i) => outcomes[i]!.status === 'fulfilled')
-  }
-
-  async #hasSkippedRecords(shard: ShardId): Promise<boolean> {
-    const { workers } = this.#deps
-    return workers.holds(shard) && (await workers.requestAbout([shard], operations.lacking, null)).flat().length > 0
-  }
-
-  async #copy(shard: ShardId): Promise<void> {
-    const { membership, workers, fetcher, log, clock, logger } = this.#deps
-    // Wait out a partition, during which the new replica could not catch up with the log.
-    while (membership.isPartitioned && !this.#stopped) await clock.sleep(slowRetryMs)
-    if (this.#stopped || !membership.table.rows[shard]!.learning.includes(membership.number)) return
-    const startMs = clock.monotonicMs()
-    const replica = this.#of(shard)
-    const { isOutdated } = replica
-    const isPartial = await this.#hasSkippedRecords(shard)
-    const gaps = gapsIn(workers.losses.all, shard)
-    const isNew = !workers.holds(shard) || beginsWithGap(gaps)
-    let until = 0
-    if (isNew || isPartial || isOutdated) {
-      const sources = this.#sources(shard)
-      // A source needs some disk space to prepare the transfer.
-      const from = sources.find((node) => !diskSpaceOf(membership).isFull(node)) ?? sources[0]
-      if (from === undefined)
-        throw new PromhiveError('UNAVAILABLE', `no node that has shard ${shard} is alive`, { shard })
-      const clear = async (): Promise<void> => {
-        // `hold` waits until the new replica has caught up with the known end of the log, so update that end. If NATS
-        // has failed during the download, the old replica stays.
-        await log.refresh(shard)
-        if (isPartial && !isOutdated) await this.#checkLogHasRecords(shard)
-        if (workers.holds(shard)) await this.#drop(shard, { kind: 'replaced' })
-        replica.isOutdated = replica.isHandedOver = false
-      }
-      // The source must know of its damage before its files replace local files that may be intact.
-      if (isOutdated || !isNew) await this.#deps.peers.request(from, { kind: 'scrub', shard }, transferDeadlineMs)
-      const made = await fetcher.make(shard, from, clear, !isPartial || gaps.length > 0)
-      try {
-        await workers.hold(shard)
-      } finally {
-        await made.release()
-      }
-      // The next attempt must wait, because it gets the same files until the source has written a snapshot.
-      if (replica.isOutdated)
-        throw new PromhiveError('UNAVAILABLE', `the copy of shard ${shard} cannot continue in its log`, { shard })
-      until = made.until
-    } else await this.#catchUp(shard)
-    // If the log was replaced or the shard has split since the copy began, this replica must not become an in-sync one.
-    if (!this.isInUse(shard) || replica.isOutdated) return
-    // The sources may have failed meanwhile, and a partial replica reaches the end of the log by skipping records.
-    const isListedAsPartial = membership.table.rows[shard]!.partial?.includes(membership.number) === true
-    if (isListedAsPartial && (await this.#hasSkippedRecords(shard))) return
-    // The source node had received the log up to `until`. Its files may end earlier, and NATS may have lost the records
-    // in between. A replica without these records must not become in-sync, because the source could then drop the only
-    // replica that has them.
-    if (workers.receivedTo(shard) < until) {
-      await this.#drop(shard, { kind: 'incomplete' })
-      throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that another node has`, { shard })
-    }
-    if (isNew && !(await this.#deps.diskRoom.keeps(shard)) && (await this.#inSyncElsewhere(shard)).length > 0) {
-      await this.#checkLogHasRecords(shard)
-      await this.#drop(shard, { kind: 'oversized' })
-      throw new PromhiveError('STORAGE_FULL', `the replica of shard ${shard} does not fit within the retention size`, {
-        shard,
-      })
-    }
-    await membership.promote(shard)
-    logger.info({ shard, seconds: (clock.monotonicMs() - startMs) / 1000 }, 'This node has a replica of a shard')
-  }
-
-  /**
-   * Waits until an existing replica has reached the end of the log, or is no longer `current` (replica-machine.ts). It
-   * must not become in-sync before it has caught up, because other nodes may then drop their replicas.
-   */
-  async #catchUp(shard: ShardId): Promise<void> {
-    const { workers, hiveLog, clock } = this.#deps
-    const { end } = await hiveLog.status.refresh(shard)
-    for (let waitedMs = 0; workers.receivedTo(shard) < end; waitedMs += busyPollMs) {
-      if (this.#held(shard) !== 'current') return
-      if (waitedMs > requestDeadlineMs)
-        throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} is still catching up`, { shard })
-      await clock.sleep(busyPollMs)
-    }
-  }
-
   /**
    * Marks a replica as outdated, which schedules its replacement: the log was trimmed past it, or a new log has other
    * records.
@@ -539,101 +333,6 @@ export class ShardReplicas {
   renew(shard: ShardId): void {
     this.#of(shard).isOutdated = true
     this.#poll()
-  }
-
-  async #renew(shard: ShardId): Promise<void> {
-    const { membership, workers, handOver, logger } = this.#deps
-    while (membership.isPartitioned && !this.#stopped) await this.#deps.clock.sleep(slowRetryMs)
-    // The table may have changed meanwhile. `#poll` then selects other work.
-    if (this.#stopped || this.#isLastResort(shard) || membership.table.rows[shard]!.ready.includes(membership.number))
-      return
-    const replica = this.#of(shard)
-    const position = workers.positionOf(shard)
-    if (position === null)
-      throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} is not open yet`, { shard })
-    const diverged = divergenceOf(membership.table.rows[shard]!, membership.number)
-    const offset = Math.min(sharedUntil(membership.table.rows[shard]!, position), diverged?.from ?? Infinity)
-    if (offset < position.offset && (!replica.isHandedOver || owes(membership.table.rows[shard]!, membership.number))) {
-      const {
-        samples,
-        fromMs,
-        toMs: newestMs,
-      } = await handOver(shard, offset, () => !this.#stopped && workers.holds(shard))
-      if (this.#stopped) return
-      const had = { offset: position.offset, newestMs, isTorn: this.#deps.isTorn(shard, position.offset) }
-      await membership.changeLogs(shard, (row) => withReturned(row, position.log, had))
-      if (diverged !== null)
-        await membership.changeLogs(shard, (row) => withReturned(row, diverged.log, { ...had, offset: diverged.to }))
-      const from = new Date(Math.max(0, Math.min(fromMs, 8.64e15))).toISOString()
-      logger.info(
-        { shard, samples, from },
-        'Samples that only this replica of a shard had are in the log of the hive now',
-      )
-    }
-    await membership.changeLogs(shard, (row) => withBrought(row, membership.number))
-    replica.isHandedOver = true
-
-    const { learning, partial = [] } = membership.table.rows[shard]!
-    if (learning.includes(membership.number)) return this.#copy(shard)
-    if (partial.includes(membership.number)) return this.#dropPartial(shard)
-    if (this.#mayDrop(shard)) await this.#dropSpare(shard)
-  }
-
-  /** Drops a replica that the table does not list, once enough other nodes have confirmed that they are in sync. */
-  async #dropSpare(shard: ShardId): Promise<void> {
-    const { membership, clock } = this.#deps
-    const removal = { kind: 'surplus', inSync: await this.#inSyncElsewhere(shard) } as const
-    if (!this.#of(shard).isHandedOver) await this.#checkLogHasRecords(shard)
-    // As a learner, the node keeps its samples of the gap. The others fetch them before the planner removes a replica.
-    if (await this.#mayFillGap(shard, removal.inSync))
-      await membership.changeLogs(shard, (row) => withLearner(row, membership.number))
-    else if (mayDelete(membership, shard, removal)) await this.#drop(shard, removal)
-    else await clock.sleep(slowRetryMs)
-  }
-
-  /** Whether these nodes have lost history that this node's replica, which they replaced in its absence, may have. */
-  async #mayFillGap(shard: ShardId, nodes: readonly NodeId[]): Promise<boolean> {
-    const { membership, peers, workers } = this.#deps
-    const { table, number } = membership
-    const hasHistory = !beginsWithGap(gapsIn(workers.losses.all, shard))
-    if (!hasHistory || this.#of(shard).isGivenUp || nodeOf(table, number)?.state !== 'member') return false
-
-    const about = { shards: [shard], total: totalOf(table), offsets: [0], isLookedUp: false, isLastAttempt: false }
-    const request = operationRequest(operations.labelNames, testQuery, about)
-    for (const node of nodes) {
-      try {
-        await peers.request(node, request, requestDeadlineMs)
-      } catch (thrown) {
-        if (lossesOf(thrown).length === 0) throw thrown
-        if (lossesOf(thrown).some(isGap)) return true
-      }
-    }
-    return false
-  }
-
-  /** Throws if the replica may hold the only copy of some records. */
-  async #checkLogHasRecords(shard: ShardId): Promise<void> {
-    const { workers, hiveLog } = this.#deps
-    const { end } = await hiveLog.status.refresh(shard)
-    if (end < workers.receivedTo(shard) || !this.isInUse(shard))
-      throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that this node has`, { shard })
-  }
-
-  async #drop(shard: ShardId, removal: Removal): Promise<void> {
-    const { membership, workers, hiveLog, logger } = this.#deps
-    assert(mayDelete(membership, shard, removal), `a needed replica of shard ${shard} is deleted as ${removal.kind}`)
-
-    // The next copy reuses the blocks
-    const keepsBlocks = removal.kind === 'replaced' || removal.kind === 'incomplete'
-    this.#of(shard).drops++
-    await workers.drop(shard, keepsBlocks)
-    hiveLog.forget(shard)
-    logger.info(
-      { shard },
-      keepsBlocks
-        ? 'The replica of a shard is replaced by a new one'
-        : 'The replica of a shard is dropped: other nodes have it',
-    )
   }
 
   /** The number of this node's replicas that must be replaced. */

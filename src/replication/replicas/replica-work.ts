@@ -1,0 +1,284 @@
+// Does the work on one of this node's replicas that replica-machine.ts has selected. Work that throws is retried, and
+// work that the table no longer needs returns early.
+//
+// A learner is a node that builds a replica, which becomes in-sync once it has caught up with the log. A partial
+// replica is built from the log alone while all in-sync ones are down. An outdated replica cannot follow the shard's
+// current log, and first hands over the samples that only it has.
+import { diskSpaceOf } from '../../../actors/membership/membership.ts'
+import { busyPollMs, requestDeadlineMs, slowRetryMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
+import { divergenceOf, owes, withBrought, withReturned } from '../../../cluster/placement/later-logs.ts'
+import { logOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
+import { beginsWithGap, gapId, gapsIn } from '../../storage/shared/losses.ts'
+import { operations } from '../../storage/shared/operations.ts'
+import { repairOperations } from '../../storage/shared/repair-operations.ts'
+import { sourcesOf, type LocalReplicas, type ShardReplicasDependencies, type Work } from './local-replicas.ts'
+import { sharedUntil } from './log-changes.ts'
+import { ReplicaDropper } from './replica-dropper.ts'
+
+/** The latest time that a `Date` can hold. */
+const dateMsMax = 8.64e15
+
+/** The state of the local replica when a copy begins. */
+type BeforeCopy = Readonly<{
+  /** There is no replica, or only one without the shard's history. */
+  isNew: boolean
+  /** It has skipped records that the log no longer had. */
+  isPartial: boolean
+  isOutdated: boolean
+  /** It has recorded the time ranges of the records that it has missed. */
+  hasGaps: boolean
+}>
+
+export class ReplicaWork {
+  readonly #deps: ShardReplicasDependencies
+  readonly #local: LocalReplicas
+  readonly #dropper: ReplicaDropper
+
+  constructor(deps: ShardReplicasDependencies, local: LocalReplicas) {
+    this.#deps = deps
+    this.#local = local
+    this.#dropper = new ReplicaDropper(deps, local)
+  }
+
+  run(shard: ShardId, state: Work): Promise<void> {
+    switch (state) {
+      case 'copying':
+        return this.#copy(shard)
+      case 'renewing':
+        return this.#renew(shard)
+      case 'demoting':
+        return this.#demote(shard)
+      case 'resuming':
+        return this.#resume(shard)
+      case 'startingPartial':
+        return this.#startPartial(shard)
+      case 'yielding':
+        return this.#dropPartial(shard)
+      case 'dropping':
+        return this.#dropper.dropSurplus(shard)
+    }
+  }
+
+  async #demote(shard: ShardId): Promise<void> {
+    const { membership, workers } = this.#deps
+    if (membership.isPartitioned) await this.#untilConnected()
+    const mustContinue = workers.holds(shard) && this.#local.isLastResort(shard)
+    if (!this.#local.isStopped() && !mustContinue) await membership.demote(shard)
+  }
+
+  async #resume(shard: ShardId): Promise<void> {
+    const { workers, logger } = this.#deps
+    this.#local.of(shard).isOutdated = false
+    await workers.followAgain(shard)
+    logger.warn(
+      { shard },
+      'No node with an in-sync replica of a shard is available: this node continues its older replica after a gap',
+    )
+  }
+
+  /**
+   * Creates a partial replica from the records that the log still contains, because no node with an in-sync replica is
+   * alive.
+   */
+  async #startPartial(shard: ShardId): Promise<void> {
+    const { membership, workers, fetcher, hiveLog, log, clock, logger } = this.#deps
+    const [, hasLog] = await Promise.all([hiveLog.status.refresh(shard), log.isThere(shard)])
+    if (this.#local.isStopped() || this.#row(shard).partial?.includes(membership.number) !== true) return
+
+    fetcher.clear(shard)
+    const { rows } = membership.table
+    await workers.hold(shard, logOf(rows[shard]!), modulusOf(shard, rows.length))
+
+    // A lost log looks empty, so the replica skips no record, which would have recorded its gap
+    if (!hasLog)
+      await workers.requestOwner(shard, repairOperations.addLoss, {
+        shard,
+        id: gapId(0),
+        span: { startMs: -Infinity, endMs: Math.ceil(clock.nowMs()) },
+        cause: 'the replica was created after NATS had lost the log',
+      })
+    logger.warn(
+      { shard },
+      'All nodes with an in-sync replica of a shard are unavailable: this node has created a partial replica from the log',
+    )
+  }
+
+  /**
+   * Removes the partial replica from the table if an in-sync replica has caught up and responds. The state `dropping`
+   * then deletes the files, once the shard has all its replicas.
+   */
+  async #dropPartial(shard: ShardId): Promise<void> {
+    const { membership, clock, logger } = this.#deps
+    if ((await this.#dropper.inSyncElsewhere(shard)).length === 0) return clock.sleep(slowRetryMs)
+    logger.info({ shard }, 'A node with an in-sync replica of a shard responds again')
+    await membership.dropPartial(shard)
+  }
+
+  /** Makes this learner's replica an in-sync one. */
+  async #copy(shard: ShardId): Promise<void> {
+    const { membership, workers, diskRoom, clock, logger } = this.#deps
+    if (membership.isPartitioned) await this.#untilConnected()
+    if (this.#local.isStopped() || !this.#row(shard).learning.includes(membership.number)) return
+
+    const startMs = clock.monotonicMs()
+    const replica = this.#local.of(shard)
+    const { isOutdated } = replica
+    const isPartial = await this.#hasSkippedRecords(shard)
+    const gaps = gapsIn(workers.losses.all, shard)
+    const isNew = !workers.holds(shard) || beginsWithGap(gaps)
+
+    let sourceOffset = 0
+    if (isNew || isPartial || isOutdated)
+      sourceOffset = await this.#download(shard, { isNew, isPartial, isOutdated, hasGaps: gaps.length > 0 })
+    else await this.#catchUp(shard)
+
+    // If the log was replaced or the shard has split since the copy began, this replica must not become an in-sync one.
+    if (!this.#local.isInUse(shard) || replica.isOutdated) return
+
+    // The sources may have failed meanwhile, and a partial replica reaches the end of the log by skipping records.
+    const isListedAsPartial = this.#row(shard).partial?.includes(membership.number) === true
+    if (isListedAsPartial && (await this.#hasSkippedRecords(shard))) return
+
+    // The source's files may end before the last record that it has received, and NATS may have lost the records
+    // in between. A replica without these records must not become in-sync, because the source could then drop the only
+    // replica that has them.
+    if (workers.receivedTo(shard) < sourceOffset) {
+      await this.#dropper.drop(shard, { kind: 'incomplete' })
+      throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that another node has`, { shard })
+    }
+
+    const isOversized = isNew && !(await diskRoom.keeps(shard))
+    if (isOversized && (await this.#dropper.inSyncElsewhere(shard)).length > 0) {
+      await this.#dropper.checkLogHasRecords(shard)
+      await this.#dropper.drop(shard, { kind: 'oversized' })
+      throw new PromhiveError('STORAGE_FULL', `the replica of shard ${shard} does not fit within the retention size`, {
+        shard,
+      })
+    }
+
+    await membership.promote(shard)
+    logger.info({ shard, seconds: (clock.monotonicMs() - startMs) / 1000 }, 'This node has a replica of a shard')
+  }
+
+  /**
+   * Fetches the files of an in-sync replica, and opens them in place of the local one. Returns the offset up to which
+   * the source had received the log.
+   */
+  async #download(shard: ShardId, { isNew, isPartial, isOutdated, hasGaps }: BeforeCopy): Promise<Offset> {
+    const { membership, workers, fetcher, peers, log } = this.#deps
+    const replica = this.#local.of(shard)
+
+    // A source needs some disk space to prepare the transfer.
+    const sources = sourcesOf(membership, shard)
+    const source = sources.find((node) => !diskSpaceOf(membership).isFull(node)) ?? sources[0]
+    if (source === undefined)
+      throw new PromhiveError('UNAVAILABLE', `no node that has shard ${shard} is alive`, { shard })
+
+    // The source must know of its damage before its files replace local files that may be intact.
+    if (isOutdated || !isNew) await peers.request(source, { kind: 'scrub', shard }, transferDeadlineMs)
+
+    const dropOldReplica = async (): Promise<void> => {
+      // `hold` waits until the new replica has caught up with the known end of the log, so update that end. If NATS
+      // has failed during the download, the old replica stays.
+      await log.refresh(shard)
+      if (isPartial && !isOutdated) await this.#dropper.checkLogHasRecords(shard)
+      if (workers.holds(shard)) await this.#dropper.drop(shard, { kind: 'replaced' })
+      replica.isOutdated = false
+      replica.isHandedOver = false
+    }
+    const fetched = await fetcher.make(shard, source, dropOldReplica, !isPartial || hasGaps)
+    try {
+      await workers.hold(shard)
+    } finally {
+      await fetched.release()
+    }
+
+    // The next attempt must wait, because it gets the same files until the source has written a snapshot.
+    if (replica.isOutdated)
+      throw new PromhiveError('UNAVAILABLE', `the copy of shard ${shard} cannot continue in its log`, { shard })
+    return fetched.until
+  }
+
+  /**
+   * Waits until an existing replica has reached the end of the log, or is no longer `current` (replica-machine.ts). It
+   * must not become in-sync before it has caught up, because other nodes may then drop their replicas.
+   */
+  async #catchUp(shard: ShardId): Promise<void> {
+    const { workers, hiveLog, clock } = this.#deps
+    const { end } = await hiveLog.status.refresh(shard)
+    for (let waitedMs = 0; workers.receivedTo(shard) < end; waitedMs += busyPollMs) {
+      if (this.#local.held(shard) !== 'current') return
+      if (waitedMs > requestDeadlineMs)
+        throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} is still catching up`, { shard })
+      await clock.sleep(busyPollMs)
+    }
+  }
+
+  /** Saves the samples that only an outdated replica has, and then replaces or drops that replica. */
+  async #renew(shard: ShardId): Promise<void> {
+    const { membership, workers, handOver, isTorn, logger } = this.#deps
+    if (membership.isPartitioned) await this.#untilConnected()
+    // The table may have changed meanwhile, and call for other work.
+    if (
+      this.#local.isStopped() ||
+      this.#local.isLastResort(shard) ||
+      this.#row(shard).ready.includes(membership.number)
+    )
+      return
+
+    const replica = this.#local.of(shard)
+    const position = workers.positionOf(shard)
+    if (position === null)
+      throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} is not open yet`, { shard })
+
+    const diverged = divergenceOf(this.#row(shard), membership.number)
+    const lastShared = Math.min(sharedUntil(this.#row(shard), position), diverged?.from ?? Infinity)
+    const hasOwnRecords = lastShared < position.offset
+    const isHandOverDue = !replica.isHandedOver || owes(this.#row(shard), membership.number)
+    if (hasOwnRecords && isHandOverDue) {
+      const isWanted = (): boolean => !this.#local.isStopped() && workers.holds(shard)
+      const { samples, fromMs, toMs } = await handOver(shard, lastShared, isWanted)
+      if (this.#local.isStopped()) return
+
+      // The table may count these records as lost.
+      const returned = { offset: position.offset, newestMs: toMs, isTorn: isTorn(shard, position.offset) }
+      await membership.changeLogs(shard, (row) => withReturned(row, position.log, returned))
+      if (diverged !== null)
+        await membership.changeLogs(shard, (row) =>
+          withReturned(row, diverged.log, { ...returned, offset: diverged.to }),
+        )
+
+      const from = new Date(Math.max(0, Math.min(fromMs, dateMsMax))).toISOString()
+      logger.info(
+        { shard, samples, from },
+        'Samples that only this replica of a shard had are in the log of the hive now',
+      )
+    }
+
+    await membership.changeLogs(shard, (row) => withBrought(row, membership.number))
+    replica.isHandedOver = true
+
+    const { learning, partial = [] } = this.#row(shard)
+    if (learning.includes(membership.number)) return this.#copy(shard)
+    if (partial.includes(membership.number)) return this.#dropPartial(shard)
+    if (this.#local.mayDrop(shard)) await this.#dropper.dropSurplus(shard)
+  }
+
+  async #hasSkippedRecords(shard: ShardId): Promise<boolean> {
+    const { workers } = this.#deps
+    return workers.holds(shard) && (await workers.requestAbout([shard], operations.lacking, null)).flat().length > 0
+  }
+
+  /** Waits out a partition, during which the table cannot change, and no replica can catch up with its log. */
+  async #untilConnected(): Promise<void> {
+    const { membership, clock } = this.#deps
+    while (membership.isPartitioned && !this.#local.isStopped()) await clock.sleep(slowRetryMs)
+  }
+
+  #row(shard: ShardId): TableRow {
+    return this.#deps.membership.table.rows[shard]!
+  }
+}
