@@ -218,6 +218,8 @@ export interface Membership {
    * @param step returns null if no change is necessary.
    */
   changeLogs(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void>
+  /** Keeps out the releases that cannot read dense blocks, unless a member runs one. Throws UNAVAILABLE. */
+  requireDenseFormat(): Promise<void>
   /**
    * Adds the shard that a split has created (cluster/placement/plan-splits.ts).
    * @param step returns null if no change is necessary.

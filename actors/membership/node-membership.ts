@@ -46,6 +46,7 @@ import type { NodeId, ShardId } from '../../src/model/ids.ts'
 import { currentHeartbeat, knowsOfJoin } from './older-nodes.ts'
 import { NodeWarnings } from './node-warnings.ts'
 import { OwnEntry } from './own-entry.ts'
+import { withDenseFormat } from '../../protocols/bus/older-members.ts'
 import { withDemoted, withPartialDropped, withPromoted } from './replica-changes.ts'
 import { beforeStorageOpens, type StorageFacts } from './storage-facts.ts'
 
@@ -370,6 +371,10 @@ export class NodeMembership implements Membership {
 
   addShard(step: (table: ClusterTable) => Partial<ClusterTable> | null): Promise<void> {
     return this.#localTable.change(step, changeDeadlineMs)
+  }
+
+  requireDenseFormat(): Promise<void> {
+    return this.#localTable.change(withDenseFormat, heartbeatEveryMs)
   }
 
   /** Records the next generation of managed NATS servers. @param step returns null if no change is necessary. */

@@ -415,6 +415,12 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       }
       return { body: response }
     },
+    conversionHold: ({ ulid }) => ({ body: compaction.conversion.holdOf(ulid) }),
+    startConversion: ({ ulid }) => {
+      compaction.conversion.start(ulid)
+      return done
+    },
+    conversionState: () => ({ body: compaction.conversion.state }),
     replicaSizes: () => ({ body: replicaSizes(state) }),
     // Writes copies of the blocks, merged into one for each window, for tools that reject overlapping blocks
     writeWholeBlocks: ({ directory, plan }) => {

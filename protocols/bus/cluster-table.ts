@@ -15,10 +15,13 @@ import { modulusOf } from './shard-numbers.ts'
 
 /** The format of a hive in which a shard's log has been replaced. A hive of release 0.1 has format 1 until then. */
 const formatOfLaterLogs = 2
-/** The newest format. A table needs it if it has `foundedMs` or `split`. */
+/** The format of a new hive. A table needs it if it has `foundedMs` or `split`. */
 export const tableFormat = 3
 /** The first release that reads `tableFormat`. It is written to the table, so that older releases can name it. */
 const needs = '0.2.0'
+/** The newest format. It adds no field, but keeps older releases out of a hive that may have dense blocks. */
+export const denseTableFormat = 4
+const denseNeeds = '0.8.0'
 
 export type ClusterNode = Readonly<{
   /** Numbers start at 1 and never change. */
@@ -184,6 +187,7 @@ const table = object({
 
 /** Raises the format only if the table uses newer features, so that older releases can read it until then. */
 export function encodeTable(value: ClusterTable): Uint8Array {
+  if (value.format === denseTableFormat) return utf8Bytes(JSON.stringify({ ...value, needs: denseNeeds }))
   if (value.foundedMs !== undefined || value.split !== undefined)
     return utf8Bytes(JSON.stringify({ ...value, format: Math.max(value.format, tableFormat), needs }))
   const hasLaterLogs = value.rows.some(({ logs }) => logs !== undefined)
@@ -210,11 +214,11 @@ export function decodeTable(bytes: Uint8Array): ClusterTable {
 /** A table of a newer format names in `needs` the first version that reads it. */
 function refuseNewer(json: unknown): void {
   const { format, needs: release } = (json ?? {}) as { format?: unknown; needs?: unknown }
-  if (typeof format !== 'number' || format <= tableFormat) return
+  if (typeof format !== 'number' || format <= denseTableFormat) return
   const wanted = typeof release === 'string' ? ` to Promhive ${release} or newer` : ''
   throw new PromhiveError(
     'STORAGE_NEWER',
-    `cannot read the table of the hive: it has format ${format} and this program reads ${tableFormat}: update this node${wanted} first`,
+    `cannot read the table of the hive: it has format ${format} and this program reads ${denseTableFormat}: update this node${wanted} first`,
     { format },
   )
 }

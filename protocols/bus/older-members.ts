@@ -3,7 +3,7 @@
 import { currentNodes } from '../http/node-states.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Accounting } from '../../src/model/series-limits.ts'
-import { nodeOf, type ClusterNode, type ClusterTable } from './cluster-table.ts'
+import { denseTableFormat, nodeOf, type ClusterNode, type ClusterTable } from './cluster-table.ts'
 
 /**
  * For each feature of records and requests, the first format that has it. A node supports a feature if `reads` in its
@@ -22,7 +22,8 @@ export const recordFormats = {
   ruleRecords: 4,
   incidents: 4,
   shardIsolation: 5,
-  newest: 5,
+  denseBlocks: 6,
+  newest: 6,
 } as const
 
 function membersWithout({ nodes }: ClusterTable, format: number): ClusterNode[] {
@@ -48,4 +49,20 @@ export function repairingNodes(table: ClusterTable, nodes: readonly NodeId[]): N
 export function upgradeForSplits(table: ClusterTable): string | null {
   const names = membersWithout(table, recordFormats.splits).map(({ name }) => name)
   return names.length === 0 ? null : `upgrade or drain the nodes that run a release before 0.2.0: ${names.join(', ')}`
+}
+
+/** What the operator must do before the hive can write dense blocks; null if nothing. */
+export function upgradeForDenseBlocks(table: ClusterTable): string | null {
+  const names = membersWithout(table, recordFormats.denseBlocks).map(({ name }) => name)
+  return names.length === 0 ? null : `upgrade or drain the nodes that run a release before 0.8.0: ${names.join(', ')}`
+}
+
+/**
+ * The change after which a release that cannot read dense blocks can neither join the hive nor return to it. Null if it
+ * has been made, or if a member still runs such a release.
+ */
+export function withDenseFormat(table: ClusterTable): Pick<ClusterTable, 'format'> | null {
+  return table.format < denseTableFormat && allRead(table, recordFormats.denseBlocks)
+    ? { format: denseTableFormat }
+    : null
 }

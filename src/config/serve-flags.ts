@@ -161,6 +161,9 @@ export const serveFlagTable = [
       { initial: '0', hidden: true },
       'Number of storage threads; 0: as many as the load needs, at most one for each processor and each 512 MiB of memory.',
     ),
+    'storage.dense-after': duration(
+      'Rewrite blocks that are older than this, such as 1d, in a lossless encoding that takes about half the space. Prometheus and Promhive before 0.8.0 cannot open the data directory afterwards. Default: never.',
+    ),
     'storage.limits.file': text(
       '',
       'File with limits for the number of series and for tenants, read again at a reload.',

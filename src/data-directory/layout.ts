@@ -1,16 +1,19 @@
 // ‹data›/promhive/layout.json: how many shards a data directory has before any split, and whether the last run ended in
 // order.
+import { utf8Text } from '../base/bytes.ts'
 import { PromhiveError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { count, fail, flag, integer, object, text, withDefault } from '../base/shape.ts'
 import type { Disk } from '../ports/disk.ts'
 import { listNumbered } from '../ports/foreign-files.ts'
-import { layoutVersion, neededVersion } from './newer-formats.ts'
+import { denseLayout, layoutVersion, neededVersion } from './newer-formats.ts'
 import { readState, writeState, type StateFormat } from '../ports/state-file.ts'
 
 const layoutShape = object({
   version: (value, path): number =>
-    value === 1 || value === layoutVersion ? value : fail(path, `${JSON.stringify(value)} is not supported`),
+    value === 1 || value === layoutVersion || value === denseLayout.version
+      ? value
+      : fail(path, `${JSON.stringify(value)} is not supported`),
   shards: count,
   generation: integer,
   /** Whether the last run was shut down in order. */
@@ -40,6 +43,17 @@ const newLayout = { version: 1, generation: 1, needs: '', hive: undefined, salt:
 
 /** Where a founder prepares its samples for another number of shards (founder-shards.ts). */
 export const reshardingDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/resharding`
+
+/** All that layout.json says in a snapshot or a restored directory with dense blocks, until a storage opens it. */
+export const layoutStub = JSON.stringify(denseLayout)
+
+/** Whether a storage has opened this directory before. */
+export function hasLayout(disk: Disk, dataDirectory: string): boolean {
+  const path = `${dataDirectory}/promhive/layout.json`
+  if (!disk.exists(path)) return false
+  // A snapshot that is copied into a data directory replaces its layout by the stub
+  return disk.exists(`${dataDirectory}/promhive/shards`) || utf8Text(disk.read(path)) !== layoutStub
+}
 
 /** The number of shards in a data directory; null if it is new or its layout is damaged. */
 export function shardsOf(disk: Disk, dataDirectory: string): number | null {
@@ -91,7 +105,7 @@ export function openLayout(
 }
 
 /** Returns the layout, or the problem with the file. */
-function readLayout(disk: Disk, path: string): Layout | string {
+export function readLayout(disk: Disk, path: string): Layout | string {
   const layout = readState(disk, path, format) ?? 'the file is missing'
   if (typeof layout !== 'string' && (layout.shards & (layout.shards - 1)) !== 0)
     return `${layout.shards} shards are not a power of two`
@@ -99,5 +113,10 @@ function readLayout(disk: Disk, path: string): Layout | string {
 }
 
 export function writeLayout(disk: Disk, directory: string, layout: Layout): void {
-  writeState(disk, `${directory}/layout.json`, format, { ...layout, needs: neededVersion })
+  writeState(disk, `${directory}/layout.json`, format, { ...layout, needs: neededFor(layout) })
+}
+
+/** The oldest release that can read a directory with this layout. */
+export function neededFor({ version }: Layout): string {
+  return version === denseLayout.version ? denseLayout.needs : neededVersion
 }

@@ -15,9 +15,9 @@ import { checkSnapshot } from '../tsdb/head/snapshot-read.ts'
 import { baseMagic } from '../remote-write/positions-file.ts'
 
 /**
- * Newest version of layout.json, and thereby of the whole data directory. A directory gets version 2 only when its log
- * may have replica tags (src/model/senders/replica-tag.ts) or its hive splits shards, so that earlier releases still
- * open all others.
+ * Newest version of layout.json, and thereby of the whole data directory, without dense blocks. A directory gets
+ * version 2 only when its log may have replica tags (src/model/senders/replica-tag.ts) or its hive splits shards, so
+ * that earlier releases still open all others.
  */
 export const layoutVersion = 2
 /**
@@ -25,6 +25,8 @@ export const layoutVersion = 2
  * it.
  */
 export const neededVersion = '0.2.0'
+/** Replaces both values while a directory has dense blocks (dense-mark.ts). */
+export const denseLayout = { version: 3, needs: '0.8.0' } as const
 export const takeoverVersion = 2
 export const placesVersion = 1
 
@@ -37,7 +39,7 @@ export function refuseNewerFormats(disk: Disk, promhiveDirectory: string): void 
     if (version <= known || version > versionMax) return
     const { needs } = jsonOf(disk, `${promhiveDirectory}/layout.json`)
     const wanted =
-      typeof needs === 'string' && needs !== neededVersion
+      typeof needs === 'string' && needs !== neededVersion && needs !== denseLayout.needs
         ? `Promhive ${needs} or newer`
         : 'the Promhive that wrote it, or a newer one'
     const path = `${promhiveDirectory}/${name}`
@@ -49,7 +51,7 @@ export function refuseNewerFormats(disk: Disk, promhiveDirectory: string): void 
   }
 
   const jsonFiles = {
-    'layout.json': layoutVersion,
+    'layout.json': denseLayout.version,
     'takeover.json': takeoverVersion,
     'remote-write/places.json': placesVersion,
   }

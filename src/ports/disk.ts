@@ -63,7 +63,13 @@ export type Allocation = Readonly<{
   sharedId: string | null
 }>
 
-export type FileStat = Readonly<{ sizeBytes: number; modifiedMs: number; isDirectory: boolean }>
+export type FileStat = Readonly<{
+  sizeBytes: number
+  modifiedMs: number
+  isDirectory: boolean
+  /** How many names a file has. Missing on disks without hard links. */
+  links?: number
+}>
 
 export interface DiskFile {
   readonly path: string

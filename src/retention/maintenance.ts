@@ -1,5 +1,5 @@
 // Regular work of a storage, about once a minute: shortens the log, removes blocks according to the retention, writes
-// copies of whole windows, and writes stale series to blocks.
+// copies of whole windows, starts conversions to dense blocks, and writes stale series to blocks.
 import type { Logger } from '../base/logger.ts'
 import { largest } from '../base/extremes.ts'
 import { printDuration } from '../model/duration.ts'
@@ -12,6 +12,7 @@ import { operations } from '../storage/shared/operations.ts'
 import type { BlockOptions, MaintainResponse } from '../storage/shared/worker-protocol.ts'
 import type { StorageWorkers } from '../storage/main/workers.ts'
 import { ClockJump, trustAfterMs } from '../storage/main/clock-jump.ts'
+import type { DenseConversion } from './dense-conversion.ts'
 import { EndedHeads } from './ended-heads.ts'
 import { recordExpiry } from './expiry-record.ts'
 import type { ShardId } from '../model/ids.ts'
@@ -91,6 +92,7 @@ export type MaintenanceDependencies = Readonly<{
   /** Undefined in a hive. */
   log: OwnLog | undefined
   hive: RetentionInHive | undefined
+  conversion: DenseConversion
 }>
 
 export class Maintenance {
@@ -173,14 +175,17 @@ export class Maintenance {
   }
 
   async run(settings: Settings): Promise<void> {
-    const { workers, options } = this.#deps
+    const { workers, options, conversion } = this.#deps
     const responses = await workers.requestAll(operations.maintain, null)
     this.diskWait = responses.find(({ diskWait }) => diskWait !== undefined)?.diskWait ?? null
+    conversion.observe(responses.flatMap(({ blocks }) => blocks))
     const removed = await this.#retain(settings, responses)
+    conversion.forget(removed)
     // after a jump ahead, the current window has been cut; it gets more samples if the clock is set back
     const hasJumped = this.#jumps.uploads.check()
     if (!hasJumped && !this.#isClockDoubted && (this.shipping?.onCut || options.wholeBlocksDirectory))
       await this.#copy(settings, responses, removed)
+    conversion.start()
     await this.#cutStaleSeries(settings, responses)
   }
 

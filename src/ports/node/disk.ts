@@ -20,7 +20,7 @@ export function nodeDisk(): Disk {
     exists: (path) => attempt('stat', path, () => pathExists(path)),
     stat(path) {
       const stat = attempt('stat', path, () => fs.statSync(path))
-      return { sizeBytes: stat.size, modifiedMs: stat.mtimeMs, isDirectory: stat.isDirectory() }
+      return { sizeBytes: stat.size, modifiedMs: stat.mtimeMs, isDirectory: stat.isDirectory(), links: stat.nlink }
     },
     allocation(path) {
       // Inode numbers can exceed 2^53

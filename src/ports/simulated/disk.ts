@@ -382,7 +382,7 @@ class MemoryDisk implements SimulatedDisk {
     const entry = this.#find(path)
     if (isDirectory(entry)) return { sizeBytes: 0, modifiedMs: 0, isDirectory: true }
     const file = this.#file('stat', path)
-    return { sizeBytes: file.size, modifiedMs: file.modifiedMs, isDirectory: false }
+    return { sizeBytes: file.size, modifiedMs: file.modifiedMs, isDirectory: false, links: file.links ?? 1 }
   }
   list(path: string): string[] {
     this.#alive()

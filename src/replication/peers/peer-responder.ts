@@ -39,6 +39,7 @@ import { abandonedMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
 import { repairOperations } from '../../storage/shared/repair-operations.ts'
 import type { ExtractRequest, ImportState, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
+import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import { foreignBlocksWorker } from '../../storage/shared/worker-protocol.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
@@ -278,7 +279,8 @@ export class PeerResponder {
     const caughtUp = { isLookedUp: true, isLastAttempt: false }
     let lacking: readonly TimeSpan[] = []
     const transfer = await this.#newTransfer(async (directory) => {
-      const extraction = { shard, modulus: modulusOf(shard, total), span, directory }
+      const mayBeDense = allRead(membership.table, recordFormats.denseBlocks)
+      const extraction = { shard, modulus: modulusOf(shard, total), span, directory, mayBeDense }
       if (key === undefined) {
         const responses = await own.request(repairOperations.extract, extraction, {
           shards: [shard],

@@ -15,7 +15,13 @@ import { PromhiveError } from '../../base/errors.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import { peerPath, type AdminOrder } from '../../../protocols/bus/peer-message.ts'
 import { firstShardsOf, logOf, shardHeadBytes, totalOf } from '../../../protocols/bus/cluster-table.ts'
-import { accountingOf, allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
+import {
+  accountingOf,
+  allRead,
+  recordFormats,
+  upgradeForDenseBlocks,
+  withDenseFormat,
+} from '../../../protocols/bus/older-members.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { RecordAcks } from '../../replication/writing/record-acks.ts'
 import type { HiveLog } from '../../replication/writing/hive-log.ts'
@@ -264,6 +270,12 @@ export class MemberStorage implements HivePart {
   remoteWrite(workers: StorageWorkers, deps: RemoteWriteOfHive): HiveRemoteWrite {
     const request = this.requestPeer
     return (this.#remoteWrite = new HiveRemoteWrite({ ...this.#deps, ...deps, workers, hiveLog: this.#log, request }))
+  }
+
+  async allowDenseBlocks(): Promise<string | null> {
+    const { membership } = this.#deps
+    if (withDenseFormat(membership.table) !== null) await membership.requireDenseFormat()
+    return upgradeForDenseBlocks(membership.table)
   }
 
   /** Whether all members run a release that can import blocks of another storage. */

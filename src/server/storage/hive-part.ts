@@ -30,6 +30,11 @@ export interface HivePart extends RetentionInHive {
   readonly firstShards: number
   /** Resolves once a split of shards is requested. Older releases cannot read the data directory from then on. */
   readonly whenSplit: Promise<void>
+  /**
+   * Closes the hive to releases that cannot read dense blocks. Resolves with null, or with what the operator must do
+   * first. Throws UNAVAILABLE.
+   */
+  allowDenseBlocks(): Promise<string | null>
   /** The shards of which this node has replicas. */
   readonly held: readonly ShardId[]
   /** Resolves when the start and end of the logs are known, or when they are found to be unavailable. */

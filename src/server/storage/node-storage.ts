@@ -69,6 +69,7 @@ export function openNodeStorage(
       // An agent keeps exemplars only to recognize repeated ones, which it must not send again
       exemplarsMax: isAgent || features.has('exemplar-storage') ? Math.max(0, loaded.config.storage.exemplarsMax) : 0,
       wholeBlocksDirectory: flags['storage.whole-blocks.path'],
+      denseAfterMs: flags['storage.dense-after'],
       // Remote write reads the log, so records must stay until they are sent
       holdLog: loaded.config.remoteWrite.length > 0,
       lockFile: !flags[isAgent ? 'storage.agent.no-lockfile' : 'storage.tsdb.no-lockfile'],

@@ -4,6 +4,8 @@ import type { MetricFamily, MetricKind, MetricSample } from '../../base/metrics.
 import type { WorkerStatus } from '../../storage/shared/worker-protocol.ts'
 import { operations } from '../../storage/shared/operations.ts'
 import { counted } from '../../storage/shared/counts.ts'
+import { holdReasons } from '../../storage/shared/conversion.ts'
+import type { ConversionStatus } from '../../retention/dense-conversion.ts'
 import type { Storage } from './storage.ts'
 import { queryMemoryMetrics } from '../../storage/main/memory-queue.ts'
 
@@ -36,8 +38,36 @@ function familiesOf(storage: Storage, workers: readonly WorkerStatus[]): MetricF
     ...queryMemoryMetrics(storage.workers.queryMemory.status()),
     ...logMetrics(storage),
     ...maintenanceMetrics(storage, workers),
+    ...conversionMetrics(storage.conversion),
     ...storage.logMetrics.families(storage.appender, storage.logFiles),
     ...added(workers.map((worker) => worker.families)),
+  ]
+}
+
+function conversionMetrics({ dense, pending, holds, converted, failures }: ConversionStatus): MetricFamily[] {
+  return [
+    gauge('promhive_dense_blocks', 'Number of dense blocks.', dense.blocks),
+    gauge('promhive_dense_blocks_bytes', 'Size of the dense blocks.', dense.bytes),
+    gauge(
+      'promhive_dense_pending_blocks',
+      'Number of blocks that are older than --storage.dense-after and not dense yet.',
+      pending.blocks,
+    ),
+    gauge(
+      'promhive_dense_held_blocks',
+      'Number of pending blocks that cannot be converted now, by reason.',
+      holdReasons.map((reason) => ({
+        suffix: '',
+        labels: ['reason', reason],
+        value: holds.find((hold) => hold.reason === reason)?.blocks ?? 0,
+      })),
+    ),
+    counter('promhive_dense_conversions_total', 'Total number of blocks that were converted to dense ones.', converted),
+    counter(
+      'promhive_dense_conversions_failed_total',
+      'Total number of conversions that failed, and left their block as it was.',
+      failures,
+    ),
   ]
 }
 

@@ -36,6 +36,8 @@ export type StorageOptions = Readonly<{
    */
   replicaTags?: boolean
   blocks: BlockOptions
+  /** Blocks are converted to dense ones this long after their end. Default: 0, which means never. */
+  denseAfterMs?: number
   /** How far a late sample may be behind the newest one of its shard; 0 to reject late samples. */
   outOfOrderTimeWindowMs: number
   /**

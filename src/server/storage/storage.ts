@@ -8,14 +8,14 @@
 // A start loads each shard's snapshot, and replays the log after it. A single server has its own (embedded) log. In a
 // hive, the log is on NATS, and `hive` supplies all that differs. The option `forgetsChunks` means agent mode.
 import type { CollectGarbage } from '../../base/query-memory/account.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { cacheBytes, memoryBudget } from '../../base/memory/memory-budget.ts'
 import { causeText, noSeriesLimits, type ShardLimits } from '../../model/series-limits.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Compute, WorkerPort } from '../../ports/compute.ts'
-import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import { makeDurableDirectory, type Disk, type DiskLock } from '../../ports/disk.ts'
 import { reportSidecar } from './sidecar.ts'
 import { randomId, type Random } from '../../ports/random.ts'
 import { sweepBlockFiles, sweepUnfinished } from '../../tsdb/block/directory.ts'
@@ -29,11 +29,20 @@ import { OversizedHeads } from '../../data-directory/oversized-heads.ts'
 import { DirectoryWatch } from './directory-watch.ts'
 import type { StorageProblems } from './storage-notices.ts'
 import { RetainedLog } from './retained-log.ts'
-import { openLayout, reshardingDirectory, writeLayout, type Layout } from '../../data-directory/layout.ts'
+import {
+  hasLayout,
+  neededFor,
+  openLayout,
+  reshardingDirectory,
+  writeLayout,
+  type Layout,
+} from '../../data-directory/layout.ts'
+import { RunningLayout } from '../../data-directory/running-layout.ts'
+import { DenseConversion, type ConversionStatus } from '../../retention/dense-conversion.ts'
 import { LogMetrics } from './log-metrics.ts'
 import { warnOfEarlierDeletions } from '../../data-directory/older-deletions.ts'
 import { Maintenance, type Shipping } from '../../retention/maintenance.ts'
-import { layoutVersion, neededVersion, refuseNewerFormats } from '../../data-directory/newer-formats.ts'
+import { layoutVersion, refuseNewerFormats } from '../../data-directory/newer-formats.ts'
 import type { SeriesHolders } from '../../storage/shared/operations.ts'
 import { recoverSnapshots } from '../../data-directory/older-snapshots.ts'
 import type { StorageOptions, StorageSettings } from './storage-options.ts'
@@ -101,6 +110,8 @@ export interface Storage {
   readonly staleSeriesCompactions: number
   /** Why a merge of blocks waited for disk space at the last `maintain`; null if none did. */
   readonly diskWait: string | null
+  /** The progress of the conversion to dense blocks. It knows no blocks before the first `maintain`. */
+  readonly conversion: ConversionStatus
   /** The local blocks that retention has removed. */
   readonly removals: Readonly<RemovalCounts>
   configure(settings: StorageSettings): Promise<void>
@@ -156,16 +167,12 @@ const residentBytesMax = 24 << 20
 export async function openStorage(options: StorageOptions, deps: StorageDependencies): Promise<Storage> {
   const { disk, clock, hive } = deps
   const { dataDirectory } = options
-  const ownDirectory = `${dataDirectory}/promhive`
   const startedMs = clock.monotonicMs()
-  makeDurableDirectory(disk, ownDirectory)
-  warnOfNfs(dataDirectory, deps)
-  const lock = options.lockFile ? disk.lock(`${dataDirectory}/lock`) : null
+  const lock = lockDirectory(options, deps)
 
   let startedWorkers = null as StorageWorkers | null
   try {
-    const { layout, damaged } = beginLayout(options, deps)
-    const currentVersion = raiseVersionAtSplit(layout, ownDirectory, deps)
+    const { layout, damaged, running } = beginLayout(options, deps)
     const cleanStart = layout.clean
     const logMetrics = new LogMetrics(options.walCompression ?? 'none')
     const ownLog = hive === undefined ? openOwnLog(options, deps, logMetrics) : null
@@ -178,12 +185,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     sweepUnfinished(disk, dataDirectory)
     sweepBlockFiles(disk, dataDirectory)
 
-    // Shards with snapshots that an earlier start has renamed, because it could not read them
-    const setAside = Array.from({ length: layout.shards }, (_, id) => id).filter(
-      (id) => setAsideNames(disk, dataDirectory, id).length > 0,
-    )
-    if (setAside.length > 0)
-      await recoverSnapshots(options, setAside, { disk, clock, logger: deps.logger, log: await ownLog, hive: hive?.id })
+    await recoverSetAside(options, deps, layout, ownLog)
 
     // Heads that exceed the memory limit are shrunk by writing series to blocks: at once if their snapshots show it, or
     // else when the replay finds them too large, after which the workers start again
@@ -243,6 +245,9 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     if (hasShrunk && hive !== undefined) openAppender.cutStaleSeries().catch(() => {})
     const openedMs = clock.monotonicMs() - startedMs
 
+    const conversion = new DenseConversion({ options, clock, logger: deps.logger, workers, layout: running, hive })
+    // An older release must not join a hive that was founded on dense blocks
+    if (running.isDense) void conversion.lockOutOlderReleases()
     const maintenance = new Maintenance({
       options,
       disk,
@@ -252,6 +257,7 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       appender: openAppender,
       logFiles,
       log: retained ?? undefined,
+      conversion,
       hive,
     })
     const holders =
@@ -288,6 +294,9 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       get diskWait() {
         return maintenance.diskWait
       },
+      get conversion() {
+        return conversion.status()
+      },
       removals: maintenance.removals,
       get shipping() {
         return maintenance.shipping
@@ -315,11 +324,12 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       }),
       async close() {
         stopScaling()
+        conversion.stop()
         await openAppender.drain()
         hive?.stop()
         await workers.stop()
         await log.close()
-        writeLayout(disk, ownDirectory, { ...layout, version: currentVersion(), clean: true })
+        running.close()
         lock?.release()
       },
     }
@@ -328,6 +338,13 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     lock?.release()
     throw thrown
   }
+}
+
+/** Creates the data directory if it is missing. Returns its lock, or null if none is wanted. */
+function lockDirectory({ dataDirectory, lockFile }: StorageOptions, deps: StorageDependencies): DiskLock | null {
+  makeDurableDirectory(deps.disk, `${dataDirectory}/promhive`)
+  warnOfNfs(dataDirectory, deps)
+  return lockFile ? deps.disk.lock(`${dataDirectory}/lock`) : null
 }
 
 function warnOfNfs(dataDirectory: string, { disk, logger }: StorageDependencies): void {
@@ -342,10 +359,10 @@ function warnOfNfs(dataDirectory: string, { disk, logger }: StorageDependencies)
 function beginLayout(
   { dataDirectory, shards, replicaTags, sidecarSign }: StorageOptions,
   { disk, clock, random, logger, hive }: StorageDependencies,
-): ReturnType<typeof openLayout> {
+): ReturnType<typeof openLayout> & Readonly<{ running: RunningLayout }> {
   const ownDirectory = `${dataDirectory}/promhive`
   refuseNewerFormats(disk, ownDirectory)
-  const isNew = !disk.exists(`${ownDirectory}/layout.json`)
+  const isNew = !hasLayout(disk, dataDirectory)
   // A restored backup has a folder origin/ that describes its storage. This moves it into promhive/
   if (isNew) takeOrigin(disk, dataDirectory, dataDirectory)
   noteStart({ disk, dataDirectory }, clock.nowMs(), logger)
@@ -360,8 +377,8 @@ function beginLayout(
     salt: hive !== undefined ? undefined : needsSalt ? randomId(random) : found.layout.salt,
   }
   if (sidecarSign !== undefined) reportSidecar(sidecarSign, known, logger)
-  // The newest version locks out older releases, which cannot read the replica tags of HA pairs
-  const layout = replicaTags === true ? { ...known, version: layoutVersion } : known
+  // This version locks out older releases, which cannot read the replica tags of HA pairs
+  const layout = replicaTags === true ? { ...known, version: Math.max(known.version, layoutVersion) } : known
   if (hive !== undefined && layout.shards !== shards)
     throw new PromhiveError(
       'CONFIG_INVALID',
@@ -377,7 +394,7 @@ function beginLayout(
   // The file is written only if it changes. After a crash, it already says `clean: false`. `needs` names the oldest
   // release that can read the directory
   const isCurrent =
-    layout.needs === neededVersion &&
+    layout.needs === neededFor(layout) &&
     layout.version === found.layout.version &&
     disk.exists(`${ownDirectory}/layout.json`)
   try {
@@ -389,26 +406,25 @@ function beginLayout(
       throw thrown
     logger.error({ err: thrown.message }, 'The disk is full: starting, but samples may not be stored')
   }
-  return { ...found, layout }
+
+  const running = new RunningLayout(dataDirectory, layout, { disk, logger })
+  running.matchBlocks()
+  void hive?.whenSplit.then(() => running.markSplit())
+  return { ...found, layout, running }
 }
 
-/** Locks older releases out once the hive splits shards. Returns a getter for the current version of the layout. */
-function raiseVersionAtSplit(
+/** Takes back the snapshots that an earlier start has renamed, because it could not read them. */
+async function recoverSetAside(
+  options: StorageOptions,
+  { disk, clock, logger, hive }: StorageDependencies,
   layout: Layout,
-  ownDirectory: string,
-  { disk, logger, hive }: StorageDependencies,
-): () => Layout['version'] {
-  let { version } = layout
-  void hive?.whenSplit.then(() => {
-    if (version === layoutVersion) return
-    version = layoutVersion
-    try {
-      writeLayout(disk, ownDirectory, { ...layout, version, clean: false })
-    } catch (thrown) {
-      logger.warn({ err: messageOf(thrown) }, 'Cannot mark the data directory as one that older releases must not open')
-    }
-  })
-  return () => version
+  ownLog: Promise<EmbeddedLog> | null,
+): Promise<void> {
+  const shards = Array.from({ length: layout.shards }, (_, id) => id).filter(
+    (id) => setAsideNames(disk, options.dataDirectory, id).length > 0,
+  )
+  if (shards.length > 0)
+    await recoverSnapshots(options, shards, { disk, clock, logger, log: await ownLog, hive: hive?.id })
 }
 
 /** Creates the part that shrinks heads. It opens each shard in a temporary worker, without contact with the hive. */

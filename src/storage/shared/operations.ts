@@ -24,6 +24,7 @@ import type {
   ResponsePiece,
   StageResponse,
 } from './query-protocol.ts'
+import type { ConversionHold, ConversionState } from './conversion.ts'
 import type { DecisionRange } from './decisions.ts'
 import type { InheritedState } from './inherited-state.ts'
 import type { Gaps } from './gaps.ts'
@@ -263,6 +264,12 @@ export const operations = {
    * to know.
    */
   maintain: operation<null, MaintainResponse>('maintain'),
+  /** Why a block cannot become a dense one now; null if it can, or if the worker does not manage it. */
+  conversionHold: operation<Readonly<{ ulid: string }>, ConversionHold | null>('conversionHold'),
+  /** Begins to convert a block to a dense one, if the worker manages it. */
+  startConversion: operation<Readonly<{ ulid: string }>, null>('startConversion'),
+  /** What has become of the last `startConversion`. */
+  conversionState: operation<null, ConversionState>('conversionState'),
   /** The disk space of each of the worker's shards. */
   replicaSizes: operation<null, readonly ReplicaSize[]>('replicaSizes'),
   /** Writes extra copies of the blocks, merged into one per window, for tools that reject overlapping blocks. */

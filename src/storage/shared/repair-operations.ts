@@ -15,7 +15,14 @@ import type {
 import { operation, type RangeRequest } from './operations.ts'
 
 /** Asks for the samples of a shard within `span`, as a block in `directory`. */
-export type Extraction = Readonly<{ shard: number; modulus: number; span: TimeSpan; directory: string }>
+export type Extraction = Readonly<{
+  shard: number
+  modulus: number
+  span: TimeSpan
+  directory: string
+  /** Whether all members can read dense blocks. Default: false. */
+  mayBeDense?: boolean
+}>
 /**
  * An extracted block that repairs the loss `id`. `path` is null if the source has no samples. `rest` is the range that
  * the source may lack too.

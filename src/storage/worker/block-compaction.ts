@@ -3,7 +3,7 @@
 // together (src/retention/maintenance.ts).
 import type { Logger } from '../../base/logger.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { stepsWhile, type Steps } from '../../base/steps.ts'
+import type { Steps } from '../../base/steps.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { keepingReserve, lacksRoom } from '../../ports/disk-reserve.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -11,6 +11,7 @@ import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { compactBlocks, type SeriesFilter } from '../../tsdb/compact/merge.ts'
 import { blockGroups, blockRanges, planCompaction } from '../../tsdb/compact/plan.ts'
 import { writeWholeBlocks, type WholeBlockPlan } from '../../tsdb/compact/whole-blocks.ts'
+import { BlockConversion } from './block-conversion.ts'
 import type { BlockDeletions } from './block-deletions.ts'
 import type { BlockMetrics } from './block-metrics.ts'
 import { isForeign, overlap } from './block-owners.ts'
@@ -42,6 +43,7 @@ export type BlockCompactionDependencies = Readonly<{
 
 export class BlockCompaction {
   readonly #deps: BlockCompactionDependencies
+  readonly conversion: BlockConversion
   options: BlockOptions
   /**
    * Shards whose split a crash would undo. Their blocks must keep the child's series, so that the split can be
@@ -53,6 +55,7 @@ export class BlockCompaction {
 
   constructor(deps: BlockCompactionDependencies) {
     this.#deps = deps
+    this.conversion = new BlockConversion({ ...deps, awaitsImport: (block) => this.#awaitsImport(block) })
     this.options = deps.setup.blocks
   }
 
@@ -130,7 +133,6 @@ export class BlockCompaction {
       'blocks of different shards or generations are merged',
     )
     assert(plan.length === 1 || !plan.some(({ isDamaged }) => isDamaged), 'a damaged block is merged with others')
-    const tombstones = plan.map((block) => block.tombstones)
     const { disk, setup } = this.#deps
     const merging = compactBlocks(
       disk,
@@ -143,14 +145,9 @@ export class BlockCompaction {
     )
     const steps =
       cause === 'ordered' ? merging : keepingReserve(disk, setup.dataDirectory, this.#bytesOf(plan), merging)
-    const wasDamaged = plan.map((block) => block.isDamaged)
-    const isUnchanged = (block: BlockReader, i: number): boolean =>
-      this.#deps.blocks.get(block.meta.ulid) === block &&
-      block.tombstones === tombstones[i] &&
-      block.isDamaged === wasDamaged[i]
     this.#deps.metrics.writing++
     try {
-      const made = yield* stepsWhile(steps, () => plan.every(isUnchanged))
+      const made = yield* this.#deps.blocks.whileUnchanged(plan, steps)
       if (made === null) return 'changed'
       const { value: meta } = made
       if (meta !== null) this.#deps.blocks.addWritten(meta.ulid)

@@ -4,7 +4,7 @@
 import { byPrecedence, isPartOfWindow, type BlockMeta } from '../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import type { Shard } from './shard.ts'
-import { ulidFrom } from '../../tsdb/block/ulid.ts'
+import { blockKey } from '../../tsdb/block/key.ts'
 
 /** The end of the newest window that a shard has completely written to a block. */
 export function cutUntil(blocks: Iterable<BlockReader>, shard: number): number {
@@ -24,15 +24,10 @@ export function isForeign({ shard }: BlockMeta): boolean {
   return shard === null
 }
 
-/**
- * See `ForeignBlock.key`. The sources do not identify a block, because all parts of a split one have the same. Nor does
- * the name alone, because all servers name their blocks after their windows.
- */
+/** See `ForeignBlock.key`. */
 export function importKey(meta: BlockMeta): string {
-  const { ulid, minTime, maxTime, stats } = meta
   let key = importKeys.get(meta)
-  if (key === undefined)
-    importKeys.set(meta, (key = ulidFrom(maxTime, `${minTime} ${ulid} ${stats.numSeries} ${stats.numSamples}`)))
+  if (key === undefined) importKeys.set(meta, (key = blockKey(meta)))
   return key
 }
 /** Each query needs the keys. */

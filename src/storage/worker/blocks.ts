@@ -12,12 +12,14 @@ import type { Logger } from '../../base/logger.ts'
 import { cacheBytes, memoryBudget } from '../../base/memory/memory-budget.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { stepsWhile, type Steps } from '../../base/steps.ts'
 import { utf8Text } from '../../base/bytes.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { canLink, deleteBlock, setAsideBlock, visitBlocks } from '../../tsdb/block/directory.ts'
 import {
   encodeMeta,
+  isDense,
   isOfOtherStorage,
   isOfStaleSeries,
   readMeta,
@@ -145,6 +147,17 @@ export class WorkerBlocks {
     return this.#blocks.get(block.meta.ulid) === block || this.#foreign.blocks().some((other) => other === block)
   }
 
+  /** Runs steps that rewrite blocks. Cancels them, and returns null, if one is closed or gets tombstones or damage. */
+  whileUnchanged<T>(blocks: readonly BlockReader[], steps: Steps<T>): Steps<Readonly<{ value: T }> | null> {
+    const before = blocks.map((block) => ({ block, tombstones: block.tombstones, isDamaged: block.isDamaged }))
+    return stepsWhile(steps, () =>
+      before.every(
+        ({ block, tombstones, isDamaged }) =>
+          this.get(block.meta.ulid) === block && block.tombstones === tombstones && block.isDamaged === isDamaged,
+      ),
+    )
+  }
+
   /** The blocks that a shard has cut. Foreign blocks count as those of shard 0, here and wherever `shardOf` is used. */
   *of(shard: number): Generator<BlockReader> {
     for (const block of this.#blocks.values()) if (shardOf(block.meta) === shard) yield block
@@ -243,7 +256,12 @@ export class WorkerBlocks {
       const others = [...this.of(shardOf(block.meta))].filter(
         (one) => one !== block && overlaps(spanOf(one.meta), spanOf(block.meta)),
       )
-      return Math.max(0, block.sizeBytes - others.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))
+      // The samples of a dense block take more space in a plain one
+      const duplicateBytes = ({ meta, sizeBytes }: BlockReader): number =>
+        isDense(meta) && !isDense(block.meta)
+          ? Math.ceil((block.sizeBytes * meta.stats.numSamples) / block.meta.stats.numSamples)
+          : sizeBytes
+      return Math.max(0, block.sizeBytes - others.reduce((sum, other) => sum + duplicateBytes(other), 0))
     }
 
     const owner = this.ownerOfWide(block)

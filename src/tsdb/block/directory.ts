@@ -133,6 +133,11 @@ export function sweepBlockFiles(disk: Disk, directory: string): void {
   }
 }
 
+/** Whether chunks of a block also have a name elsewhere, so that removing the block would not free their space. */
+export function hasOtherLinks(disk: Disk, block: string): boolean {
+  return listNumbered(disk, `${block}/chunks`).some((name) => (disk.stat(`${block}/chunks/${name}`).links ?? 1) > 1)
+}
+
 /** False for a block that is known to be damaged, and lacks a file that `linkBlock` needs. */
 export function canLink(disk: Disk, block: BlockReader): boolean {
   return !block.isDamaged || ['index', 'meta.json'].every((name) => disk.exists(`${block.path}/${name}`))

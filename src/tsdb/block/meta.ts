@@ -5,6 +5,8 @@
 // `check` is a CRC32C of the members that version 0.1.0 knows, and only of these, so that a member that is added later
 // does not look like damage to older versions. A hive adds its identity as `hive`, with the checksum `hiveCheck`.
 // A file that another program has written again lacks the key, and is not checked.
+//
+// A dense block also has `"promhiveFormat": "dense"`, which must agree with the version of its index.
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -48,6 +50,9 @@ export type BlockCompaction = Readonly<{
   hints: readonly string[]
 }>
 
+/** Prometheus can read a plain block. A dense one may have chunks in Promhive's own encoding (../chunks/dense/). */
+export type BlockFormat = 'plain' | 'dense'
+
 /** Samples have times in [minTime, maxTime), ms. */
 export type BlockMeta = Readonly<{
   ulid: string
@@ -61,8 +66,19 @@ export type BlockMeta = Readonly<{
    * release 0.3.
    */
   shard: BlockShard | null
+  /** Missing in a plain block. */
+  format?: 'dense' | undefined
 }>
 export type BlockShard = Readonly<{ shard: number; generation: number; hive?: string | undefined }>
+
+export function isDense({ format }: Pick<BlockMeta, 'format'>): boolean {
+  return format === 'dense'
+}
+
+/** The format of a block that is made from these. One dense block decides, because its samples would grow again. */
+export function mergedFormat(blocks: readonly Readonly<{ meta: BlockMeta }>[]): BlockFormat {
+  return blocks.some(({ meta }) => isDense(meta)) ? 'dense' : 'plain'
+}
 
 /**
  * Whether a node of this hive finds a block of a shard that is not one of the hive's. Always false on a single server.
@@ -143,6 +159,8 @@ const metaShape = object({
     hints: withDefault(list(text), []),
   }),
   version: (value, path) => (value === 1 ? 1 : fail(path, `${JSON.stringify(value)} is not supported`)),
+  promhiveFormat: (value, path): BlockMeta['format'] =>
+    value === undefined || value === 'dense' ? value : fail(path, `${JSON.stringify(value)} is not supported`),
   promhive: withDefault<(BlockShard & { check: number; hiveCheck: number | undefined }) | undefined>(
     object({
       shard: count,
@@ -158,12 +176,13 @@ const metaShape = object({
 /** Uses tabs and the key order of Prometheus. Omits counts that are zero, flags that are false, and empty lists. */
 export function encodeMeta(meta: BlockMeta): Uint8Array {
   const plain = withoutDefaults(meta)
-  if (meta.shard === null) return utf8Bytes(JSON.stringify(plain, null, '\t'))
+  const common = { ...plain, promhiveFormat: meta.format }
+  if (meta.shard === null) return utf8Bytes(JSON.stringify(common, null, '\t'))
   const check = checkOf(plain, meta.shard)
   const { hive } = meta.shard
   return utf8Bytes(
     JSON.stringify(
-      { ...plain, promhive: { ...shardOf(meta.shard), check, hive, hiveCheck: hiveCheckOf(hive) } },
+      { ...common, promhive: { ...shardOf(meta.shard), check, hive, hiveCheck: hiveCheckOf(hive) } },
       null,
       '\t',
     ),
@@ -221,7 +240,8 @@ export function readMeta(disk: Disk, block: string): BlockMeta {
   } catch (thrown) {
     throw corrupt(path, 0, messageOf(thrown), thrown)
   }
-  const { promhive, version: _, ...rest } = checked
+  const { promhive, promhiveFormat: format, version: _, ...standard } = checked
+  const rest = { ...standard, ...(format !== undefined && { format }) }
   if (rest.maxTime < rest.minTime) throw corrupt(path, 0, `maxTime ${rest.maxTime} is before minTime ${rest.minTime}`)
   // A flipped bit in the key would switch off the checksum, and make the block a foreign one
   if (promhive === undefined && /"generation": \d+,\s+"check": /.test(utf8Text(bytes)))

@@ -29,7 +29,7 @@ import type { ChunkData } from '../chunks/encode.ts'
 import { ChunkSegmentsReader } from './chunk-segments.ts'
 import { corrupt, damagedFileOf } from './corrupt.ts'
 import { covers, type Interval, overlapsAny } from './intervals.ts'
-import { type BlockMeta, metaFile, readMeta, writeMeta } from './meta.ts'
+import { type BlockMeta, isDense, metaFile, readMeta, writeMeta } from './meta.ts'
 import { type PageCache, PagedFile } from './pages.ts'
 import type { SummaryTable } from './summary-cache.ts'
 import { readTombstones, type Tombstones, writeTombstones } from './tombstones.ts'
@@ -81,6 +81,8 @@ export class BlockReader implements SeriesSource {
     this.#indexFile = new PagedFile(disk, cache, `${path}/index`)
     try {
       this.index = new IndexReader(this.#indexFile)
+      if (this.index.isOfDenseBlock !== isDense(this.#meta))
+        throw corrupt(`${path}/index`, 4, 'its version does not match the format in meta.json')
       this.#postings = new KnownPostings(this.index)
       this.chunks = new ChunkSegmentsReader(disk, cache, `${path}/chunks`, foreignEncoding)
     } catch (thrown) {

@@ -6,10 +6,12 @@ import { finishSteps, type Steps } from '../../base/steps.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { holdsFloats, sampleCount } from '../chunks/decode.ts'
+import { inDenseEncoding, inPrometheusEncodings } from '../chunks/dense/convert.ts'
+import { denseIndexVersion, indexVersion } from '../index/format.ts'
 import { type ChunkPlace, IndexWriter } from '../index/writer.ts'
 import type { ChunkData } from '../chunks/encode.ts'
 import { ChunkSegmentsWriter, segmentBytesDefault } from './chunk-segments.ts'
-import { type BlockCompaction, type BlockMeta, type BlockShard, writeMeta } from './meta.ts'
+import { type BlockCompaction, type BlockFormat, type BlockMeta, type BlockShard, writeMeta } from './meta.ts'
 import { Tombstones, writeTombstones } from './tombstones.ts'
 
 export const creationSuffix = '.tmp-for-creation'
@@ -27,6 +29,7 @@ export class BlockWriter {
   readonly #disk: Disk
   readonly #parent: string
   readonly #directory: string
+  readonly #format: BlockFormat
   readonly #index: IndexWriter
   readonly #chunks: ChunkSegmentsWriter
   #floats = 0
@@ -35,10 +38,17 @@ export class BlockWriter {
   #chunkCount = 0
   #done = false
 
-  constructor(disk: Disk, parent: string, ulid: string, segmentBytesMax = segmentBytesDefault) {
+  constructor(
+    disk: Disk,
+    parent: string,
+    ulid: string,
+    segmentBytesMax = segmentBytesDefault,
+    format: BlockFormat = 'plain',
+  ) {
     this.ulid = ulid
     this.#disk = disk
     this.#parent = parent
+    this.#format = format
     this.#directory = `${parent}/${ulid}${creationSuffix}`
     disk.remove(this.#directory)
     disk.makeDirectory(this.#directory)
@@ -48,11 +58,12 @@ export class BlockWriter {
 
   /**
    * Adds a series; series must be sorted by labels. Its chunks must be sorted by time, must not overlap, and must not
-   * be empty. A series without chunks is ignored.
+   * be empty. A series without chunks is ignored. Floats are converted to the block's format.
    */
-  add(labels: Labels, chunks: readonly ChunkData[]): void {
+  add(labels: Labels, given: readonly ChunkData[]): void {
     assert(!this.#done, 'block is finished')
-    if (chunks.length === 0) return
+    if (given.length === 0) return
+    const chunks = this.#format === 'dense' ? inDenseEncoding(given) : inPrometheusEncodings(given)
     const places: ChunkPlace[] = []
     for (const { encoding, minTime, maxTime, bytes } of chunks) {
       places.push({ minTime, maxTime, ref: this.#chunks.add(encoding, bytes) })
@@ -73,8 +84,9 @@ export class BlockWriter {
   /**
    * Writes the remaining files, makes the block durable, and gives it its name. Returns null, and leaves no block, if
    * no series was added. After an error, call `abort`.
+   * @param check reads the complete block before it gets its name, and throws to prevent that.
    */
-  *finishing(describe: () => BlockDescriptionToWrite): Steps<BlockMeta | null> {
+  *finishing(describe: () => BlockDescriptionToWrite, check?: (path: string) => Steps): Steps<BlockMeta | null> {
     this.#done = true
     if (this.#series === 0) {
       this.abort()
@@ -82,11 +94,16 @@ export class BlockWriter {
     }
     yield* this.#chunks.finish()
     yield
-    yield* this.#index.finish()
+    yield* this.#index.finish(this.#format === 'dense' ? denseIndexVersion : indexVersion)
     yield
+    const { minTime, maxTime, compaction, shard } = describe()
     const meta: BlockMeta = {
       ulid: this.ulid,
-      ...describe(),
+      minTime,
+      maxTime,
+      compaction,
+      shard,
+      ...(this.#format === 'dense' && { format: 'dense' }),
       stats: {
         numSamples: this.#floats + this.#histograms,
         numFloatSamples: this.#floats,
@@ -98,6 +115,8 @@ export class BlockWriter {
     }
     writeMeta(this.#disk, this.#directory, meta)
     writeTombstones(this.#disk, this.#directory, new Tombstones())
+    if (check !== undefined) yield* check(this.#directory)
+
     const place = `${this.#parent}/${this.ulid}`
     this.#disk.remove(place)
     this.#disk.rename(this.#directory, place)

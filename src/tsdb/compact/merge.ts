@@ -8,17 +8,15 @@ import type { Disk } from '../../ports/disk.ts'
 import type { Interval } from '../block/intervals.ts'
 import { segmentBytesDefault } from '../block/chunk-segments.ts'
 import { damagedFileOf, decodeAt } from '../block/corrupt.ts'
-import { byPrecedence, type BlockMeta, type BlockShard } from '../block/meta.ts'
+import { byPrecedence, mergedFormat, type BlockMeta, type BlockShard } from '../block/meta.ts'
 import type { BlockReader } from '../block/reader.ts'
 import { compactedUlid } from '../block/ulid.ts'
-import { BlockWriter } from '../block/writer.ts'
+import type { BlockDescriptionToWrite } from '../block/writer.ts'
 import type { ChunkData } from '../chunks/encode.ts'
 import { joinChunks, type FloatEncoding } from '../chunks/join.ts'
 import { mergeChunks, withoutDeleted } from './merge-chunks.ts'
 import { mergedDescription } from './plan.ts'
-
-/** Number of series written between two pauses. A step is so short that queries of the same worker do not notice it. */
-const seriesPerStep = 64
+import { writeReplacement, type SeriesChunks } from './replacement.ts'
 
 /** Makes a compaction leave out the series that a split has given to other shards. `shard` is that of the new block. */
 export type SeriesFilter = Readonly<{ shard: BlockShard; keeps: (labels: Labels) => boolean }>
@@ -49,23 +47,25 @@ export function* compactBlocks(
     description.maxTime,
     metas.map((meta) => `${meta.ulid}+${meta.stats.numTombstones}${filtered}`),
   )
-  const writer = new BlockWriter(disk, parent, ulid, segmentBytesMax)
-  let finished = false
+  const winning = sorted.toSorted((a, b) => byPrecedence(a.meta, b.meta))
+  const format = mergedFormat(blocks)
+  const series = function* (): Generator<SeriesChunks> {
+    for (const { labels, chunks } of mergedSeries(winning, description.minTime, description.maxTime, filter?.keeps))
+      // The dense encoding joins chunks itself
+      yield {
+        labels,
+        chunks: format === 'dense' ? chunks : joinChunks(chunks, undefined, false, floats, joinedBytesMax),
+      }
+  }
+  // Sources stand for samples, for example in what counts as uploaded. The rest of a damaged block must not claim to
+  // have them all
+  const describe = (): BlockDescriptionToWrite =>
+    sorted.some(({ isDamaged }) => isDamaged)
+      ? { ...description, compaction: { ...description.compaction, sources: [ulid] } }
+      : description
+
   try {
-    let series = 0
-    const winning = sorted.toSorted((a, b) => byPrecedence(a.meta, b.meta))
-    for (const { labels, chunks } of mergedSeries(winning, description.minTime, description.maxTime)) {
-      if (filter?.keeps(labels) !== false)
-        writer.add(labels, joinChunks(chunks, undefined, false, floats, joinedBytesMax))
-      if (++series % seriesPerStep === 0) yield
-    }
-    // Sources stand for samples, for example in what counts as uploaded. The rest of a damaged block must not claim to
-    // have them all
-    const compaction = sorted.some(({ isDamaged }) => isDamaged)
-      ? { ...description.compaction, sources: [ulid] }
-      : description.compaction
-    const meta = yield* writer.finishing(() => ({ ...description, compaction }))
-    finished = true
+    const meta = yield* writeReplacement(disk, parent, { ulid, format, segmentBytesMax, series, describe })
     if (meta === null) {
       for (const block of sorted)
         block.rewriteMeta({ ...block.meta, compaction: { ...block.meta.compaction, deletable: true } })
@@ -85,8 +85,6 @@ export function* compactBlocks(
       { blocks: names },
       thrown,
     )
-  } finally {
-    if (!finished) writer.abort()
   }
 }
 

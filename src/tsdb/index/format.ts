@@ -16,6 +16,11 @@ export const tocBytes = 6 * 8 + 4
 export const seriesAlign = 16
 /** The version that is written. Versions 1 and 3 can be read as well. */
 export const indexVersion = 2
+/**
+ * The index of a dense block is that of version 2 under this number. Prometheus refuses to start on an index that it
+ * does not know, whereas it would skip a block with an unknown meta.json, and answer queries without its samples.
+ */
+export const denseIndexVersion = 100
 
 export type Toc = Readonly<{
   symbols: number

@@ -9,7 +9,15 @@ import type { Labels } from '../../model/labels.ts'
 import { corrupt } from '../block/corrupt.ts'
 import { Cursor } from '../block/cursor.ts'
 import type { PagedFile } from '../block/pages.ts'
-import { indexHeaderBytes, indexMagic, seriesAlign, tocBytes, type Toc } from './format.ts'
+import {
+  denseIndexVersion,
+  indexHeaderBytes,
+  indexMagic,
+  indexVersion,
+  seriesAlign,
+  tocBytes,
+  type Toc,
+} from './format.ts'
 import type { IdList, LabelIds } from '../../model/label-ids.ts'
 import { PostingsTable } from './postings-table.ts'
 import { Symbols } from './symbols.ts'
@@ -52,6 +60,7 @@ const sharedCursor = new Cursor()
 
 export class IndexReader {
   readonly version: number
+  readonly isOfDenseBlock: boolean
   readonly toc: Toc
   readonly #file: PagedFile
   #symbols: Symbols | null = null
@@ -66,7 +75,8 @@ export class IndexReader {
     sharedCursor.reset(header, path, 0)
     const magic = sharedCursor.u32be()
     if (magic !== indexMagic) throw corrupt(path, 0, `magic is 0x${magic.toString(16)}`)
-    this.version = header[4]!
+    this.isOfDenseBlock = header[4] === denseIndexVersion
+    this.version = this.isOfDenseBlock ? indexVersion : header[4]!
     if (this.version < 1 || this.version > 3) throw corrupt(path, 4, `index version ${this.version} is not supported`)
     this.toc = this.#readToc()
   }

@@ -91,14 +91,14 @@ export class IndexWriter {
   }
 
   /** Writes the file and makes it durable. Throws STORAGE_FULL, TOO_LARGE. */
-  *finish(): Steps {
+  *finish(version = indexVersion): Steps {
     const ranks = yield* this.#symbols.sort()
     const symbols = this.#symbols.sorted
     const file = new FileWriter(this.#disk, this.#path)
     this.#file = file
     const header = new ByteWriter()
     header.u32be(indexMagic)
-    header.u8(indexVersion)
+    header.u8(version)
     file.raw(header.written())
 
     const symbolsAt = file.position

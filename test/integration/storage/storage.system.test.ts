@@ -11,7 +11,7 @@ import { nodeDisk } from '../../../src/ports/node/disk.ts'
 import { nodeRandom } from '../../../src/ports/node/random.ts'
 import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
 import { operations } from '../../../src/storage/shared/operations.ts'
-import { layoutVersion } from '../../../src/data-directory/newer-formats.ts'
+import { denseLayout } from '../../../src/data-directory/newer-formats.ts'
 import { OwnHead } from '../../../src/cli/tool/tsdb/head.ts'
 import { openStorage, type Storage } from '../../../src/server/storage/storage.ts'
 import { variants } from '../../support/long-tests.ts'
@@ -170,7 +170,7 @@ describe('storage of one machine', () => {
     const version = (value) => (bytes) => void bytes.fill(1, 8, 20).writeUInt32LE(value, 4)
     const json = (value) => () => Buffer.from(JSON.stringify(value))
     const rows = [
-      [join(own, 'layout.json'), json({ version: layoutVersion + 1, needs: '0.3.0', parts: 3 }), 'Start Promhive 0.3.0 or newer; nothing was changed'],
+      [join(own, 'layout.json'), json({ version: denseLayout.version + 1, needs: '0.3.0', parts: 3 }), 'Start Promhive 0.3.0 or newer; nothing was changed'],
       [find('snapshot-'), version(4), 'it has version 4 of its format, and this program reads 3. Start the Promhive that wrote it, or a newer one'],
       [find('.log'), version(3), 'has version 3'],
       [join(own, 'takeover.json'), json({ version: 3 }), 'has version 3'],

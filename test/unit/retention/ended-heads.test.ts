@@ -2,6 +2,7 @@ import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { EndedHeads } from '../../../src/retention/ended-heads.ts'
+import { DenseConversion } from '../../../src/retention/dense-conversion.ts'
 import { Maintenance } from '../../../src/retention/maintenance.ts'
 import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
 import { writeBlock } from '../../support/tsdb/blocks.ts'
@@ -81,7 +82,15 @@ it('a copy has the samples that a shard has cut after its blocks were listed', a
   }
   const options = { dataDirectory: '/data', chunkRangeMs: 120 * minute, wholeBlocksDirectory: '/waiting' }
   const clock = { nowMs: () => 1000 * minute, monotonicMs: () => 0 }
-  const maintenance = new Maintenance({ options, disk, clock, workers, logFiles: { size: () => ({ bytes: 0 }) } })
+  const conversion = new DenseConversion({ options })
+  const maintenance = new Maintenance({
+    options,
+    disk,
+    clock,
+    workers,
+    conversion,
+    logFiles: { size: () => ({ bytes: 0 }) },
+  })
   const settings = {
     blocks: { retentionMs: 0, retentionBytes: 0, retentionPercentage: 0 },
     staleSeriesCompactionThreshold: 0,

@@ -5,6 +5,7 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { promisesOnly, simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { DenseConversion } from '../../../src/retention/dense-conversion.ts'
 import { Maintenance } from '../../../src/retention/maintenance.ts'
 import { importKey } from '../../../src/storage/worker/block-owners.ts'
 import { newCompaction, noStats } from '../../../src/tsdb/block/meta.ts'
@@ -67,6 +68,7 @@ function storage({ hive, shipping = null, copies = '', losses = [], logBytes = 0
     },
     appender: { shards: 1, cutStaleSeries: (isChosen) => request({ name: 'cutStaleSeries' }, [0, 1].filter(isChosen)) },
     logFiles: { size: () => ({ bytes: logBytes }) },
+    conversion: new DenseConversion({ options: {} }),
     hive: hive && {
       isClockDoubted: false,
       importsBlocks: false,

@@ -6,7 +6,7 @@ import { modulusOf, shardOfHash } from '../../../../protocols/bus/shard-numbers.
 import type { Steps } from '../../../base/steps.ts'
 import type { ShardId } from '../../../model/ids.ts'
 import { keepingReserve } from '../../../ports/disk-reserve.ts'
-import { newCompaction } from '../../../tsdb/block/meta.ts'
+import { mergedFormat, newCompaction } from '../../../tsdb/block/meta.ts'
 import { PageCache } from '../../../tsdb/block/pages.ts'
 import { BlockReader } from '../../../tsdb/block/reader.ts'
 import { BlockWriter } from '../../../tsdb/block/writer.ts'
@@ -94,7 +94,7 @@ function* mergedBytes(
   }))
   const { ulid, ...first } = parts[0]!
   const description = parts.length === 1 ? first : mergedDescription(parts)
-  const writer = new BlockWriter(ports.disk, directory, ulid, setup.blockSegmentBytesMax)
+  const writer = new BlockWriter(ports.disk, directory, ulid, setup.blockSegmentBytesMax, mergedFormat(blocks))
   try {
     let series = 0
     for (const { labels, chunks } of mergedSeries(

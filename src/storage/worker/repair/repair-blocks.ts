@@ -8,16 +8,24 @@ import { stepsWhile, type Steps } from '../../../base/steps.ts'
 import type { Labels } from '../../../model/labels.ts'
 import { keepingReserve } from '../../../ports/disk-reserve.ts'
 import { linkBlock } from '../../../tsdb/block/directory.ts'
-import { blockHints, byPrecedence, newCompaction, repairHint, writeMeta } from '../../../tsdb/block/meta.ts'
+import {
+  blockHints,
+  byPrecedence,
+  mergedFormat,
+  newCompaction,
+  repairHint,
+  writeMeta,
+  type BlockFormat,
+} from '../../../tsdb/block/meta.ts'
 import { PageCache } from '../../../tsdb/block/pages.ts'
 import { blockNames } from '../../../tsdb/block/directory.ts'
 import { BlockReader } from '../../../tsdb/block/reader.ts'
 import { Tombstones, writeTombstones } from '../../../tsdb/block/tombstones.ts'
 import { derivedUlid, lateBlockUlid } from '../../../tsdb/block/ulid.ts'
 import { verifyBlock } from '../../../tsdb/block/verify.ts'
-import { BlockWriter } from '../../../tsdb/block/writer.ts'
 import { sampleCount } from '../../../tsdb/chunks/decode.ts'
 import { mergedSeries } from '../../../tsdb/compact/merge.ts'
+import { writeReplacement } from '../../../tsdb/compact/replacement.ts'
 import { overlaps, spanOf } from '../../shared/losses.ts'
 import type { StoredLoss } from '../../shared/manifest-file.ts'
 import type { Extraction, Installation } from '../../shared/repair-operations.ts'
@@ -207,12 +215,13 @@ export function isImportedWhole(blocks: readonly BlockReader[], modulus: number)
 function* linkSteps(
   { ports: { disk } }: WorkerState,
   blocks: readonly BlockReader[],
-  { shard, modulus, span, directory }: Extraction,
+  request: Extraction,
   name?: string,
 ): Steps<boolean> {
-  if (!isImportedWhole(blocks, modulus)) return false
+  const { shard, modulus, span, directory } = request
+  if (!isImportedWhole(blocks, modulus) || extractedFormat(blocks, request) !== mergedFormat(blocks)) return false
   const { path, meta } = blocks[0]!
-  const { minTime, maxTime, stats } = meta
+  const { minTime, maxTime, stats, format } = meta
   if (span.startMs > minTime || span.endMs < maxTime - 1) return false
 
   yield* verifyBlock(disk, path)
@@ -236,10 +245,15 @@ function* linkSteps(
     minTime,
     maxTime,
     stats,
+    format,
     compaction: newCompaction(ulid),
     shard: { shard, generation: 1 },
   })
   return true
+}
+
+function extractedFormat(blocks: readonly BlockReader[], { mayBeDense = false }: Extraction): BlockFormat {
+  return mayBeDense ? mergedFormat(blocks) : 'plain'
 }
 
 /** Like `writeSteps`, but throws STORAGE_FULL instead of using the disk's reserve. */
@@ -263,18 +277,12 @@ function* writeSteps(state: WorkerState, blocks: readonly BlockReader[], request
   const minTime = Math.max(span.startMs, smallest(blocks.map(({ meta }) => meta.minTime)))
   const maxTime = span.endMs + 1
   const ulid = name ?? lateBlockUlid(shard, minTime, maxTime, 0)
-  const writer = new BlockWriter(ports.disk, directory, ulid, setup.blockSegmentBytesMax)
-  let isFinished = false
-  try {
-    let series = 0
-    for (const { labels, chunks } of mergedSeries(blocks, minTime, maxTime, seriesOf(state, { id: shard, modulus }))) {
-      writer.add(labels, chunks)
-      if (++series % seriesPerStep === 0) yield
-    }
-    const generation = modulus > setup.shardsTotal ? modulus : 1
-    yield* writer.finishing(() => ({ minTime, maxTime, compaction: newCompaction(ulid), shard: { shard, generation } }))
-    isFinished = true
-  } finally {
-    if (!isFinished) writer.abort()
-  }
+  const generation = modulus > setup.shardsTotal ? modulus : 1
+  yield* writeReplacement(ports.disk, directory, {
+    ulid,
+    format: extractedFormat(blocks, request),
+    segmentBytesMax: setup.blockSegmentBytesMax,
+    series: () => mergedSeries(blocks, minTime, maxTime, seriesOf(state, { id: shard, modulus })),
+    describe: () => ({ minTime, maxTime, compaction: newCompaction(ulid), shard: { shard, generation } }),
+  })
 }

@@ -1,0 +1,33 @@
+// Marks a directory with dense blocks by the version in its layout.json. Older releases then refuse to start; otherwise
+// they would take these blocks for damaged ones. An open storage marks its own directory (running-layout.ts).
+import { utf8Bytes } from '../base/bytes.ts'
+import { ifUsable } from '../base/file-errors.ts'
+import { makeDurableDirectory, replaceFile, type Disk } from '../ports/disk.ts'
+import { blockNames } from '../tsdb/block/directory.ts'
+import { isDense, readMeta } from '../tsdb/block/meta.ts'
+import { hasLayout, layoutStub, readLayout, writeLayout } from './layout.ts'
+import { denseLayout, layoutVersion } from './newer-formats.ts'
+
+export function hasDenseBlocks(disk: Disk, directory: string): boolean {
+  return blockNames(disk, directory).some((name) => ifUsable(() => isDense(readMeta(disk, `${directory}/${name}`))))
+}
+
+/** Marks a snapshot, or a data directory that is not in use. */
+export function markDense(disk: Disk, directory: string): void {
+  const own = `${directory}/promhive`
+  const layout = readLayout(disk, `${own}/layout.json`)
+  if (typeof layout !== 'string') return writeLayout(disk, own, { ...layout, version: denseLayout.version })
+
+  makeDurableDirectory(disk, own)
+  replaceFile(disk, `${own}/layout.json`, utf8Bytes(layoutStub))
+}
+
+/** Undoes `markDense`, once the last dense block is gone. */
+export function unmarkDense(disk: Disk, directory: string): void {
+  const own = `${directory}/promhive`
+  if (!hasLayout(disk, directory)) return disk.remove(`${own}/layout.json`)
+
+  const layout = readLayout(disk, `${own}/layout.json`)
+  if (typeof layout !== 'string' && layout.version === denseLayout.version)
+    writeLayout(disk, own, { ...layout, version: layoutVersion })
+}

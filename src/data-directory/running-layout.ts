@@ -1,0 +1,65 @@
+// The layout.json of an open storage. Its version rises only when the storage begins to use a newer format, so that
+// older releases can open the directory until then.
+import { messageOf } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+import type { Disk } from '../ports/disk.ts'
+import { hasDenseBlocks } from './dense-mark.ts'
+import { writeLayout, type Layout } from './layout.ts'
+import { denseLayout, layoutVersion } from './newer-formats.ts'
+
+type Dependencies = Readonly<{ disk: Disk; logger: Logger }>
+
+export class RunningLayout {
+  readonly #dataDirectory: string
+  readonly #deps: Dependencies
+  #layout: Layout
+
+  constructor(dataDirectory: string, layout: Layout, deps: Dependencies) {
+    this.#dataDirectory = dataDirectory
+    this.#deps = deps
+    this.#layout = { ...layout, clean: false }
+  }
+
+  get isDense(): boolean {
+    return this.#layout.version === denseLayout.version
+  }
+
+  /** Must succeed before a dense block is written. */
+  markDense(): void {
+    if (!this.isDense) this.#write({ version: denseLayout.version })
+  }
+
+  /** For a start: dense blocks may have been copied into the directory, or the last one may have expired. */
+  matchBlocks(): void {
+    this.#attempt(() => {
+      if (hasDenseBlocks(this.#deps.disk, this.#dataDirectory)) this.markDense()
+      else if (this.isDense) this.#write({ version: layoutVersion })
+    })
+  }
+
+  /** A split does not wait for the file. If it cannot be written now, `close` writes the version. */
+  markSplit(): void {
+    if (this.#layout.version >= layoutVersion) return
+    this.#layout = { ...this.#layout, version: layoutVersion }
+    this.#attempt(() => this.#write({}))
+  }
+
+  /** Notes that the run has ended in order. */
+  close(): void {
+    this.#write({ clean: true })
+  }
+
+  #write(change: Partial<Layout>): void {
+    const layout = { ...this.#layout, ...change }
+    writeLayout(this.#deps.disk, `${this.#dataDirectory}/promhive`, layout)
+    this.#layout = layout
+  }
+
+  #attempt(change: () => void): void {
+    try {
+      change()
+    } catch (thrown) {
+      this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot note which releases may open the data directory')
+    }
+  }
+}

@@ -1,0 +1,20 @@
+// The key by which imports and the list of restored blocks identify a block. The sources would not do, because all
+// parts of a split block have the same. Nor would the name alone, because all servers name their blocks after their
+// windows.
+import type { BlockMeta } from './meta.ts'
+import { ulidFrom } from './ulid.ts'
+
+const hintPrefix = 'original-key-'
+
+export function blockKey({ ulid, minTime, maxTime, stats, compaction }: BlockMeta): string {
+  const hint = compaction.hints.find((one) => one.startsWith(hintPrefix))
+  // A copy under a new name is another block. It has the same hints, but no parents
+  if (hint !== undefined && compaction.parents.length > 0) return hint.slice(hintPrefix.length)
+  return ulidFrom(maxTime, `${minTime} ${ulid} ${stats.numSeries} ${stats.numSamples}`)
+}
+
+/** The hints of a block that replaces this one and keeps its key. */
+export function hintsWithKey(meta: BlockMeta): string[] {
+  const others = meta.compaction.hints.filter((hint) => !hint.startsWith(hintPrefix))
+  return [...others, hintPrefix + blockKey(meta)].sort()
+}

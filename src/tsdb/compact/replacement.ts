@@ -1,0 +1,87 @@
+// Writes a block that is going to replace the blocks from which its series come.
+//
+// A dense block is read back and compared with these series before it gets its name. It must not be later: a start
+// removes the parents of each block that it finds, and could not tell whether a crash had interrupted the comparison.
+import { PromhiveError } from '../../base/errors.ts'
+import type { Steps } from '../../base/steps.ts'
+import { labelsEqual, printLabels, type Labels } from '../../model/labels.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { BlockFormat, BlockMeta } from '../block/meta.ts'
+import { PageCache } from '../block/pages.ts'
+import { BlockReader } from '../block/reader.ts'
+import { verifyBlock } from '../block/verify.ts'
+import { BlockWriter, type BlockDescriptionToWrite } from '../block/writer.ts'
+import { sampleCount } from '../chunks/decode.ts'
+import { haveSameSamples } from '../chunks/dense/compare.ts'
+import type { ChunkData } from '../chunks/encode.ts'
+
+export type SeriesChunks = Readonly<{ labels: Labels; chunks: readonly ChunkData[] }>
+
+export type Replacement = Readonly<{
+  ulid: string
+  format: BlockFormat
+  segmentBytesMax: number
+  /** Reads the series, sorted by labels, anew at each call. Those without chunks are left out. */
+  series: () => Iterable<SeriesChunks>
+  describe: () => BlockDescriptionToWrite
+}>
+
+/** A step ends at either limit. It is so short that queries of the same worker do not notice it. */
+const seriesPerStep = 64
+const samplesPerStep = 100_000
+const cacheBytes = 1 << 20
+
+/** Returns null if there are no samples. Leaves no files then, nor after an error or `return()`. */
+export function* writeReplacement(disk: Disk, parent: string, replacement: Replacement): Steps<BlockMeta | null> {
+  const { ulid, format, segmentBytesMax, series, describe } = replacement
+  const check = format === 'dense' ? (path: string) => compareBlock(disk, path, series()) : undefined
+  const writer = new BlockWriter(disk, parent, ulid, segmentBytesMax, format)
+  let isFinished = false
+  try {
+    yield* visitSeries(series(), ({ labels, chunks }) => writer.add(labels, chunks))
+    const meta = yield* writer.finishing(describe, check)
+    isFinished = true
+    return meta
+  } finally {
+    if (!isFinished) writer.abort()
+  }
+}
+
+/** Throws unless the block is intact, and has exactly these series and samples, bit for bit. */
+export function* compareBlock(disk: Disk, path: string, expected: Iterable<SeriesChunks>): Steps {
+  const mismatch = (where: string): PromhiveError =>
+    new PromhiveError('INTERNAL', `the dense block differs from its original in ${where}`)
+  yield* verifyBlock(disk, path)
+
+  const block = BlockReader.open(disk, new PageCache(cacheBytes), path)
+  try {
+    const refs = block.allSeries()
+    let compared = 0
+    yield* visitSeries(expected, ({ labels, chunks }) => {
+      const ref = refs[compared++]
+      const isSame =
+        ref !== undefined &&
+        labelsEqual(block.labelsOf(ref), labels) &&
+        haveSameSamples(block.chunksOf(ref, -Infinity, Infinity), chunks)
+      if (!isSame) throw mismatch(`the series ${printLabels(labels)}`)
+    })
+    if (compared !== refs.length) throw mismatch('the number of series')
+  } finally {
+    block.close()
+  }
+}
+
+/** Calls `visit` for each series that has chunks, with pauses. */
+function* visitSeries(all: Iterable<SeriesChunks>, visit: (series: SeriesChunks) => void): Steps {
+  let series = 0
+  let samples = 0
+  for (const one of all) {
+    if (one.chunks.length > 0) visit(one)
+
+    series++
+    for (const { encoding, bytes } of one.chunks) samples += sampleCount(encoding, bytes)
+    if (series < seriesPerStep && samples < samplesPerStep) continue
+    series = samples = 0
+    yield
+  }
+}

@@ -1,0 +1,112 @@
+// Dense blocks in a hive: when it may write them, and how they travel between its nodes.
+import { expect, it, onTestFinished } from 'vitest'
+import { decodeTable, denseTableFormat, encodeTable, tableFormat } from '../../protocols/bus/cluster-table.ts'
+import { finishSteps } from '../../src/base/steps.ts'
+import { deleteBlock } from '../../src/tsdb/block/directory.ts'
+import { isDense, readMeta } from '../../src/tsdb/block/meta.ts'
+import { PageCache } from '../../src/tsdb/block/pages.ts'
+import { BlockReader } from '../../src/tsdb/block/reader.ts'
+import { convertBlock } from '../../src/tsdb/compact/convert.ts'
+import { StoredHive } from '../support/hive/stored-hive.ts'
+
+const complete = { missing: 0, wrong: 0, warnings: [] }
+const equal = [0, 1].map(() => ({ missing: 0, wrong: 0 }))
+
+async function hiveOf(names: string, { shards = 1, denseAfterMs = 1 } = {}) {
+  const hive = await new StoredHive(1, { shards, storage: { denseAfterMs } }).start(...names.split(''))
+  onTestFinished(() => hive.world.end())
+  return hive
+}
+
+async function maintain(hive, name) {
+  await hive.world.run(hive.world.node(name).storage.maintain())
+  await hive.wait(3)
+}
+
+/** The formats that occur among the blocks of a replica. */
+function formatsOf(hive, name, shard = 0) {
+  const metas = hive.blocks(name, shard).map((path) => readMeta(hive.world.disk(name), path))
+  return [...new Set(metas.map((meta) => (isDense(meta) ? 'dense' : 'plain')))].join()
+}
+
+/** Stops a node, and leaves its entry in the table as release 0.7 would. */
+async function stopAsOlder(hive, name) {
+  const { world } = hive
+  world.crash(name)
+  const { table } = world.nats.connect('operator')
+  const { value, version } = await world.run(table.read())
+  const known = decodeTable(value)
+  const nodes = known.nodes.map((node) => (node.name === name ? { ...node, reads: 5 } : node))
+  await world.run(table.write(encodeTable({ ...known, nodes, revision: known.revision + 1 }), version))
+  await hive.wait(1)
+}
+
+function backfillDense(hive, name) {
+  const disk = hive.world.disk(name)
+  const block = BlockReader.open(disk, new PageCache(0), hive.backfill(name))
+  finishSteps(convertBlock(disk, '/data', block))
+  block.close()
+  deleteBlock(disk, '/data', block.meta.ulid)
+}
+
+it('waits for an older member, also while it is down, and then raises the format of the table', async () => {
+  const hive = await hiveOf('ab')
+  const { storage, membership } = hive.world.node('a')
+  await hive.write(3)
+  await stopAsOlder(hive, 'b')
+  await maintain(hive, 'a')
+  expect([formatsOf(hive, 'a'), membership.table.format]).toEqual(['plain', tableFormat])
+  expect(storage.conversion.holds).toMatchObject([{ reason: 'members', why: expect.stringMatching(/0\.8\.0: b$/) }])
+
+  await hive.start('b')
+  await maintain(hive, 'a')
+  expect([formatsOf(hive, 'a'), membership.table.format]).toEqual(['dense', denseTableFormat])
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
+it.each(['a', 'b'])('of a dense and a plain replica, that on %s is repaired from the other', async (victim) => {
+  const hive = await hiveOf('ab')
+  await hive.write(3)
+  await hive.wait(11)
+  await maintain(hive, 'a')
+  expect([formatsOf(hive, 'a'), formatsOf(hive, 'b')]).toEqual(['dense', 'plain'])
+
+  await hive.delete('3')
+  hive.flip(victim, `${hive.blocks(victim)[0]}/chunks/000001`)
+  await hive.scrub()
+  expect(hive.losses).toHaveLength(1)
+  await hive.settle()
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
+it('copies and splits keep blocks dense', async () => {
+  const hive = await hiveOf('a')
+  await hive.write(3)
+  await hive.wait(1)
+  await maintain(hive, 'a')
+  await hive.start('b')
+  await hive.world.run(hive.world.node('a').membership.reshard(2))
+  await hive.settle()
+  await maintain(hive, 'b')
+  expect([formatsOf(hive, 'b', 0), formatsOf(hive, 'b', 1)]).toEqual(['dense', 'dense'])
+  expect(hive.world.node('b').storage.conversion.converted).toBe(0)
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})
+
+it.each([
+  { shards: 1, hasOlder: false, format: 'dense' },
+  { shards: 2, hasOlder: false, format: 'dense' },
+  { shards: 1, hasOlder: true, format: 'plain' },
+  { shards: 2, hasOlder: true, format: 'plain' },
+])(
+  'a dense block is imported into $shards shards as $format; older member: $hasOlder',
+  async ({ shards, hasOlder, format }) => {
+    const hive = await hiveOf('ab', { shards, denseAfterMs: 0 })
+    if (hasOlder) await stopAsOlder(hive, 'b')
+    backfillDense(hive, 'a')
+    await maintain(hive, 'a')
+    await hive.wait(20)
+    expect([formatsOf(hive, 'a'), await hive.read('a')]).toEqual([format, complete])
+    expect(hive.world.node('a').membership.table.format).toBe(hasOlder ? tableFormat : denseTableFormat)
+  },
+)
