@@ -126,6 +126,7 @@ export class NodeMembership implements Membership {
     this.#slow = new SlowNodes(this, () => this.#storage.syncMs(), deps.clock, deps.logger)
 
     this.#assigner = new WorkAssigner(this, {
+      localTable,
       bus: this.bus,
       clock: deps.clock,
       liveness: this.#liveness,
@@ -299,6 +300,10 @@ export class NodeMembership implements Membership {
   scrapeTroubleOf(node: NodeId): ScrapeTrouble | undefined {
     if (node === this.number) return this.#assigner.known.scrapeTrouble?.()
     return this.isAlive(node) ? this.#liveness.latestOf(node)?.scrapes : undefined
+  }
+
+  get soleTargetCount(): number | undefined {
+    return this.#assigner.soleTargetCount
   }
 
   idleReasonOf(node: ClusterNode): IdleReason | undefined {

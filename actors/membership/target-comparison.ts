@@ -19,13 +19,19 @@ export const compareEveryMs = 10_000
  * times, and the last one would otherwise take the target over, and report it as down.
  */
 const confirmationsMin = 3
+/**
+ * If a local target's own node scrapes its URL with other labels, a change is probably being rolled out. That may take
+ * half an hour before the target counts as missing there, and so as down.
+ */
+const relabelledConfirmationsMin = 1_800_000 / compareEveryMs
 
 /** `checksum` is undefined for a release up to 0.7. */
 export type ComparedNode = Readonly<{
   number: NodeId
   checksum: number | undefined
   isConfiguredAlike: boolean
-  failingJobs: readonly string[]
+  /** Whether a local target is bound to the machine of this node. */
+  isHomeOf: (target: WorkItem) => boolean
 }>
 
 export class TargetComparison {
@@ -51,11 +57,15 @@ export class TargetComparison {
   }
 
   async #compareWith(node: ComparedNode, targets: readonly WorkItem[]): Promise<void> {
+    if (node.checksum === this.checksum) {
+      this.#differences.delete(node.number)
+      return
+    }
+
     const difference = this.#differences.get(node.number) ?? new Difference()
     this.#differences.set(node.number, difference)
-    if (node.checksum === this.checksum) return difference.clear(targets)
 
-    const state = [this.checksum, node.checksum, node.isConfiguredAlike, ...node.failingJobs].join()
+    const state = [this.checksum, node.checksum, node.isConfiguredAlike].join()
     const isUnchanged = node.checksum !== undefined && state === difference.confirmedState
     difference.rounds++
     if (difference.rounds === 1 || isUnchanged) return
@@ -80,52 +90,23 @@ class Difference {
   confirmedState: string | null = null
   /** By key hash: the number of successive inventories that lacked the target. */
   #confirmations = new Map<number, number>()
-  /** The key hashes of this node's local targets that the other node has or had. */
-  #sharedLocalKeys = new Set<number>()
-
-  /** Notes that the node has all these targets. */
-  clear(targets: readonly WorkItem[]): void {
-    this.missing = undefined
-    this.rounds = 0
-    this.confirmedState = null
-    this.#confirmations.clear()
-    this.#sharedLocalKeys = new Set(localKeysOf(targets))
-  }
 
   /** Returns false while a target awaits confirmation. */
-  update(
-    targets: readonly WorkItem[],
-    { keys, names }: Inventory,
-    { isConfiguredAlike, failingJobs }: ComparedNode,
-  ): boolean {
-    const shared = new Set(localKeysOf(targets).filter((key) => keys.has(key) || this.#sharedLocalKeys.has(key)))
-    this.#sharedLocalKeys = shared
-
-    const isLacking = ({ keyHash, nameHash, local }: WorkItem): boolean => {
-      if (keys.has(keyHash)) return false
-      // If the node has only changed the labels of a local target, it still scrapes that program
-      if (local !== undefined) return !(shared.has(keyHash) && names.has(nameHash!))
-      // inventories.ts deals with the differences that a new configuration brings
-      return isConfiguredAlike || this.#confirmations.has(keyHash)
-    }
-    const lacking = targets.filter(isLacking)
+  update(targets: readonly WorkItem[], { keys, names }: Inventory, node: ComparedNode): boolean {
+    // While configurations differ, inventories.ts finds the nodes for all targets that are not local
+    const isCompared = ({ keyHash, local }: WorkItem): boolean =>
+      node.isConfiguredAlike || local !== undefined || this.#confirmations.has(keyHash)
+    const lacking = targets.filter((target) => !keys.has(target.keyHash) && isCompared(target))
     this.#confirmations = new Map(lacking.map(({ keyHash }) => [keyHash, (this.#confirmations.get(keyHash) ?? 0) + 1]))
 
-    const kindOf = ({ keyHash, job, local }: WorkItem): 'unknown' | 'removed' => {
-      if (local === undefined || this.missing?.get(keyHash) === 'unknown') return 'unknown'
-      return shared.has(keyHash) || failingJobs.includes(job) ? 'removed' : 'unknown'
+    const isConfirmed = (target: WorkItem): boolean => {
+      const isRelabelled = target.local !== undefined && names.has(target.nameHash!) && node.isHomeOf(target)
+      return this.#confirmations.get(target.keyHash)! >= (isRelabelled ? relabelledConfirmationsMin : confirmationsMin)
     }
-    const confirmed = lacking.filter(({ keyHash }) => this.#confirmations.get(keyHash)! >= confirmationsMin)
-    const missing = new Map(confirmed.map((target) => [target.keyHash, kindOf(target)]))
+    const confirmed = lacking.filter(isConfirmed)
+    const missing = new Set(confirmed.map(({ keyHash }) => keyHash))
 
-    const isSame =
-      missing.size === (this.missing?.size ?? 0) &&
-      missing.entries().every(([key, kind]) => this.missing?.get(key) === kind)
-    if (!isSame) this.missing = missing
+    if (missing.symmetricDifference(this.missing ?? new Set()).size > 0) this.missing = missing
     return confirmed.length === lacking.length
   }
-}
-
-function localKeysOf(targets: readonly WorkItem[]): number[] {
-  return targets.filter(({ local }) => local !== undefined).map(({ keyHash }) => keyHash)
 }

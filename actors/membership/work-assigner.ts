@@ -7,27 +7,30 @@
 //   target-comparison.ts   the targets that other nodes lack              ─┘
 //
 // An item is a target or a rule group. Items are hashed into slots, which the table assigns to nodes.
-import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
+import type { ClusterNode, ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import { machineOf } from '../../src/model/net/url.ts'
 import { candidatesOf, type NodeFacts } from '../../cluster/placement/node-facts.ts'
 import type { SlotWeights } from '../../cluster/placement/plan-work.ts'
 import { costsBySlot, SlotCosts } from '../../cluster/placement/slot-costs.ts'
 import { withFullKey, type WorkItem } from '../../cluster/placement/work-item.ts'
-import type { Assignment } from '../../cluster/placement/work-owner.ts'
+import { isBoundTo, isNamedAfter, withLocalInstances } from '../../cluster/placement/local-targets.ts'
+import { isPinned, ownerOf, soleTargets, type Assignment } from '../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import type { Heartbeat, SentHeartbeat, WorkCosts } from '../../protocols/bus/heartbeat.ts'
 import { Inventories } from './inventories.ts'
 import type { Liveness } from './liveness.ts'
+import type { LocalTable } from './local-table.ts'
 import type { KnownWork } from './membership.ts'
 import { compareEveryMs, TargetComparison } from './target-comparison.ts'
-import { lostMs } from './timers.ts'
+import { heartbeatEveryMs, lostMs } from './timers.ts'
 import { OfferedJobs } from './offered-jobs.ts'
 import { unwrittenMs, WorkingNodes, type LocalNode, type WorkingNodesDependencies } from './working-nodes.ts'
 import { OwnWork, type Restart } from './work-share.ts'
 import { assumesEqualTargets, checksumForOlder, sharesByChecksum, usesFullKeys, yieldsToOlder } from './older-nodes.ts'
 
-type WorkAssignerDependencies = WorkingNodesDependencies & Readonly<{ bus: Bus; sendHeartbeat: () => void }>
+type WorkAssignerDependencies = WorkingNodesDependencies &
+  Readonly<{ bus: Bus; localTable: Pick<LocalTable, 'change'>; sendHeartbeat: () => void }>
 
 type WorkReport = Pick<
   Heartbeat & SentHeartbeat,
@@ -175,30 +178,58 @@ export class WorkAssigner {
     return new Set(slots.filter((slot) => moved.has(slot)))
   }
 
-  /** Refreshes what is known of the candidates' items, and then reassigns the work. */
+  /** Refreshes what is known of the candidates' items, and reassigns the work. To be called every second. */
   poll(): void {
     const heard = this.nodes.candidates.filter((node) => this.nodes.configurationOf(node) !== undefined)
     const configurationsDiffer = new Set(heard.map((node) => this.nodes.configurationOf(node))).size > 1
     this.#inventories.poll(configurationsDiffer ? heard : [], (node) => sharesByChecksum(this.#liveness.latestOf(node)))
-    this.#compareTargetsIfDue(heard)
     this.nodes.poll()
     this.assign()
-  }
 
-  #compareTargetsIfDue(candidates: readonly NodeId[]): void {
     const nowMs = this.#deps.clock.monotonicMs()
     if (nowMs - this.#comparedMs < compareEveryMs || this.#node.isPartitioned || this.#usesFullKeys) return
     this.#comparedMs = nowMs
 
-    const others = candidates
-      .filter((number) => number !== this.#node.number)
-      .map((number) => ({
-        number,
-        checksum: this.#liveness.latestOf(number)?.targets,
-        isConfiguredAlike: this.nodes.configurationOf(number) === this.nodes.appliedChecksum,
-        failingJobs: this.#offeredJobs.of(number),
+    const targets = this.known.targets()
+    this.#compareTargets(targets, heard)
+    this.#recordLocalTargets(targets)
+  }
+
+  #compareTargets(targets: readonly WorkItem[], candidates: readonly NodeId[]): void {
+    const assignment = this.#assignment()
+    const others = assignment.nodes
+      .filter(({ number }) => number !== this.#node.number && candidates.includes(number))
+      .map((node) => ({
+        number: node.number,
+        checksum: this.#liveness.latestOf(node.number)?.targets,
+        isConfiguredAlike: this.nodes.configurationOf(node.number) === this.nodes.appliedChecksum,
+        isHomeOf: (target: WorkItem) => isBoundTo(assignment, target, node),
       }))
-    void this.#comparison.compare(this.known.targets(), others)
+    void this.#comparison.compare(targets, others)
+  }
+
+  /** Binds the local targets that this node scrapes to its machine. If that fails, the next round tries again. */
+  #recordLocalTargets(targets: readonly WorkItem[]): void {
+    const { number, table } = this.#node
+    const assignment = this.#assignment()
+    const scraped = targets.filter((target) => {
+      if (!isPinned(assignment, target) || table.nodes.some((node) => isNamedAfter(target, node))) return false
+      const { node, reason } = ownerOf(assignment, target)
+      return node === number && reason === 'own-machine'
+    })
+
+    const step = (newest: ClusterTable): Partial<ClusterTable> | null => {
+      const localInstances = withLocalInstances(newest.localInstances ?? [], number, scraped)
+      return localInstances && { localInstances }
+    }
+    if (step(table) !== null) this.#deps.localTable.change(step, heartbeatEveryMs).catch(() => {})
+  }
+
+  /** The number of targets that no other member knows; undefined while this node takes no work. */
+  get soleTargetCount(): number | undefined {
+    const { number } = this.#node
+    if (!this.nodes.candidates.includes(number)) return undefined
+    return soleTargets(this.#assignment(), number, this.known.targets()).length
   }
 
   /** Recomputes this node's share of the work. */
@@ -208,14 +239,14 @@ export class WorkAssigner {
 
   #assignment(): Assignment {
     const nodes = this.#node.table.nodes.map((node) => this.#factsOf(node))
-    const { work: slots, nats } = this.#node.table
+    const { work: slots, localInstances, nats } = this.#node.table
     const isOnOneMachine = nodes.every(({ host }) => host === nodes[0]!.host)
-    // With external NATS, older nodes place local targets by their slots, and all nodes must then do so
     const prefersMachines = nats !== undefined && nodes.some(({ host }) => host !== 'localhost')
+    // With external NATS, older nodes place local targets by their slots, and all nodes must then do so
     const mayPin = prefersMachines || !candidatesOf(nodes).some(({ isOlder }) => isOlder)
 
     const pinsLocalTargets = mayPin && !isOnOneMachine
-    return { slots, nodes, usesFullKeys: this.#usesFullKeys, pinsLocalTargets, prefersMachines }
+    return { slots, nodes, localInstances, usesFullKeys: this.#usesFullKeys, pinsLocalTargets, prefersMachines }
   }
 
   #factsOf(node: ClusterNode): NodeFacts {

@@ -103,11 +103,13 @@ export class OwnWork implements WorkShare {
     return hasDifferentKeys(this.#current, item)
   }
 
+  /** Why an item has its owner, in words; undefined if the table simply assigns it. */
   ownerReason(item: WorkItem): string | undefined {
     if (item.job === ownMetricsJob) return undefined
     return ownerText(this.#current, ownerOf(this.#current, item), item.job !== '')
   }
 
+  /** What this node does when one of the targets that it runs is due. */
   dutyFor(item: WorkItem): ScrapeDuty {
     if (item.job === ownMetricsJob || !isPinned(this.#current, item)) return 'scrape'
 
@@ -182,6 +184,7 @@ function isSameAssignment(a: Assignment, b: Assignment): boolean {
     a.usesFullKeys === b.usesFullKeys &&
     isSameList(a.slots, b.slots) &&
     a.pinsLocalTargets === b.pinsLocalTargets &&
+    isSameList(a.localInstances ?? [], b.localInstances ?? [], (x, y) => x.hash === y.hash && x.node === y.node) &&
     a.prefersMachines === b.prefersMachines &&
     isSameList(a.nodes, b.nodes, hasSameFacts)
   )

@@ -1,6 +1,7 @@
 // The facts about a node from which work-owner.ts decides who does what. Each node collects them for all nodes
 // (actors/membership/work-assigner.ts).
 import type { NodeId } from '../../src/model/ids.ts'
+import type { WorkItem } from './work-item.ts'
 
 /** The items of one node. */
 export type Inventory = Readonly<{
@@ -23,11 +24,8 @@ export type Inventory = Readonly<{
  */
 export type Absence = 'left' | 'down' | 'unheard' | 'not-ready' | 'wrong-clock' | 'full'
 
-/**
- * The key hashes of the deciding node's targets that another node has lacked for a while. `removed` marks a local
- * target which that node had before, or which its failing discovery may hide.
- */
-export type MissingTargets = ReadonlyMap<number, 'unknown' | 'removed'>
+/** The key hashes of the deciding node's targets that another node has lacked for a while. */
+export type MissingTargets = ReadonlySet<number>
 
 /** The facts that hold for any kind of work. */
 export type NodeCondition = Readonly<{
@@ -67,6 +65,10 @@ export function candidatesOf<Node extends NodeCondition>(nodes: readonly Node[])
  */
 export function mayHoldSlots({ absence, isSlow }: NodeCondition): boolean {
   return absence !== 'left' && absence !== 'down' && isSlow !== true
+}
+
+export function lacks({ missingTargets }: NodeFacts, { keyHash }: WorkItem): boolean {
+  return missingTargets?.has(keyHash) === true
 }
 
 /** The nodes that pass the test, or all if none does. */

@@ -19,9 +19,9 @@ export type WorkItem = Readonly<{
   job: string
   /** Whether two nodes must not do it at the same time. */
   isExclusive: boolean
-  /** Of a loopback or local target: the host in its label `instance`. */
-  machine?: string
-  /** Of a local target: what ties it to a machine. */
+  /** Of a loopback or local target: its label `instance`, which may name a node. */
+  instance?: string
+  /** Set for a local target, which is another program on each machine. */
   local?: 'loopback' | 'socket'
 }>
 
@@ -40,9 +40,9 @@ export function targetItem(
   // A probe, such as one by a local blackbox exporter, reports on another host, so it is not tied to a machine
   if ((!isLoopback && unixSocket === '') || isProbeUrl(url)) return item
 
-  const machine = labelValue(labels, 'instance').replace(/:\d+$/, '')
-  if (!isLoopback) return { ...item, machine, local: 'socket' }
-  return isSameEverywhere ? { ...item, machine } : { ...item, machine, local: 'loopback' }
+  const instance = labelValue(labels, 'instance')
+  if (!isLoopback) return { ...item, instance, local: 'socket' }
+  return isSameEverywhere ? { ...item, instance } : { ...item, instance, local: 'loopback' }
 }
 
 /** The item as releases up to 0.3 place it. */

@@ -1,11 +1,16 @@
 // Decides which node scrapes a target or evaluates a rule group (an item), and why. The hash of an item selects a slot,
 // and the table assigns each slot to a node. If that node cannot do the item, another one stands in.
 //
-// A local target, such as localhost:9100, is another program on each machine. No other machine scrapes it, because the
-// samples of two machines would meet in one series. A stand-in only records that it is down.
+// A local target, such as localhost:9100, is pinned to one machine instead (local-targets.ts). If no node there can
+// scrape it, another node records that it is down.
+//
+// Candidates are the nodes that take work, and holders are the candidates whose configurations have the item. An older
+// node runs a release up to 0.7. It decides by fewer facts, so the others must not expect it to act on the rest.
+import type { LocalInstance } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import { lacksKey, placementOf } from './item-versions.ts'
-import { candidatesOf, preferring, type Absence, type NodeFacts } from './node-facts.ts'
+import { instanceHostOf, isNamedAfter, nodesOnMachineOf } from './local-targets.ts'
+import { candidatesOf, lacks, preferring, type Absence, type NodeFacts } from './node-facts.ts'
 import { standIn } from './plan-work.ts'
 import { withFullKey, type WorkItem } from './work-item.ts'
 
@@ -15,11 +20,13 @@ export type Assignment = Readonly<{
   slots: readonly NodeId[]
   /** All nodes in the order of the table, including those that have left. */
   nodes: readonly NodeFacts[]
+  /** The table's node for each `instance` of local targets. */
+  localInstances?: readonly LocalInstance[] | undefined
   /** Whether a candidate runs a release that places targets by their full keys. All nodes must then do so. */
   usesFullKeys?: boolean
   /** Whether local targets are scraped only from their own machines. */
   pinsLocalTargets?: boolean
-  /** Whether `ownerPreferringMachine` places the loopback targets that are not pinned. */
+  /** Whether loopback targets that are not pinned prefer the first node, as in a hive that runs NATS itself. */
   prefersMachines?: boolean
 }>
 
@@ -49,36 +56,24 @@ export function isPinned({ pinsLocalTargets }: Assignment, { local }: WorkItem):
 
 function ownerOfPinned(assignment: Assignment, item: WorkItem): Ownership {
   const candidates = candidatesOf(assignment.nodes)
-  const onMachine = nodesOnMachineOf(item, assignment.nodes)
+  const onMachine = nodesOnMachineOf(assignment, item)
   const scraper = onMachine.find((node) => candidates.includes(node) && !lacks(node, item))
   // An older node may leave the target to another one, which must then scrape it
   if (scraper?.isOlder === true) return ownerOfMovable(assignment, item)
   if (scraper !== undefined) return { node: scraper.number, reason: 'own-machine' }
 
+  const home = preferring(onMachine, ({ absence }) => absence !== 'left')[0]!
+  const unscraped = { reason: 'unscraped', insteadOf: home.number, obstacle: obstacleOf(home, item)! } as const
   // Nothing is written during a restart, so that alerts stay as they are
-  const awaited = preferring(onMachine, ({ absence }) => absence !== 'left')[0]!
-  const mayReturnSoon = awaited.isOverdue !== true && !lacks(awaited, item)
+  if (home.isOverdue !== true && !lacks(home, item)) return { ...unscraped, node: 0 }
+
   const { holders } = placementOf(candidates, item, false)
-  const recorders = mayReturnSoon ? [] : holders.filter((node) => node.isOlder !== true && !lacks(node, item))
-
-  const obstacle = obstacleOf(awaited, item)!
-  return { node: recorders[0]?.number ?? 0, reason: 'unscraped', insteadOf: awaited.number, obstacle }
-}
-
-/**
- * The nodes on the machine that a local target means: the one that its `instance` names, or else that of the oldest
- * node which has or had the target. A node that replaces a drained one under the same name counts as the same machine.
- */
-function nodesOnMachineOf(item: WorkItem, nodes: readonly NodeFacts[]): readonly NodeFacts[] {
-  const namesakes = nodes.filter(({ name }) => name === item.machine)
-  if (namesakes.length > 0) return namesakes
-
-  const oldest = preferring(nodes, ({ missingTargets }) => missingTargets?.get(item.keyHash) !== 'unknown')[0]!
-  return nodes.filter(({ name, host }) => name === oldest.name || host === oldest.host)
+  const recorder = holders.find((node) => node.isOlder !== true && !lacks(node, item))
+  return { ...unscraped, node: recorder?.number ?? 0 }
 }
 
 function ownerOfMovable(assignment: Assignment, item: WorkItem): Ownership {
-  const isLoopback = item.machine !== undefined && item.local !== 'socket'
+  const isLoopback = item.instance !== undefined && item.local !== 'socket'
   return isLoopback && assignment.prefersMachines === true
     ? ownerPreferringMachine(assignment, item)
     : ownerBySlot(assignment, item)
@@ -99,7 +94,7 @@ function ownerBySlot({ slots, nodes, usesFullKeys = false }: Assignment, given: 
   const slot = key % slots.length
   const assigned = slots[slot]!
 
-  const node = choose(holders, item, slot, assigned)
+  const node = chooseHolder(holders, item, slot, assigned)
   if (node === assigned) return { node, reason: 'assigned' }
 
   const replaced = nodes.find(({ number }) => number === assigned)
@@ -107,33 +102,31 @@ function ownerBySlot({ slots, nodes, usesFullKeys = false }: Assignment, given: 
   return { node, reason: 'stand-in', insteadOf: assigned, obstacle }
 }
 
-/** Chooses among the candidates whose configurations have the item. */
-function choose(holders: readonly NodeFacts[], item: WorkItem, slot: number, assigned: NodeId): NodeId {
+/** The node of the slot if it is able to do the item, or else a stand-in. */
+function chooseHolder(holders: readonly NodeFacts[], item: WorkItem, slot: number, assigned: NodeId): NodeId {
   const hasOlderNodes = holders.some(({ isOlder }) => isOlder === true)
   const bestOf = (nodes: readonly NodeFacts[]): NodeId => {
     // If a job fails everywhere, each node continues with the targets that it knows
     const able = preferring(nodes, ({ failingJobs }) => !failingJobs.includes(item.job))
     // A slow node keeps a slot until the planner moves it
-    if (able.some(({ number }) => number === assigned)) return assigned
+    if (numbersOf(able).includes(assigned)) return assigned
 
     const quick = hasOlderNodes ? able : preferring(able, ({ isSlow }) => isSlow !== true)
-    return standIn(
-      slot,
-      quick.map(({ number }) => number),
-    )
+    return standIn(slot, numbersOf(quick))
   }
 
-  // Inventories match the versions of a target, of which `missingTargets` knows nothing
+  // The first choice ignores who has discovered the target, so that it equals the choice of older nodes
+  const firstChoice = bestOf(holders)
+  // A holder with an inventory is known to have the target, if perhaps with other labels
   const knowing = holders.filter((node) => node.inventory !== null || !lacks(node, item))
-  const best = bestOf(holders)
-  if (knowing.some(({ number }) => number === best)) return best
+  if (numbersOf(knowing).includes(firstChoice)) return firstChoice
 
   // An older node would not notice that it has to stand in
   return bestOf(knowing.filter(({ isOlder }) => isOlder !== true))
 }
 
-function lacks({ missingTargets }: NodeFacts, { keyHash }: WorkItem): boolean {
-  return missingTargets?.has(keyHash) === true
+function numbersOf(nodes: readonly NodeFacts[]): NodeId[] {
+  return nodes.map(({ number }) => number)
 }
 
 function obstacleOf(node: NodeFacts, item: WorkItem): Obstacle | undefined {
@@ -144,13 +137,13 @@ function obstacleOf(node: NodeFacts, item: WorkItem): Obstacle | undefined {
 }
 
 /**
- * A loopback target that is named after a node belongs to that node alone. Others stay with the hive's first node while
- * that can scrape them.
+ * Places a loopback target as older nodes do. If it is named after a node, it belongs to that node alone. Otherwise it
+ * stays with the hive's first node while that can scrape it.
  */
 function ownerPreferringMachine(assignment: Assignment, item: WorkItem): Ownership {
   const { nodes } = assignment
   const candidates = candidatesOf(nodes)
-  const isNamesake = ({ name }: NodeFacts): boolean => name === item.machine
+  const isNamesake = ({ name }: NodeFacts): boolean => name === instanceHostOf(item)
   if (nodes.some(isNamesake)) return { node: candidates.find(isNamesake)?.number ?? 0, reason: 'own-machine' }
 
   const first = nodes[0]!
@@ -163,4 +156,18 @@ function ownerPreferringMachine(assignment: Assignment, item: WorkItem): Ownersh
 export function hasDifferentKeys({ nodes, usesFullKeys }: Assignment, { nameHash, keyHash }: WorkItem): boolean {
   // Full keys also differ by options, which do not end the series
   return usesFullKeys !== true && candidatesOf(nodes).some((one) => lacksKey(one, nameHash, keyHash))
+}
+
+/**
+ * Those of a node's targets that no other member knows, and that would therefore vanish with the node, without `up` 0.
+ * Targets that are named after the node are left out, because they are meant to end with it.
+ */
+export function soleTargets({ nodes }: Assignment, own: NodeId, targets: readonly WorkItem[]): WorkItem[] {
+  const node = nodes.find(({ number }) => number === own)!
+  const others = nodes.filter((other) => other !== node && other.absence !== 'left')
+  if (others.length === 0) return []
+
+  const isUnknownTo = (other: NodeFacts, target: WorkItem): boolean =>
+    lacks(other, target) || other.inventory?.names.has(target.nameHash!) === false
+  return targets.filter((target) => others.every((other) => isUnknownTo(other, target)) && !isNamedAfter(target, node))
 }

@@ -104,6 +104,9 @@ export type TableRow = Readonly<{
   logs?: readonly LaterLog[] | undefined
 }>
 
+/** The node that first scraped a local target, such as localhost:9100. `hash` is that of the label `instance`. */
+export type LocalInstance = Readonly<{ hash: number; node: NodeId }>
+
 export type ClusterTable = Readonly<{
   /** Raised only when all nodes can read the new one. */
   format: number
@@ -132,6 +135,8 @@ export type ClusterTable = Readonly<{
    */
   split?: Readonly<{ from: number; to: number }> | undefined
   work: readonly NodeId[]
+  /** See cluster/placement/local-targets.ts. Releases up to 0.7 drop this field, and its nodes then write it again. */
+  localInstances?: readonly LocalInstance[] | undefined
   /** The NATS servers, if the hive manages them. Releases that lack this field cannot connect to such a hive. */
   nats?: Generation | undefined
 }>
@@ -182,6 +187,7 @@ const table = object({
   rows: list(row),
   split: withDefault<ClusterTable['split']>(object({ from: count, to: count }), undefined),
   work: list(count),
+  localInstances: withDefault<LocalInstance[] | undefined>(list(object({ hash: count, node: count })), undefined),
   nats: withDefault<Generation | undefined>(generationShape, undefined),
 })
 

@@ -27,7 +27,10 @@ async function hiveOf(discovered, flags = []) {
   calm(world)
 
   const response = (type, text) => ({ status: 200, headers: { 'content-type': type }, body: utf8Bytes(text) })
-  world.network.serve('sd', ({ from }) => response('application/json', JSON.stringify([{ targets: discovered[from] }])))
+  const labels = {}
+  world.network.serve('sd', ({ from }) =>
+    response('application/json', JSON.stringify([{ targets: discovered[from], labels: labels[from] }])),
+  )
   const requests = []
   for (const target of [local, ...apps])
     world.network.serve(target, ({ from }) => {
@@ -46,6 +49,8 @@ async function hiveOf(discovered, flags = []) {
   return {
     world,
     wait,
+    /** By node: the labels of its targets. */
+    labels,
     valueOf: async (text) => (await query(text)).values[0],
     clientsOf: (target) => [...new Set(requests.filter((one) => one.target === target).map(({ from }) => from))],
     targetsOf: (name) => world.run(world.node(name).roles.control.request(channels.activeTargets, null)),
@@ -103,6 +108,53 @@ it('a loopback target that only the second node has stays up while discovery fai
   world.network.partition('a', 'sd', true)
   await wait(100)
   expect(await valueOf('min_over_time(up[5m])')).toBe(1)
+})
+
+it('a restarted node does not take the loopback target that the first node has removed', async () => {
+  const discovered = { a: [local], b: [local] }
+  const { world, wait, valueOf, clientsOf } = await hiveOf(discovered)
+  await world.run(world.stopNode('b'))
+  discovered.a = []
+  world.startNode('b')
+  await wait(80)
+  expect([await valueOf('up'), clientsOf(local)]).toEqual([0, ['a']])
+})
+
+it('a loopback target stays with the second node if the first gets it later', async () => {
+  const discovered = { a: [], b: [local] }
+  const { wait, valueOf, clientsOf } = await hiveOf(discovered)
+  await wait(40)
+  discovered.a = [local]
+  await wait(40)
+  expect([await valueOf('last_over_time(up[15s])'), clientsOf(local)]).toEqual([1, ['b']])
+})
+
+it('the second node keeps its loopback target over a restart while the first is dead', async () => {
+  const { world, wait, valueOf } = await hiveOf({ a: [], b: [local] })
+  await wait(40)
+  world.crash('a')
+  await world.run(world.stopNode('b'))
+  world.startNode('b')
+  await wait(90)
+  expect(await valueOf('min_over_time(up[1m])')).toBe(1)
+})
+
+it.each(['a', 'b'])('a loopback target stays up on its machine if %s gets a new label first', async (node) => {
+  const { wait, labels, valueOf, clientsOf } = await hiveOf({ a: [local], b: [local] })
+  labels[node] = { team: 'new' }
+  await wait(80)
+  expect([await valueOf('min(up)'), clientsOf(local)]).toEqual([1, ['a']])
+})
+
+it('a node counts the targets that only it knows, until it is drained', async () => {
+  const { world, wait } = await hiveOf({ a: apps, b: apps.slice(5) })
+  const counts = () => world.nodes.map(({ membership }) => membership.soleTargetCount)
+  await wait(30)
+  expect(counts()).toEqual([5, 0])
+
+  await world.run(world.node('b').membership.drain(1))
+  await wait(30)
+  expect(counts()).toEqual([undefined, 0])
 })
 
 it('another node scrapes the embedded Pushgateway on loopback', async () => {

@@ -3,6 +3,7 @@
 // summary with checksums of its flags and of each job's targets, and compares it with those of the other nodes.
 import { currentNodes, otherNodes } from '../../../protocols/http/node-states.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
+import { isNamedAfter } from '../../../cluster/placement/local-targets.ts'
 import { hashOf } from '../../../cluster/placement/plan-work.ts'
 import type { WorkItem } from '../../../cluster/placement/work-item.ts'
 import type { Bus } from '../../../cluster/ports.ts'
@@ -195,8 +196,8 @@ const differenceTexts = {
 }
 
 /** Each node of a hive that runs NATS itself has loopback targets under its own name (managed/own-machine.ts). */
-const isPinnedToNode = ({ machine }: WorkItem, { nats, nodes }: Membership['table']): boolean =>
-  nats !== undefined && machine !== undefined && nodes.some(({ name }) => name === machine)
+const isPinnedToNode = (target: WorkItem, { nats, nodes }: Membership['table']): boolean =>
+  nats !== undefined && nodes.some((node) => isNamedAfter(target, node))
 
 function summaryOf({ settings, config, membership }: SetupDependencies, { targets }: Discovered): SetupSummary {
   // A job's checksum is the sum of its targets' hashes, so their order does not matter
@@ -226,7 +227,7 @@ function* ownWarnings(
   // The rest concerns loopback addresses. They are harmless if all nodes run on one machine, as with `npm run hive`
   if (currentNodes(membership.table).every(({ address }) => isLoopbackUrl(address))) return
 
-  const isNamed = ({ machine }: WorkItem): boolean => membership.table.nodes.some(({ name }) => name === machine)
+  const isNamed = (target: WorkItem): boolean => membership.table.nodes.some((node) => isNamedAfter(target, node))
   const unnamed = discovered.targets.filter((target) => target.local !== undefined && !isNamed(target))
   const jobs = new Set(unnamed.map(({ job }) => `job ${quote(job)}`))
   // With the example configuration, each node scrapes only itself

@@ -34,7 +34,7 @@ it.each([
       theirs = tenThousandFrom(round * step + lag).reverse()
       await other.compare(theirs, [])
       void own.compare(tenThousandFrom(round * step), [
-        { number: 2, checksum: other.checksum, isConfiguredAlike: true, failingJobs: [] },
+        { number: 2, checksum: other.checksum, isConfiguredAlike: true },
       ])
       await clock.advance(compareEveryMs)
     }

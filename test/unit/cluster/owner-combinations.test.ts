@@ -1,12 +1,15 @@
 // `ownerOf` over all combinations of facts. Node 1 has the slot, and is the machine of the local target.
 import { expect, it } from 'vitest'
+import { localInstancesMax, withLocalInstances } from '../../../cluster/placement/local-targets.ts'
 import { targetItem } from '../../../cluster/placement/work-item.ts'
 import { ownerOf } from '../../../cluster/placement/work-owner.ts'
 
 const itemAt = (host, rest = {}) => targetItem('j', { url: `http://${host}/`, labels: [], key: '', ...rest })
+const localAt = (instance) => itemAt('localhost', { labels: ['instance', instance] })
 const remote = itemAt('app')
 const local = itemAt('localhost')
-const missingTargets = new Map([remote, local].map(({ keyHash }) => [keyHash, 'removed']))
+const missingTargets = new Set([remote.keyHash, local.keyHash])
+const localInstances = withLocalInstances([], 1, [local])
 
 const conditions = [
   [{}, { absence: 'down' }, { absence: 'wrong-clock', isOverdue: true }, { isFull: true, isOverdue: true }],
@@ -30,7 +33,7 @@ const hives = states.flatMap((a) =>
   states.flatMap((b) => [{}, { isOlder: true }, { absence: 'down' }].map((c) => [a, b, c].map(nodeWith))),
 )
 const decide = (nodes, item, pinsLocalTargets = true) =>
-  ownerOf({ slots: [1], nodes, pinsLocalTargets, prefersMachines: true }, item)
+  ownerOf({ slots: [1], nodes, localInstances, pinsLocalTargets, prefersMachines: true }, item)
 
 const isPresent = ({ absence }) => absence === undefined
 const works = (node, nodes) =>
@@ -113,8 +116,26 @@ it.each([
     item: itemAt('localhost', { labels: ['instance', 'n1:80'] }),
     reason: 'own-machine',
   },
+  {
+    name: 'the node in `instance`, whose name has a port',
+    second: { name: 'n1:9090' },
+    item: localAt('n1:80'),
+    reason: 'own-machine',
+  },
+  { name: 'the node of a new target', second: {}, item: localAt('localhost:80'), reason: 'own-machine' },
   { name: 'another prober', second: {}, item: itemAt('localhost/?target=a'), reason: 'stand-in' },
 ])('after the first node was drained, $name gets the reason $reason', ({ second, item, reason }) => {
   const nodes = [{ absence: 'left', isOverdue: true }, second].map(nodeWith)
   expect(decide(nodes, item)).toMatchObject({ node: 2, reason })
+})
+
+it('a node never replaces the record of another, and drops its former ones only for room', () => {
+  const many = Array.from({ length: localInstancesMax }, (_, port) => localAt(`localhost:${port}`))
+  expect(withLocalInstances(localInstances, 2, [local])).toBeNull()
+  expect(withLocalInstances(localInstances, 1, [many[0]])).toHaveLength(2)
+
+  const full = withLocalInstances(localInstances, 2, many)
+  expect(full).toHaveLength(localInstancesMax)
+  expect(withLocalInstances(full, 2, many)).toBeNull()
+  expect(withLocalInstances(full, 2, many.slice(-1)).map(({ node }) => node)).toEqual([1, 2])
 })
