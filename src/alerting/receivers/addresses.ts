@@ -1,7 +1,11 @@
 // Finds the servers to which the receivers of a configuration connect.
+import { ifUsable } from '../../base/file-errors.ts'
 import { Secret } from '../../base/secret.ts'
-import { parseAddress, type Address } from '../../model/net/address.ts'
+import { decodeText } from '../../base/text-file.ts'
+import { parseAddress, printAddress, type Address } from '../../model/net/address.ts'
+import type { Disk } from '../../ports/disk.ts'
 import type { RouteOptions } from '../routing/route.ts'
+import type { Destinations } from './destinations.ts'
 import { namedIntegrations, type AnyEntry } from './integrations.ts'
 import type { ReceiverOptions } from './receiver.ts'
 
@@ -17,11 +21,24 @@ export function entriesOf(receiver: ReceiverOptions): Entry[] {
   return namedIntegrations.flatMap(([name]) => receiver[`${name}_configs` as keyof ReceiverOptions] as readonly Entry[])
 }
 
-/** Leaves out receivers without a route, and servers that a template, the environment or the integration chooses. */
+type Routing = Readonly<{ route: RouteOptions; receivers: readonly ReceiverOptions[] }>
+
+/**
+ * The servers of an Alertmanager's file and of its saved configurations. Leaves out receivers without a route, and
+ * servers that a template, the environment or the integration chooses.
+ */
 export function receiverAddresses(
-  { route, receivers }: Readonly<{ route: RouteOptions; receivers: readonly ReceiverOptions[] }>,
-  readText: ReadText,
+  { config, saved }: Readonly<{ config: Routing; saved: ReadonlyMap<string, Routing> }>,
+  destinations: Destinations,
+  disk: Pick<Disk, 'read'>,
 ): Address[] {
+  const ofFile = addressesOf(config, (path) => ifUsable(() => decodeText(disk.read(path))) ?? '')
+  // Saved receivers may read no files, and may connect only to the allowed destinations
+  const ofSaved = [...saved.values()].flatMap((one) => addressesOf(one, () => ''))
+  return [...ofFile, ...ofSaved.filter((address) => destinations.allowsServer(printAddress(address)))]
+}
+
+function addressesOf({ route, receivers }: Routing, readText: ReadText): Address[] {
   const used = new Set(receiversOf(route))
   return receivers
     .filter(({ name }) => used.has(name))

@@ -38,6 +38,11 @@ export class Destinations {
     return `the destination ${url.protocol}//${url.host} is not allowed: an administrator can add it with ${flag}`
   }
 
+  /** Whether `host:port` is allowed with any scheme. */
+  allowsServer(address: string): boolean {
+    return Object.keys(defaultPorts).some((scheme) => this.refusalOf(`${scheme}//${address}`) === null)
+  }
+
   /** Like `refusalOf`, for `host:port` of a mail server. */
   mailRefusalOf(address: string): string | null {
     return /^[\w.:[\]-]+$/.test(address)

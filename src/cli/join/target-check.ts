@@ -40,7 +40,7 @@ export async function unreachedReceivers(
   const remedy = closed.some(isOnLoopback)
     ? 'run that server here too, or give the hive a host name for it'
     : 'check its DNS and the firewalls there'
-  return `this machine cannot reach ${closed.map(printAddress).join(', ')}, where the hive sends notifications, so ${remedy}`
+  return `this machine cannot reach ${closed.map(printAddress).join(', ')}, where the hive sends notifications or samples, so ${remedy}`
 }
 
 function isOnLoopback(endpoint: Endpoint): boolean {

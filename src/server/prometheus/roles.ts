@@ -41,7 +41,7 @@ import {
   type RoleContext,
   type RolePorts,
 } from './role-parts.ts'
-import type { Discovered } from '../hive/setup-warnings.ts'
+import type { Discovered } from '../../replication/setup/node-setup.ts'
 import { ruleSlots } from '../../incidents/rule-slots.ts'
 import { DurableRuleStore } from '../../ruler/rule-store.ts'
 import type { Settings } from './settings.ts'

@@ -40,7 +40,7 @@ import { unprotectedPartsCheck } from './unprotected-parts.ts'
 import type { OtlpReceiver } from '../../write-receiver/otlp.ts'
 import type { requestEveryone } from '../../replication/peers/request-everyone.ts'
 import type { HiveNode } from '../hive/open.ts'
-import type { SetupWarnings } from '../hive/setup-warnings.ts'
+import type { SetupWarnings } from '../../replication/setup/setup-warnings.ts'
 import type { ServerHistory } from '../history.ts'
 import type { HistoryOverview } from '../../../protocols/http/history-responses.ts'
 import { storageSettings } from '../storage/node-storage.ts'
@@ -391,21 +391,13 @@ export class Server {
   }
 
   async #watchSetup({ hive: { membership, bus }, managed }: HiveNode, roles: Roles): Promise<void> {
-    const { SetupWarnings: Warnings, hasFilesystemBucket } = await import('../hive/setup-warnings.ts')
-    const { ReceiverCheck } = await import('../hive/receiver-check.ts')
-    const receivers = new ReceiverCheck({
+    const { watchSetup } = await import('../hive/watch-setup.ts')
+    const { warnings, receivers } = await watchSetup({
       ...this.#shared.outside,
-      clock: this.#shared.clock,
-      config: () => this.#deps.alertmanager?.running()?.config,
-      alertmanagers: () => roles.alertmanagerConnections(),
-    })
-
-    const warnings = new Warnings({
       settings: this.#settings,
-      isBucketDirectory: await hasFilesystemBucket(this.#settings, this.#shared.outside.disk),
+      alertmanager: this.#deps.alertmanager,
       config: () => this.#configuration.effective.config,
       discovered: () => roles.discovered(),
-      receivers,
       membership,
       bus,
       clock: this.#shared.clock,

@@ -1,10 +1,12 @@
 import { expect, it } from 'vitest'
+import { receiverAddresses } from '../../../src/alerting/receivers/addresses.ts'
+import { Destinations } from '../../../src/alerting/receivers/destinations.ts'
 import { utf8Bytes } from '../../../src/base/bytes.ts'
 import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
 import { printAddress } from '../../../src/model/net/address.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { machineLoss } from '../../../src/replication/status/machine-loss.ts'
-import { ReceiverCheck } from '../../../src/server/hive/receiver-check.ts'
+import { ReceiverCheck } from '../../../src/replication/setup/receiver-check.ts'
 
 const text = `
 global: { smtp_smarthost: 'localhost:25', smtp_from: a@example.org }
@@ -19,6 +21,12 @@ receivers:
       - { url: 'http://localhost:2/', http_config: { proxy_url: 'http://proxy.example:3128' } }
 `
 
+/** Only the first server is an allowed destination. */
+const savedText = `
+route: { receiver: team }
+receivers: [{ name: team, webhook_configs: [{ url: 'http://127.0.0.1:9093/' }, { url: 'http://localhost:3/' }] }]
+`
+
 function checkWith(closed) {
   const clock = simulatedClock(0)
   const dialed = []
@@ -27,13 +35,11 @@ function checkWith(closed) {
     if (closed.has(dialed.at(-1))) throw new Error('connection refused')
     return { close() {} }
   }
-  const check = new ReceiverCheck({
-    config: () => parseAlertmanagerConfig(text, 'a.yml').config,
-    alertmanagers: () => [{ url: 'http://127.0.0.1:9093/api/v2/alerts' }],
-    sockets: { connect },
-    disk: { read: () => utf8Bytes('http://[::1]:2525/secret\r\n') },
-    clock,
-  })
+  const configOf = (yaml) => parseAlertmanagerConfig(yaml, 'a.yml').config
+  const alertmanager = { config: configOf(text), saved: new Map([['team', configOf(savedText)]]) }
+  const disk = { read: () => utf8Bytes('http://[::1]:2525/secret\r\n') }
+  const addresses = () => receiverAddresses(alertmanager, new Destinations(['http://127.0.0.1:9093']), disk)
+  const check = new ReceiverCheck({ addresses, sockets: { connect }, clock })
   return { check, clock, dialed }
 }
 

@@ -6,7 +6,7 @@ import { seededRng } from '../../../src/base/rng.ts'
 import { parseConfig } from '../../../src/config/prometheus-config.ts'
 import { parseServeFlags } from '../../../src/config/serve-flags.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { SetupWarnings } from '../../../src/server/hive/setup-warnings.ts'
+import { SetupWarnings } from '../../../src/replication/setup/setup-warnings.ts'
 import { settingsOf } from '../../../src/server/prometheus/settings.ts'
 import { memoryFiles } from '../../support/config-files.ts'
 
@@ -58,7 +58,7 @@ function newHive() {
     })
     return { warnings, logged }
   }
-  return { clock, start }
+  return { clock, start, nodes }
 }
 
 it.each([
@@ -80,6 +80,7 @@ it.each([
   expect(warnings.list).toEqual(expected === null ? [] : [expect.stringMatching(expected)])
   await clock.advance(30_000)
   expect(logged).toEqual(warnings.list)
+  expect(warnings.metrics()[2].samples).toHaveLength(logged.length)
 })
 
 it('does not warn of loopback addresses while all nodes are on one machine', async () => {
@@ -99,8 +100,17 @@ it('names a receiver that another machine lacks', async () => {
   const { warnings } = start({})
   start({ host: 'other', missing: ['localhost:25'] })
   await clock.advance(20_000)
-  expect(warnings.list).toEqual([expect.stringContaining('n1 cannot notify the receiver at localhost:25')])
+  expect(warnings.list).toEqual([expect.stringContaining('n1 cannot connect to the receiver at localhost:25')])
   expect(warnings.metrics()[1].samples).toMatchObject([{ labels: ['member', 'n1', 'address', 'localhost:25'] }])
+})
+
+it('names a receiver that has left with the drained machine', async () => {
+  const { clock, start, nodes } = newHive()
+  start({})
+  const { warnings } = start({ host: 'other', missing: ['localhost:25'] })
+  nodes[0].state = 'left'
+  await clock.advance(20_000)
+  expect(warnings.missingReceiversOf(1)).toEqual(['localhost:25'])
 })
 
 it('warns while nodes have had different flags or targets for a minute', async () => {

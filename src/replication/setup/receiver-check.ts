@@ -1,20 +1,13 @@
-// Tests whether this node can connect to the servers that get its notifications and alerts. Nothing is sent to them.
-import { addressOfUrl, receiverAddresses } from '../../alerting/receivers/addresses.ts'
-import { ifUsable } from '../../base/file-errors.ts'
-import { decodeText } from '../../base/text-file.ts'
-import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
+// Tests whether this node can connect to the servers that get its notifications, alerts and samples. It sends nothing.
 import { printAddress, type Address } from '../../model/net/address.ts'
 import { isLoopbackUrl } from '../../model/net/url.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { Disk } from '../../ports/disk.ts'
 import type { Sockets } from '../../ports/sockets.ts'
 
 export type ReceiverCheckDependencies = Readonly<{
-  /** Of the embedded Alertmanager, if there is one. */
-  config: () => AlertmanagerConfig | undefined
-  alertmanagers: () => readonly Readonly<{ url: string }>[]
+  /** The servers in use, perhaps with duplicates. */
+  addresses: () => readonly Address[]
   sockets: Pick<Sockets, 'connect'>
-  disk: Pick<Disk, 'read'>
   clock: Clock
 }>
 
@@ -51,13 +44,7 @@ export class ReceiverCheck {
   }
 
   #addresses(): Address[] {
-    const { disk, alertmanagers } = this.#deps
-    const config = this.#deps.config()
-    const readText = (path: string): string => ifUsable(() => decodeText(disk.read(path))) ?? ''
-    const all = [
-      ...(config === undefined ? [] : receiverAddresses(config, readText)),
-      ...alertmanagers().flatMap(({ url }) => addressOfUrl(url) ?? []),
-    ]
+    const all = this.#deps.addresses()
     return [...new Map(all.map((address) => [printAddress(address), address])).values()]
   }
 

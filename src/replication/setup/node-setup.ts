@@ -1,0 +1,34 @@
+// What the checks in this folder know about this node.
+import type { Membership } from '../../../actors/membership/membership.ts'
+import type { WorkItem } from '../../../cluster/placement/work-item.ts'
+import type { FeatureName } from '../../config/features.ts'
+import type { PrometheusConfig } from '../../config/prometheus-config.ts'
+import type { ServeFlags } from '../../config/serve-flags.ts'
+import type { NodeId } from '../../model/ids.ts'
+
+/** What service discovery has found on this node, including the targets that other nodes scrape. */
+export type Discovered = Readonly<{
+  targets: readonly WorkItem[]
+  alertmanagers: readonly Readonly<{ url: string }>[]
+}>
+
+export type NodeSetup = Readonly<{
+  settings: Readonly<{
+    flags: ServeFlags
+    features: ReadonlySet<FeatureName>
+    /** Whether the node has a bucket. */
+    hasHistory: boolean
+    /** Set if the node runs the example configuration. */
+    example: object | undefined
+  }>
+  isBucketDirectory: boolean
+  config: () => PrometheusConfig
+  discovered: () => Discovered
+  membership: Pick<Membership, 'number' | 'table' | 'isAlive'> &
+    Readonly<{
+      /** The checksum of a node's configuration. */
+      configurationOf: (node: NodeId) => string | undefined
+      /** The number of targets that no other member knows; undefined while this node takes no work. */
+      soleTargetCount: number | undefined
+    }>
+}>

@@ -1,0 +1,57 @@
+// Settings that work on a single server, but in a hive only under a condition that the operator has to meet.
+import { isNamedAfter } from '../../../cluster/placement/local-targets.ts'
+import type { WorkItem } from '../../../cluster/placement/work-item.ts'
+import { currentNodes } from '../../../protocols/http/node-states.ts'
+import { quote } from '../../model/labels.ts'
+import { isLoopbackUrl } from '../../model/net/url.ts'
+import type { NodeSetup } from './node-setup.ts'
+
+export type RiskySetting = Readonly<{
+  kind: 'otlp-deltas' | 'filesystem-bucket' | 'loopback-targets' | 'loopback-destinations'
+  warning: string
+}>
+
+export function* riskySettings(setup: NodeSetup): Iterable<RiskySetting> {
+  const { settings, config, discovered, isBucketDirectory, membership } = setup
+  const { flags, features } = settings
+  if (flags['web.enable-otlp-receiver'] && features.has('otlp-deltatocumulative'))
+    yield {
+      kind: 'otlp-deltas',
+      warning:
+        'Each node adds up only the OTLP deltas that it receives. Send all deltas of a series to one node, or send cumulative metrics',
+    }
+  if (isBucketDirectory)
+    yield {
+      kind: 'filesystem-bucket',
+      warning:
+        'A FILESYSTEM bucket must be the same directory on all nodes. Mount a shared file system, or use object storage',
+    }
+
+  // The rest concerns loopback addresses. They are harmless if all nodes run on one machine, as with `npm run hive`
+  if (currentNodes(membership.table).every(({ address }) => isLoopbackUrl(address))) return
+
+  const { targets, alertmanagers } = discovered()
+  const isNamed = (target: WorkItem): boolean => membership.table.nodes.some((node) => isNamedAfter(target, node))
+  const unnamed = targets.filter((target) => target.local !== undefined && !isNamed(target))
+  const jobs = new Set(unnamed.map(({ job }) => `job ${quote(job)}`))
+  // With the example configuration, each node scrapes only itself
+  if (jobs.size > 0 && settings.example === undefined)
+    yield {
+      kind: 'loopback-targets',
+      warning: `A target at a loopback address is scraped from only one machine. To watch the others too, use host names in ${[...jobs].join(', ')}`,
+    }
+
+  const destinations = {
+    remote_write: config().remoteWrite,
+    remote_read: config().remoteRead,
+    alerting: alertmanagers,
+  }
+  const sections = Object.entries(destinations).flatMap(([section, all]) =>
+    all.some(({ url }) => isLoopbackUrl(url)) ? [section] : [],
+  )
+  if (sections.length > 0)
+    yield {
+      kind: 'loopback-destinations',
+      warning: `A loopback address means whichever node does the work at the moment. Unless all nodes run on one machine, use host names in ${sections.join(', ')}`,
+    }
+}

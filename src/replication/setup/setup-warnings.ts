@@ -1,0 +1,166 @@
+// Warns of setups in which results depend on the node that does the work: in the log, in the hive's status, and by
+// metrics. Some are evident from this node's settings (risky-settings.ts). To find the others, each node publishes a
+// summary of its flags and targets (setup-differences.ts), with the receivers that it lacks (receiver-check.ts).
+import { publish, subscribe } from '../../../cluster/messaging.ts'
+import type { Bus } from '../../../cluster/ports.ts'
+import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
+import { subjects, type SetupSummary } from '../../../protocols/bus/subjects.ts'
+import { currentNodes, otherNodes } from '../../../protocols/http/node-states.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { MetricFamily } from '../../base/metrics.ts'
+import { machineOf } from '../../model/net/url.ts'
+import { every, type Clock } from '../../ports/clock.ts'
+import type { NodeSetup } from './node-setup.ts'
+import type { ReceiverCheck } from './receiver-check.ts'
+import { riskySettings, type RiskySetting } from './risky-settings.ts'
+import { differenceKinds, differencesOf, summaryOf, type Difference } from './setup-differences.ts'
+
+export type SetupDependencies = NodeSetup &
+  Readonly<{ receivers: Pick<ReceiverCheck, 'missing' | 'pollLoopback'>; bus: Bus; clock: Clock; logger: Logger }>
+
+/** `node` is the name of the other node. */
+type NodeDifference = Difference & Readonly<{ node: string }>
+
+const firstDiscoveryMs = 1_000
+const checkEveryMs = 10_000
+/**
+ * Nodes discover a change at different times, so a difference counts only after it has stayed the same for this long.
+ */
+const graceMs = 60_000
+
+export class SetupWarnings {
+  readonly #deps: SetupDependencies
+  /** The latest summary of each node, by its number. */
+  readonly #summaries = new Map<number, SetupSummary>()
+  readonly #cleanups: readonly (() => void)[]
+  /** When each current difference was first seen, by its key. */
+  #differingSinceMs = new Map<string, number>()
+  /** The differences that have lasted for `graceMs`. */
+  #lasting: readonly NodeDifference[] = []
+  #risky: readonly RiskySetting[] = []
+  #list: readonly string[] = []
+
+  constructor(deps: SetupDependencies) {
+    this.#deps = deps
+    const afterDiscovery = deps.clock.after(firstDiscoveryMs, () => this.#check())
+    this.#cleanups = [
+      () => afterDiscovery.cancel(),
+      subscribe(deps.bus, subjects.setup, (summary) => void this.#summaries.set(summary.node, summary)),
+      every(deps.clock, checkEveryMs, () => this.#check()),
+    ]
+    this.#check()
+  }
+
+  get list(): readonly string[] {
+    return this.#list
+  }
+
+  /** The loopback addresses of receivers to which a live node cannot connect. */
+  missingReceiversOf(node: number): readonly string[] {
+    const { membership, receivers } = this.#deps
+    if (!this.#hasSeveralMachines || !membership.isAlive(node)) return []
+    return node === membership.number ? receivers.missing : (this.#summaries.get(node)?.missingReceivers ?? [])
+  }
+
+  metrics(): MetricFamily[] {
+    const { table, number, soleTargetCount } = this.#deps.membership
+    const member = nodeOf(table, number)?.name ?? ''
+    const countOf = (kind: string): number =>
+      new Set(this.#lasting.filter((one) => one.kind === kind).map(({ warning }) => warning)).size
+
+    return [
+      {
+        name: 'promhive_cluster_setup_differences',
+        help: 'Flags, and jobs with their discovered targets, that have differed from those of another node for a minute.',
+        kind: 'gauge',
+        samples: differenceKinds.map((kind) => ({
+          suffix: '',
+          labels: ['kind', kind],
+          value: countOf(kind),
+        })),
+      },
+      {
+        name: 'promhive_cluster_missing_receiver',
+        help: 'Is 1 for each receiver, Alertmanager or remote storage on loopback to which a node cannot connect.',
+        kind: 'gauge',
+        samples: this.#missingReceivers.map(({ name, address }) => ({
+          suffix: '',
+          labels: ['member', name, 'address', address],
+          value: 1,
+        })),
+      },
+      {
+        name: 'promhive_cluster_risky_setting',
+        help: 'Is 1 for each kind of setting with which results can depend on the node: otlp-deltas, filesystem-bucket, loopback-targets or loopback-destinations.',
+        kind: 'gauge',
+        samples: this.#risky.map(({ kind }) => ({ suffix: '', labels: ['kind', kind], value: 1 })),
+      },
+      {
+        name: 'promhive_cluster_sole_targets',
+        help: 'Targets that no other member knows, except those named after this node. Absent while this node takes no work.',
+        kind: 'gauge',
+        samples:
+          soleTargetCount === undefined ? [] : [{ suffix: '', labels: ['member', member], value: soleTargetCount }],
+      },
+    ]
+  }
+
+  /** Drained nodes count, because a receiver may have run only on the machine that has left. */
+  get #hasSeveralMachines(): boolean {
+    return new Set(this.#deps.membership.table.nodes.map(({ address }) => machineOf(address))).size > 1
+  }
+
+  get #missingReceivers(): Readonly<{ name: string; address: string }>[] {
+    return currentNodes(this.#deps.membership.table).flatMap(({ number, name }) =>
+      this.missingReceiversOf(number).map((address) => ({ name, address })),
+    )
+  }
+
+  stop(): void {
+    for (const end of this.#cleanups) end()
+  }
+
+  #check(): void {
+    const { bus, clock, logger, receivers } = this.#deps
+    if (this.#hasSeveralMachines) void receivers.pollLoopback()
+
+    const own = summaryOf(this.#deps)
+    try {
+      publish(bus, subjects.setup, { ...own, missingReceivers: receivers.missing })
+    } catch (thrown) {
+      logger.debug({ err: messageOf(thrown) }, 'Cannot publish the checksums of flags and targets')
+    }
+
+    const nowMs = clock.monotonicMs()
+    const differences = this.#differences(own)
+    this.#differingSinceMs = new Map(differences.map(({ key }) => [key, this.#differingSinceMs.get(key) ?? nowMs]))
+    this.#lasting = differences.filter(({ key }) => nowMs - this.#differingSinceMs.get(key)! >= graceMs)
+
+    this.#risky = [...riskySettings(this.#deps)]
+    const list = this.#risky.map(({ warning }) => warning)
+    for (const [warning, same] of Map.groupBy(this.#lasting, (one) => one.warning))
+      list.push(`${warning} (this node differs from ${same.map(({ node }) => node).join(', ')})`)
+    for (const { name, address } of this.#missingReceivers)
+      list.push(
+        `The node ${name} cannot connect to the receiver at ${address}. Run that server on its machine too, or use a host name`,
+      )
+
+    for (const warning of list) if (!this.#list.includes(warning)) logger.warn({}, warning)
+    this.#list = list
+  }
+
+  /** The flags and jobs whose checksums differ on other live nodes. */
+  #differences(own: SetupSummary): NodeDifference[] {
+    const { membership } = this.#deps
+    return otherNodes(membership.table, own.node).flatMap(({ number, name }) => {
+      const other = this.#summaries.get(number)
+      if (other === undefined || !membership.isAlive(number)) return []
+
+      // Targets are compared only between nodes with the same configuration. Others have a warning of their own
+      const isConfiguredAlike = membership.configurationOf(number) === membership.configurationOf(own.node)
+      const jobs = isConfiguredAlike ? differencesOf('jobs', own, other) : []
+      return [...differencesOf('flags', own, other), ...jobs].map((difference) => ({ ...difference, node: name }))
+    })
+  }
+}
