@@ -1,10 +1,21 @@
 # Alerts for a hive that runs NATS itself. "promhive cluster status" says more about each.
+#
+# Each node scrapes itself, so the last samples of a dead node stay visible for five minutes. Alerts with a shorter "for"
+# therefore ignore a sample whose successor is 30 seconds overdue. Their subquery measures the scrape interval.
+#
+# An alert that must fire while shards are unavailable can use neither "unless", nor "==" after an aggregation.
 
 groups:
   - name: hive
     rules:
       - alert: HiveNodeDown
-        expr: min by (member) (promhive_cluster_member_up) == 0
+        expr: |-
+          min by (member) (
+            promhive_cluster_member_up == 0
+            and time() - timestamp(promhive_cluster_member_up) < 30 + min_over_time(
+              (timestamp(promhive_cluster_member_up) - timestamp(promhive_cluster_member_up offset 15s) > 0)[10m:15s]
+            )
+          )
         for: 2m
         labels:
           severity: critical
@@ -13,7 +24,7 @@ groups:
           runbook_url: '{{ $externalURL }}/manual?page=runbook#a-node-is-down'
 
       - alert: HiveNatsDown
-        expr: max(promhive_cluster_cut_off) == 1
+        expr: max(promhive_cluster_cut_off) > 0
         for: 10m
         labels:
           severity: critical
@@ -33,8 +44,8 @@ groups:
 
       - alert: HiveSpoolFillingUp
         expr: >-
-          (promhive_cluster_spool_room_bytes < 256 * 2^20
-          or promhive_cluster_spool_room_bytes < -24 * 3600 * deriv(promhive_cluster_spool_room_bytes[15m]))
+          promhive_cluster_spool_room_bytes
+          < clamp_min(-24 * 3600 * deriv(promhive_cluster_spool_room_bytes[15m]), 256 * 2^20)
           and promhive_cluster_records_kept > 0
         for: 5m
         keep_firing_for: 15m
@@ -54,7 +65,13 @@ groups:
           runbook_url: '{{ $externalURL }}/manual?page=runbook#configurations-differ'
 
       - alert: HiveSplit
-        expr: max(promhive_cluster_conflicting_nodes) > 0
+        expr: |-
+          max(
+            promhive_cluster_conflicting_nodes > 0
+            and time() - timestamp(promhive_cluster_conflicting_nodes) < 30 + min_over_time(
+              (timestamp(promhive_cluster_conflicting_nodes) - timestamp(promhive_cluster_conflicting_nodes offset 15s) > 0)[10m:15s]
+            )
+          )
         for: 2m
         labels:
           severity: critical
@@ -63,8 +80,14 @@ groups:
           runbook_url: '{{ $externalURL }}/manual?page=runbook#the-hive-is-split'
 
       - alert: HiveNodeIdle
-        expr: max by (member) (promhive_cluster_idle_node) unless on (member) promhive_cluster_member_up == 0
-        for: 6m # the last samples of a dead node stay visible for five minutes
+        expr: |-
+          max by (member) (
+            promhive_cluster_idle_node and ignoring (reason) promhive_cluster_member_up == 1
+            and time() - timestamp(promhive_cluster_idle_node) < 30 + min_over_time(
+              (timestamp(promhive_cluster_idle_node) - timestamp(promhive_cluster_idle_node offset 15s) > 0)[10m:15s]
+            )
+          )
+        for: 3m
         labels:
           severity: critical
         annotations:
@@ -93,11 +116,72 @@ groups:
           promhive_check_selectors: 'false' # a healthy hive has no such metric
 
       - alert: HiveSetupsDiffer
-        expr: max by (kind) (promhive_cluster_setup_differences) > 0
+        # Each change of the targets hides their difference for a minute
+        expr: max by (kind) (max_over_time(promhive_cluster_setup_differences[5m])) > 0
         for: 30m
-        keep_firing_for: 5m
         labels:
           severity: warning
         annotations:
           summary: 'The nodes have different {{ if eq $labels.kind "jobs" }}targets{{ else }}flags{{ end }}: see "promhive cluster status"'
           runbook_url: '{{ $externalURL }}/manual?page=runbook#targets-or-flags-differ'
+
+      - alert: HiveTargetsLost
+        expr: >-
+          max by (member) (last_over_time(promhive_cluster_sole_targets[1h])) > 0
+          unless on (member) promhive_cluster_sole_targets
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Nobody scrapes {{ $value }} targets, because only the node {{ $labels.member }} knew them'
+          runbook_url: '{{ $externalURL }}/manual?page=runbook#targets-are-lost'
+          promhive_check_selectors: 'false' # releases up to 0.7 have no such metric
+
+      - alert: HiveShardsAway
+        expr: max(promhive_cluster_shards_away) > 0
+        for: 6m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'All replicas of {{ $value }} shards are down, so some alerts cannot fire'
+          runbook_url: '{{ $externalURL }}/manual?page=runbook#when-samples-cannot-be-read'
+
+      - alert: HiveRecordsSpooled
+        expr: promhive_cluster_records_kept > 0 and promhive_cluster_cut_off == 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'NATS is full or too slow, so samples wait on the disk of {{ $labels.instance }}'
+          runbook_url: '{{ $externalURL }}/manual?page=runbook#a-spool-is-filling-up'
+
+      - alert: HiveStorageDamaged
+        expr: promhive_storage_losses > 0
+        for: 30m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} lacks stored samples that no replica could repair'
+          runbook_url: '{{ $externalURL }}/manual?page=runbook#a-block-is-damaged'
+
+      - alert: HiveNodeSlow
+        expr: max by (member, part) (promhive_cluster_slow_node)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The {{ $labels.part }} of the node {{ $labels.member }} is slow, so others do its work'
+          runbook_url: '{{ $externalURL }}/manual?page=runbook#a-part-is-slow'
+          promhive_check_selectors: 'false' # a healthy hive has no such metric
+
+      - alert: HiveDeltasSplit
+        expr: >-
+          count(rate(prometheus_http_requests_total{handler="/api/v1/otlp/v1/metrics", code="200"}[10m]) > 0
+          and on (job, instance) promhive_cluster_risky_setting{kind="otlp-deltas"}) > 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $value }} nodes receive OTLP, and each adds up only its own deltas, so counters may be wrong'
+          runbook_url: '{{ $externalURL }}/manual?page=runbook#otlp-deltas-are-split'
+          promhive_check_selectors: 'false' # only for OTLP deltas

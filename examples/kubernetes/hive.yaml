@@ -3468,7 +3468,7 @@ data:
         annotations:
           description: Check the {{ $labels.part }} and the CPU of {{ $labels.member }}.
           summary: A node is much slower than the others, which do its work.
-        expr: max by (member, part) (promhive_cluster_slow_node{job="promhive"}) == 1
+        expr: max by (member, part) (promhive_cluster_slow_node{job="promhive"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -3477,7 +3477,7 @@ data:
           description: Check the disk and the network of {{ $labels.server }}. The alert
             ends when it has not delayed writes for ten minutes.
           summary: A NATS server was much slower than the others.
-        expr: max by (server) (promhive_cluster_slow_nats_server{job="promhive"}) == 1
+        expr: max by (server) (promhive_cluster_slow_nats_server{job="promhive"}) > 0
         labels:
           severity: warning
       - alert: PromhiveNatsServerDegraded
@@ -3486,7 +3486,7 @@ data:
             was full, restart it.
           summary: A NATS server is missing or behind, so the next failure may stop NATS.
         expr: max by (server) (promhive_cluster_nats_server{job="promhive", state!="current"})
-          == 1
+          > 0
         for: 5m
         labels:
           severity: warning
@@ -3496,8 +3496,39 @@ data:
             }}.
           summary: A node cannot reach its targets, so other nodes scrape them.
         expr: max by (member) (promhive_cluster_node_scrapes_failing{job="promhive", state="handed-over"})
-          == 1
+          > 0
         for: 5m
+        labels:
+          severity: warning
+      - alert: PromhiveNodeIdle
+        annotations:
+          description: promhive_cluster_idle_node has the reason for {{ $labels.member
+            }}.
+          summary: A node is down or takes no work, so targets that only it can scrape
+            are not watched.
+        expr: max by (member) (promhive_cluster_idle_node{job="promhive"})
+        for: 10m
+        labels:
+          severity: warning
+      - alert: PromhiveTargetsLost
+        annotations:
+          description: Only {{ $labels.member }} had discovered {{ $value }} targets.
+          summary: Nobody scrapes some targets, because the only node that knew them no
+            longer works.
+        expr: max by (member) (last_over_time(promhive_cluster_sole_targets{job="promhive"}[1h]))
+          > 0 unless on (member) promhive_cluster_sole_targets{job="promhive"}
+        for: 5m
+        labels:
+          severity: critical
+      - alert: PromhiveDeltasSplit
+        annotations:
+          description: Counters are wrong unless all deltas of a series go to one of the
+            {{ $value }} nodes.
+          summary: Several nodes receive OTLP, and each adds up only its own deltas.
+        expr: count(rate(prometheus_http_requests_total{job="promhive", handler="/api/v1/otlp/v1/metrics",
+          code="200"}[10m]) > 0 and on (job, instance) promhive_cluster_risky_setting{job="promhive",
+          kind="otlp-deltas"}) > 1
+        for: 30m
         labels:
           severity: warning
       - alert: PromhiveSetupsDiffer
@@ -3505,7 +3536,8 @@ data:
           description: '"promhive cluster status" names the {{ $labels.kind }} and the
             nodes.'
           summary: The nodes have different flags, or discover different targets.
-        expr: max by (kind) (promhive_cluster_setup_differences{job="promhive"}) > 0
+        expr: max by (kind) (max_over_time(promhive_cluster_setup_differences{job="promhive"}[5m]))
+          > 0
         for: 30m
         labels:
           severity: warning
@@ -3514,7 +3546,7 @@ data:
           description: Nothing listens at {{ $labels.address }} in {{ $labels.member }}.
           summary: A node cannot connect to a receiver on loopback.
         expr: max by (member, address) (promhive_cluster_missing_receiver{job="promhive"})
-          == 1
+          > 0
         for: 10m
         labels:
           severity: warning
@@ -3524,8 +3556,8 @@ data:
             Bring NATS back.'
           summary: The spool of a node will be full within a day. New samples are then
             lost, and alerts miss them.
-        expr: (promhive_cluster_spool_room_bytes{job="promhive"} < 256 * 2^20 or promhive_cluster_spool_room_bytes{job="promhive"}
-          < -24 * 3600 * deriv(promhive_cluster_spool_room_bytes{job="promhive"}[15m]))
+        expr: promhive_cluster_spool_room_bytes{job="promhive"} < clamp_min(-24 * 3600
+          * deriv(promhive_cluster_spool_room_bytes{job="promhive"}[15m]), 256 * 2^20)
           and promhive_cluster_records_kept{job="promhive"} > 0
         for: 5m
         keep_firing_for: 15m

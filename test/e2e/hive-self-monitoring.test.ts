@@ -28,8 +28,6 @@ it.skipIf(natsMissing !== '')(
     const { groups } = await second.api('rules', { 'rule_name[]': 'HiveSplit' })
     expect(groups.map(({ name }) => name)).toEqual(['own'])
 
-    // A dead node's last scrape stays visible for five minutes, so it must be from after the join
-    await valuesOf('member', 'promhive_cluster_member_up == 1').toEqual(['a', 'a', 'b', 'b'])
     await hive.kill('a')
     await valuesOf('member', 'ALERTS{alertname="HiveNodeDown"}').toEqual(['a'])
   },

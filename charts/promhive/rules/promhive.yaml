@@ -133,41 +133,66 @@ groups:
           summary: Some samples of the hive cannot be read.
           description: 'No living node has a whole copy of {{ $value }} shards, so that answers are incomplete.'
       - alert: PromhiveNodeSlow
-        expr: max by (member, part) (promhive_cluster_slow_node{job="promhive"}) == 1
+        expr: max by (member, part) (promhive_cluster_slow_node{job="promhive"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: A node is much slower than the others, which do its work.
           description: 'Check the {{ $labels.part }} and the CPU of {{ $labels.member }}.'
       - alert: PromhiveNatsServerSlow
-        expr: max by (server) (promhive_cluster_slow_nats_server{job="promhive"}) == 1
+        expr: max by (server) (promhive_cluster_slow_nats_server{job="promhive"}) > 0
         labels: { severity: warning }
         annotations:
           summary: A NATS server was much slower than the others.
           description: 'Check the disk and the network of {{ $labels.server }}. The alert ends when it has not delayed writes for ten minutes.'
       - alert: PromhiveNatsServerDegraded
-        expr: max by (server) (promhive_cluster_nats_server{job="promhive", state!="current"}) == 1
+        expr: max by (server) (promhive_cluster_nats_server{job="promhive", state!="current"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: A NATS server is missing or behind, so the next failure may stop NATS.
           description: 'Check the disk and the log of {{ $labels.server }}. If its disk was full, restart it.'
       - alert: PromhiveNodeCannotScrape
-        expr: max by (member) (promhive_cluster_node_scrapes_failing{job="promhive", state="handed-over"}) == 1
+        expr: max by (member) (promhive_cluster_node_scrapes_failing{job="promhive", state="handed-over"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: A node cannot reach its targets, so other nodes scrape them.
           description: 'Check the routes, firewall, DNS and credential files of {{ $labels.member }}.'
+      - alert: PromhiveNodeIdle
+        expr: max by (member) (promhive_cluster_idle_node{job="promhive"})
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A node is down or takes no work, so targets that only it can scrape are not watched.
+          description: 'promhive_cluster_idle_node has the reason for {{ $labels.member }}.'
+      - alert: PromhiveTargetsLost
+        expr: >-
+          max by (member) (last_over_time(promhive_cluster_sole_targets{job="promhive"}[1h])) > 0
+          unless on (member) promhive_cluster_sole_targets{job="promhive"}
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: Nobody scrapes some targets, because the only node that knew them no longer works.
+          description: 'Only {{ $labels.member }} had discovered {{ $value }} targets.'
+      - alert: PromhiveDeltasSplit
+        expr: >-
+          count(rate(prometheus_http_requests_total{job="promhive", handler="/api/v1/otlp/v1/metrics", code="200"}[10m]) > 0
+          and on (job, instance) promhive_cluster_risky_setting{job="promhive", kind="otlp-deltas"}) > 1
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: Several nodes receive OTLP, and each adds up only its own deltas.
+          description: 'Counters are wrong unless all deltas of a series go to one of the {{ $value }} nodes.'
       - alert: PromhiveSetupsDiffer
-        expr: max by (kind) (promhive_cluster_setup_differences{job="promhive"}) > 0
+        expr: max by (kind) (max_over_time(promhive_cluster_setup_differences{job="promhive"}[5m])) > 0
         for: 30m
         labels: { severity: warning }
         annotations:
           summary: The nodes have different flags, or discover different targets.
           description: '"promhive cluster status" names the {{ $labels.kind }} and the nodes.'
       - alert: PromhiveNodeCannotNotify
-        expr: max by (member, address) (promhive_cluster_missing_receiver{job="promhive"}) == 1
+        expr: max by (member, address) (promhive_cluster_missing_receiver{job="promhive"}) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -175,8 +200,8 @@ groups:
           description: 'Nothing listens at {{ $labels.address }} in {{ $labels.member }}.'
       - alert: PromhiveSpoolFillingUp
         expr: >-
-          (promhive_cluster_spool_room_bytes{job="promhive"} < 256 * 2^20
-          or promhive_cluster_spool_room_bytes{job="promhive"} < -24 * 3600 * deriv(promhive_cluster_spool_room_bytes{job="promhive"}[15m]))
+          promhive_cluster_spool_room_bytes{job="promhive"}
+          < clamp_min(-24 * 3600 * deriv(promhive_cluster_spool_room_bytes{job="promhive"}[15m]), 256 * 2^20)
           and promhive_cluster_records_kept{job="promhive"} > 0
         for: 5m
         keep_firing_for: 15m
