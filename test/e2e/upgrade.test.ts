@@ -1,11 +1,14 @@
 // Data directories of every release open with equal query results, also after an older release has refused to start on
 // them. Runs the real programs of the releases, so the checkout must have their commits. Without LONG=1, only the last
 // release is tested.
+import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { promisify } from 'node:util'
 import { afterAll, describe, expect, it, vi } from 'vitest'
+import { bucketOf, cluster } from '../support/buckets/processes.ts'
 import { isLong } from '../support/long-tests.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, temporaryDirectory, until } from '../support/processes.ts'
@@ -42,7 +45,7 @@ function copyOf(directory) {
 /** A program on a data directory. Small log segments are trimmed as early as usual ones are after hours. */
 function homeOf(launcher, directory, listen = '127.0.0.1:0') {
   const home = new ServerHome({
-    config: 'global: {}\n',
+    config: 'global: { external_labels: { cluster: eu } }\n',
     launcher,
     listen,
     flags: ['--web.enable-remote-write-receiver', '--web.enable-admin-api', '--storage.tsdb.wal-segment-size=10MB'],
@@ -51,10 +54,10 @@ function homeOf(launcher, directory, listen = '127.0.0.1:0') {
   return home
 }
 
-async function run(launcher, directory, work, signal = 'SIGTERM', hive = null) {
+async function run(launcher, directory, work, signal = 'SIGTERM', options = null) {
   mkdirSync(directory, { recursive: true })
-  const home = homeOf(launcher, directory, hive?.listen)
-  const server = await home.start(...(hive?.flags ?? []))
+  const home = homeOf(launcher, directory, options?.listen)
+  const server = await home.start(...(options?.flags ?? []))
   try {
     return await work(server)
   } finally {
@@ -199,9 +202,36 @@ describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 },
     },
   )
 
-  // The other cases are about the builds of 0.1.0
   if (!isLong) return
 
+  const last = releases.at(-1)
+
+  it('a backup by the last release is restored whole', async () => {
+    const { directory, results } = await directoryOf(last)
+    const [backup, restored] = [newDirectory(), newDirectory()]
+    await run(launchers[last], directory, ({ url }) =>
+      promisify(execFile)(process.execPath, [launchers[last], 'cluster', 'backup', backup, `--url=${url}`]),
+    )
+
+    await cluster('restore-backup', backup, restored)
+    expect(await run(program, restored, resultsOf)).toEqual(results)
+  })
+
+  it('a bucket of the last release is read whole, without the local blocks', async () => {
+    const { directory, results } = await directoryOf(last)
+    const options = { flags: [bucketOf(path, last).flag] }
+    const isUploaded = async (server) =>
+      1000 * (await server.metric('promhive_history_uploaded_until_timestamp_seconds')) >= timeOf(240)
+    const upload = (server) => until('both windows are uploaded', () => isUploaded(server), 180_000, 500)
+    await run(launchers[last], directory, upload, 'SIGTERM', options)
+
+    const blocks = readdirSync(directory).filter((name) => /^\w{26}$/.test(name))
+    expect(blocks).not.toEqual([])
+    for (const name of blocks) rmSync(join(directory, name), { recursive: true })
+    expect(await run(program, directory, resultsOf, 'SIGTERM', options)).toEqual(results)
+  })
+
+  // The other cases are about the builds of 0.1.0
   it.each(['cd85ae3', '494b5ae'])('upgrade from %s, more samples, and a refused downgrade', async (commit) => {
     const { directory } = await directoryOf(commit)
     const results = await run(program, directory, (server) =>

@@ -22,6 +22,8 @@ const hosts = {
   stock3: 33,
   roles1: 34,
   roles2: 35,
+  returning: 36,
+  finishing: 37,
   debian: 7,
   packaged: 8,
   ansible: 9,

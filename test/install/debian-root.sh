@@ -2,11 +2,11 @@
 # `npm run test:debian`, as root: runs the tests below on fresh Debian machines, which are containers with systemd and without Node.
 # The test has its own mounts, processes, control group and network, which has no route to the outside. They end with it.
 # `npm run test:debian -- migrate` runs one of them. Further arguments go to vitest.
-#   DEBIAN_BASE     a directory that keeps the downloaded root and the package of 0.3.0 for the next run
+#   DEBIAN_BASE     a directory that keeps the downloaded root and the packages of earlier releases for the next run
 #   DEBIAN_MIRROR   instead of debootstrap's default
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-tests=(tutorial variables migrate hive readme)
+tests=(tutorial variables migrate migrated-upgrade hive readme)
 if [ -e "test/install/${1:-}.test.ts" ]; then
   tests=("$1")
   shift
@@ -30,11 +30,17 @@ chroot "$base" apt-get install -qq --download-only prometheus prometheus-alertma
 chroot "$base" apt-cache show --no-all-versions prometheus prometheus-alertmanager prometheus-{node,blackbox}-exporter |
   awk '/^Package:/ { name = $2 } /^Version:/ { print "peer:", name, $2 }'
 
-if [[ $files = *tutorial* ]] && ! compgen -G "$base/srv/0.3.0/*.deb.sha256" >/dev/null; then
-  git archive --prefix=release/ 69c792d5 | tar -x -C "$work"
-  ln -s "$PWD/node_modules" "$work/release"
-  node "$work/release/src/cli/package/main.ts" --quick --output="$base/srv/0.3.0"
-fi
+# package_release VERSION COMMIT [FLAG…]
+package_release() {
+  if compgen -G "$base/srv/$1/*.deb" >/dev/null; then return; fi
+  git archive --prefix="$1/" "$2" | tar -x -C "$work"
+  ln -s "$PWD/node_modules" "$work/$1"
+  node "$work/$1/src/cli/package/main.ts" --quick --output="$work/$1/packages" "${@:3}"
+  mv -T "$work/$1/packages" "$base/srv/$1"
+}
+
+if [[ $files = *tutorial* ]]; then package_release 0.3.0 69c792d5; fi
+if [[ $files = *migrated-upgrade* ]]; then package_release 0.7.0 6b3aa632 --nats-server="$(command -v nats-server)"; fi
 rm -f "$base"/srv/promhive*
 node test/support/build.ts
 npm run -s package -- --quick --nats-server="$(command -v nats-server)" --output="$base/srv"

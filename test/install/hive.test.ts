@@ -85,6 +85,7 @@ describe.skipIf(isSkipped)(
       await third.shell(installCommand)
       console.log(await follow(join.with(1, joinCommand), third, `${secret}\nyes\n`))
       expect(await third.shell(joinCommand)).toContain('third has joined')
+      await eventually(() => third.shell('promhive cluster status')).toContain(/^hive promhive, .*/m.exec(page)![0])
 
       await instances(third, 'up{job="promhive"} == 1').toEqual(['first:9090', 'second:9090', 'third:9090'])
       for (const name of ['first', 'second', 'third'])

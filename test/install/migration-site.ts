@@ -27,8 +27,11 @@ receivers: [{ name: pager, webhook_configs: [{ url: 'http://chat:8000/page' }] }
 `,
 }
 
-/** Debian's packages are installed and stopped. Their data directory has a block from four hours ago. */
-export async function startSite(name: string, configuration: Record<string, string> = files) {
+/**
+ * Debian's packages are installed and stopped. Their data directory has a block from four hours ago.
+ * @param packages the directory on the machine that has Promhive's package.
+ */
+export async function startSite(name: string, configuration: Record<string, string> = files, packages = '.') {
   const shop = { brokenParts: new Set(['lasting']), usesDots: false }
   const pages: Page[] = []
   const server = createServer((request, response) => {
@@ -44,7 +47,7 @@ export async function startSite(name: string, configuration: Record<string, stri
   const shell: (commands: string, input?: string) => Promise<string> = machine.shell
   const write = (path: string, text: string): void => writeFileSync(machine.path(path), text)
   await shell(
-    'apt-get install prometheus prometheus-alertmanager ./promhive_*.deb; systemctl stop prometheus prometheus-alertmanager',
+    `apt-get install prometheus prometheus-alertmanager ${packages}/promhive_*.deb; systemctl stop prometheus prometheus-alertmanager`,
   )
   for (const [file, text] of Object.entries(configuration)) write(`/etc/prometheus/${file}`, text)
 

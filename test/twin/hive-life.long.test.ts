@@ -10,10 +10,9 @@ import { checkPager, checkSamples, checkSettled, remaining } from '../support/ma
 import { Site } from '../support/machines/site.ts'
 import { sitesMissing } from '../support/machines/table.ts'
 import { until } from '../support/processes.ts'
-import { launcherOf } from '../support/releases.ts'
+import { launcherOf, releases } from '../support/releases.ts'
 
 const missing = sitesMissing()
-const release060 = 'd97f5c85'
 const laterMsMax = 30_000
 const waitMs = 300_000
 
@@ -74,7 +73,7 @@ it.skipIf(missing !== '')(`a server grows, loses machines and shrinks ${missing}
     for (const machine of nodes) expect((await statusOn(machine)).managedNats!.nodes, name).toHaveLength(natsServers)
   }
 
-  const released = launcherOf(release060, join(site.lan.directory, 'releases'))
+  const released = launcherOf(releases.at(-1)!, join(site.lan.directory, 'releases'))
   const single = first.start('node', [...site.serve(first).with(1, released), '--storage.shards=2'])
   sendTo(first)
   await check(() => checkPager(site, hive))

@@ -78,11 +78,15 @@ export class Machine {
   }
 
   /** Starts a service now, and at every boot. */
-  start(name: string, command = this.#services.get(name)!.command): Child {
+  start(name: string, command = this.commandOf(name)): Child {
     const [program, ...args] = this.#namespace.wrap(command)
     const child = new Child(name, program, args, join(this.directory, `${name}-${++this.#starts}.log`))
     this.#services.set(name, { command, child })
     return child
+  }
+
+  commandOf(name: string): readonly string[] {
+    return this.#services.get(name)!.command
   }
 
   /** The latest process of a service. */

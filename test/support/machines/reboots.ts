@@ -56,7 +56,7 @@ async function writeHistory(machine: Machine): Promise<void> {
   cpSync(blocks, machine.fileOnDisk('node'), { recursive: true })
 }
 
-async function checkHistory({ machines }: Site): Promise<string[]> {
+export async function checkHistory({ machines }: Site): Promise<string[]> {
   const problems: string[] = []
   for (const machine of machines.filter((one) => one.service('node')!.running)) {
     const response = await fetch(`${await machine.url(ports.node)}/api/v1/query?query=sum(count_over_time(old[1d]))`)
