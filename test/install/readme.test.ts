@@ -1,5 +1,5 @@
 // Follows the README from top to bottom on Debian machines, and then the way back in docs/hive-settings.md. An outage
-// must page at every step. Alone: npm run test:debian -- readme
+// must page at every step. Alone: npm run test:debian -- readme. ROWS is a pattern that selects setups by title.
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { until } from '../support/processes.ts'
@@ -32,7 +32,7 @@ const setups = [
     login: '--http.config.file=/srv/client.yml',
     data: '/mnt/data/promhive',
   },
-]
+].filter(({ title }) => new RegExp(process.env['ROWS'] ?? '').test(title))
 
 describe.skipIf(process.env['DEBIAN_MACHINES'] === undefined).each(setups)(
   '$title (skipped unless run by npm run test:debian)',

@@ -17,6 +17,9 @@ cluster=test/kubernetes/cluster
 $cluster/prepare.sh
 flock --nonblock "$KUBE_STATE/lock" true || { echo "$KUBE_STATE is in use" >&2 && exit 2; }
 
+# For the table of the release check
+echo "peer: $("$KUBE_STATE/conda/bin/kubelet" --version)"
+
 commit=$(node -p 'require("./test/support/releases.ts").releases.at(-1)')
 previous=${RELEASES:-$KUBE_STATE/releases}/$commit
 if [ ! -e "$previous/dist/ui/index.html" ]; then

@@ -21,7 +21,11 @@ import { temporaryDirectory } from '../support/processes.ts'
 import { root } from '../support/server.ts'
 import { peersIn, versionIn } from './peers.ts'
 import { hasPassed, tableOf, verdictOf, type Run, type Verdict } from './results.ts'
-import { ci, steps, type Step } from './steps.ts'
+import { ci, stepsOf, type Step } from './steps.ts'
+
+const git = (...args: string[]): string => execFileSync('git', args, { cwd: root, encoding: 'utf8' }).trim()
+const commit = git('rev-parse', 'HEAD')
+const steps = stepsOf(commit)
 
 program
   .name('npm run release:check --')
@@ -37,8 +41,6 @@ const { table, results, wrap } = program.opts()
 const selected =
   program.args.length === 0 ? steps : program.args.map((name) => steps.find((step) => step.name === name)!)
 
-const git = (...args: string[]): string => execFileSync('git', args, { cwd: root, encoding: 'utf8' }).trim()
-const commit = git('rev-parse', 'HEAD')
 const readRuns = (): Run[] =>
   globSync('*/*.json', { cwd: results }).map((file) => JSON.parse(readFileSync(join(results, file), 'utf8')))
 
@@ -49,7 +51,7 @@ const searchPath = [
   '/usr/sbin',
 ].join(delimiter)
 /** With these variables, tests would run another program, do less, or rewrite the records that they check. */
-const ignoredVariables = /^(TWIN.*|LAUNCHER|PROMHIVE_IMAGE|RECORD|RELEASE|ROWS)$/
+const ignoredVariables = /^(TWIN.*|KUBE_TEST_CONTEXT|LAUNCHER|PROMHIVE_IMAGE|RECORD|RELEASE|ROWS)$/
 const env = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !ignoredVariables.test(name))),
   PATH: searchPath,

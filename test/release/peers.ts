@@ -24,6 +24,8 @@ export const peers = {
   lastRelease: { name: 'Promhive', command: `git show ${releases.at(-1)}:package.json | grep '"version"'` },
 } satisfies Record<string, Peer>
 
+export const prometheus3 = program('Prometheus', '$PROMETHEUS_3')
+
 export const containerEngine: Peer = {
   name: 'container engine',
   command: "docker version --format '{{.Server.Version}}' || podman --version",

@@ -52,7 +52,7 @@ function cellsOf(step: Step, runs: readonly Run[], commit: string): string[] {
     return length === 0 ? [] : [`earlier ${outcome} runs: ${length}`]
   })
   if (run.step !== step.name) return [...first, '', [`as part of ${run.step}`, ...earlier].join('; ')]
-  const seed = /TWIN_SEED=(\d+)/.exec(run.command)?.[1]
+  const seed = /SEED=(\d+)/.exec(run.command)?.[1]
   const notes = [run.detail, seed && `seed ${seed}`, ...earlier, run.peers?.join(', ')]
   return [...first, ((run.endMs - run.startMs) / 60_000).toFixed(1), notes.filter(Boolean).join('; ')]
 }

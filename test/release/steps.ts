@@ -1,6 +1,5 @@
 // The steps of `npm run release:check`.
-import { randomInt } from 'node:crypto'
-import { containerEngine, peers, type Peer } from './peers.ts'
+import { containerEngine, peers, prometheus3, type Peer } from './peers.ts'
 
 export type Step = Readonly<{
   name: string
@@ -18,10 +17,53 @@ export type Step = Readonly<{
 }>
 
 const vitest = (...files: string[]): string => `npx vitest run ${files.map((file) => `test/${file}`).join(' ')}`
-const twin = (file: string): string =>
-  `TWIN=1 TWIN_RUNS=1 TWIN_SEED=${process.env['TWIN_SEED'] ?? randomInt(2 ** 30)} ${vitest(`twin/${file}.test.ts`)}`
+const twin = (file: string, seed: number): string =>
+  `TWIN=1 TWIN_RUNS=1 TWIN_SEED=${process.env['TWIN_SEED'] ?? seed} ${vitest(`twin/${file}.test.ts`)}`
+
+/** Nobody chooses this seed, and repeating a failed step does not draw an easier one. */
+const seedOf = (commit: string): number => Number.parseInt(commit.slice(0, 7), 16)
 
 const { prometheus, alertmanager, pushgateway, nats, lastRelease } = peers
+const needsRoot = { root: 'test "$(id -u)" = 0', debootstrap: 'command -v debootstrap' }
+
+/** Other steps keep the Prometheus on the PATH, so that the check covers both major versions. */
+const besidePrometheus3 = (name: string, command: string, others: readonly Peer[]): Step => ({
+  name,
+  command: `PROMETHEUS="$PROMETHEUS_3" ${command}`,
+  // A build may not know its version, but this flag came with 3
+  needs: { 'a Prometheus 3 in PROMETHEUS_3': `"$PROMETHEUS_3" --help 2>&1 | grep -E -e '--(.no-.)?auto-gomaxprocs'` },
+  peers: [prometheus3, ...others],
+})
+
+const simulation = (name: string, firstSeed: number): Step => ({
+  name,
+  command: `RUNS=100 SEED=${firstSeed} ${vitest('sim/hive-seeds')}`,
+  peers: [],
+})
+
+const upgrade = (name: string, ...files: string[]): Step => ({
+  name,
+  command: `LONG=1 ${vitest(...files)}`,
+  peers: [lastRelease, nats],
+})
+
+const inContainers = (name: string, ...files: string[]): Step => ({
+  name,
+  command: `CONTAINERS=1 ${vitest(...files.map((file) => `containers/${file}`))} --no-file-parallelism`,
+  needs: {
+    Compose: 'docker compose version || docker-compose version',
+    'a container engine': 'docker version || podman version',
+  },
+  peers: [containerEngine],
+})
+
+/** run.sh names the kubelet's version. */
+const onKubelet = (name: string, ...files: string[]): Step => ({
+  name,
+  command: `npm run test:kubernetes -- ${files.map((file) => `kubernetes/${file}`).join(' ')}`,
+  needs: { ...needsRoot, micromamba: 'command -v micromamba' },
+  peers: [peers.helm, nats, lastRelease],
+})
 
 /** Patterns for ROWS. They divide the events of machines, so that a step has at most seven for each hive. */
 const rowsInTurn = { lost: '(dies|is cut off)$', full: 'fills$', slow: 'slows$' }
@@ -36,39 +78,44 @@ function machineSteps(prefix: string, file: string, rows: Readonly<Record<string
 }
 
 /** debian-root.sh names the peers that are inside its machines. */
-const onDebian = (name: string, test: string): Step => ({
+const onDebian = (name: string, test: string, rows = ''): Step => ({
   name,
-  command: `npm run test:debian -- ${test}`,
-  needs: { root: 'test "$(id -u)" = 0', debootstrap: 'command -v debootstrap' },
+  command: `ROWS='${rows}' npm run test:debian -- ${test}`,
+  needs: needsRoot,
   peers: [nats],
 })
 
 /** It installs the packages itself. It skips long variants on purpose, and fails if a required program is missing. */
 export const ci: Step = { name: 'ci', command: '.ci/run', peers: Object.values(peers) }
 
-export const steps: readonly Step[] = [
+/** Long tests are divided so that each step but `ci` should take less than 20 minutes on two cores. */
+export const stepsOf = (commit: string): readonly Step[] => [
   ci,
   { name: 'install', command: `INSTALL=1 ${vitest('install/packages.test.ts')}`, partOf: ci.name, peers: [nats] },
-  {
-    name: 'upgrades',
-    command: `LONG=1 ${vitest('e2e/upgrade', 'compatibility/mixed-')}`,
-    peers: [lastRelease, nats],
-  },
+  upgrade('upgrade-data', 'e2e/upgrade.test.ts'),
+  upgrade('upgrade-deletions', 'e2e/upgrade-deletions'),
+  upgrade('upgrade-alerts', 'e2e/upgrade-alerts', 'compatibility/mixed-'),
   // It bounds the gaps in scrapes, so it must not run beside the other upgrades
-  { name: 'hive-upgrade', command: vitest('e2e/hive-upgrade'), peers: [lastRelease, nats] },
+  upgrade('hive-upgrade', 'e2e/hive-upgrade'),
+  {
+    name: 'upgrade-joined',
+    command: vitest('twin/joined-upgrade'),
+    peers: [lastRelease, prometheus, alertmanager, nats],
+  },
   {
     name: 'control',
     command: vitest('compatibility/previous-release'),
     peers: [lastRelease, peers.installedPrometheus, peers.amtool, peers.nodeExporter, peers.minio],
   },
+  simulation('simulation-1', seedOf(commit)),
+  simulation('simulation-2', seedOf(commit) + 100),
+  besidePrometheus3('twin-queries', `TWIN_SERIES_MAX=6000 ${twin('twin', seedOf(commit))}`, [nats, lastRelease]),
+  besidePrometheus3('twin-ingestion', twin('ingestion', seedOf(commit)), [pushgateway, nats]),
   {
-    name: 'simulation',
-    command: `RUNS=20 SEED=${randomInt(2 ** 30)} ${vitest('sim/hive.test.ts')} -t whatever`,
-    peers: [],
+    name: 'twin-notifications',
+    command: twin('notifications', seedOf(commit)),
+    peers: [prometheus, alertmanager, nats],
   },
-  { name: 'twin-queries', command: twin('twin'), peers: [prometheus, nats, lastRelease] },
-  { name: 'twin-ingestion', command: twin('ingestion'), peers: [prometheus, pushgateway, nats] },
-  { name: 'twin-notifications', command: twin('notifications'), peers: [prometheus, alertmanager, nats] },
   {
     name: 'twin-http',
     command: vitest('twin/http.test.ts'),
@@ -78,18 +125,16 @@ export const steps: readonly Step[] = [
   ...machineSteps('machines', 'twin/machine-failures', { ...rowsInTurn, other: otherRows }),
   ...machineSteps('joined', 'twin/joined-machines', rowsInTurn),
   { name: 'hive-life', command: vitest('twin/hive-life'), peers: [prometheus, alertmanager, nats] },
-  {
-    name: 'containers',
-    command: 'npm run test:containers',
-    needs: {
-      Compose: 'docker compose version || docker-compose version',
-      'a container engine': 'docker version || podman version',
-    },
-    peers: [containerEngine],
-  },
+  inContainers('images', 'images'),
+  inContainers('containers', 'compose', 'joined-hive'),
+  onKubelet('kubelet-hive', 'hive'),
+  onKubelet('kubelet-server', 'server', 'defaults'),
+  onKubelet('kubelet-probes', 'readiness', 'busy'),
   onDebian('debian', 'tutorial'),
   onDebian('debian-variables', 'variables'),
   onDebian('debian-hive', 'hive'),
   onDebian('migration', 'migrate'),
-  onDebian('readme', 'readme'),
+  onDebian('migrated-upgrade', 'migrated-upgrade'),
+  onDebian('readme-stock', 'readme', 'stock'),
+  onDebian('readme-ansible', 'readme', 'Ansible'),
 ]

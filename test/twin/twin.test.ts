@@ -1,8 +1,5 @@
-// Promhive beside a real Prometheus, through everyday events (twin.ts). `npm run test:twin` draws sizes and seeds:
-//
-//   TWIN_RUNS    number of seeds (5)                    TWIN_SEED      the first seed (a new one)
-//   TWIN_SERIES  number of series (5,000 to 200,000)    TWIN_SHAPES    comma-separated names (all)
-//   PROMETHEUS   the reference (prometheus)             TWIN_LAUNCHER  src/cli/promhive.js of another checkout, to test that one
+// Promhive beside a real Prometheus, through everyday events (twin.ts). `npm run test:twin` draws sizes and seeds.
+// test/README.md lists its variables.
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -45,7 +42,8 @@ const short = {
 
 function drawnPlan(seed: number) {
   const rng = seededRng(seed).fork().fork()
-  const series = Number(env['TWIN_SERIES'] ?? Math.round(5000 * 40 ** (rng.next() ** 2)))
+  const seriesMax = Number(env['TWIN_SERIES_MAX'] ?? 200_000)
+  const series = Number(env['TWIN_SERIES'] ?? Math.round(5000 * (seriesMax / 5000) ** (rng.next() ** 2)))
   const size = { series, samples: 400_000 + series * 10, hours: 24 + 2 * rng.below(5) }
   const liveEvents = [['restart'], ['kill'], ['join', 'reshard', 'drain'], ['restore']][rng.below(4)]
   const resources = { workersMax: 7, memoryBytes: memoryFor(series) }

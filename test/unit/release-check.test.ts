@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { peersIn, versionIn } from '../release/peers.ts'
 import { tableOf, verdictOf } from '../release/results.ts'
-import { steps as allSteps } from '../release/steps.ts'
+import { stepsOf } from '../release/steps.ts'
 import * as events from '../support/machines/events.ts'
 
 it.each([
@@ -84,7 +84,7 @@ it.each([
   { prefix: 'machines-', others: [events.senderReachesOneSide(1), events.natsReturnsEmpty] },
   { prefix: 'joined-', others: [] },
 ])('exactly one of the steps $prefix runs each event', ({ prefix, others }) => {
-  const patterns = allSteps
+  const patterns = stepsOf('6b3aa632')
     .filter(({ name }) => name.startsWith(prefix))
     .map(({ command }) => new RegExp(/ROWS='(.*)'/.exec(command)[1]))
 
@@ -92,4 +92,15 @@ it.each([
     const matching = patterns.filter((pattern) => pattern.test(`3 machines: ${name}`))
     expect(matching, name).toHaveLength(1)
   }
+})
+
+it('the commit decides the seeds of 200 different simulations', () => {
+  const seedsOf = (commit) =>
+    stepsOf(commit).flatMap(({ command }) => {
+      const [, runs = 0, first] = /^RUNS=(\d+) SEED=(\d+)/.exec(command) ?? []
+      return Array.from({ length: Number(runs) }, (_, i) => Number(first) + i)
+    })
+
+  expect(stepsOf('6b3aa632')).toEqual(stepsOf('6b3aa632'))
+  expect(new Set([...seedsOf('6b3aa632'), ...seedsOf('d97f5c85')]).size).toBe(400)
 })
