@@ -12,7 +12,7 @@ import type { Bus, SharedLog, Table, VersionedValue } from '../ports.ts'
 import { simulatedBus, type BusFaults } from './bus.ts'
 import { reconnectingBus } from './reconnecting-bus.ts'
 import { simulatedSharedLog, type SimulatedServers } from './shared-log.ts'
-import { simulatedTable, tableStream } from './shared-table.ts'
+import { simulatedTable } from './shared-table.ts'
 import { Stream } from './stream.ts'
 
 /**
@@ -52,6 +52,9 @@ export interface SimulatedNats {
   /** Moves a node to a second, initially empty NATS cluster from its next connection on, or back to the first one. */
   move(node: string, isBack?: boolean): void
   hasMoved(node: string): boolean
+  /** Points a node's connection at the cluster of a generation of managed servers, which begins empty. */
+  useGeneration(node: string, id: string): void
+  setQuorum(generationId: string, hasQuorum: boolean): void
   /** Limits the size of a shard's stream from now on. Default: no limit. */
   limit(shard: number, bytesMax: number): void
   /** A shard's stream in the first NATS cluster, for tests to inspect. */
@@ -77,14 +80,25 @@ export interface SimulatedConnection {
 class Store {
   /** By shard: the log. */
   readonly streams = new Map<number, Stream>()
-  readonly table = tableStream()
+  readonly table: Stream
   /** By shard: the progress of remote write. */
   readonly sent = new Map<number, Stream>()
   /** The streams of further hives of the same name. */
   readonly others = new Map<string, Store>()
+  /** Without a quorum, the servers relay messages, but their streams do not respond. */
+  hasQuorum = true
+  readonly #origin: Store | undefined
 
-  readonly stream = (shard: number): Stream => getOrCreate(this.streams, shard)
-  readonly sentOf = (shard: number): Stream => getOrCreate(this.sent, shard)
+  /** @param origin a cluster from which clients move here, and bring their subscriptions. */
+  constructor(origin?: Store) {
+    this.#origin = origin
+    this.table = new Stream(origin?.table.watchers)
+  }
+
+  readonly stream = (shard: number): Stream =>
+    getOrCreate(this.streams, shard, () => new Stream(this.#origin?.stream(shard).watchers))
+  readonly sentOf = (shard: number): Stream => getOrCreate(this.sent, shard, () => new Stream())
+
   get all(): Stream[] {
     return [
       ...this.streams.values(),
@@ -95,10 +109,9 @@ class Store {
   }
 }
 
-function getOrCreate<Name>(streams: Map<Name, Stream>, name: Name): Stream {
-  let known = streams.get(name)
-  if (known === undefined) streams.set(name, (known = new Stream()))
-  return known
+function getOrCreate<Key, Value>(map: Map<Key, Value>, key: Key, create: () => Value): Value {
+  if (!map.has(key)) map.set(key, create())
+  return map.get(key)!
 }
 
 /** How long a client waits for a response. */
@@ -155,8 +168,14 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   /** The first NATS cluster, and the one that nodes may move to. */
   const stores = [new Store(), new Store()] as const
   const moved = new Set<string>()
+  const generations = new Map<string, Store>()
+  const generation = (id: string): Store => getOrCreate(generations, id, () => new Store(stores[0]))
+  const generationsByNode = new Map<string, Store>()
   let firstScope: string | undefined
-  const connections = new Map<string, SimulatedConnection & { store: Store; setConnected(connected: boolean): void }>()
+  const connections = new Map<
+    string,
+    SimulatedConnection & { store(): Store; setConnected(connected: boolean): void }
+  >()
   const disconnectedNodes = new Set<string>()
   let allDown = false
   const nodesWithCutServer = new Set<string>()
@@ -170,27 +189,32 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   const connect = (node: string): SimulatedConnection => {
     connections.get(node)?.close()
     let open = true
+    const external = stores[moved.has(node) ? 1 : 0]
+    const store = (): Store => generationsByNode.get(node) ?? external
     const bus = reconnectingBus(network.member(node), () => open && hasServer(node), clock, rng.fork())
     const route = wire(clock, rng.fork(), faults, {
       open: () => open,
       hasServer: () => hasServer(node),
-      isConnected: () => open && connected(node),
+      isConnected: () => open && connected(node) && store().hasQuorum,
     })
-    const store = stores[moved.has(node) ? 1 : 0]
-    const streamsIn = ({ stream, streams, sentOf }: Store): Pick<SimulatedConnection, 'log' | 'sent'> => ({
+    const streamsIn = (current: () => Store): Pick<SimulatedConnection, 'log' | 'sent'> => ({
       // Only a connected node learns the offsets of the existing streams at its start
-      log: simulatedSharedLog(route, stream, connected(node) ? streams : new Map(), servers),
-      sent: (shard) => simulatedTable(route, sentOf(shard)),
+      log: simulatedSharedLog(
+        route,
+        (shard) => current().stream(shard),
+        connected(node) ? current().streams : new Map(),
+        servers,
+      ),
+      sent: (shard) => simulatedTable(route, () => current().sentOf(shard)),
     })
     const connection = {
       store,
       bus,
       ...streamsIn(store),
-      table: simulatedTable(route, store.table),
+      table: simulatedTable(route, () => store().table),
       streamsOf(scope: string) {
         if (scope === (firstScope ??= scope)) return streamsIn(store)
-        if (!store.others.has(scope)) store.others.set(scope, new Store())
-        return streamsIn(store.others.get(scope)!)
+        return streamsIn(() => getOrCreate(store().others, scope, () => new Store()))
       },
       setConnected: bus.setConnected,
       close() {
@@ -207,7 +231,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   const updateConnections = (): void => {
     for (const [name, connection] of connections) {
       for (const other of connections.keys()) {
-        const broken = !connected(name) || !connected(other) || connection.store !== connections.get(other)!.store
+        const broken = !connected(name) || !connected(other) || connection.store() !== connections.get(other)!.store()
         network.partition(name, other, broken)
         network.partition(other, name, broken)
       }
@@ -227,6 +251,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
       updateConnections()
     },
     cutServer(node, cut) {
+      if (nodesWithCutServer.has(node) === cut) return
       if (cut) nodesWithCutServer.add(node)
       else nodesWithCutServer.delete(node)
       updateConnections()
@@ -248,6 +273,15 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
     },
     move: (node, isBack = false) => void (isBack ? moved.delete(node) : moved.add(node)),
     hasMoved: (node) => moved.has(node),
+    useGeneration(node, id) {
+      generationsByNode.set(node, generation(id))
+      updateConnections()
+    },
+    setQuorum(id, hasQuorum) {
+      if (generation(id).hasQuorum === hasQuorum) return
+      generation(id).hasQuorum = hasQuorum
+      wake()
+    },
     limit(shard, bytesMax) {
       for (const { stream } of stores) stream(shard).bytesMax = bytesMax
     },

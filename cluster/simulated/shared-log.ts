@@ -170,14 +170,14 @@ type FollowerDependencies = Readonly<{
 /** Implements `follow`: each change of the stream schedules a delivery of all new records, after a network delay. */
 function follower({ wire, stream, ends, isStreamMissing, cancels }: FollowerDependencies): SharedLog['follow'] {
   return (shard, from, handler, failed, room) => {
-    const shardStream = stream(shard)
+    const { watchers } = stream(shard)
     let next = from
     /** The last record delivered. If its offset now holds another record, NATS has lost data. */
     let before: LogRecord | null = null
     let isDeliveryScheduled = false
 
     const cancel = (): void => {
-      shardStream.watchers.delete(wake)
+      watchers.delete(wake)
       cancels.delete(cancel)
     }
     const wake = (): void => {
@@ -188,7 +188,8 @@ function follower({ wire, stream, ends, isStreamMissing, cancels }: FollowerDepe
 
     const deliver = (): void => {
       isDeliveryScheduled = false
-      if (!shardStream.watchers.has(wake) || !wire.hears(shardStream)) return
+      const shardStream = stream(shard)
+      if (!watchers.has(wake) || !wire.hears(shardStream)) return
 
       const { first, last } = shardStream
       const wasReplaced = before !== null && next > first && shardStream.at(next - 1) !== before
@@ -205,7 +206,7 @@ function follower({ wire, stream, ends, isStreamMissing, cancels }: FollowerDepe
 
       for (
         let record = shardStream.at(next);
-        record !== undefined && shardStream.watchers.has(wake);
+        record !== undefined && watchers.has(wake);
         record = shardStream.at(next)
       ) {
         before = record
@@ -217,7 +218,7 @@ function follower({ wire, stream, ends, isStreamMissing, cancels }: FollowerDepe
 
     // The reader already has the records before `from`, so an append that gets one of their offsets reveals a loss
     ends.expected(shard, from - 1)
-    shardStream.watchers.add(wake)
+    watchers.add(wake)
     cancels.add(cancel)
     wake()
     return cancel

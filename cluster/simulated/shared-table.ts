@@ -3,19 +3,18 @@
 import type { Wire } from './wire.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { LogRecord, Table, TableValue } from '../ports.ts'
-import { Stream } from './stream.ts'
+import type { Stream } from './stream.ts'
 
 const versionsKept = 64
 
-export const tableStream = (): Stream => new Stream()
-
-export function simulatedTable(wire: Wire, stream: Stream): Table {
+/** @param stream returns the stream of the cluster to which the node is connected. */
+export function simulatedTable(wire: Wire, stream: () => Stream): Table {
   const newest = (): TableValue | null => {
-    const record = stream.at(stream.last)
+    const record = stream().at(stream().last)
     return record === undefined ? null : { value: record.bytes.slice(), version: record.offset }
   }
   const request = async <T>(what: string, serve: () => T): Promise<T> => {
-    const response = wire.refuses() ? null : await wire.request(stream, () => ({ value: serve() }))
+    const response = wire.refuses() ? null : await wire.request(stream(), () => ({ value: serve() }))
     if (response === null) throw new PromhiveError('UNAVAILABLE', `cannot ${what} the table: simulated: no response`)
     return response.value
   }
@@ -24,9 +23,9 @@ export function simulatedTable(wire: Wire, stream: Stream): Table {
     write(value, expected) {
       const copy = value.slice()
       return request('write', () => {
-        if (stream.last !== expected) return null
-        const version = stream.append(0, 0, copy)
-        stream.begin(stream.last - versionsKept)
+        if (stream().last !== expected) return null
+        const version = stream().append(0, 0, copy)
+        stream().begin(stream().last - versionsKept)
         return version
       })
     },
@@ -38,15 +37,16 @@ export function simulatedTable(wire: Wire, stream: Stream): Table {
         coming = true
         wire.clock.after(wire.delayMs(), () => {
           coming = false
-          const record = stream.at(stream.last)
-          if (!stream.watchers.has(wake) || !wire.hears(stream) || record === undefined || record === delivered) return
+          const record = stream().at(stream().last)
+          if (!stream().watchers.has(wake) || !wire.hears(stream()) || record === undefined || record === delivered)
+            return
           delivered = record
           handler(newest()!)
         })
       }
-      stream.watchers.add(wake)
+      stream().watchers.add(wake)
       wake()
-      return () => void stream.watchers.delete(wake)
+      return () => void stream().watchers.delete(wake)
     },
   }
 }

@@ -13,7 +13,12 @@ export class Stream {
   stepDowns = 0
   /** Whether the stream has not been created yet, or was lost. */
   isMissing = true
-  readonly watchers = new Set<() => void>()
+  readonly watchers: Set<() => void>
+
+  /** @param watchers may be shared with the same stream of other clusters, to which a client can move. */
+  constructor(watchers = new Set<() => void>()) {
+    this.watchers = watchers
+  }
 
   get last(): number {
     return this.first + this.records.length - 1

@@ -5,7 +5,6 @@
 //
 // Nodes are connected by NATS, and Alertmanagers by gossip. A fault may make a node found a second hive of the same
 // name. When the hives meet, that node is displaced: it exits, and joins the first hive at its next start.
-import type { HistoryQueries } from '../history/service/querying.ts'
 import { NodeMembership } from '../../actors/membership/node-membership.ts'
 import { startOver } from '../replication/replicas/sealed-blocks.ts'
 import { startWorker } from '../../actors/storage-shard/worker.ts'
@@ -24,7 +23,7 @@ import { utc } from '../base/time-zone.ts'
 import { promisesOnly, simulatedClock, type SimulatedClock } from '../ports/simulated/clock.ts'
 import { quickCopy, simulatedCompute } from '../ports/simulated/compute.ts'
 import { simulatedDisk, type SimulatedDisk } from '../ports/simulated/disk.ts'
-import { simulatedNetwork, type SimulatedNetwork } from '../ports/simulated/http.ts'
+import { simulatedNetwork, type SimulatedNetwork, type HostHandler } from '../ports/simulated/http.ts'
 import { simulatedRandom } from '../ports/simulated/random.ts'
 import { simulatedWire, type SimulatedWire } from '../ports/simulated/sockets.ts'
 import { openAlertmanager, type AlertmanagerPorts, type OpenAlertmanager } from '../server/alertmanager/assemble.ts'
@@ -33,19 +32,18 @@ import type { RolePorts } from '../server/prometheus/role-parts.ts'
 import { Incidents } from '../server/incidents/incidents.ts'
 import { Roles } from '../server/prometheus/roles.ts'
 import { openStorage, type Storage } from '../server/storage/storage.ts'
-import type { StorageOptions } from '../server/storage/storage-options.ts'
 import {
   alertmanagerConfiguration,
   nodeConfiguration,
   team,
   teamConfiguration,
   type NodeConfiguration,
-  type Work,
 } from './configuration.ts'
 import { Machine, type Connection } from './machine.ts'
 import { honest, type Mistake } from './mistakes.ts'
 import { oldOffsets, oldSequences } from './old-counters.ts'
-import { smallWorld, type WorldOptions } from './small-storage.ts'
+import { smallWorld } from './small-storage.ts'
+import type { HiveWorldOptions, MachinePorts, NodeLinks } from './world-options.ts'
 
 /** A running node. `member` connects its storage to the hive, and `roles` runs its scrapes, rules and queries. */
 export type HiveNode = Readonly<{
@@ -73,54 +71,6 @@ type Place<T> = {
   isWanted: boolean
 }
 
-export type HiveWorldOptions = Readonly<{
-  shards: number
-  /** Default: 2. */
-  replicas?: number
-  chunkRangeMs: number
-  /** By the name of the node. Default: no zones. */
-  zones?: Readonly<Record<string, string | null>>
-  /** Whether nodes have `remote_write` to a receiver. */
-  isSending?: boolean
-  /** Whether the nodes only take writes, or also evaluate rules, or also send alerts. */
-  work?: Work
-  /** Whether each node has an Alertmanager of its own. */
-  isEmbedded?: boolean
-  /** Whether `startNode` starts a server without a hive. */
-  isLone?: boolean
-  /** Default: one with short timers, in which a team has saved routes. */
-  alertmanagerConfiguration?: typeof alertmanagerConfiguration
-  /** A bug that is planted on purpose, to show that the checks find it. */
-  mistake?: Mistake
-  /** Logs are trimmed after snapshots. Default: as in a server. */
-  snapshotEveryMs?: number
-  /** How long nodes keep samples. Default: for ever. */
-  retentionMs?: number
-  /** Default: one that scrapes the simulated hosts, evaluates rules and sends alerts. */
-  configuration?: NodeConfiguration | ((version: number) => NodeConfiguration)
-  /** A power of two just below which counters start; see old-counters.ts. Default: they start as in a new hive. */
-  countersNear?: number
-  /** Overrides the storage settings of `smallWorld`. */
-  storage?: Partial<
-    Pick<
-      WorldOptions,
-      'samplesPerChunk' | 'startTimes' | 'workers' | 'exemplarsMax' | 'blocks' | 'outOfOrderTimeWindowMs'
-    > &
-      Pick<StorageOptions, 'memory' | 'headResidentBytes' | 'headSegmentBytes'>
-  >
-  /** Opens the history of a node, where the hive has a bucket. */
-  openHistory?: (
-    node: Readonly<{
-      machine: Machine
-      logger: Logger
-      storage: Storage
-      member: MemberStorage
-      membership: NodeMembership
-      bus: Connection['bus']
-    }>,
-  ) => Promise<HistoryQueries>
-}>
-
 type RemovalListener = (name: string, path: string, membership: NodeMembership) => void
 
 const startAgainMs = 2_000
@@ -130,8 +80,6 @@ const maintainEveryMs = 60_000
 const unused = (): never => {
   throw new Error('BUG: nothing is configured that needs this')
 }
-
-type MachinePorts = Pick<RolePorts, 'disk' | 'clock' | 'random' | 'logger' | 'http'>
 
 function keepMaintained(storage: Storage, { clock, logger }: MachinePorts): void {
   const maintain = (): void => {
@@ -349,6 +297,12 @@ export class HiveWorld {
     this.wire.crash(name)
   }
 
+  /** Takes a node's machine away for good, with its disk. */
+  destroy(name: string): void {
+    this.crash(name)
+    this.#nodes.delete(name)
+  }
+
   /**
    * Suspends a node, and starts a clone on a copy of its disk. The returned function resumes the original. When that
    * has exited, the clone moves to its machine.
@@ -452,7 +406,9 @@ export class HiveWorld {
     const { name, machine } = place
     const ports = this.#machinePorts(name, machine)
     const { logger } = ports
-    const connection = this.nats.connect(name)
+    const { openLinks } = this.#options
+    const links = openLinks === undefined ? this.#externalLinks(name, ports) : await openLinks(name, machine, ports)
+    const { connection } = links
     let unserve = (): void => {}
     place.end = () => {
       unserve()
@@ -472,7 +428,8 @@ export class HiveWorld {
         name,
         zone: this.#options.zones?.[name] ?? null,
         setDataAside: null,
-        address: `http://${name}:80`,
+        address: links.address,
+        mayFound: links.mayFound,
         shards,
         copies: this.#options.replicas ?? 2,
         headBytes: this.#options.storage?.memory?.headBytes ?? Infinity,
@@ -492,15 +449,17 @@ export class HiveWorld {
     const member = new MemberStorage({
       ...deps,
       ...oldOffsets(this.#options.countersNear),
+      http: links.http,
       membership,
       dataDirectory: '/data',
     })
-    unserve = this.network.serve(name, ({ headers, body }) => {
+    const servePeer: HostHandler = ({ headers, body }) => {
       const closed = new Cancel()
       const respond = () =>
         member.respond(headers[peerSecretHeader] ?? '', body!, closed).finally(() => closed.cancel())
       return machine.exchange(() => new Promise((resolve) => machine.pass(() => resolve(respond()))))
-    })
+    }
+    unserve = links.attach(servePeer, membership, member)
 
     const incidents = new Incidents(this.#configuration(this.newestVersion).settings, {
       ...ports,
@@ -541,6 +500,16 @@ export class HiveWorld {
     })
     this.say(`${name} serves`)
     return { name, membership, member, storage, roles, alertmanager, incidents }
+  }
+
+  #externalLinks(name: string, { http }: MachinePorts): NodeLinks {
+    return {
+      connection: this.nats.connect(name),
+      address: `http://${name}:80`,
+      mayFound: true,
+      http,
+      attach: (handler) => this.network.serve(name, handler),
+    }
   }
 
   async #openLoneServer({ name, machine }: Place<unknown>): Promise<LoneServer> {

@@ -56,6 +56,10 @@ export class Machine {
     return this.#isDead
   }
 
+  get isRunning(): boolean {
+    return !this.#isDead && !this.#isPaused
+  }
+
   /** Runs a task on this machine. The task waits while the machine is suspended, and is dropped if it has crashed. */
   readonly pass = (task: () => void): void => {
     if (this.#isDead) return

@@ -32,6 +32,8 @@ export type Written = {
   readonly value: number
   /** When a node first acknowledged the sample; Infinity until then. */
   ackedMs: number
+  /** The node that has acknowledged it last. */
+  ackedBy?: string
   /** Since when queries must see it: a replica has applied it. */
   readableMs: number
   /** The hive has rightly rejected the sample, because its retries took too long. */
@@ -66,6 +68,8 @@ export class Workload {
   /** Number of answered queries; then of those with a warning about missing samples. */
   reads = 0
   partialReads = 0
+  /** Set while an operator has split the hive. Neither side can then know that it lacks the other's samples. */
+  isSplit = false
   readonly #world: HiveWorld
   readonly #rng: Rng
   readonly #outages: readonly Outage[]
@@ -226,6 +230,7 @@ export class Workload {
         // after the ack of a second hive, whose samples appear when that hive has joined the first.
         if (appended === 1 && !pending && this.#world.isMember(node))
           sample.readableMs = Math.min(sample.readableMs, clock.monotonicMs())
+        sample.ackedBy = node.name
         sample.ackedMs = Math.min(sample.ackedMs, clock.monotonicMs())
         return true
       },
@@ -270,7 +275,7 @@ export class Workload {
     for (const [client, samples] of this.written) {
       // A response may miss readable samples only if it has a warning (`lacks`)
       const requiredIn = ({ lacks }: typeof counts): Written[] =>
-        lacks === undefined ? samples.filter(({ readableMs }) => readableMs <= beganMs) : []
+        lacks === undefined && !this.isSplit ? samples.filter(({ readableMs }) => readableMs <= beganMs) : []
       const readable = requiredIn(counts)
       const countInWindow = (some: readonly Written[]): number =>
         some.filter(({ timeMs }) => untilMs - readWindowMs < timeMs && timeMs <= untilMs).length

@@ -4,7 +4,6 @@ import { once } from 'node:events'
 import { connect } from 'node:tls'
 import {
   memberPath,
-  lineageHeader,
   type MemberMessages,
   type MemberRequest,
   type MemberResponse,
@@ -81,16 +80,9 @@ export class MemberClient implements PeerClient {
     }
   }
 
-  /**
-   * The HTTP adapter through which `Peers` sends the requests of replication.
-   * @param lineage identifies this node's side if the hive has split. Nodes of the other side refuse the requests.
-   */
-  forPeers(lineage: () => string): Http {
-    const client: HttpClient = {
-      request: (request) =>
-        this.#client.request({ ...request, headers: { ...request.headers, [lineageHeader]: lineage() } }),
-      close: async () => {},
-    }
+  /** For the requests of replication. They share this client's connections, which only `close` below ends. */
+  get http(): Http {
+    const client: HttpClient = { request: (request) => this.#client.request(request), close: async () => {} }
     return { client: () => client }
   }
 

@@ -4,7 +4,8 @@ import { Cancel } from '../../../src/base/cancel.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { alertmanagerConfigurationOf, configurationOf } from '../../../src/simulation/configuration.ts'
 import { calm } from '../../../src/simulation/faults.ts'
-import { HiveWorld, type HiveWorldOptions } from '../../../src/simulation/hive-world.ts'
+import { HiveWorld } from '../../../src/simulation/hive-world.ts'
+import type { HiveWorldOptions } from '../../../src/simulation/world-options.ts'
 
 export const separateAlertmanager = '10.0.1.1'
 export const groupWaitMs = 2_000

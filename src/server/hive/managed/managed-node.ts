@@ -6,6 +6,7 @@ import { hiveMember, storedMember } from '../../../../actors/membership/managed-
 import type { NodeMembership } from '../../../../actors/membership/node-membership.ts'
 import { parsePeerAddress } from '../../../../cluster/generations/addresses.ts'
 import { Generations } from '../../../../cluster/generations/generations.ts'
+import { hasOwnLineage, withLineage } from '../../../../cluster/generations/lineage.ts'
 import { scrapedEndpoints, type ScrapedTarget } from '../../../../cluster/generations/scraped-endpoints.ts'
 import { clientServers } from '../../../../cluster/nats/managed/client-servers.ts'
 import { MemberClient } from '../../../../cluster/nats/managed/member-client.ts'
@@ -15,8 +16,6 @@ import { readSecret, writeNewSecret } from '../../../../cluster/nats/managed/sec
 import { NatsSupervisor } from '../../../../cluster/nats/managed/supervisor.ts'
 import type { ManagedServers } from '../../../../cluster/nats/options.ts'
 import { nodeOf } from '../../../../protocols/bus/cluster-table.ts'
-import { lineageHeader } from '../../../../protocols/bus/member-messages.ts'
-import { lineageOf } from '../../../../protocols/bus/nats-generation.ts'
 import type { ClusterBackend } from '../../../api/prometheus/cluster-routes.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { MetricFamily } from '../../../base/metrics.ts'
@@ -77,7 +76,7 @@ export class ManagedNode {
       copies: given.has('cluster.replicas') ? flags['cluster.replicas'] : 3,
     }
     this.servers = parts.servers
-    this.http = client.forPeers(() => lineageOf(generations.current))
+    this.http = withLineage(client.http, generations)
   }
 
   /** An existing member starts even if its ports or NATS are unusable. For a new node, such a problem is thrown. */
@@ -142,8 +141,7 @@ export class ManagedNode {
 
     const { serve } = storage.endpoint('/')
     port.servePeer = (request, response) => {
-      // The two sides of a split hive have different lineages, and must not mix their tables
-      if (request.headers[lineageHeader] === lineageOf(generations.current)) serve(request, response)
+      if (hasOwnLineage(request.headers, generations)) serve(request, response)
       else response.writeHead(409).end()
     }
 

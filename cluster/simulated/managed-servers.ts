@@ -1,0 +1,121 @@
+// Simulates the NATS servers that the nodes of a hive run themselves, and the clients' choice among them. It does what
+// the nodes ask for (cluster/generations/), and works out who is connected to which generation. The streams and
+// messages are those of nats.ts.
+//
+// As with real servers:
+// - a server stops with its machine, and restarts when its plan changes;
+// - a client is accepted only by servers of its own generation;
+// - a generation needs all its servers once, to create its streams, and then a majority.
+import { largest } from '../../src/base/extremes.ts'
+import type { Rng } from '../../src/base/rng.ts'
+import { every, type Clock } from '../../src/ports/clock.ts'
+import type { Generations } from '../generations/generations.ts'
+import type { LocalServer, ServerPlan } from '../generations/ports.ts'
+import type { SimulatedNats } from './nats.ts'
+
+export type ServerMachine = Readonly<{ isRunning: boolean }>
+type Client = Pick<Generations, 'current' | 'serverAddresses'>
+/** One run of a server's process. */
+type Server = Readonly<{ host: string; machine: ServerMachine; plan: ServerPlan; readyAtMs: number }>
+
+const updateEveryMs = 200
+const startMsMax = 3_000
+
+const hasRoute = (from: Server, to: Server): boolean =>
+  from.plan.cluster?.others.some(({ host }) => host === to.host) === true
+
+export class SimulatedManagedServers {
+  /** The machines that reach no other one. */
+  readonly isolated = new Set<string>()
+  readonly #nats: SimulatedNats
+  readonly #clock: Clock
+  readonly #rng: Rng
+  /** By host, as are the clients. */
+  readonly #servers = new Map<string, Server>()
+  readonly #clients = new Map<string, { client: Client; server: Server | null }>()
+  /** The ids of the generations that have created their streams. */
+  readonly #formed = new Set<string>()
+
+  constructor(nats: SimulatedNats, clock: Clock, rng: Rng) {
+    this.#nats = nats
+    this.#clock = clock
+    this.#rng = rng
+    every(clock, updateEveryMs, () => this.#update())
+  }
+
+  /** The hosts on which a server of any generation runs. */
+  get hosts(): string[] {
+    return this.#running.map(({ host }) => host)
+  }
+
+  /** The server of a node that is starting on this machine. */
+  serverOn(host: string, machine: ServerMachine & Readonly<{ clock: Clock }>): LocalServer {
+    let followed: string | undefined
+    const follow = async (plan: ServerPlan | null): Promise<void> => {
+      if (JSON.stringify(plan) === followed) return
+      followed = JSON.stringify(plan)
+      this.#servers.delete(host)
+      if (plan === null) return
+
+      const startMs = this.#rng.below(startMsMax)
+      this.#servers.set(host, { host, machine, plan, readyAtMs: this.#clock.monotonicMs() + startMs })
+      await machine.clock.sleep(startMs)
+    }
+
+    return { problem: '', follow, checkRequirements: async () => {}, removeOthers: () => {}, close: () => follow(null) }
+  }
+
+  /** From now on, the connection of this host goes where `client` wants it. */
+  addClient(host: string, client: Client): void {
+    this.#clients.set(host, { client, server: null })
+    this.#nats.cut(host, true)
+    this.#update()
+  }
+
+  get #running(): Server[] {
+    const nowMs = this.#clock.monotonicMs()
+    return [...this.#servers.values()].filter(({ machine, readyAtMs }) => machine.isRunning && readyAtMs <= nowMs)
+  }
+
+  #reaches(from: string, to: string): boolean {
+    return from === to || (!this.isolated.has(from) && !this.isolated.has(to))
+  }
+
+  #update(): void {
+    const byGeneration = Map.groupBy(this.#running, ({ plan }) => plan.generationId)
+    for (const [id, servers] of byGeneration) this.#updateQuorum(id, servers)
+
+    for (const [host, connection] of this.#clients) {
+      const { client, server } = connection
+      const usable = (byGeneration.get(client.current.id) ?? []).filter((one) => this.#reaches(host, one.host))
+
+      // A client that loses its server connects again at the next update, so that its requests in transit are lost
+      if (server === null) connection.server = this.#connect(host, client, usable)
+      else if (!usable.includes(server)) connection.server = null
+
+      if (connection.server !== server) this.#nats.cut(host, connection.server === null)
+      this.#nats.cutServer(host, this.isolated.has(host) && client.current.servers.length > 1)
+    }
+  }
+
+  #updateQuorum(id: string, servers: readonly Server[]): void {
+    const areLinked = (a: Server, b: Server): boolean =>
+      a === b || (this.#reaches(a.host, b.host) && (hasRoute(a, b) || hasRoute(b, a)))
+    // A clone has the name of its original, and no vote of its own
+    const votesFor = (server: Server): number =>
+      new Set(servers.filter((other) => areLinked(server, other)).map(({ plan }) => plan.name)).size
+
+    const votes = largest(servers.map(votesFor))
+    const size = 1 + (servers[0]!.plan.cluster?.others.length ?? 0)
+    if (votes >= size) this.#formed.add(id)
+    this.#nats.setQuorum(id, this.#formed.has(id) && 2 * votes > size)
+  }
+
+  #connect(host: string, client: Client, usable: readonly Server[]): Server | null {
+    const [server] = client.serverAddresses.flatMap((address) => usable.filter((one) => one.host === address.host))
+    if (server === undefined) return null
+
+    this.#nats.useGeneration(host, server.plan.generationId)
+    return server
+  }
+}

@@ -1,0 +1,79 @@
+// The options of a simulated hive (hive-world.ts).
+import type { HistoryQueries } from '../history/service/querying.ts'
+import type { NodeMembership } from '../../actors/membership/node-membership.ts'
+import type { SimulatedConnection } from '../../cluster/simulated/nats.ts'
+import type { Logger } from '../base/logger.ts'
+import type { HostHandler } from '../ports/simulated/http.ts'
+import type { MemberStorage } from '../server/hive/member-storage.ts'
+import type { RolePorts } from '../server/prometheus/role-parts.ts'
+import type { Storage } from '../server/storage/storage.ts'
+import type { StorageOptions } from '../server/storage/storage-options.ts'
+import type { alertmanagerConfiguration, NodeConfiguration, Work } from './configuration.ts'
+import type { Machine, Connection } from './machine.ts'
+import type { Mistake } from './mistakes.ts'
+import type { WorldOptions } from './small-storage.ts'
+import type { Http } from '../ports/http.ts'
+
+export type MachinePorts = Pick<RolePorts, 'disk' | 'clock' | 'random' | 'logger' | 'http'>
+
+/** How a node reaches NATS and the other nodes. */
+export type NodeLinks = Readonly<{
+  connection: SimulatedConnection
+  /** The URL at which other nodes reach this one. */
+  address: string
+  mayFound: boolean
+  /** For requests to other nodes. */
+  http: Http
+  /** Called when the node has become a member. Serves the other nodes, and returns a function that stops that. */
+  attach: (handler: HostHandler, membership: NodeMembership, storage: MemberStorage) => () => void
+}>
+
+export type HiveWorldOptions = Readonly<{
+  shards: number
+  /** Default: 2. */
+  replicas?: number
+  chunkRangeMs: number
+  /** By the name of the node. Default: no zones. */
+  zones?: Readonly<Record<string, string | null>>
+  /** Whether nodes have `remote_write` to a receiver. */
+  isSending?: boolean
+  /** Whether the nodes only take writes, or also evaluate rules, or also send alerts. */
+  work?: Work
+  /** Whether each node has an Alertmanager of its own. */
+  isEmbedded?: boolean
+  /** Whether `startNode` starts a server without a hive. */
+  isLone?: boolean
+  /** Default: one with short timers, in which a team has saved routes. */
+  alertmanagerConfiguration?: typeof alertmanagerConfiguration
+  /** A bug that is planted on purpose, to show that the checks find it. */
+  mistake?: Mistake
+  /** Logs are trimmed after snapshots. Default: as in a server. */
+  snapshotEveryMs?: number
+  /** How long nodes keep samples. Default: for ever. */
+  retentionMs?: number
+  /** Default: one that scrapes the simulated hosts, evaluates rules and sends alerts. */
+  configuration?: NodeConfiguration | ((version: number) => NodeConfiguration)
+  /** A power of two just below which counters start; see old-counters.ts. Default: they start as in a new hive. */
+  countersNear?: number
+  /** Overrides the storage settings of `smallWorld`. */
+  storage?: Partial<
+    Pick<
+      WorldOptions,
+      'samplesPerChunk' | 'startTimes' | 'workers' | 'exemplarsMax' | 'blocks' | 'outOfOrderTimeWindowMs'
+    > &
+      Pick<StorageOptions, 'memory' | 'headResidentBytes' | 'headSegmentBytes'>
+  >
+  /** Default: the hive has external NATS servers. */
+  openLinks?: (name: string, machine: Machine, ports: MachinePorts) => Promise<NodeLinks>
+  /** Opens the history of a node, where the hive has a bucket. */
+  openHistory?: (
+    node: Readonly<{
+      machine: Machine
+      logger: Logger
+      storage: Storage
+      member: MemberStorage
+      membership: NodeMembership
+      bus: Connection['bus']
+    }>,
+  ) => Promise<HistoryQueries>
+}>
