@@ -10,18 +10,7 @@ import { CredentialFiles } from '../../src/ports/node/net/files.ts'
 import { TlsSource } from '../../src/ports/node/net/tls.ts'
 import { hedge } from './hedge.ts'
 import type { ManagedServers, NatsOptions } from './options.ts'
-import {
-  AuthorizationError,
-  NoRespondersError,
-  PermissionViolationError,
-  RequestError,
-  TimeoutError,
-  type Msg,
-  type MsgHdrs,
-  type NatsConnection,
-  type ServerInfo,
-  type Subscription,
-} from '@nats-io/transport-node'
+import { AuthorizationError, NoRespondersError, PermissionViolationError, RequestError, TimeoutError, type Msg, type MsgHdrs, type NatsConnection, type ServerInfo, type Subscription } from '@nats-io/transport-node'
 import { JetStreamApiError, jetstreamManager, type JetStreamManager } from '@nats-io/jetstream'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { StoreResponses } from './responses.ts'
@@ -32,6 +21,7 @@ import { connectionProblem } from './problem.ts'
 import { ServerChoice } from './server-choice.ts'
 import { connectToNats } from './transport.ts'
 import { nextWaitMs } from '../../src/base/back-off.ts'
+import { ConnectionLog } from './connection-log.ts'
 
 /** Oldest supported version of the server: it has direct reads, and consumers with names. Debian 12 has 2.9.10. */
 const versionMin = [2, 9] as const
@@ -47,8 +37,6 @@ export const slowServerMs = 10_000
 /** The timeout of one attempt to connect, and the pause between attempts until the first one succeeds. */
 const firstTryMs = 5000
 const retryMs = 1000
-/** The most reasons for failed reconnections that are logged during one outage. */
-const reconnectFailuresMax = 20
 /** The wait before a subscription that NATS has refused is tried again. */
 const resubscribeMs = 3000
 /** How long a repeated refusal is left out of the log. */
@@ -84,8 +72,7 @@ export class NatsLink {
   readonly unread = new Map<string, string>()
   /** Tracks whether JetStream is out of storage, and shares that with the other nodes. */
   readonly fullStorage: FullStorage
-  /** The reasons that were logged since the connection was lost. */
-  readonly #reconnectFailures = new Set<string>()
+  readonly #connectionLog: ConnectionLog
   /** Publishes the messages of `store`, and matches JetStream's acks to them. */
   #responses: StoreResponses | null = null
   readonly #connectionListeners = new Set<(connected: boolean) => void>()
@@ -94,6 +81,7 @@ export class NatsLink {
 
   private constructor(options: NatsOptions) {
     this.options = options
+    this.#connectionLog = new ConnectionLog({ ...options, isRetiring: () => options.managed?.isRetiring() === true })
     this.fullStorage = new FullStorage(hiveNames(options.hive).fullSubject, options.clock)
   }
 
@@ -250,6 +238,7 @@ export class NatsLink {
 
   async close(): Promise<void> {
     this.#closed = true
+    this.#connectionLog.close()
     this.#setConnected(false)
     this.#connectionListeners.clear()
     await this.connection?.close()
@@ -284,7 +273,7 @@ export class NatsLink {
     let connection: NatsConnection
     try {
       connection = await connectToNats({ ...given, chooseServer: (pool) => choice.choose(pool) }, (error) =>
-        this.#logReconnectFailure(error),
+        this.#connectionLog.noteFailedAttempt(connectionProblem(error, this.#currentOptions).message),
       )
     } catch (thrown) {
       throw connectionProblem(thrown, options)
@@ -336,25 +325,11 @@ export class NatsLink {
   }
 
   async #watch(connection: NatsConnection): Promise<void> {
-    const { logger } = this.options
     for await (const status of connection.status()) {
-      if (status.type === 'disconnect') {
-        if (this.connected && !this.#closed) logger.warn({ server: status.server }, 'Lost the connection to NATS')
-        this.#setConnected(false)
-      } else if (status.type === 'reconnect') {
-        logger.info({ server: status.server }, 'Connected to NATS again')
-        this.#reconnectFailures.clear()
-        this.#setConnected(true)
-      }
+      this.#connectionLog.noteStatus(status)
+      if (status.type === 'disconnect') this.#setConnected(false)
+      else if (status.type === 'reconnect') this.#setConnected(true)
     }
-  }
-
-  /** Logs each reason once, because attempts are repeated twice a second. */
-  #logReconnectFailure(error: Error): void {
-    const why = connectionProblem(error, this.#currentOptions).message
-    if (this.#closed || this.#reconnectFailures.has(why) || this.#reconnectFailures.size >= reconnectFailuresMax) return
-    this.#reconnectFailures.add(why)
-    this.options.logger.warn({ why }, 'Cannot reconnect to NATS')
   }
 
   /**

@@ -59,6 +59,8 @@ it.skipIf(natsMissing !== '')(
     expect(await hive.settled('a', 'b', 'c')).toEqual(['a', 'b', 'c'])
     await hive.expectAllWrites('a', 'b', 'c')
     expect(await hive.status('c')).toMatchObject({ copies: 3, gone: null, managedNats: { generation: 2 } })
+    for (const { log } of Object.values(hive.servers)) expect(log).not.toContain('Lost the connection to NATS')
+    expect(first.log).toContain('Moved to another NATS server')
 
     for (const port of [0, 1, 2].map((offset) => hive.peerPorts.a + offset)) {
       const options = { host: '127.0.0.1', port, rejectUnauthorized: false }

@@ -2,17 +2,19 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
 import { NatsLink } from '../../cluster/nats/link.ts'
+import { recordingLogger } from '../support/hive/recorded-lines.ts'
 import { natsOptions, newHive } from '../support/nats/hive.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 
 const serverOf = (link) => link.connection.info?.server_name
 
 async function open(addresses) {
-  const link = await NatsLink.open(natsOptions({ addresses }, newHive()))
+  const logger = recordingLogger()
+  const link = await NatsLink.open({ ...natsOptions({ addresses }, newHive()), logger })
   onTestFinished(() => link.close())
   const changes = []
   link.onConnectionChange((isConnected) => changes.push(isConnected))
-  return { link, changes, first: serverOf(link) }
+  return { link, changes, logged: () => JSON.stringify(logger.lines), first: serverOf(link) }
 }
 
 it.skipIf(natsMissing)(`only its clients with other addresses leave ${natsMissing}`, { timeout: 60_000 }, async () => {
@@ -30,6 +32,8 @@ it.skipIf(natsMissing)(`only its clients with other addresses leave ${natsMissin
 
   await expect.poll(() => leaving.changes, { timeout: 20_000 }).toEqual([false, true])
   expect(serverOf(leaving.link)).not.toBe(leaving.first)
+  expect(leaving.logged()).toContain('Moved to another NATS server')
+  expect(leaving.logged()).not.toContain('Lost the connection')
   expect([withoutChoice.changes, elsewhere.changes]).toEqual([[], []])
 })
 
