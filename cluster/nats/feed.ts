@@ -1,5 +1,5 @@
 // Delivers the records of one shard's stream in order, from a given offset until cancelled. It pulls batches
-// ("portions") from a temporary JetStream consumer, and keeps one pull request open so that new records arrive
+// from a temporary JetStream consumer, and keeps one pull request open so that new records arrive
 // immediately. After a gap in the offsets, a timeout or a reconnection, it continues with a new consumer.
 //
 //   read the stream's offsets ──▶ create a consumer ──▶ request a batch ◀──▶ records …
@@ -21,6 +21,7 @@ import { decodeRecord, recordMessageBytesMax } from './record.ts'
 import { pollRecords, type StoredRecord } from './record-polling.ts'
 import { errorCodeOf } from './streams.ts'
 import { nextWaitMs } from '../../src/base/back-off.ts'
+import { consumerExpiryMs, consumerHeartbeatMs, consumerSilenceMsMax, idleConsumerSilenceMsMax, idleMs, pullExpiryMs } from './timers.ts'
 
 export type FeedOptions = Readonly<{
   link: NatsLink
@@ -42,26 +43,22 @@ export type FeedOptions = Readonly<{
 }>
 
 const nsPerMs = 1e6
-const heartbeatMs = 2000
-/** A consumer that sends neither records nor heartbeats for this long is replaced. */
-const unresponsiveMsMax = 5000
-/** A log without a record for this long is idle. */
-export const idleMs = 20_000
 /**
  * A stored record that is this late suggests a failed server, so the consumer is replaced. The time doubles with each
  * attempt.
  */
 const missingMsMin = 1500
 const missingMsMax = 20_000
-const pollEveryMs = 1000
-/** A pull request expires after this time, and a new one is sent. */
-const portionMs = 30_000
-/** Replaces `unresponsiveMsMax` for an idle request, whose only sign of life is the message that it has expired. */
-export const idleUnresponsiveMsMax = portionMs + unresponsiveMsMax
-const portionRecords = 256
+const stallCheckEveryMs = 1000
+const batchRecords = 256
 /** A batch's byte limit is the size of the largest message plus this margin. */
-const portionSpareBytes = 64 << 10
+const batchSpareBytes = 64 << 10
 const retryMs = [50, 100, 200, 400, 800, 1600] as const
+/** The pause before a consumer that NATS has deleted or moved is replaced. */
+const consumerMoveMs = 200
+
+/** The codes of JetStream's status messages about a pull request. */
+const statusCodes = { heartbeat: 100, expired: 408, ended: 409 } as const
 
 /** The state of one JetStream consumer. */
 type Consumer = {
@@ -95,8 +92,8 @@ export class Feed {
   /** The last record delivered. Its storage time distinguishes it from another record with the same offset. */
   #lastDelivered: { offset: number; storedAt: string } | null = null
   #consumer: Consumer | null = null
-  /** Grows with every stop or restart, so that asynchronous steps from before it notice that they are outdated. */
-  #generation = 0
+  /** Counts stops and restarts, so that asynchronous steps of an earlier run notice that they are outdated. */
+  #run = 0
   #ended = false
   /** The `missingMs` at which the consumer is replaced: from `missingMsMin` up to `missingMsMax`. */
   #missingMsAllowed = missingMsMin
@@ -129,7 +126,7 @@ export class Feed {
   }
 
   #stop(): void {
-    this.#generation++
+    this.#run++
     const consumer = this.#consumer
     this.#consumer = null
     consumer?.timer?.cancel()
@@ -139,27 +136,28 @@ export class Feed {
 
   #restart(): void {
     this.#stop()
-    if (!this.#ended && this.#options.link.connected) void this.#createConsumer(this.#generation)
+    if (!this.#ended && this.#options.link.connected) void this.#createConsumer(this.#run)
   }
 
-  async #createConsumer(generation: number): Promise<void> {
+  async #createConsumer(run: number): Promise<void> {
     const { link, fetchEnds, stream } = this.#options
-    for (let tries = 0; generation === this.#generation; tries++) {
+    for (let tries = 0; run === this.#run; tries++) {
       const next = this.#next
       try {
         const { first, end } = await fetchEnds()
-        if (generation !== this.#generation) return
+        if (run !== this.#run) return
         if (this.#next > end + 1) return this.#fail({ kind: 'regressed', last: Math.max(0, end) })
         if (this.#next < first) return this.#fail({ kind: 'truncated', first })
 
-        const from =
-          this.#lastDelivered !== null && this.#lastDelivered.offset >= first ? this.#lastDelivered.offset : this.#next
-        const { name, num_pending } = await this.#addConsumer(from, generation)
+        // The last delivered record is read again for comparison, unless it has been trimmed
+        const last = this.#lastDelivered
+        const from = last !== null && last.offset >= first ? last.offset : this.#next
+        const { name, num_pending } = await this.#addConsumer(from, run)
         link.unread.delete(stream)
-        if (generation === this.#generation) this.#consume(name, num_pending)
+        if (run === this.#run) this.#consume(name, num_pending)
         return
       } catch (thrown) {
-        if (generation !== this.#generation) return
+        if (run !== this.#run) return
         this.#logFailure(thrown)
         // Polling works, and a long pause would interrupt it
         if (this.#next > next) tries = 0
@@ -169,10 +167,10 @@ export class Feed {
   }
 
   /** Asks NATS for a consumer, and polls the stream until that request has succeeded or failed. */
-  async #addConsumer(from: number, generation: number): Promise<ConsumerInfo> {
+  async #addConsumer(from: number, run: number): Promise<ConsumerInfo> {
     const { link, stream, room } = this.#options
     let isPending = true
-    const isNeeded = (): boolean => isPending && generation === this.#generation
+    const isNeeded = (): boolean => isPending && run === this.#run
     void pollRecords({
       link,
       stream,
@@ -190,7 +188,7 @@ export class Feed {
           deliver_policy: DeliverPolicy.StartSequence,
           opt_start_seq: from,
           ack_policy: AckPolicy.None,
-          inactive_threshold: 10_000 * nsPerMs,
+          inactive_threshold: consumerExpiryMs * nsPerMs,
           mem_storage: true,
           num_replicas: 1,
         })
@@ -252,25 +250,29 @@ export class Feed {
   #watchForStall(consumer: Consumer): void {
     const { clock } = this.#options.link.options
     // The timers of all feeds are aligned, so that they wake the process only once.
-    const inMs = untilMark(clock, pollEveryMs)
+    const inMs = untilMark(clock, stallCheckEveryMs)
     const dueMs = clock.monotonicMs() + inMs
     const next = this.#next
     consumer.timer = clock.after(inMs, () => {
       const nowMs = clock.monotonicMs()
       // If the timer is late, the thread was busy and messages may be waiting unread, so the delay is not the server's
       // fault.
-      const isLate = nowMs - dueMs > pollEveryMs
+      const isLate = nowMs - dueMs > stallCheckEveryMs
       if (isLate) consumer.heardMs = nowMs
+
+      // Without an open pull request, no message is expected
+      const isWaiting = consumer.left > 0
 
       // A NATS server that lags behind its peers sends heartbeats but no records. A new consumer may be placed on
       // another server.
-      const isMissing =
-        consumer.left > 0 && this.#next === next && Math.max(this.#options.end(), consumer.announced) >= next
-      consumer.missingMs = isMissing ? consumer.missingMs + (isLate ? 0 : pollEveryMs) : 0
-      const isUnresponsive = nowMs - consumer.heardMs >= (consumer.isIdle ? idleUnresponsiveMsMax : unresponsiveMsMax)
-      const isHealthy = !isUnresponsive && consumer.missingMs < this.#missingMsAllowed
-      // Without an open pull request, no message is expected
-      if (consumer.left === 0 || isHealthy) return this.#watchForStall(consumer)
+      const isStored = Math.max(this.#options.end(), consumer.announced) >= next
+      const isMissing = isWaiting && isStored && this.#next === next
+      if (!isMissing) consumer.missingMs = 0
+      else if (!isLate) consumer.missingMs += stallCheckEveryMs
+
+      const silenceMsMax = consumer.isIdle ? idleConsumerSilenceMsMax : consumerSilenceMsMax
+      const isHealthy = nowMs - consumer.heardMs < silenceMsMax && consumer.missingMs < this.#missingMsAllowed
+      if (!isWaiting || isHealthy) return this.#watchForStall(consumer)
 
       this.#missingMsAllowed = nextWaitMs(this.#missingMsAllowed, missingMsMax)
       this.#restart()
@@ -286,7 +288,7 @@ export class Feed {
 
     consumer.isIdle = consumer.behind === 0 && link.options.clock.monotonicMs() - consumer.activeMs > idleMs
     // The first record ends an idle request, so that the next one has heartbeats again.
-    const batch = consumer.isIdle ? 1 : Math.min(portionRecords, link.portionRecordsMax)
+    const batch = consumer.isIdle ? 1 : Math.min(batchRecords, link.batchRecordsMax)
     // Only a few feeds may fetch a backlog at once, because NATS disconnects a client with too many unread messages
     if (consumer.behind > batch / 4) {
       const release = await link.catchingUp.take()
@@ -297,40 +299,41 @@ export class Feed {
 
     consumer.left = batch
     consumer.heardMs = link.options.clock.monotonicMs()
-    const portion = {
+    const request = {
       batch,
-      max_bytes: Math.min(recordMessageBytesMax, link.payloadBytesMax) + portionSpareBytes,
-      expires: portionMs * nsPerMs,
-      ...(!consumer.isIdle && { idle_heartbeat: heartbeatMs * nsPerMs }),
+      max_bytes: Math.min(recordMessageBytesMax, link.payloadBytesMax) + batchSpareBytes,
+      expires: pullExpiryMs * nsPerMs,
+      ...(!consumer.isIdle && { idle_heartbeat: consumerHeartbeatMs * nsPerMs }),
     }
-    link.connection!.publish(`$JS.API.CONSUMER.MSG.NEXT.${stream}.${consumer.name}`, JSON.stringify(portion), {
+    link.connection!.publish(`$JS.API.CONSUMER.MSG.NEXT.${stream}.${consumer.name}`, JSON.stringify(request), {
       reply: consumer.subscription.getSubject(),
     })
   }
 
   /** Handles a JetStream status message about the open pull request. */
   #onStatus(consumer: Consumer, code: number, description: string): void {
-    if (code === 100) return // a heartbeat
+    if (code === statusCodes.heartbeat) return
+
     // The last record of the batch has already caused the next request. A second one would take another permit and leak
     // the first.
-    if (code === 409 && /batch completed/i.test(description)) return
+    if (code === statusCodes.ended && /batch completed/i.test(description)) return
 
     const { link } = this.#options
     // The server names its limit for a batch when a request exceeds it
     const allowed = Number(/MaxRequestBatch of (\d+)/.exec(description)?.[1] ?? Infinity)
-    if (allowed < link.portionRecordsMax) {
-      link.portionRecordsMax = Math.max(1, allowed)
+    if (allowed < link.batchRecordsMax) {
+      link.batchRecordsMax = Math.max(1, allowed)
       return void this.#request(consumer)
     }
 
-    // The request has expired, or has reached its byte limit
-    if (code === 408 || (code === 409 && /max ?bytes/i.test(description))) return void this.#request(consumer)
+    const isAtByteLimit = code === statusCodes.ended && /max ?bytes/i.test(description)
+    if (code === statusCodes.expired || isAtByteLimit) return void this.#request(consumer)
 
     // Any other status means that the consumer was deleted or is moving to another server.
     const { clock } = link.options
     consumer.left = 0
     consumer.timer?.cancel()
-    consumer.timer = clock.after(retryMs[2], () => this.#restart())
+    consumer.timer = clock.after(consumerMoveMs, () => this.#restart())
   }
 
   #onRecord(consumer: Consumer, message: Msg): void {

@@ -6,7 +6,7 @@ import { isFull } from './problem.ts'
 
 /** Rejected writes are retried every second or sooner. If none was rejected for this long, there is room again. */
 const expiryMs = 10_000
-const notifyEveryMs = 2_000
+const notifyEveryMs = expiryMs / 5
 const reasonLengthMax = 500
 
 export class FullStorage {

@@ -37,7 +37,7 @@ export function lastMessage(
   return {
     async read(): Promise<TableValue | null> {
       try {
-        const message = await link.request(({ streams: kept }) => kept.getMessage(stream, { last_by_subj: subject }))
+        const message = await link.request((manager) => manager.streams.getMessage(stream, { last_by_subj: subject }))
         return message === null ? null : { value: message.data, version: message.seq }
       } catch (thrown) {
         if ([noMessage, streamNotFound].includes(errorCodeOf(thrown))) return null
@@ -46,22 +46,24 @@ export function lastMessage(
     },
     async write(value, expected) {
       const copy = value.slice()
-      const lost = (thrown: unknown): PromhiveError => unavailable(`tell whether ${what} was written`, thrown)
-      if (!link.connected) throw lost('there is no connection to NATS')
+      const unknownOutcome = (thrown: unknown): PromhiveError => unavailable(`tell whether ${what} was written`, thrown)
+      if (!link.connected) throw unknownOutcome('there is no connection to NATS')
       await streams.ensure(stream, config, bytesWhereRequired)
-      const expect = headers()
-      expect.set(header, String(expected))
-      const response = await link.store(subject, copy, expect).catch((thrown: unknown) => {
-        throw lost(thrown)
+
+      const condition = headers()
+      condition.set(header, String(expected))
+      const response = await link.store(subject, copy, condition).catch((thrown: unknown) => {
+        throw unknownOutcome(thrown)
       })
       if (response === null) {
         streams.forget(stream)
-        throw lost('no NATS server leads its stream at the moment')
+        throw unknownOutcome('no NATS server leads its stream at the moment')
       }
+
       const { seq, error } = response
       if (error !== undefined && wrongLastSequence.has(error.err_code ?? 0)) return null
       if (seq === undefined || error !== undefined)
-        throw lost(refusal(error?.description ?? 'the response of NATS cannot be read'))
+        throw unknownOutcome(refusal(error?.description ?? 'the response of NATS cannot be read'))
       return seq
     },
   }

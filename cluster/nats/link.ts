@@ -5,37 +5,24 @@
 // A feed (feed.ts) reads one stream. Managed servers are those that the hive runs itself; each set of them is a
 // generation.
 import { Semaphore } from '../../src/base/semaphore.ts'
-import { defaultTlsOptions } from '../../src/model/http-options.ts'
-import { CredentialFiles } from '../../src/ports/node/net/files.ts'
-import { TlsSource } from '../../src/ports/node/net/tls.ts'
 import { hedge } from './hedge.ts'
 import type { ManagedServers, NatsOptions } from './options.ts'
 import { AuthorizationError, NoRespondersError, PermissionViolationError, RequestError, TimeoutError, type Msg, type MsgHdrs, type NatsConnection, type ServerInfo, type Subscription } from '@nats-io/transport-node'
 import { JetStreamApiError, jetstreamManager, type JetStreamManager } from '@nats-io/jetstream'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { StoreResponses } from './responses.ts'
-import { authenticator } from './credentials.ts'
 import { FullStorage } from './full-storage.ts'
 import { hiveNames } from './names.ts'
 import { connectionProblem } from './problem.ts'
-import { ServerChoice } from './server-choice.ts'
+import { ServerChoice, serverNameAt } from './server-choice.ts'
 import { connectToNats } from './transport.ts'
 import { nextWaitMs } from '../../src/base/back-off.ts'
 import { ConnectionLog } from './connection-log.ts'
+import { ackTimeoutMs, distantRequestMs, distantRoundTripMs, requestMs, requestRetryMsMax, slowServerMs } from './timers.ts'
+import { clientOptions } from './client-options.ts'
+import { checkedManager } from './server-check.ts'
 
-/** Oldest supported version of the server: it has direct reads, and consumers with names. Debian 12 has 2.9.10. */
-const versionMin = [2, 9] as const
-/** How long to wait for a stream to acknowledge a message. */
-const responseMs = 2000
-/** The timeout of one JetStream API request, and for how long such a request is retried. */
-const requestMs = 700
-const requestRetryMsMax = 4000
-/** Replaces `requestMs` if the round trip to the server alone takes over half of that. */
-const distantRequestMs = 3000
-/** A server with a slow disk responds only between two syncs. */
-export const slowServerMs = 10_000
-/** The timeout of one attempt to connect, and the pause between attempts until the first one succeeds. */
-const firstTryMs = 5000
+/** The pause between attempts to connect, until the first one succeeds. */
 const retryMs = 1000
 /** The wait before a subscription that NATS has refused is tried again. */
 const resubscribeMs = 3000
@@ -67,7 +54,7 @@ export class NatsLink {
    * The number of records that a feed may request at once. A server's limit (max_request_batch) is only learned by
    * exceeding it.
    */
-  portionRecordsMax = Infinity
+  batchRecordsMax = Infinity
   /** The streams that NATS refuses to let this node read, with the reasons. */
   readonly unread = new Map<string, string>()
   /** Tracks whether JetStream is out of storage, and shares that with the other nodes. */
@@ -142,12 +129,13 @@ export class NatsLink {
 
   async #measureDistance(): Promise<void> {
     const roundTripMs = await this.connection?.rtt().catch(() => 0)
-    this.#isDistant = (roundTripMs ?? 0) > requestMs / 2
+    this.#isDistant = (roundTripMs ?? 0) > distantRoundTripMs
   }
 
   /** What the server has said about itself and this node. The client forgets that while it reconnects. */
   get #info(): ServerInfo | undefined {
-    return (this.#lastInfo = this.connection?.info ?? this.#lastInfo)
+    this.#lastInfo = this.connection?.info ?? this.#lastInfo
+    return this.#lastInfo
   }
 
   /** Bytes of the largest message. */
@@ -192,13 +180,13 @@ export class NatsLink {
     const { clock } = this.options
     const startMs = clock.monotonicMs()
     for (let waitMs = 20; this.connected; waitMs = nextWaitMs(waitMs)) {
-      const response = await this.#responses!.request(subject, message, responseMs, headers)
+      const response = await this.#responses!.request(subject, message, ackTimeoutMs, headers)
       if (response !== null) {
         const result = response.json<StoreResponse>()
         if (result.error !== undefined) this.fullStorage.noteRejection(result.error.description ?? '')
         return result
       }
-      if (clock.monotonicMs() + waitMs - startMs > responseMs) break
+      if (clock.monotonicMs() + waitMs - startMs > ackTimeoutMs) break
       await clock.sleep(waitMs)
     }
     return null
@@ -224,7 +212,9 @@ export class NatsLink {
       current?.unsubscribe()
       current = this.connection!.subscribe(subject, {
         ...(queue !== undefined && { queue }),
-        callback: (error, message) => void (error === null && this.#subscriptions.has(entry) && receive(message)),
+        callback: (error, message) => {
+if (error === null && this.#subscriptions.has(entry)) receive(message)
+},
       })
     }
     const entry = { subject, renew }
@@ -248,28 +238,11 @@ export class NatsLink {
     const options = this.#currentOptions
     const { managed } = options
     const generationId = managed?.current().id ?? ''
-    const auth = authenticator(options.credentials)
-    const { ca: caFile = '', cert: certFile = '', key: keyFile = '' } = options.tls ?? {}
-    const tls = new TlsSource({ ...defaultTlsOptions, caFile, certFile, keyFile }, new CredentialFiles())
-    const given = {
-      servers: [...options.servers],
-      name: options.name,
-      inboxPrefix: hiveNames(options.hive).inbox,
-      timeout: firstTryMs,
-      // These pings detect a connection that died without being closed within 15 s.
-      pingInterval: 5000,
-      maxPingOut: 2,
-      maxReconnectAttempts: -1,
-      reconnectTimeWait: 500,
-      ignoreAuthErrorAbort: true,
-      noAsyncTraces: true,
-      ...(auth === null ? {} : { authenticator: auth }),
-      ...(options.tls === null ? {} : { tls: {} }),
-      tlsSettings: () => tls.current().options,
-      ...(managed !== undefined && managedConnection(managed)),
-    }
+    const given = clientOptions(options)
 
-    const choice = (this.#serverChoice = new ServerChoice(given))
+    const choice = new ServerChoice((address) => serverNameAt(address, given))
+    this.#serverChoice = choice
+
     let connection: NatsConnection
     try {
       connection = await connectToNats({ ...given, chooseServer: (pool) => choice.choose(pool) }, (error) =>
@@ -371,12 +344,6 @@ export class NatsLink {
   }
 }
 
-/** The options for managed servers: always TLS, and only the generation's addresses, in their order of preference. */
-function managedConnection(managed: ManagedServers) {
-  const tlsSettings = () => new TlsSource(managed.current().tls, new CredentialFiles()).current().options
-  return { tls: {}, tlsSettings, isTlsFirst: true, noRandomize: true, ignoreClusterUpdates: true }
-}
-
 /**
  * Moves a connection to each new generation of servers.
  * @param firstId the generation with which the connection was begun.
@@ -404,27 +371,3 @@ export function isNoResponse(thrown: unknown): boolean {
   return cause instanceof NoRespondersError || (cause instanceof RequestError && cause.isNoResponders())
 }
 
-/** Throws if the server is too old, or does not offer JetStream to this account. */
-async function checkedManager(connection: NatsConnection, { servers }: NatsOptions): Promise<JetStreamManager> {
-  const { version, jetstream } = connection.info!
-  const refuse = (why: string): PromhiveError =>
-    new PromhiveError('CONFIG_INVALID', `cannot use NATS at ${servers.join(', ')}: ${why}`)
-  const [major = 0, minor = 0] = version.split('.').map(Number)
-  if (major < versionMin[0] || (major === versionMin[0] && minor < versionMin[1]))
-    throw refuse(`it is version ${version}, and ${versionMin.join('.')} is the oldest that works`)
-
-  const manager = await jetstreamManager(connection, { timeout: requestMs, checkAPI: false })
-  try {
-    await manager.getAccountInfo()
-  } catch (thrown) {
-    const why = messageOf(thrown)
-    if (/not enabled for account/.test(why)) throw refuse('JetStream is not enabled for this account')
-    // A cluster also fails this request during a leader election, so the server's own info decides whether it has
-    // JetStream.
-    if (jetstream !== true)
-      throw refuse(
-        'it runs without JetStream; start it with `nats-server -js`, or with a `jetstream` block in its configuration',
-      )
-  }
-  return manager
-}

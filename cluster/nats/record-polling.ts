@@ -1,7 +1,8 @@
 // Reads a stream without a consumer, by asking its leader for one record at a time. That is slower, but does not wait
 // for the leader of JetStream's metadata, which syncs each new consumer to a disk that may be slow.
 import { messageOf } from '../../src/base/errors.ts'
-import { slowServerMs, type NatsLink } from './link.ts'
+import type { NatsLink } from './link.ts'
+import { slowServerMs } from './timers.ts'
 
 /** `storedAt` is the time at which NATS stored the record, in nanoseconds. */
 export type StoredRecord = Readonly<{ offset: number; storedAt: string; data: Uint8Array }>

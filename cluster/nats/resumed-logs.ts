@@ -4,8 +4,8 @@
 //
 // A message lists pairs of shard and offset, such as "0,17 3,250".
 import type { Offset, ShardId } from '../../src/model/ids.ts'
-import { idleMs, idleUnresponsiveMsMax } from './feed.ts'
 import type { NatsLink } from './link.ts'
+import { idleConsumerSilenceMsMax, writerIdleMs } from './timers.ts'
 
 /** Appends are collected for this long, and then announced in one message. */
 const collectMs = 500
@@ -32,10 +32,9 @@ export class ResumedLogs {
     const { clock } = this.#link.options
     const nowMs = clock.monotonicMs()
     const times = (this.#times[shard] ??= { lastMs: nowMs, resumedMs: nowMs })
-    // Readers measure the same pause a little differently
-    if (nowMs - times.lastMs > 0.8 * idleMs) times.resumedMs = nowMs
+    if (nowMs - times.lastMs > writerIdleMs) times.resumedMs = nowMs
     times.lastMs = nowMs
-    if (nowMs - times.resumedMs > idleUnresponsiveMsMax) return
+    if (nowMs - times.resumedMs > idleConsumerSilenceMsMax) return
 
     if (this.#unsent.size === 0) clock.after(collectMs, () => this.#send())
     this.#unsent.set(shard, offset)

@@ -4,12 +4,13 @@ import type { NatsConnection, Server } from '@nats-io/transport-node'
 import { connectToNats, type ConnectOptions } from './transport.ts'
 
 export class ServerChoice {
-  readonly #options: ConnectOptions
+  readonly #nameAt: (address: string) => Promise<string | undefined>
   /** The address for the next attempt to reconnect. */
   #chosen: string | null = null
 
-  constructor(options: ConnectOptions) {
-    this.#options = options
+  /** @param nameAt returns the name of the server at an address, and rejects if that does not accept this node. */
+  constructor(nameAt: (address: string) => Promise<string | undefined>) {
+    this.#nameAt = nameAt
   }
 
   /** Called for each attempt to reconnect. Null leaves the choice to the client. */
@@ -34,11 +35,17 @@ export class ServerChoice {
   }
 
   async #tryOther(address: string, name: string): Promise<string> {
-    const options = { ...this.#options, servers: [address], reconnect: false, ignoreClusterUpdates: true }
-    const connection = await connectToNats(options, () => {})
-    const isSame = connection.info?.server_name === name
-    await connection.close()
-    if (isSame) throw new Error(`${address} is the server that is being left`)
+    const found = await this.#nameAt(address)
+    if (found === name) throw new Error(`${address} is the server that is being left`)
     return address
   }
+}
+
+/** Connects to a server once, to learn its name. */
+export async function serverNameAt(address: string, options: ConnectOptions): Promise<string | undefined> {
+  const once = { ...options, servers: [address], reconnect: false, ignoreClusterUpdates: true }
+  const connection = await connectToNats(once, () => {})
+  const name = connection.info?.server_name
+  await connection.close()
+  return name
 }

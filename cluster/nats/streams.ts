@@ -1,18 +1,11 @@
 // Creates a hive's JetStream streams when they are first needed, and applies changed replica counts and size limits to
 // existing ones.
-import {
-  DiscardPolicy,
-  JetStreamApiError,
-  RetentionPolicy,
-  StorageType,
-  type StreamConfig,
-  type StreamInfo,
-  type StreamState,
-} from '@nats-io/jetstream'
+import { DiscardPolicy, JetStreamApiError, RetentionPolicy, StorageType, type StreamConfig, type StreamInfo, type StreamState } from '@nats-io/jetstream'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import { isNoResponse, slowServerMs, type NatsLink } from './link.ts'
+import { isNoResponse, type NatsLink } from './link.ts'
 import { refusal } from './problem.ts'
 import { nextWaitMs } from '../../src/base/back-off.ts'
+import { slowServerMs } from './timers.ts'
 
 const streamNotFound = 10059
 /** The error code if another stream has the subjects, or if two nodes create the same stream at the same time. */
@@ -134,7 +127,7 @@ export class Streams {
     mayBeMade: boolean,
   ): Promise<void> {
     const { options, clustered } = this.#link
-    const { clock, logger } = options
+    const { clock } = options
     const replicas = options.replicas ?? (clustered ? 3 : 1)
     const startMs = clock.monotonicMs()
     let lastFailure: unknown = new Error('it has no leader yet')
@@ -155,25 +148,10 @@ export class Streams {
           // `found` is also null without a response, so make sure that the stream is missing
           if ((await this.state(name)) === null) throw new Error('NATS has lost it')
         } else if (found === null) {
-          const made = await orNull(
-            streams.add({
-              name,
-              storage: StorageType.File,
-              retention: RetentionPolicy.Limits,
-              discard: DiscardPolicy.New,
-              num_replicas: replicas,
-              ...config,
-            }),
-          ).catch(async (thrown: unknown) => {
-            // Two failures are retried: a missing size limit, and a race with another node
-            const code = errorCodeOf(thrown)
-            if (code === bytesRequired && config.max_bytes === undefined)
-              config = { ...wanted, max_bytes: bytesWhereRequired ?? (await this.#logBytes(replicas)) }
-            else if (code !== subjectsOverlap) throw thrown
-            lastFailure = thrown
-            return null
-          })
-          if (made !== null) logger.debug({ stream: name, replicas }, 'Made a stream')
+          const refused = await this.#add(name, config, replicas)
+          lastFailure = refused ?? lastFailure
+          if (errorCodeOf(refused) === bytesRequired)
+            config = { ...wanted, max_bytes: bytesWhereRequired ?? (await this.#logBytes(replicas)) }
         }
         await clock.sleep(waitMs)
       }
@@ -188,6 +166,26 @@ export class Streams {
         )
       this.#link.fullStorage.noteRejection(messageOf(thrown))
       throw unavailable(`make the stream ${name}`, thrown)
+    }
+  }
+
+  /**
+   * Asks once for a new stream. Returns the refusal if another attempt may succeed: the account demands a size limit,
+   * or another node is creating the same stream. Other refusals are thrown.
+   */
+  async #add(name: string, config: StreamWanted, replicas: number): Promise<unknown> {
+    const { manager, options } = this.#link
+    const defaults = { storage: StorageType.File, retention: RetentionPolicy.Limits, discard: DiscardPolicy.New }
+
+    try {
+      const added = await orNull(manager.streams.add({ name, ...defaults, num_replicas: replicas, ...config }))
+      if (added !== null) options.logger.debug({ stream: name, replicas }, 'Made a stream')
+      return null
+    } catch (thrown) {
+      const code = errorCodeOf(thrown)
+      const lacksSizeLimit = code === bytesRequired && config.max_bytes === undefined
+      if (lacksSizeLimit || code === subjectsOverlap) return thrown
+      throw thrown
     }
   }
 

@@ -37,6 +37,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
       handler({ value: value.value.slice(), version: value.version })
     }
   }
+
   /**
    * Reads the table and notifies watchers. Only one read at a time, so that an older value never follows a newer one.
    */
@@ -45,6 +46,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
     timer = null
     mustPollAgain = isPolling
     if (isPolling || watchers.size === 0 || !link.connected) return
+
     isPolling = true
     void read()
       .then(
@@ -57,6 +59,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
         else pollLater()
       })
   }
+
   const pollLater = (): void => {
     timer?.cancel()
     timer = link.options.clock.after(untilSecond(link.options.clock, pollMs), poll)

@@ -1,0 +1,44 @@
+// Translates Promhive's settings for NATS into the options of NATS' client.
+import { defaultTlsOptions } from '../../src/model/http-options.ts'
+import { CredentialFiles } from '../../src/ports/node/net/files.ts'
+import { TlsSource } from '../../src/ports/node/net/tls.ts'
+import type { ManagedServers, NatsOptions } from './options.ts'
+import { authenticator } from './credentials.ts'
+import { hiveNames } from './names.ts'
+import type { ConnectOptions } from './transport.ts'
+
+/** For one attempt to connect to one server. */
+const connectTimeoutMs = 5000
+
+export function clientOptions(options: NatsOptions): ConnectOptions {
+  const { managed } = options
+    const auth = authenticator(options.credentials)
+    const { ca: caFile = '', cert: certFile = '', key: keyFile = '' } = options.tls ?? {}
+    const tls = new TlsSource({ ...defaultTlsOptions, caFile, certFile, keyFile }, new CredentialFiles())
+    
+return {
+      servers: [...options.servers],
+      name: options.name,
+      inboxPrefix: hiveNames(options.hive).inbox,
+      timeout: connectTimeoutMs,
+      // These pings detect a connection that died without being closed within 15 s.
+      pingInterval: 5000,
+      maxPingOut: 2,
+      maxReconnectAttempts: -1,
+      reconnectTimeWait: 500,
+      ignoreAuthErrorAbort: true,
+      noAsyncTraces: true,
+      ...(auth === null ? {} : { authenticator: auth }),
+      ...(options.tls === null ? {} : { tls: {} }),
+      tlsSettings: () => tls.current().options,
+      ...(managed !== undefined && managedConnection(managed)),
+    }
+
+}
+
+/** The options for managed servers: always TLS, and only the generation's addresses, in their order of preference. */
+function managedConnection(managed: ManagedServers) {
+  const tlsSettings = () => new TlsSource(managed.current().tls, new CredentialFiles()).current().options
+  return { tls: {}, tlsSettings, isTlsFirst: true, noRandomize: true, ignoreClusterUpdates: true }
+}
+
