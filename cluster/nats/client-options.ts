@@ -12,28 +12,27 @@ const connectTimeoutMs = 5000
 
 export function clientOptions(options: NatsOptions): ConnectOptions {
   const { managed } = options
-    const auth = authenticator(options.credentials)
-    const { ca: caFile = '', cert: certFile = '', key: keyFile = '' } = options.tls ?? {}
-    const tls = new TlsSource({ ...defaultTlsOptions, caFile, certFile, keyFile }, new CredentialFiles())
-    
-return {
-      servers: [...options.servers],
-      name: options.name,
-      inboxPrefix: hiveNames(options.hive).inbox,
-      timeout: connectTimeoutMs,
-      // These pings detect a connection that died without being closed within 15 s.
-      pingInterval: 5000,
-      maxPingOut: 2,
-      maxReconnectAttempts: -1,
-      reconnectTimeWait: 500,
-      ignoreAuthErrorAbort: true,
-      noAsyncTraces: true,
-      ...(auth === null ? {} : { authenticator: auth }),
-      ...(options.tls === null ? {} : { tls: {} }),
-      tlsSettings: () => tls.current().options,
-      ...(managed !== undefined && managedConnection(managed)),
-    }
+  const auth = authenticator(options.credentials)
+  const { ca: caFile = '', cert: certFile = '', key: keyFile = '' } = options.tls ?? {}
+  const tls = new TlsSource({ ...defaultTlsOptions, caFile, certFile, keyFile }, new CredentialFiles())
 
+  return {
+    servers: [...options.servers],
+    name: options.name,
+    inboxPrefix: hiveNames(options.hive).inbox,
+    timeout: connectTimeoutMs,
+    // These pings detect a connection that died without being closed within 15 s.
+    pingInterval: 5000,
+    maxPingOut: 2,
+    maxReconnectAttempts: -1,
+    reconnectTimeWait: 500,
+    ignoreAuthErrorAbort: true,
+    noAsyncTraces: true,
+    ...(auth === null ? {} : { authenticator: auth }),
+    ...(options.tls === null ? {} : { tls: {} }),
+    tlsSettings: () => tls.current().options,
+    ...(managed !== undefined && managedConnection(managed)),
+  }
 }
 
 /** The options for managed servers: always TLS, and only the generation's addresses, in their order of preference. */
@@ -41,4 +40,3 @@ function managedConnection(managed: ManagedServers) {
   const tlsSettings = () => new TlsSource(managed.current().tls, new CredentialFiles()).current().options
   return { tls: {}, tlsSettings, isTlsFirst: true, noRandomize: true, ignoreClusterUpdates: true }
 }
-

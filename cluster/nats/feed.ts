@@ -21,7 +21,14 @@ import { decodeRecord, recordMessageBytesMax } from './record.ts'
 import { pollRecords, type StoredRecord } from './record-polling.ts'
 import { errorCodeOf } from './streams.ts'
 import { nextWaitMs } from '../../src/base/back-off.ts'
-import { consumerExpiryMs, consumerHeartbeatMs, consumerSilenceMsMax, idleConsumerSilenceMsMax, idleMs, pullExpiryMs } from './timers.ts'
+import {
+  consumerExpiryMs,
+  consumerHeartbeatMs,
+  consumerSilenceMsMax,
+  idleConsumerSilenceMsMax,
+  idleMs,
+  pullExpiryMs,
+} from './timers.ts'
 
 export type FeedOptions = Readonly<{
   link: NatsLink

@@ -7,7 +7,18 @@
 import { Semaphore } from '../../src/base/semaphore.ts'
 import { hedge } from './hedge.ts'
 import type { ManagedServers, NatsOptions } from './options.ts'
-import { AuthorizationError, NoRespondersError, PermissionViolationError, RequestError, TimeoutError, type Msg, type MsgHdrs, type NatsConnection, type ServerInfo, type Subscription } from '@nats-io/transport-node'
+import {
+  AuthorizationError,
+  NoRespondersError,
+  PermissionViolationError,
+  RequestError,
+  TimeoutError,
+  type Msg,
+  type MsgHdrs,
+  type NatsConnection,
+  type ServerInfo,
+  type Subscription,
+} from '@nats-io/transport-node'
 import { JetStreamApiError, jetstreamManager, type JetStreamManager } from '@nats-io/jetstream'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { StoreResponses } from './responses.ts'
@@ -18,7 +29,14 @@ import { ServerChoice, serverNameAt } from './server-choice.ts'
 import { connectToNats } from './transport.ts'
 import { nextWaitMs } from '../../src/base/back-off.ts'
 import { ConnectionLog } from './connection-log.ts'
-import { ackTimeoutMs, distantRequestMs, distantRoundTripMs, requestMs, requestRetryMsMax, slowServerMs } from './timers.ts'
+import {
+  ackTimeoutMs,
+  distantRequestMs,
+  distantRoundTripMs,
+  requestMs,
+  requestRetryMsMax,
+  slowServerMs,
+} from './timers.ts'
 import { clientOptions } from './client-options.ts'
 import { checkedManager } from './server-check.ts'
 
@@ -213,8 +231,8 @@ export class NatsLink {
       current = this.connection!.subscribe(subject, {
         ...(queue !== undefined && { queue }),
         callback: (error, message) => {
-if (error === null && this.#subscriptions.has(entry)) receive(message)
-},
+          if (error === null && this.#subscriptions.has(entry)) receive(message)
+        },
       })
     }
     const entry = { subject, renew }
@@ -370,4 +388,3 @@ export function isNoResponse(thrown: unknown): boolean {
   const cause = thrown instanceof Error ? (thrown.cause ?? thrown) : thrown
   return cause instanceof NoRespondersError || (cause instanceof RequestError && cause.isNoResponders())
 }
-

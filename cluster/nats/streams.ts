@@ -1,6 +1,14 @@
 // Creates a hive's JetStream streams when they are first needed, and applies changed replica counts and size limits to
 // existing ones.
-import { DiscardPolicy, JetStreamApiError, RetentionPolicy, StorageType, type StreamConfig, type StreamInfo, type StreamState } from '@nats-io/jetstream'
+import {
+  DiscardPolicy,
+  JetStreamApiError,
+  RetentionPolicy,
+  StorageType,
+  type StreamConfig,
+  type StreamInfo,
+  type StreamState,
+} from '@nats-io/jetstream'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { isNoResponse, type NatsLink } from './link.ts'
 import { refusal } from './problem.ts'

@@ -1,7 +1,7 @@
 // The reader of an idle log gets no messages from NATS, and still notices when its consumer no longer delivers.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { idleMs } from '../../cluster/nats/feed.ts'
+import { idleMs } from '../../cluster/nats/timers.ts'
 import { nodeClock } from '../../src/ports/node/clock.ts'
 import { natsNode, newHive } from '../support/nats/hive.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'

@@ -15,7 +15,7 @@ function server(clock) {
     options: { clock, logger: silentLogger },
     connected: true,
     unread: new Map(),
-    portionRecordsMax: Infinity,
+    batchRecordsMax: Infinity,
     payloadBytesMax: 1 << 20,
     catchingUp: new Semaphore(8),
     onConnectionChange: () => () => {},

@@ -17,7 +17,7 @@ it('leaves a server that stays behind', async () => {
     options: { clock, logger: silentLogger },
     connected: true,
     unread: new Map(),
-    portionRecordsMax: 256,
+    batchRecordsMax: 256,
     payloadBytesMax: 1 << 20,
     onConnectionChange: () => () => {},
     hedgedRequest: async () => ({ name: `c${++consumers}`, num_pending: 1 }),

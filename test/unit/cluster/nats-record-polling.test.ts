@@ -13,9 +13,12 @@ function follow(stream, options = {}) {
   const clock = simulatedClock(0)
   const consumer = Promise.withResolvers()
   const seen = []
+  const readTimes = []
   let hear
 
   const getMessage = async (_, { seq }) => {
+    readTimes.push(clock.monotonicMs())
+    await stream.response
     if (stream.seconds === null) throw new Error('timeout')
     return seq > stream.seconds.length ? null : { seq, data, timestamp: `1970-01-01T00:00:${stream.seconds[seq - 1]}Z` }
   }
@@ -24,7 +27,7 @@ function follow(stream, options = {}) {
     connected: true,
     unread: new Map(),
     polling: new Semaphore(1),
-    portionRecordsMax: Infinity,
+    batchRecordsMax: Infinity,
     onConnectionChange: () => () => {},
     hedgedRequest: () => consumer.promise,
     manager: { streams: { getMessage } },
@@ -50,7 +53,7 @@ function follow(stream, options = {}) {
     await clock.advance(1)
     for (const [i, time] of nanoseconds.entries()) hear(null, { reply: `$JS.ACK.log.c.1.${i + 1}.1.${time}.0`, data })
   }
-  return { clock, seen, consume }
+  return { clock, feed, seen, readTimes, consume }
 }
 
 it.each([
@@ -105,4 +108,44 @@ it('polling waits until the reader has room', async () => {
   room.resolve()
   await clock.advance(1)
   expect(seen).toEqual([1, 2])
+})
+
+it('a cluster that creates the consumer quickly is not polled', async () => {
+  const { clock, readTimes, consume } = follow({ seconds: [10, 11] })
+  await clock.advance(100)
+  await consume([10e9, 11e9])
+  await clock.advance(2_000)
+  expect(readTimes).toEqual([])
+})
+
+it('polling reads a backlog at once, then pauses between requests, and ends with the consumer', async () => {
+  const { clock, seen, readTimes, consume } = follow({ seconds: [10, 11] })
+  await clock.advance(300)
+  expect(seen).toEqual([1, 2])
+
+  await clock.advance(500)
+  await consume([10e9, 11e9])
+  await clock.advance(2_000)
+  expect(readTimes.filter((ms) => ms > 300)).toEqual([500, 750])
+})
+
+it('polling pauses for several round trips on a congested connection', async () => {
+  const stream = { seconds: [10, 11], roundTripMs: 500 }
+  const { clock, readTimes } = follow(stream)
+  await clock.advance(1_000)
+
+  stream.roundTripMs = 1
+  await clock.advance(5_000)
+  expect(readTimes[0]).toBe(4_500)
+})
+
+it('polling drops a response that arrives after the feed was cancelled', async () => {
+  const response = Promise.withResolvers()
+  const { clock, feed, seen, readTimes } = follow({ seconds: [10, 11], response: response.promise })
+  await clock.advance(1_000)
+
+  feed.cancel()
+  response.resolve()
+  await clock.advance(1_000)
+  expect({ seen, reads: readTimes.length }).toEqual({ seen: [], reads: 1 })
 })
