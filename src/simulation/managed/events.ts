@@ -148,12 +148,14 @@ async function cloneFrozenNode({ hive, rng }: Scene): Promise<void> {
 }
 
 /** Samples that were still spooled on the machine's disk are lost with it, and no longer count as acknowledged. */
-function destroy({ hive: { world }, workload }: Scene, { name }: HiveNode): void {
+function destroy({ hive, workload }: Scene, { name }: HiveNode): void {
+  const { world } = hive
   const mayHaveSpooled = world.node(name)?.member.recordsSpooled !== 0
   world.say(`---- ${name} dies for good`)
   world.destroy(name)
   if (!mayHaveSpooled) return
 
+  hive.hasLostSpool = true
   for (const sample of [...workload.written.values()].flat())
     if (sample.ackedBy === name && sample.readableMs === Infinity) sample.ackedMs = Infinity
 }

@@ -64,6 +64,9 @@ export async function liveManagedHive(plan: ManagedPlan): Promise<HiveLife> {
       workload.isSplit = false
     }
 
+    // A replica shows the hints of a lost spool until it restarts, and so differs from replicas that were built later
+    if (hive.hasLostSpool) await restartInTurn(hive)
+
     workload.stop()
     await world.clock.sleep(steadyMs)
   }
@@ -91,6 +94,13 @@ async function grow(hive: ManagedWorld, nodes: number, rng: Rng): Promise<void> 
     await hive.world.clock.sleep(rng.below(8_000))
   }
   await settle(hive)
+}
+
+async function restartInTurn(hive: ManagedWorld): Promise<void> {
+  for (const name of hive.world.names) {
+    await hive.world.restartNode(name, () => {})
+    await settle(hive)
+  }
 }
 
 function drawEvent({ members }: ManagedWorld, rng: Rng): EventName {

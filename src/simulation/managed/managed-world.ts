@@ -32,6 +32,8 @@ const peerAddress = (host: string): Address => ({ host, port: defaultPeerPort })
 export class ManagedWorld {
   readonly world: HiveWorld
   readonly servers: SimulatedManagedServers
+  /** Whether a machine has died for good with records that NATS did not have yet. */
+  hasLostSpool = false
   readonly #options: ManagedOptions
   readonly #rng: Rng
   /** By machine: the protocol of its latest process. */
@@ -131,6 +133,15 @@ export class ManagedWorld {
     return Generations.open(this.#options.tamper?.(deps) ?? deps)
   }
 
+  #logChanges(name: string, generations: Generations): void {
+    let loggedId = generations.current.id
+    generations.onChange(() => {
+      const { id, number, servers } = generations.current
+      if (id !== loggedId) this.world.say(`${name} adopts generation ${number}: ${servers.map((one) => one.name).join(', ')}`)
+      loggedId = id
+    })
+  }
+
   async #openLinks(name: string, machine: Machine, ports: MachinePorts): Promise<NodeLinks> {
     const { world } = this
     const port = new SimulatedPeerPort()
@@ -144,9 +155,7 @@ export class ManagedWorld {
     const generations = await this.#openGenerations(name, machine, ports, port)
     this.#generations.set(name, generations)
     this.servers.addClient(name, generations)
-    generations.onChange(() =>
-      world.say(`${name} at ${generations.address} uses ${JSON.stringify(generations.current)}`),
-    )
+    this.#logChanges(name, generations)
 
     return {
       connection: refusingWhileRetiring(world.nats.connect(name), generations),

@@ -1,0 +1,91 @@
+// Hives that run their own NATS servers. RUNS=… runs as many seeds as it says, from SEED=… on, and LONG=1 three
+// hundred. EVENTS=1 prints the log of each run.
+import { expect, it } from 'vitest'
+import { liveManagedHive } from '../../src/simulation/managed/managed-life.ts'
+import { honest } from '../../src/simulation/mistakes.ts'
+import { isLong } from '../support/long-tests.ts'
+
+const runs = Number(process.env['RUNS'] ?? (isLong ? 300 : 1))
+const seeds = Array.from({ length: runs }, (_, i) => Number(process.env['SEED'] ?? 1) + i)
+const options = { timeout: 600_000 }
+
+async function live(plan) {
+  const { broken, events, written } = await liveManagedHive({ seed: 1, ...plan })
+  if (process.env['EVENTS'] === '1') console.log(events.join('\n'))
+  return { problems: broken.map(({ promise }) => promise).join('\n'), log: events.join('\n'), written }
+}
+
+it.each(seeds)('drawn events, seed %i', options, async (seed) => {
+  const { problems, written } = await live({ seed })
+  expect(problems).toBe('')
+  expect(written).toBeGreaterThan(60)
+})
+
+it.each([
+  { nodes: 2, events: ['join', 'drain'], isInterrupted: true, generation: 3 },
+  { nodes: 3, events: ['a copy starts beside its original', 'machines die'], isInterrupted: true, generation: 3 },
+  { nodes: 3, events: ['a clone replaces a frozen node'], isInterrupted: false, generation: 2 },
+])('$nodes nodes: $events', options, async ({ generation, ...plan }) => {
+  const { problems, log } = await live(plan)
+  expect(problems).toBe('')
+  expect(log).toContain(`adopts generation ${generation}`)
+  expect(log).not.toContain(`adopts generation ${generation + 1}`)
+})
+
+it('does the same for the same seed', options, async () => {
+  const plan = { nodes: 3, events: [] }
+  expect(await live(plan)).toEqual(await live(plan))
+})
+
+const withServer = (change) => (deps) => ({ ...deps, server: { ...deps.server, ...change(deps.server) } })
+
+function droppingDuringMoves() {
+  let isMoving = false
+  const connection = (inner) => {
+    const append = async (...request) => {
+      const outcome = await inner.log.append(...request)
+      isMoving = outcome.kind === 'unavailable'
+      return outcome
+    }
+    return { ...inner, log: { ...inner.log, append } }
+  }
+  const storage = (inner) => {
+    const append = inner.appender.append.bind(inner.appender)
+    inner.appender.append = async (batch, ...rest) =>
+      isMoving && batch.length === 1 ? { appended: 1, pending: true } : append(batch, ...rest)
+    return inner
+  }
+  return { ...honest, connection, storage }
+}
+
+const bugs = [
+  {
+    name: 'a node keeps a server that it should stop',
+    plan: { nodes: 3, events: ['drain'] },
+    tamper: withServer(({ follow }) => ({ follow: async (plan) => plan !== null && follow(plan) })),
+    finding: 'does not settle: NATS runs on',
+  },
+  {
+    name: 'a starting node cannot greet its original',
+    plan: { nodes: 1, events: ['a copy starts beside its original'] },
+    tamper: (deps) => ({ ...deps, client: { ...deps.client, send: () => Promise.reject(new Error('no route')) } }),
+    finding: 'a copy of a misses its original',
+  },
+  {
+    name: 'a returning node waits minutes for the others',
+    plan: { nodes: 1, events: ['power cut'] },
+    tamper: (deps) => ({ ...deps, files: { ...deps.files, poll: () => deps.clock.sleep(deps.storedMember ? 120_000 : 0) } }),
+    finding: 'nobody was paged',
+  },
+  {
+    name: 'writes are acknowledged but dropped while NATS moves',
+    plan: { nodes: 2, events: ['join'] },
+    mistake: droppingDuringMoves(),
+    finding: 'were acknowledged and are lost',
+  },
+]
+
+it.each(bugs)('finds the planted bug that $name', options, async ({ plan, tamper, mistake, finding }) => {
+  const { problems } = await live({ ...plan, shards: 1, isInterrupted: false, tamper, mistake })
+  expect(problems).toContain(finding)
+})
