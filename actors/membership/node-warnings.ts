@@ -56,10 +56,17 @@ export class NodeWarnings {
       if (isUnresponsive) {
         this.#unresponsive.add(number)
         this.#logger.warn({ node: name }, 'A node of the hive is unresponsive: others do its work')
-      } else {
+      } else if (hasLeft(node)) {
         this.#unresponsive.delete(number)
-        if (!hasLeft(node)) this.#logger.info({ node: name }, 'A node of the hive has contact again')
+      } else if (this.#wasHeard(number)) {
+        this.#unresponsive.delete(number)
+        this.#logger.info({ node: name }, 'A node of the hive has contact again')
       }
     }
+  }
+
+  /** After this node has reconnected, all others count as alive for some seconds, even without a heartbeat. */
+  #wasHeard(node: NodeId): boolean {
+    return this.#membership.connectedForMs > unresponsiveMs && this.#membership.isAlive(node)
   }
 }
