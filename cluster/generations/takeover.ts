@@ -65,6 +65,8 @@ export async function drainDead(dead: readonly NodeId[], deps: TakeoverDependenc
   if (servers === null) throw refusal('no remaining member can run NATS. `promhive cluster status` says why')
 
   takeOver(dead, servers, deps)
+  // If this node failed before its next greeting, the command would be repeated elsewhere, and split the hive
+  await greetings.exchange(survivors)
 }
 
 /**

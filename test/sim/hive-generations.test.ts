@@ -1,7 +1,9 @@
 // Hives that run their own NATS servers. RUNS=… runs as many seeds as it says, from SEED=… on, and LONG=1 three
 // hundred. EVENTS=1 prints the log of each run.
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
+import { seededRng } from '../../src/base/rng.ts'
 import { liveManagedHive } from '../../src/simulation/managed/managed-life.ts'
+import { ManagedWorld } from '../../src/simulation/managed/managed-world.ts'
 import { honest } from '../../src/simulation/mistakes.ts'
 import { isLong } from '../support/long-tests.ts'
 
@@ -30,6 +32,22 @@ it.each([
   expect(problems).toBe('')
   expect(log).toContain(`adopts generation ${generation}`)
   expect(log).not.toContain(`adopts generation ${generation + 1}`)
+})
+
+it('a takeover reaches the other survivors before the command returns', options, async () => {
+  const hive = new ManagedWorld(seededRng(1), { shards: 1 })
+  const { world } = hive
+  onTestFinished(() => world.end())
+  for (let i = 0; i < 4; i++) {
+    hive.addNode(world.node('a'))
+    await world.clock.advance(15_000)
+  }
+
+  world.destroy('a')
+  world.destroy('b')
+  await world.run(hive.generationsOf(world.node('d')).drainDead([1, 2]))
+  world.crash('d')
+  expect(hive.generationsOf(world.node('c')).current.takeovers).toMatchObject([{ dead: [1, 2] }])
 })
 
 it('does the same for the same seed', options, async () => {
