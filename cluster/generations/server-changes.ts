@@ -65,7 +65,7 @@ export class ServerChanges {
 
     if (!needsNewServers(nodes, generation)) return null
     if (chooseServers(nodes, generation, this.#canRunNats) !== null)
-      return 'NATS will move when the copies are complete'
+      return 'NATS will move when all replicas are in sync'
 
     const unable = nodes.filter(({ number, state }) => state === 'member' && !this.#canRunNats(number))
     return `NATS waits for ${namesOf(unable)} before it moves`

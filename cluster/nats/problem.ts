@@ -64,7 +64,7 @@ export function connectionProblem(thrown: unknown, { servers, credentials, tls, 
   if (/^(CERT_|ERR_TLS_CERT|UNABLE_TO_|SELF_SIGNED|DEPTH_ZERO|INVALID_PURPOSE)/.test(code))
     return problem(
       'CONFIG_INVALID',
-      `the server's certificate is not good (${message})${tls?.ca === undefined ? '; name the CA that signed it' : certificateRemedy(message)}`,
+      `the server's certificate is not good (${message})${tls?.ca === undefined ? '; name the CA that signed it in --cluster.nats-ca' : certificateRemedy(message)}`,
     )
   if (/certificate required|bad certificate|ERR_SSL|EPROTO/i.test(`${message} ${code}`))
     return problem('CONFIG_INVALID', `TLS fails (${message}); the server may want a client certificate`)

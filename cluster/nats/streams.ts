@@ -168,7 +168,7 @@ export class Streams {
       if (noPeers.has(errorCodeOf(thrown)) && !messageOf(thrown).includes('insufficient storage'))
         throw new PromhiveError(
           'UNAVAILABLE',
-          `cannot make the stream ${name} with ${replicas} replicas: too few NATS servers are there; start the others, or ask for fewer replicas`,
+          `cannot make the stream ${name} with ${replicas} replicas: too few NATS servers are there; start the others, or lower --cluster.nats-replicas`,
           { stream: name, replicas },
           thrown,
         )

@@ -17,9 +17,11 @@ export function clientServers(generations: Generations, deps: ClientDependencies
     current() {
       const { id, number, servers } = generations.current
       if (issued?.id !== id) {
-        issued = { id, tls: clientTls(natsCredentials(secret, id)) }
         const names = servers.map(({ name }) => name).join(', ')
         logger.info({ generation: number, servers: names }, 'Using the NATS servers of the hive')
+        if (issued !== null) logger.info({}, 'The new NATS servers start empty: warnings about a lost table or log are expected now')
+
+        issued = { id, tls: clientTls(natsCredentials(secret, id)) }
       }
       return { ...issued, addresses: generations.serverAddresses.map(printAddress) }
     },

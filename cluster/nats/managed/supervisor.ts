@@ -120,7 +120,7 @@ export class NatsSupervisor implements LocalServer {
       } catch (thrown) {
         const why = messageOf(thrown)
         if (why !== this.problem)
-          logger.error({ why }, 'NATS cannot run on this node, which keeps working and tries again')
+          logger.error({ why }, 'NATS cannot run on this node: the node keeps working, and tries again')
         this.problem = why
         waitMs = backOffMs(restarts, this.#failures++, random)
       }
