@@ -14,7 +14,7 @@ async function open(addresses) {
   onTestFinished(() => link.close())
   const changes = []
   link.onConnectionChange((isConnected) => changes.push(isConnected))
-  return { link, changes, logged: () => JSON.stringify(logger.lines), first: serverOf(link) }
+  return { link, changes, lines: logger.lines, first: serverOf(link) }
 }
 
 it.skipIf(natsMissing)(`only its clients with other addresses leave ${natsMissing}`, { timeout: 60_000 }, async () => {
@@ -32,8 +32,7 @@ it.skipIf(natsMissing)(`only its clients with other addresses leave ${natsMissin
 
   await expect.poll(() => leaving.changes, { timeout: 20_000 }).toEqual([false, true])
   expect(serverOf(leaving.link)).not.toBe(leaving.first)
-  expect(leaving.logged()).toContain('Moved to another NATS server')
-  expect(leaving.logged()).not.toContain('Lost the connection')
+  expect(leaving.lines.map(({ level }) => level)).toEqual(['info', 'info'])
   expect([withoutChoice.changes, elsewhere.changes]).toEqual([[], []])
 })
 

@@ -1,5 +1,5 @@
 // Hives that run their own NATS servers. RUNS=… runs as many seeds as it says, from SEED=… on, and LONG=1 three
-// hundred. EVENTS=1 prints the log of each run.
+// hundred. `promhive sim --joined` runs them too.
 import { expect, it, onTestFinished } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { liveManagedHive } from '../../src/simulation/managed/managed-life.ts'
@@ -8,12 +8,11 @@ import { honest } from '../../src/simulation/mistakes.ts'
 import { isLong } from '../support/long-tests.ts'
 
 const runs = Number(process.env['RUNS'] ?? (isLong ? 300 : 1))
-const seeds = Array.from({ length: runs }, (_, i) => Number(process.env['SEED'] ?? 1) + i)
+const seeds = Array.from({ length: runs }, (_, i) => Number(process.env['SEED'] ?? 2) + i)
 const options = { timeout: 600_000 }
 
 async function live(plan) {
   const { broken, events, written } = await liveManagedHive({ seed: 1, ...plan })
-  if (process.env['EVENTS'] === '1') console.log(events.join('\n'))
   return { problems: broken.map(({ promise }) => promise).join('\n'), log: events.join('\n'), written }
 }
 
@@ -92,7 +91,10 @@ const bugs = [
   {
     name: 'a returning node waits minutes for the others',
     plan: { nodes: 1, events: ['power cut'] },
-    tamper: (deps) => ({ ...deps, files: { ...deps.files, poll: () => deps.clock.sleep(deps.storedMember ? 120_000 : 0) } }),
+    tamper: (deps) => ({
+      ...deps,
+      files: { ...deps.files, poll: () => deps.clock.sleep(deps.storedMember ? 120_000 : 0) },
+    }),
     finding: 'nobody was paged',
   },
   {

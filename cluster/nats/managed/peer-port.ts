@@ -70,7 +70,8 @@ export class PeerPort implements PeerListener {
   async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
     try {
       const handler = this.#handlers.get(request.url ?? '')
-      if (handler === undefined) throw new PromhiveError('UNAVAILABLE', 'the member is still starting, so try again in a moment')
+      if (handler === undefined)
+        throw new PromhiveError('UNAVAILABLE', 'the member is still starting, so try again in a moment')
 
       const body = await readBody({ raw: request, memory: new RequestMemory() }, requestBytesMax)
       if (body === null) throw new PromhiveError('TOO_LARGE', 'the request is too large')

@@ -5,6 +5,7 @@ import { Command, CommanderError, InvalidArgumentError, Option } from 'commander
 import { messageOf } from '../../base/errors.ts'
 import { smallest } from '../../base/extremes.ts'
 import { liveHive, shrink, type HiveLife } from '../../simulation/hive-life.ts'
+import { liveManagedHive } from '../../simulation/managed/managed-life.ts'
 import { natsAwayPlan, planOf, sizesOf, type HivePlan } from '../../simulation/plan.ts'
 import { parseScripts, printScript } from '../../simulation/script.ts'
 
@@ -19,6 +20,7 @@ type Options = Readonly<{
   natsAway: boolean
   sending: boolean
   large: boolean
+  joined: boolean
   events: boolean
   shrink: boolean
   script?: Readonly<{ path: string; scripts: ReturnType<typeof parseScripts> }>
@@ -63,6 +65,9 @@ export function commandLine(): Command {
         .argParser(scriptFile)
         .conflicts(['hours', 'natsAway', 'sending', 'large']),
     )
+    .addOption(
+      new Option('--joined', 'hives that run NATS themselves, whose nodes join, drain, die and are cloned').conflicts(['hours', 'natsAway', 'sending', 'large', 'script', 'shrink']),
+    )
     .option('--shrink', 'if a run fails, print a script with the faults that are necessary for this')
     .option('--events', 'print all events')
     .allowExcessArguments(false)
@@ -77,6 +82,7 @@ function parse(argv: readonly string[]): Options {
     natsAway: false,
     sending: false,
     large: false,
+    joined: false,
     ...commandLine().parse(argv, { from: 'user' }).opts<Partial<Options>>(),
   } as Options
 }
@@ -94,7 +100,7 @@ export async function sim(argv: readonly string[]): Promise<number> {
   let failed = 0
   let written = 0
   for (const { name, plan } of plansOf(options)) {
-    const life = await liveHive(plan)
+    const life = options.joined ? await liveManagedHive({ seed: plan.seed }) : await liveHive(plan)
     runs++
     written += life.written
     if (options.events) console.log(life.events.join('\n'))
@@ -133,7 +139,8 @@ function* plansOf({
 }
 
 /** The flags that a repetition of a run needs. */
-function flagsOf({ hours, natsAway, sending, large, script }: Options): string {
+function flagsOf({ hours, natsAway, sending, large, joined, script }: Options): string {
+  if (joined) return ' --joined'
   if (script !== undefined) return ` --script ${script.path}`
   return `${hours > 0 ? ` --hours ${hours}` : ''}${natsAway ? ' --nats-away' : ''}${sending ? ' --sending' : ''}${large ? ' --large' : ''}`
 }

@@ -137,7 +137,8 @@ export class ManagedWorld {
     let loggedId = generations.current.id
     generations.onChange(() => {
       const { id, number, servers } = generations.current
-      if (id !== loggedId) this.world.say(`${name} adopts generation ${number}: ${servers.map((one) => one.name).join(', ')}`)
+      if (id !== loggedId)
+        this.world.say(`${name} adopts generation ${number}: ${servers.map((one) => one.name).join(', ')}`)
       loggedId = id
     })
   }
@@ -177,8 +178,8 @@ function refusingWhileRetiring(connection: SimulatedConnection, generations: Gen
     ...connection,
     streamsOf(scope) {
       const { log, sent } = connection.streamsOf(scope)
-      const append: typeof log.append = async (...request) =>
-        generations.isRetiring ? { kind: 'unavailable', why: 'NATS is moving to other nodes' } : log.append(...request)
+      const append: typeof log.append = async (shard, record, id) =>
+        generations.isRetiring ? { kind: 'unavailable', why: 'NATS is moving to other nodes' } : log.append(shard, record, id)
       return { log: { ...log, append }, sent }
     },
   }
