@@ -5,7 +5,7 @@
 // A node adopts a generation by putting it in its roster. Nodes see each other's progress in greetings, which work
 // without NATS. The new servers are empty, so the hive then restores its table and begins new logs, as it does whenever
 // NATS has lost its storage. takeover.ts changes the servers when the table cannot be written.
-import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { nodeOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { Greeting } from '../../protocols/bus/member-messages.ts'
 import { relationOf, type Generation } from '../../protocols/bus/nats-generation.ts'
 import { currentNodes } from '../../protocols/http/node-states.ts'
@@ -31,6 +31,7 @@ export type ChangeDependencies = Readonly<{
 type Preparation = { readonly id: string; readonly sinceMs: number; state: 'due' | 'saving' | 'saved' }
 
 const namesOf = (nodes: readonly Readonly<{ name: string }>[]): string => nodes.map(({ name }) => name).join(', ')
+const isMember = (table: ClusterTable, node: NodeId): boolean => nodeOf(table, node)?.state === 'member'
 
 export class ServerChanges {
   readonly #deps: ChangeDependencies
@@ -71,7 +72,7 @@ export class ServerChanges {
     return `NATS waits for ${namesOf(unable)} before it moves`
   }
 
-  /** Advances an announced change, or on the planner announces one that is due. Throws UNAVAILABLE. */
+  /** Advances an announced change, and on the planner announces one that is due. Throws UNAVAILABLE. */
   async poll(): Promise<void> {
     const { member, clock } = this.#deps
     if (!member.isActive()) return
@@ -81,7 +82,7 @@ export class ServerChanges {
     if (hasNoticed && !member.isPartitioned()) this.#movingMs = null
 
     const next = this.#announced
-    if (next !== null) return this.#prepare(next)
+    if (next !== null) this.#prepare(next)
 
     const mayAnnounce = member.isPlanner() && !member.isPartitioned()
     if (mayAnnounce && this.#plan(member.table()) !== null) await member.announce((table) => this.#plan(table))
@@ -103,12 +104,27 @@ export class ServerChanges {
     const { generation } = roster
     // The table is new, or was restored by a node that had missed a change
     if (table.nats === undefined || relationOf(table.nats, generation) === 'older') return generation
+    if (relationOf(table.nats, generation) === 'newer') return this.#replacementFor(table.nats, table)
 
     const isDue = table.nats.id === generation.id && needsNewServers(table.nodes, generation)
     if (!isDue || this.#mustWaitForReplicas(table)) return null
 
     const servers = chooseServers(table.nodes, generation, this.#canRunNats)
     return servers === null ? null : nextGeneration(generation, servers, random)
+  }
+
+  /**
+   * Replaces an announced generation that has lost one of its nodes; null if it has not. A generation needs all its
+   * servers to create its streams, so the hive would give up working servers for some that cannot work.
+   */
+  #replacementFor(announced: Generation, table: ClusterTable): Generation | null {
+    const { member, random } = this.#deps
+    const isPresent = (node: NodeId): boolean => isMember(table, node) && (this.#responds(node) || member.isAlive(node))
+    if (announced.servers.every(({ node }) => isPresent(node))) return null
+
+    const present = table.nodes.filter(({ number }) => isPresent(number))
+    const servers = chooseServers(present, announced, this.#canRunNats)
+    return servers === null ? null : nextGeneration(announced, servers, random)
   }
 
   #mustWaitForReplicas(table: ClusterTable): boolean {
@@ -140,8 +156,10 @@ export class ServerChanges {
     if (haveStopped && this.#preparation.state === 'due') void this.#saveRecords(this.#preparation)
 
     const haveSaved = haveStopped && responding.every(({ preparation }) => preparation?.isSaved === true)
+    // If a server is missing, the planner needs some seconds to notice that, and to replace `next`
+    const hasAllServers = next.servers.every(({ node }) => isMember(member.table(), node) && this.#responds(node))
     const isOverdue = nowMs - this.#preparation.sinceMs > prepareMsMax
-    if (haveSaved || isOverdue) roster.adopt(next)
+    if ((haveSaved && hasAllServers) || isOverdue) roster.adopt(next)
   }
 
   async #saveRecords(preparation: Preparation): Promise<void> {

@@ -2,6 +2,7 @@
 // hundred. `promhive sim --joined` runs them too.
 import { expect, it, onTestFinished } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
+import { waitFor } from '../../src/simulation/managed/events.ts'
 import { liveManagedHive } from '../../src/simulation/managed/managed-life.ts'
 import { ManagedWorld } from '../../src/simulation/managed/managed-world.ts'
 import { honest } from '../../src/simulation/mistakes.ts'
@@ -30,10 +31,11 @@ it.each([
   const { problems, log } = await live(plan)
   expect(problems).toBe('')
   expect(log).toContain(`adopts generation ${generation}`)
-  expect(log).not.toContain(`adopts generation ${generation + 1}`)
+  if (!plan.isInterrupted) expect(log).not.toContain(`adopts generation ${generation + 1}`)
 })
 
-it('a takeover reaches the other survivors before the command returns', options, async () => {
+/** NATS runs on a, b and c. */
+async function hiveOfFour() {
   const hive = new ManagedWorld(seededRng(1), { shards: 1 })
   const { world } = hive
   onTestFinished(() => world.end())
@@ -41,7 +43,27 @@ it('a takeover reaches the other survivors before the command returns', options,
     hive.addNode(world.node('a'))
     await world.clock.advance(15_000)
   }
+  return { hive, world }
+}
 
+it('NATS does not move to a machine that has died since the move was announced', options, async () => {
+  const { hive, world } = await hiveOfFour()
+  const a = world.node('a')
+  await world.run(a.membership.drain(3))
+  expect(await world.run(waitFor(world.clock, 30_000, () => hive.generationsOf(a).isRetiring))).toBe(true)
+
+  world.crash('d')
+  await world.clock.advance(50_000)
+  expect(hive.servers.hosts).toEqual(['a'])
+  expect(a.membership.isApart).toBe(false)
+
+  world.startNode('d')
+  await world.clock.advance(30_000)
+  expect(hive.servers.hosts.sort()).toEqual(['a', 'b', 'd'])
+})
+
+it('a takeover reaches the other survivors before the command returns', options, async () => {
+  const { hive, world } = await hiveOfFour()
   world.destroy('a')
   world.destroy('b')
   await world.run(hive.generationsOf(world.node('d')).drainDead([1, 2]))

@@ -66,7 +66,14 @@ export function commandLine(): Command {
         .conflicts(['hours', 'natsAway', 'sending', 'large']),
     )
     .addOption(
-      new Option('--joined', 'hives that run NATS themselves, whose nodes join, drain, die and are cloned').conflicts(['hours', 'natsAway', 'sending', 'large', 'script', 'shrink']),
+      new Option('--joined', 'hives that run NATS themselves, whose nodes join, drain, die and are cloned').conflicts([
+        'hours',
+        'natsAway',
+        'sending',
+        'large',
+        'script',
+        'shrink',
+      ]),
     )
     .option('--shrink', 'if a run fails, print a script with the faults that are necessary for this')
     .option('--events', 'print all events')

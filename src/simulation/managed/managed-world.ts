@@ -179,7 +179,9 @@ function refusingWhileRetiring(connection: SimulatedConnection, generations: Gen
     streamsOf(scope) {
       const { log, sent } = connection.streamsOf(scope)
       const append: typeof log.append = async (shard, record, id) =>
-        generations.isRetiring ? { kind: 'unavailable', why: 'NATS is moving to other nodes' } : log.append(shard, record, id)
+        generations.isRetiring
+          ? { kind: 'unavailable', why: 'NATS is moving to other nodes' }
+          : log.append(shard, record, id)
       return { log: { ...log, append }, sent }
     },
   }

@@ -53,8 +53,9 @@ it('reports a move of NATS until the node has contact through the new servers', 
     slowPartOf: () => undefined,
   }
   const storage = { isOpen: true, saveRecords: async () => {} }
+  const greetings = { of: () => ({ problem: '', preparation: { id: next.id, isSaved: true } }) }
   const member = hiveMember({ membership, storage } as never)
-  const changes = new ServerChanges({ member, roster, clock, greetings: { of: () => undefined } } as never)
+  const changes = new ServerChanges({ member, roster, clock, greetings } as never)
   const progressAfter = async (ms) => {
     await clock.advance(ms)
     await changes.poll()
