@@ -12,6 +12,20 @@ export function hasDenseBlocks(disk: Disk, directory: string): boolean {
   return blockNames(disk, directory).some((name) => ifUsable(() => isDense(readMeta(disk, `${directory}/${name}`))))
 }
 
+/** For those who make or restore a snapshot or backup with dense blocks. */
+export function denseNotice(directory: string): string {
+  return (
+    `Some blocks are dense. For Prometheus, or Promhive before ${denseLayout.needs}, convert them: ` +
+    `promhive tool tsdb export ${directory}`
+  )
+}
+
+/** False for a snapshot or backup, which has a folder promhive/ only for the mark. */
+export function isUsedByServer(disk: Disk, directory: string): boolean {
+  const own = `${directory}/promhive`
+  return disk.exists(own) && (disk.list(own).join() !== 'layout.json' || hasLayout(disk, directory))
+}
+
 /** Marks a snapshot, or a data directory that is not in use. */
 export function markDense(disk: Disk, directory: string): void {
   const own = `${directory}/promhive`
@@ -25,6 +39,8 @@ export function markDense(disk: Disk, directory: string): void {
 /** Undoes `markDense`, once the last dense block is gone. */
 export function unmarkDense(disk: Disk, directory: string): void {
   const own = `${directory}/promhive`
+  // Older releases restore no backup that has this folder
+  if (!isUsedByServer(disk, directory)) return disk.remove(own)
   if (!hasLayout(disk, directory)) return disk.remove(`${own}/layout.json`)
 
   const layout = readLayout(disk, `${own}/layout.json`)

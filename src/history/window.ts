@@ -3,6 +3,7 @@
 //
 // Several nodes of a hive may do this at once. Their blocks have different names, since their bytes may differ. If they
 // have the same samples, they also have the same source, so that readers and compactors drop all but one.
+import { finishSteps } from '../base/steps.ts'
 import { labelsEqual, printLabels, type Labels } from '../model/labels.ts'
 import type { Clock } from '../ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../ports/disk.ts'
@@ -16,6 +17,7 @@ import type { ChunkData } from '../tsdb/chunks/encode.ts'
 import { joinChunks } from '../tsdb/chunks/join.ts'
 import { withoutDeleted } from '../tsdb/compact/merge-chunks.ts'
 import { mergedSeries } from '../tsdb/compact/merge.ts'
+import { checkSpaceForRange } from '../tsdb/compact/plain-size.ts'
 import { sourceNumber, type HistoryBlock } from './blocks/description.ts'
 import { isPatch, patchUlid } from './blocks/patches.ts'
 import { stayingBlocks, type Catalog } from './catalog.ts'
@@ -137,6 +139,12 @@ async function writeAdded(
   try {
     const cache = new PageCache(cacheBytes)
     for (const part of parts) blocks.push(BlockReader.open(disk, cache, `${from}/${part}`))
+    // Of a time that the bucket has, usually nothing is written
+    if (present.length === 0)
+      finishSteps(
+        checkSpaceForRange(disk, blocks, { minTime: startMs, maxTime: endMs }, { directory, keepsReserve: false }),
+      )
+
     let series = 0
     for (const { labels, chunks } of mergedSeries(blocks, startMs, endMs)) {
       if (++series % seriesPerStep === 0) await clock.sleep(0) // lets queries run in between

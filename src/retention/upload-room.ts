@@ -2,12 +2,19 @@
 // therefore stay full, so appends are refused a little earlier. A reserved file would not do: senders with a backlog
 // take its space once it is released.
 import { largest } from '../base/extremes.ts'
-import type { BlockMeta } from '../tsdb/block/meta.ts'
+import { isDense, type BlockMeta } from '../tsdb/block/meta.ts'
 
 /** An upload writes its window up to three times, and the heads still write their blocks and snapshots. */
 const windows = 6
 /** The blocks say little about a storage that is new, or has just grown. */
 const roomBytesMin = 64 << 20
+/** Uploads are in Prometheus' format. That takes about three times the space, and two bits even for a constant. */
+const denseGrowth = 3
+const sampleBytesMin = 0.25
+
+function uploadedBytes(meta: BlockMeta, sizeBytes: number): number {
+  return isDense(meta) ? denseGrowth * sizeBytes + sampleBytesMin * meta.stats.numSamples : sizeBytes
+}
 
 /** The space to keep free. @param blocks of this node, which may have only some of the `shards`. */
 export function uploadRoomBytes(
@@ -16,7 +23,9 @@ export function uploadRoomBytes(
 ): number {
   const windowBytes = blocks.map(
     ({ meta, sizeBytes }) =>
-      sizeBytes * Math.min(1, rangeMs / (meta.maxTime - meta.minTime)) * (meta.shard === null ? 1 : shards),
+      uploadedBytes(meta, sizeBytes) *
+      Math.min(1, rangeMs / (meta.maxTime - meta.minTime)) *
+      (meta.shard === null ? 1 : shards),
   )
   return Math.ceil(
     Math.max(Math.min(roomBytesMin, diskBytes / 4), Math.min(windows * largest(windowBytes), diskBytes / 2)),

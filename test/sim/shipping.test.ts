@@ -1,12 +1,12 @@
 // A storage whose blocks are uploaded, and a bucket that is away for a while: no sample is ever in neither of them.
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { PromhiveError } from '../../src/base/errors.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { DirectoryBucket } from '../../src/history/buckets/directory.ts'
 import { History } from '../../src/history/history.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
-import { readMeta } from '../../src/tsdb/block/meta.ts'
+import { isDense, readMeta } from '../../src/tsdb/block/meta.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
 import { openSeries, StorageModel } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld, type WorldOptions } from '../support/storage/world.ts'
@@ -21,7 +21,7 @@ const rangeMs = 240_000
 const windows = 12
 
 /** A storage that keeps two windows, and the history that uploads its blocks. */
-async function open(options: Partial<WorldOptions> = {}) {
+async function open(options: Partial<WorldOptions & { denseAfterMs: number }> = {}) {
   const blocks = { ...smallWorld.blocks, maxBlockMs: rangeMs, retentionMs: 2 * rangeMs }
   const world = new StorageWorld(simulatedDisk(seededRng(1)), startMs, {
     ...smallWorld,
@@ -44,7 +44,15 @@ async function open(options: Partial<WorldOptions> = {}) {
   )
   await history.list()
   const shipping = shippingOf(history, world, rangeMs, (deps) => connectStorage({ ...deps, storage, hive: null }))
-  return { world, storage, bucketDisk, bucket, history, upload: () => history.upload().then(() => shipping.run()) }
+  return {
+    world,
+    storage,
+    bucketDisk,
+    bucket,
+    history,
+    shipping,
+    upload: () => history.upload().then(() => shipping.run()),
+  }
 }
 
 it('retention removes nothing that is not in the bucket', async () => {
@@ -86,6 +94,38 @@ it('retention removes nothing that is not in the bucket', async () => {
   })
   // now that all is uploaded, retention is back where it should be
   expect((world.clock.nowMs() - oldestOf(world.disk, '/data')) / rangeMs).toBeLessThan(6)
+  await world.run(storage.close())
+  await history.close()
+})
+
+it('a conversion to dense blocks causes no upload, and keeps all comparisons with the bucket', async () => {
+  const denseAfterMs = 3_600_000
+  const { world, storage, bucket, history, shipping, upload } = await open({ blocks: smallWorld.blocks, denseAfterMs })
+  const handles = openSeries(storage, ['a', 'b', 'c', 'd'])
+  const model = new StorageModel()
+  const blocks = () => blockNames(world.disk, '/data').map((ulid) => readMeta(world.disk, `/data/${ulid}`))
+  while (world.clock.nowMs() < startMs + 6 * rangeMs) {
+    await model.append(world, storage, handles, world.clock.nowMs())
+    await world.clock.advance(15_000)
+  }
+  while (world.clock.nowMs() < startMs + denseAfterMs) {
+    await world.run(storage.maintain().then(upload))
+    await world.clock.advance(rangeMs)
+  }
+  const { localSources } = await world.run(shipping.observe())
+  expect(blocks().map(isDense)).not.toContain(true)
+  expect(localSources.length).toBeGreaterThan(3)
+
+  const put = vi.spyOn(bucket, 'put')
+  for (let round = 0; round < 10; round++) {
+    await world.run(storage.maintain())
+    await world.clock.advance(rangeMs)
+    expect(await world.run(shipping.observe())).toMatchObject({ localSources, pending: [], uncovered: [] })
+    await world.run(upload())
+  }
+  expect(blocks().map(isDense)).not.toContain(false)
+  expect(storage.shipping!.uploaded(blocks())).toEqual(blocks())
+  expect(put).not.toHaveBeenCalled()
   await world.run(storage.close())
   await history.close()
 })

@@ -5,10 +5,14 @@
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { hasDenseBlocks } from '../../data-directory/dense-mark.ts'
 import { isRunning } from '../../ports/systemd.ts'
 import { nodeConfigFiles } from '../../server/prometheus/config-files.ts'
 import { blockNames, deleteBlock } from '../../tsdb/block/directory.ts'
+import { parseEnvironmentFile } from '../init/environment-file.ts'
+import { splitWords } from '../init/local-service.ts'
 import { program } from '../init/service.ts'
+import { flagsFile } from '../init/setup.ts'
 import { serverOf } from '../tool/api-client.ts'
 import { refuseHive } from '../tool/tsdb/export.ts'
 import { transferAlertmanagerState } from './alertmanager-state.ts'
@@ -26,7 +30,7 @@ import {
   type Plan,
 } from './plan.ts'
 import { restorePrivateFiles } from './private-files.ts'
-import { checkSpaceForReturn } from './space.ts'
+import { checkSpaceForReturn, retentionBytesOf } from './space.ts'
 import type { Step } from './steps.ts'
 import { startOld, stopOld, stopPromhive } from './switching.ts'
 
@@ -57,12 +61,37 @@ export async function checkWayBack(context: Context, plan: Plan): Promise<void> 
       `WARNING: the old services will not have the rules and routes that were saved in the browser or by the API (${samples}/saved).`,
     )
   try {
-    context.say(await checkSpaceForReturn(context, samples, plan.prometheus.dataDirectory))
+    const retentionBytes = retentionBytesOf(argumentsAtMove(plan))
+    for (const line of await checkSpaceForReturn(context, samples, plan.prometheus.dataDirectory, retentionBytes))
+      context.say(line)
   } catch (thrown) {
     // If nothing monitors, the old services are needed even without the newest samples
     if (await isRunning(context.systemd, ownUnit)) throw thrown
     context.say(`WARNING: ${messageOf(thrown)}`)
   }
+}
+
+/** Promhive's first flags, which were translated from those of the old services. */
+function argumentsAtMove({ files }: Plan): string[] {
+  const text = files.find(({ path }) => path.endsWith(flagsFile))?.text ?? ''
+  return splitWords(parseEnvironmentFile(text).variables.get('ARGS') ?? '')
+}
+
+/** Rewriting dense blocks can take hours, so it is done before monitoring stops. If it fails, nothing has changed. */
+export function preparingSteps(context: Context, plan: Plan): Step[] {
+  if (!hasDenseBlocks(context.disk, ownDirectories(context, plan).samples)) return []
+
+  const run = async (): Promise<void> => {
+    if (await isRunning(context.systemd, ownUnit)) await runExport(context, plan, '--prepare')
+    else context.say(`${ownUnit} does not run, so this is left to the next steps.`)
+  }
+  return [{ title: "Copy the dense blocks in Prometheus' format, while Promhive still runs", run }]
+}
+
+/** In a process of its own, so that the old services also start if it runs out of memory. */
+function runExport(context: Context, plan: Plan, ...flags: string[]): ReturnType<Context['run']> {
+  const directories = [ownDirectories(context, plan).samples, plan.prometheus.dataDirectory]
+  return context.run([...program, 'tool', 'tsdb', 'export', ...flags, ...directories], { account: plan.account })
 }
 
 /** If the data cannot be handed over, the old services start anyway, and the phase stays `returning`. */
@@ -101,7 +130,7 @@ export function backSteps(context: Context, migration: Migration): Step[] {
 
 /** Writes Promhive's samples and Alertmanager state into the directories of the old services. */
 export async function handOver(context: Context, plan: Plan): Promise<void> {
-  const { prometheus, alertmanager, account } = plan
+  const { alertmanager, account } = plan
   if (!hasPromhiveRun(context, plan)) return context.say('Promhive has stored nothing.')
   const own = ownDirectories(context, plan)
 
@@ -109,13 +138,7 @@ export async function handOver(context: Context, plan: Plan): Promise<void> {
   await stopOld(context, plan)
 
   if (alertmanager) transferAlertmanagerState(context, { account, dataDirectory: own.alertmanager }, alertmanager)
-  // In a process of its own, so that the old services also start if it runs out of memory
-  const { stdout, stderr } = await context.run(
-    [...program, 'tool', 'tsdb', 'export', own.samples, prometheus.dataDirectory],
-    {
-      account,
-    },
-  )
+  const { stdout, stderr } = await runExport(context, plan)
   context.say((stderr + stdout).trimEnd())
 }
 

@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { isRunning } from '../../ports/systemd.ts'
-import { backSteps, checkWayBack, cleanUp, enterPhaseIfPossible } from './back.ts'
+import { backSteps, checkWayBack, cleanUp, enterPhaseIfPossible, preparingSteps } from './back.ts'
 import type { Context } from './context.ts'
 import { hasPromhiveRun } from './directories.ts'
 import { finish } from './finish.ts'
@@ -172,7 +172,9 @@ async function goBack(context: Context, migration: Migration | null, options: Mi
     await cleanUp(context, plan, { keepsData: true })
   } else {
     await checkWayBack(context, plan)
-    if (!(await confirm(context, backSteps(context, migration), options))) return
+    const preparing = preparingSteps(context, plan)
+    if (!(await confirm(context, [...preparing, ...backSteps(context, migration)], options))) return
+    await runSteps(context, preparing)
     context.outliveTerminal()
     await returnWithData(context, migration)
   }

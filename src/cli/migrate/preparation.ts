@@ -4,7 +4,6 @@ import { existsSync, readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { messageOf } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
-import { parseServeFlags } from '../../config/serve-flags.ts'
 import { applicableChanges } from '../../config/version-changes/applicable.ts'
 import { isBefore } from '../../config/version-changes/changes.ts'
 import { nodeSockets } from '../../ports/node/sockets.ts'
@@ -30,7 +29,7 @@ import { getData, getJson, getText, observe } from './observation.ts'
 import { refusal, type MigrateFlags, type Observation, type OldService, type Plan } from './plan.ts'
 import { grantCommands, privateFilesOf } from './private-files.ts'
 import { findService, type RunningService } from './running-services.ts'
-import { checkSpaceForMove } from './space.ts'
+import { checkSpaceForMove, retentionBytesOf } from './space.ts'
 import {
   checkTemporaryDirectories,
   checkUnits,
@@ -145,11 +144,6 @@ async function newDataDirectory(context: Context, oldDirectory: string, options:
       `${directory} is not empty. Choose another directory with --storage.tsdb.path, or move its contents away`,
     )
   return directory
-}
-
-function retentionBytesOf(words: readonly string[]): number {
-  const parsed = parseServeFlags(words, { program: 'promhive serve', version: '' })
-  return parsed.kind === 'flags' ? parsed.flags['storage.tsdb.retention.size'] : 0
 }
 
 type CheckOptions = Readonly<{ account: Plan['account']; environment: Record<string, string>; oldDirectory: string }>

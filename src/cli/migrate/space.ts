@@ -2,15 +2,21 @@
 // but are freed only when both directories have dropped them.
 import { readdirSync, statSync, type Stats } from 'node:fs'
 import { unlessAbsent } from '../../base/file-errors.ts'
+import { parseServeFlags } from '../../config/serve-flags.ts'
 import { reserveBytes } from '../../ports/disk-reserve.ts'
+import type { Disk } from '../../ports/disk.ts'
 import type { Host } from '../../ports/host.ts'
-import { blockNames } from '../../tsdb/block/directory.ts'
+import { blockNames, openBlocks } from '../../tsdb/block/directory.ts'
+import { isDense } from '../../tsdb/block/meta.ts'
+import { PageCache } from '../../tsdb/block/pages.ts'
 import { isUlid } from '../../tsdb/block/ulid.ts'
+import { bytesToCopy, planExport, type PlannedBlock } from '../tool/tsdb/export-plan.ts'
 import { nearestExisting, shareMount } from './directories.ts'
 import { finishCommand, refusal } from './plan.ts'
 import { headFolders } from './samples.ts'
 
 const marginBytes = 64 << 20
+const cacheBytes = 8 << 20
 
 export const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20).toLocaleString('en')} MiB`
 
@@ -46,8 +52,15 @@ export async function checkSpaceForMove(
   to: string,
   retentionBytes: number,
 ): Promise<string[]> {
+  const canLink = await shareMount(host, from, to)
+  const copiedBlocks = canLink ? [] : blockNames(host.disk, from).filter((ulid) => !host.disk.exists(`${to}/${ulid}`))
   // The head is stored three times: as a copy, in Promhive's log, and in its snapshots
-  const { summary, neededBytes, freeBytes, canLink } = await estimate(host, from, to, 3 * sizeOf(from, headFolders))
+  const { summary, neededBytes, freeBytes } = estimate(
+    host,
+    to,
+    sizeOf(from, copiedBlocks),
+    3 * sizeOf(from, headFolders),
+  )
   if (neededBytes > freeBytes)
     throw refusal(`${summary} Make room there, or choose another directory with --storage.tsdb.path`)
 
@@ -65,26 +78,53 @@ export async function checkSpaceForMove(
   ]
 }
 
-/** Returns a line for the plan, or throws if the space is short. */
-export async function checkSpaceForReturn(host: Host, from: string, to: string): Promise<string> {
+/**
+ * Returns lines for the plan, or throws if the space is short.
+ * @param retentionBytes Prometheus' size limit; 0 if it has none.
+ */
+export async function checkSpaceForReturn(
+  host: Host,
+  from: string,
+  to: string,
+  retentionBytes: number,
+): Promise<string[]> {
+  const { disk } = host
+  const plan = plannedBlocks(disk, from, to)
   // Promhive's log and snapshots become blocks, which are smaller
-  const { summary, neededBytes, freeBytes } = await estimate(
-    host,
-    from,
-    to,
-    sizeOf(from, ['promhive/shards', 'promhive/log']),
-  )
+  const headBytes = sizeOf(from, ['promhive/shards', 'promhive/log'])
+  const blockBytes = bytesToCopy(plan, await shareMount(host, from, to))
+  const { summary, neededBytes, freeBytes } = estimate(host, to, blockBytes, headBytes)
   if (neededBytes > freeBytes) throw refusal(`${summary} Make room there`)
-  return summary
+  if (!plan.some(({ block }) => isDense(block.meta))) return [summary]
+
+  const presentBytes = sizeOf(to, [...blockNames(disk, to), ...headFolders])
+  const totalBytes = plan.reduce((sum, { bytes }) => sum + bytes, presentBytes + headBytes)
+  const growth = `Dense blocks grow in Prometheus' format, so its data will take about ${mebibytes(totalBytes)}.`
+  const warning =
+    `WARNING: before the move, Prometheus had a retention size of ${mebibytes(retentionBytes)}. ` +
+    'Raise it first, or Prometheus deletes its oldest blocks when it starts.'
+  return retentionBytes > 0 && totalBytes > retentionBytes ? [summary, growth, warning] : [summary, growth]
 }
 
-async function estimate(host: Host, from: string, to: string, headBytes: number) {
-  const { disk } = host
-  const canLink = await shareMount(host, from, to)
-  const copiedBlocks = canLink ? [] : blockNames(disk, from).filter((ulid) => !disk.exists(`${to}/${ulid}`))
-  const { freeBytes, totalBytes } = disk.space(nearestExisting(host, to))
-  const keptBytes = copiedBlocks.length === 0 ? marginBytes : Math.max(marginBytes, reserveBytes(totalBytes))
-  const neededBytes = sizeOf(from, copiedBlocks) + headBytes + keptBytes
+function plannedBlocks(disk: Disk, from: string, to: string): PlannedBlock[] {
+  const { blocks } = openBlocks(disk, new PageCache(cacheBytes), from)
+  try {
+    return planExport(disk, blocks, to)
+  } finally {
+    for (const block of blocks) block.close()
+  }
+}
+
+function estimate(host: Host, to: string, blockBytes: number, headBytes: number) {
+  const { freeBytes, totalBytes } = host.disk.space(nearestExisting(host, to))
+  const keptBytes = blockBytes === 0 ? marginBytes : Math.max(marginBytes, reserveBytes(totalBytes))
+  const neededBytes = blockBytes + headBytes + keptBytes
   const summary = `${to} needs about ${mebibytes(neededBytes)}, and has ${mebibytes(freeBytes)} free.`
-  return { summary, neededBytes, freeBytes, canLink }
+  return { summary, neededBytes, freeBytes }
+}
+
+/** The size limit among the arguments of `promhive serve`; 0 if there is none. */
+export function retentionBytesOf(words: readonly string[]): number {
+  const parsed = parseServeFlags(words, { program: 'promhive serve', version: '' })
+  return parsed.kind === 'flags' ? parsed.flags['storage.tsdb.retention.size'] : 0
 }

@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import type { Backup, BackupFile } from '../../../protocols/http/backup-responses.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { finishSteps } from '../../base/steps.ts'
+import { hasDenseBlocks, markDense } from '../../data-directory/dense-mark.ts'
 import { protectSecrets } from '../../documents/kinds.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import { verifyBlock } from '../../tsdb/block/verify.ts'
@@ -87,6 +88,7 @@ export async function fillDirectory<T>(
   disk.makePrivate?.(incomplete)
   try {
     const result = await write(incomplete)
+    if (hasDenseBlocks(disk, incomplete)) markDense(disk, incomplete)
     protectSecrets(disk, incomplete)
     for (const name of disk.list(incomplete)) disk.rename(`${incomplete}/${name}`, `${directory}/${name}`)
     return result

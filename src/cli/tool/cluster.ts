@@ -10,6 +10,7 @@ import { natsFullText, troubledNatsServers, type ClusterStatus } from '../../../
 import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
 import { describeGone } from '../../replication/replicas/data-loss-logger.ts'
 import { largest } from '../../base/extremes.ts'
+import { denseNotice, hasDenseBlocks } from '../../data-directory/dense-mark.ts'
 import { ApiClient } from './api-client.ts'
 import { backUp, bytesOf } from './backup.ts'
 import { exitCodes, type ExitCode } from './check/io.ts'
@@ -134,6 +135,7 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
       })
       giveToOwner(directory)
       io.print(`Restored ${blocks} blocks. To use them: promhive serve --storage.tsdb.path=${directory}`)
+      if (hasDenseBlocks(toolPorts.disk, directory)) io.print(denseNotice(directory))
       ended(exitCodes.success)
     })
   verb(
@@ -241,6 +243,7 @@ class Hive {
     this.#io.print(
       `Wrote ${blocks.length} blocks, ${size}. To use them: promhive cluster restore-backup ${directory} DATA_DIRECTORY`,
     )
+    if (hasDenseBlocks(toolPorts.disk, directory)) this.#io.print(denseNotice('DATA_DIRECTORY'))
 
     if (gaps === undefined) return exitCodes.success
     const verdict = gaps.isComplete ? 'The backup has all samples of the running nodes' : 'The backup is incomplete'

@@ -12,6 +12,7 @@ import { stateFolders } from '../../../protocols/http/backup-responses.ts'
 import { acknowledgementOf } from '../../alerting/muting/acknowledgements.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { largest } from '../../base/extremes.ts'
+import { isUsedByServer } from '../../data-directory/dense-mark.ts'
 import { recordRestoredBlocks } from '../../data-directory/restored-blocks.ts'
 import { makeDurableDirectory, replaceFile, type Disk } from '../../ports/disk.ts'
 import { blockNames } from '../../tsdb/block/directory.ts'
@@ -38,7 +39,7 @@ export async function restoreBackup(
   }
   if (`${resolve(destination)}/`.startsWith(`${source}/`)) refuse('the data directory must be outside of it')
   if (disk.exists(`${source}/incomplete`)) refuse('the backup was interrupted')
-  if (disk.exists(`${source}/promhive`) || disk.exists(`${source}/wal`))
+  if (isUsedByServer(disk, source) || disk.exists(`${source}/wal`))
     refuse('a server has used it, so its blocks may lack samples')
 
   const blocks = blockNames(disk, source)

@@ -16,7 +16,7 @@ import { equals } from '../../model/matcher.ts'
 import { SampleColumns } from '../../model/samples.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Http, HttpClient } from '../../ports/http.ts'
-import { decodeChunk, isChunkEncoding } from '../../tsdb/chunks/decode.ts'
+import { chunkEncoding, decodeChunk, isChunkEncoding } from '../../tsdb/chunks/decode.ts'
 import { chunkedContentType, decodeFrames, type ChunkedSeries } from '../../../protocols/remote/read-chunks.ts'
 import { decodeReadResponse, encodeReadRequest, type AskedQuery } from '../../../protocols/remote/read-client.ts'
 import type { SeriesColumns } from '../../storage/shared/operations.ts'
@@ -254,7 +254,8 @@ export function decodeSeries(
 ): SeriesColumns {
   const columns = new SampleColumns()
   for (const { encoding, bytes } of chunks) {
-    if (!isChunkEncoding(encoding))
+    // The protocol has no dense chunks, so their number would mean something else
+    if (!isChunkEncoding(encoding) || encoding === chunkEncoding.dense)
       throw new PromhiveError('DECODE', `a chunk with encoding ${encoding}, which is not known`)
     decodeChunk(encoding, bytes, startMs, endMs, columns)
   }

@@ -28,6 +28,7 @@ import { backupGaps } from '../../replication/maintenance/backup-gaps.ts'
 import { StorageVerification } from '../../replication/repair/verification.ts'
 import type { Verification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
 import type { PeerResponse } from '../../../protocols/bus/peer-responses.ts'
+import { denseNotice, hasDenseBlocks, markDense } from '../../data-directory/dense-mark.ts'
 import type { ReplicaRepair } from '../../replication/repair/replica-repair.ts'
 import { isGap, printLoss } from '../../storage/shared/losses.ts'
 import type { Deleting } from '../../history/service/deleting.ts'
@@ -146,9 +147,9 @@ export class Admin implements AdminBackend {
     // Scripts expect only blocks in a snapshot, as with Prometheus, so an origin that has only an id is not written
     const origin = found !== null && found.labels.length + found.deletions.length > 0 ? found : null
     const responses = await this.#everywhere({ kind: 'snapshot', name, skipHead, origin })
-    const warnings = [...responses].flatMap(([node, losses]) => {
-      if (losses instanceof Error) throw losses
-      return losses.map((loss) => (node && `${node}: `) + loss)
+    const warnings = [...responses].flatMap(([node, texts]) => {
+      if (texts instanceof Error) throw texts
+      return texts.map((text) => (node && `${node}: `) + text)
     })
     return { name, warnings }
   }
@@ -214,7 +215,7 @@ export class Admin implements AdminBackend {
       case 'verify':
         return this.#verification.handle(order.action)
       case 'snapshot':
-        return (await this.#writeSnapshot(order)).losses
+        return (await this.#writeSnapshot(order)).warnings
       case 'startBackup':
         // Only shard leaders apply records at once. Other replicas catch up, in case the leader's part of the backup
         // fails
@@ -251,7 +252,7 @@ export class Admin implements AdminBackend {
    * A backup must be complete. A snapshot only reports its losses, because it is the way to save what is left on a
    * failing disk.
    */
-  async #writeSnapshot(order: SnapshotOrder): Promise<Readonly<{ directory: string; losses: readonly string[] }>> {
+  async #writeSnapshot(order: SnapshotOrder): Promise<Readonly<{ directory: string; warnings: readonly string[] }>> {
     const { name } = order
     const isBackup = order.kind === 'startBackup'
     const { disk, dataDirectory, appender, workers } = this.#deps
@@ -301,10 +302,14 @@ export class Admin implements AdminBackend {
         await takeSlices(copyIncidents(this.#deps, temporaryPath, folders), this.#deps.clock)
       }
 
+      // The client marks a backup, once it has the parts of all nodes
+      const needsMark = !isBackup && hasDenseBlocks(disk, temporaryPath)
+      if (needsMark) markDense(disk, temporaryPath)
+
       if (order.origin) writeOrigin(disk, temporaryPath, order.origin)
       disk.rename(temporaryPath, `${snapshots}/${name}`)
       disk.syncDirectory(snapshots)
-      return { directory: `${snapshots}/${name}`, losses }
+      return { directory: `${snapshots}/${name}`, warnings: needsMark ? [...losses, denseNotice('SNAPSHOT')] : losses }
     } catch (thrown) {
       disk.remove(temporaryPath)
       throw thrown

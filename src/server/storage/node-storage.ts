@@ -11,7 +11,7 @@ import type { Loaded } from '../prometheus/configuration.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import type { LogCompression } from '../../../cluster/embedded/log-packing.ts'
 import type { HivePart } from './hive-part.ts'
-import { signOfSidecar } from './sidecar.ts'
+import { signOfSidecar, warnOfDenseBlocks } from './sidecar.ts'
 import { openStorage, type Storage } from './storage.ts'
 import type { StorageOptions, StorageSettings } from './storage-options.ts'
 import { collectGarbage } from '../../ports/node/collect-garbage.ts'
@@ -55,6 +55,7 @@ export function openNodeStorage(
   // A Thanos sidecar cannot use the overlapping blocks of several shards. The sign is the evidence that one uploads
   // from this directory, or undefined
   const sidecarSign = signOfSidecar(settings, nodeDisk())
+  if (sidecarSign !== undefined) warnOfDenseBlocks(sidecarSign, nodeDisk(), dataDirectory, logger)
   const hasOneShard = isAgent || (sidecarSign !== undefined && !settings.given.has('storage.shards'))
   const storage = openStorage(
     {

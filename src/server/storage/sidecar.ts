@@ -5,6 +5,7 @@
 // its blocks unique.
 // Source: thanos pkg/shipper/shipper.go.
 import type { Logger } from '../../base/logger.ts'
+import { hasDenseBlocks } from '../../data-directory/dense-mark.ts'
 import type { Layout } from '../../data-directory/layout.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { Settings } from '../prometheus/settings.ts'
@@ -19,6 +20,16 @@ export function signOfSidecar({ flags, dataDirectory }: Settings, disk: Pick<Dis
   if (flags['storage.tsdb.min-block-duration'] === flags['storage.tsdb.max-block-duration'])
     return 'equal block durations'
   return disk.exists(`${dataDirectory}/thanos.shipper.json`) ? 'thanos.shipper.json' : undefined
+}
+
+/** No block is converted beside a sidecar, but the sidecar may have come later, or the blocks from a backup. */
+export function warnOfDenseBlocks(sign: string, disk: Disk, dataDirectory: string, logger: Logger): void {
+  if (!hasDenseBlocks(disk, dataDirectory)) return
+  logger.warn(
+    { sign },
+    'A Thanos sidecar must not upload the dense blocks in this data directory, which Thanos cannot read. ' +
+      'Replace it by --objstore.config-file, or stop the server and run promhive tool tsdb export',
+  )
 }
 
 export function reportSidecar(sign: string, { shards, salt, hive }: Layout, logger: Logger): void {

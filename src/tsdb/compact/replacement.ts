@@ -20,6 +20,8 @@ export type SeriesChunks = Readonly<{ labels: Labels; chunks: readonly ChunkData
 export type Replacement = Readonly<{
   ulid: string
   format: BlockFormat
+  /** Whether the block is read back and compared. By default, only a dense one is. */
+  isCompared?: boolean
   segmentBytesMax: number
   /** Reads the series, sorted by labels, anew at each call. Those without chunks are left out. */
   series: () => Iterable<SeriesChunks>
@@ -33,8 +35,8 @@ const cacheBytes = 1 << 20
 
 /** Returns null if there are no samples. Leaves no files then, nor after an error or `return()`. */
 export function* writeReplacement(disk: Disk, parent: string, replacement: Replacement): Steps<BlockMeta | null> {
-  const { ulid, format, segmentBytesMax, series, describe } = replacement
-  const check = format === 'dense' ? (path: string) => compareBlock(disk, path, series()) : undefined
+  const { ulid, format, segmentBytesMax, series, describe, isCompared = format === 'dense' } = replacement
+  const check = isCompared ? (path: string) => compareBlock(disk, path, series()) : undefined
   const writer = new BlockWriter(disk, parent, ulid, segmentBytesMax, format)
   let isFinished = false
   try {
@@ -50,7 +52,7 @@ export function* writeReplacement(disk: Disk, parent: string, replacement: Repla
 /** Throws unless the block is intact, and has exactly these series and samples, bit for bit. */
 export function* compareBlock(disk: Disk, path: string, expected: Iterable<SeriesChunks>): Steps {
   const mismatch = (where: string): PromhiveError =>
-    new PromhiveError('INTERNAL', `the dense block differs from its original in ${where}`)
+    new PromhiveError('INTERNAL', `the new block differs from its original in ${where}`)
   yield* verifyBlock(disk, path)
 
   const block = BlockReader.open(disk, new PageCache(cacheBytes), path)

@@ -13,6 +13,7 @@ import { BlockWriter } from '../block/writer.ts'
 import { inCommonEncodings } from '../chunks/common-encodings.ts'
 import { joinChunks } from '../chunks/join.ts'
 import { mergedSeries } from './merge.ts'
+import { checkSpaceForRange } from './plain-size.ts'
 
 export type WholeBlock = Readonly<{
   ulid: string
@@ -110,7 +111,8 @@ export function* writeWholeBlocks(
 ): Steps {
   sweepUnfinished(disk, to)
   for (const ulid of plan.obsolete) deleteBlock(disk, to, ulid)
-  for (const whole of plan.missing) yield* writeWholeBlock(disk, from, to, whole, segmentBytesMax)
+  for (const whole of plan.missing)
+    yield* writeWholeBlock(disk, from, to, whole, segmentBytesMax, { keepsReserve: true })
 }
 
 /** Writes one copy in steps. Throws PromhiveError. */
@@ -120,6 +122,7 @@ export function* writeWholeBlock(
   to: string,
   { ulid, startMs, endMs, parts, source = ulid }: WholeBlock,
   segmentBytesMax: number,
+  { keepsReserve } = { keepsReserve: false },
 ): Steps {
   const blocks: BlockReader[] = []
   const writer = new BlockWriter(disk, to, ulid, segmentBytesMax)
@@ -127,6 +130,8 @@ export function* writeWholeBlock(
   try {
     const cache = new PageCache(cacheBytes)
     for (const part of parts) blocks.push(BlockReader.open(disk, cache, `${from}/${part}`))
+    yield* checkSpaceForRange(disk, blocks, { minTime: startMs, maxTime: endMs }, { directory: to, keepsReserve })
+
     let series = 0
     for (const { labels, chunks } of mergedSeries(blocks, startMs, endMs)) {
       writer.add(labels, joinChunks(inCommonEncodings(chunks)))

@@ -9,7 +9,7 @@ import { migrate } from '../../../src/cli/migrate/migrate.ts'
 import type { MigrateFlags } from '../../../src/cli/migrate/plan.ts'
 import { toolPorts } from '../../../src/cli/tool/tool-io.ts'
 import { readSelector, ToolDatabase } from '../../../src/cli/tool/tsdb/database.ts'
-import { exportForPrometheus } from '../../../src/cli/tool/tsdb/export.ts'
+import { exportForPrometheus, prepareExport } from '../../../src/cli/tool/tsdb/export.ts'
 import { takeOver } from '../../../src/data-directory/takeover.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
 import type { Host } from '../../../src/ports/host.ts'
@@ -101,8 +101,9 @@ function silencesIn(directory: string): string[] {
 const run: Host['run'] = async (command) => {
   if (command[0] === 'install')
     for (const path of command.filter((word) => word.startsWith('/'))) mkdirSync(path, { recursive: true })
-  if (command.includes('export'))
-    await exportForPrometheus(command.at(-2)!, command.at(-1)!, { print() {}, printError() {} })
+  const io = { print() {}, printError() {} }
+  if (command.includes('--prepare')) prepareExport(command.at(-2)!, command.at(-1)!, io)
+  else if (command.includes('export')) await exportForPrometheus(command.at(-2)!, command.at(-1)!, io)
   return { stdout: '', stderr: '' }
 }
 

@@ -3,6 +3,7 @@ import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, sym
 import { describe, expect, it } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { enterPhase, readMigration } from '../../../src/cli/migrate/plan.ts'
+import { readableMetas } from '../../../src/cli/tool/tsdb/block-sources.ts'
 import { migrationReminder } from '../../../src/server/prometheus/migration-reminder.ts'
 import { smallWorld } from '../../../src/simulation/small-storage.ts'
 import { killWhen } from '../../support/host/machine.ts'
@@ -14,6 +15,7 @@ import {
 } from '../../support/host/monitored-machine.ts'
 import { isLong, variants } from '../../support/long-tests.ts'
 import { writeBlock } from '../../support/tsdb/blocks.ts'
+import { makeDense } from '../../support/tsdb/dense-directory.ts'
 
 const promhive = ['promhive.service']
 const back = { back: true } as const
@@ -256,6 +258,48 @@ describe('--finish', () => {
     await migrate(finish)
     expect(noticesAt(19)).toBe('')
     expect(await migrate(finish)).toBe('There is nothing to remove.')
+  })
+})
+
+describe('after a conversion to dense blocks', () => {
+  async function denseMachine(flags: string[] = []) {
+    const machine = await monitoredMachine({ flags })
+    const own = `${machine.root}/var/lib/promhive`
+    await machine.migrate()
+    await machine.monitor()
+    await machine.systemd.shutDown()
+    const { ulid } = makeDense(machine.host.disk, own, machine.block)
+    await machine.systemd.start(promhive)
+    return { ...machine, densePath: `${own}/${ulid}` }
+  }
+
+  it('gives Prometheus no second copy, which would count against its size limit', async () => {
+    const machine = await denseMachine()
+    await machine.migrate(back)
+    await expectServices(machine, oldUnits)
+    const blocks = readableMetas(machine.host.disk, machine.oldDirectory)
+    expect(blocks.filter(({ minTime }) => minTime === machine.written.times[0])).toHaveLength(1)
+  })
+
+  it('finishes, checks the space and the size limit, and converts before it stops Promhive', async () => {
+    const machine = await denseMachine(['--storage.tsdb.retention.size=100B'])
+    await machine.migrate(finish)
+    expect(readdirSync(machine.oldDirectory)).toEqual([])
+
+    machine.mounts.set(machine.root, withFree(0.5))
+    await expect(machine.migrate(back)).rejects.toThrow('Make room')
+    await expectServices(machine, promhive)
+
+    machine.mounts.set(machine.root, withFree(2))
+    expect(await machine.migrate(back)).toMatch(/WARNING.*retention size[^]*==> Copy the dense.*\n==> Stop/)
+    await expectServices(machine, oldUnits)
+  })
+
+  it('keeps the original of a damaged dense block', async () => {
+    const { densePath, migrate, oldDirectory, block } = await denseMachine()
+    writeFileSync(`${densePath}/chunks/000001`, '')
+    await migrate(finish)
+    expect(readdirSync(oldDirectory)).toEqual([block])
   })
 })
 

@@ -18,3 +18,9 @@ it.each([
   }))
   expect(uploadRoomBytes(blocks, { shards: 4, rangeMs: 2, diskBytes: diskMib * mib }) / mib).toBe(roomMib)
 }) // prettier-ignore
+
+it('counts a dense block with the size of its upload', () => {
+  const meta = { minTime: 0, maxTime: 2, shard: null, format: 'dense', stats: { numSamples: 40 * mib } }
+  const options = { shards: 4, rangeMs: 2, diskBytes: 10_000 * mib }
+  expect(uploadRoomBytes([{ meta, sizeBytes: 10 * mib }], options) / mib).toBe(240)
+})

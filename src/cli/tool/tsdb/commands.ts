@@ -103,14 +103,20 @@ function dumpCommands(tsdb: Command, verb: Verb, io: ToolIo): void {
 }
 
 function exportCommand(tsdb: Command, verb: Verb, io: ToolIo): void {
-  const exportAction = async (directory: string, target: string | undefined): Promise<number> => {
-    const { exportForPrometheus } = await import('./export.ts')
-    await exportForPrometheus(directory, target ?? directory, io)
+  const exportAction = async (
+    directory: string,
+    target: string | undefined,
+    flags: Readonly<{ prepare: boolean }>,
+  ): Promise<number> => {
+    const { exportForPrometheus, prepareExport } = await import('./export.ts')
+    if (flags.prepare) prepareExport(directory, target ?? directory, io)
+    else await exportForPrometheus(directory, target ?? directory, io)
     return exitCodes.success
   }
   verb(tsdb, 'export', 'Makes all samples of a stopped server readable for Prometheus.', exportAction)
-    .argument('<directory>', 'data directory of Promhive')
+    .argument('<directory>', 'data directory, snapshot or backup of Promhive')
     .argument('[target]', 'a new directory, or that of a stopped Prometheus; default: the same directory')
+    .option('--prepare', 'only rewrite dense blocks for a later export, while the server still runs', false)
 }
 
 function benchCommands(bench: Command, verb: Verb, io: ToolIo): void {

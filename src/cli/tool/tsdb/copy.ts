@@ -34,6 +34,13 @@ function tryToLink(from: string, to: string): boolean {
   }
 }
 
+/** Whether `copyBlock` is likely to make hard links between these directories. */
+export function canShareFiles(from: string, to: string): boolean {
+  const source = statSync(from)
+  const target = statSync(to)
+  return source.dev === target.dev && source.uid === target.uid
+}
+
 /** `adjust` may replace files of the copy before it gets its name. */
 type BlockChanges = Readonly<{ name?: string; adjust?: (draft: string) => void }>
 

@@ -1,7 +1,8 @@
 // `tsdb export`: gives Prometheus all samples of a stopped server. Prometheus reads Promhive's blocks, but not its
-// heads.
+// heads, nor dense blocks.
 //
 //   blocks ── linked or copied, unless the target has them ──▶ target
+//   dense  ── rewritten, unless the target has them ─────────▶ target
 //   heads  ── a new block for each two hours ────────────────▶ target
 //
 // Prometheus merges overlapping blocks, so an export can be repeated. But it takes everything before the end of its
@@ -9,30 +10,33 @@
 // block first, and no block may end in the future.
 import { lchownSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { PromhiveError } from '../../../base/errors.ts'
+import { hasDenseBlocks, isUsedByServer, unmarkDense } from '../../../data-directory/dense-mark.ts'
 import { hasTakenOver } from '../../../data-directory/takeover.ts'
 import { SampleColumns } from '../../../model/samples.ts'
 import { makeDurableDirectory, type DiskLock } from '../../../ports/disk.ts'
 import { decompressors } from '../../../server/storage/decompressors.ts'
+import { isDamage } from '../../../tsdb/block/corrupt.ts'
 import { blockNames } from '../../../tsdb/block/directory.ts'
-import { newCompaction, readMeta, writeMeta } from '../../../tsdb/block/meta.ts'
+import { isDense, newCompaction, readMeta, writeMeta } from '../../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
 import { writeTombstones } from '../../../tsdb/block/tombstones.ts'
 import { BlockWriter } from '../../../tsdb/block/writer.ts'
 import { inCommonEncodings } from '../../../tsdb/chunks/common-encodings.ts'
 import { encodeChunks } from '../../../tsdb/chunks/encode.ts'
+import { checkSpaceForPlain } from '../../../tsdb/compact/plain-size.ts'
 import { hasHead } from '../../../tsdb/wal-import/import-head.ts'
 import { newUlid, toolPorts, type ToolIo } from '../tool-io.ts'
-import { copyBlock } from './copy.ts'
-import { ToolDatabase } from './database.ts'
+import { canShareFiles, copyBlock } from './copy.ts'
+import { openAllBlocks, ToolDatabase } from './database.ts'
+import { exportDenseBlock, removeReplacedBlocks, type Export } from './export-dense.ts'
+import { bytesToCopy, bytesToReplace, planExport, type PlannedBlock } from './export-plan.ts'
 import { exportedMeta } from './exported-meta.ts'
+import { preparedDirectory, preparePlainCopy } from './plain-copies.ts'
 
 const { clock, disk } = toolPorts
 const windowMs = 2 * 3_600_000
 const histogramWarning =
   'WARNING: if native histograms arrived late or were exported before, Prometheus 2 may damage them when it merges blocks. Version 3 does not'
-
-/** `source` and `target` are real paths, and may be the same. */
-type Export = Readonly<{ source: string; target: string; nowMs: number; warn: (message: string) => void }>
 
 /**
  * Damage is reported, and everything else is exported. Throws UNAVAILABLE if a server has locked one of the
@@ -43,20 +47,12 @@ export async function exportForPrometheus(
   to: string,
   io: Pick<ToolIo, 'print' | 'printError'>,
 ): Promise<void> {
-  if (!disk.exists(`${from}/promhive`))
-    throw new PromhiveError(
-      'NOT_FOUND',
-      `cannot export ${from}: it has no folder promhive, so it is not a data directory of Promhive`,
-    )
-  refuseHive(from)
-  makeDurableDirectory(disk, to)
-
-  const source = realpathSync(from)
-  const target = realpathSync(to)
+  const { source, target } = directoriesOf(from, to)
   const earlierBlocks = new Set(blockNames(disk, target))
   const locks: DiskLock[] = []
   try {
-    for (const directory of new Set([source, target])) {
+    // No server uses a snapshot or backup, which may be read-only
+    for (const directory of new Set(isUsedByServer(disk, source) ? [source, target] : [target])) {
       const lock = disk.lock(`${directory}/lock`)
       locks.push(lock)
       await lock.settled
@@ -75,6 +71,52 @@ export async function exportForPrometheus(
   io.print(`Prometheus can open ${to}. New blocks: ${newBlocks.length}.`)
 }
 
+/** Does the slow part of a later export, while servers may run on both directories. */
+export function prepareExport(from: string, to: string, io: Pick<ToolIo, 'print' | 'printError'>): void {
+  const { source, target } = directoriesOf(from, to)
+  const warn = (message: string): void => io.printError(`WARNING: ${message}`)
+  const blocks = openAllBlocks(disk, source, warn)
+  let count = 0
+  try {
+    const dense = blocks.filter(({ meta }) => isDense(meta))
+    const plan = planExport(disk, dense, target)
+    checkSpace(plan, bytesToCopy(plan, true), target)
+    for (const { block, bytes, isPrepared } of plan) {
+      // The server may write to the same disk meanwhile
+      if (!isPrepared) checkSpace(plan, bytes, target)
+      try {
+        preparePlainCopy(disk, block, target)
+        count++
+      } catch (thrown) {
+        if (!isDamage(thrown)) throw thrown
+        // The server may have merged or expired the block
+        if (disk.exists(block.path)) warn(thrown.message)
+      }
+    }
+  } finally {
+    for (const block of blocks) block.close()
+  }
+  io.print(`Dense blocks prepared: ${count}. To complete the export, stop Promhive, and run it without --prepare.`)
+}
+
+/** Checks the source, creates the target, and returns their real paths. */
+function directoriesOf(from: string, to: string): Pick<Export, 'source' | 'target'> {
+  const hasOnlyBlocks = blockNames(disk, from).length > 0 && !hasHead(disk, from)
+  if (!disk.exists(`${from}/promhive`) && !hasOnlyBlocks)
+    throw new PromhiveError(
+      'NOT_FOUND',
+      `cannot export ${from}: it has no folder promhive, so it is not a data directory of Promhive`,
+    )
+  refuseHive(from)
+  makeDurableDirectory(disk, to)
+  return { source: realpathSync(from), target: realpathSync(to) }
+}
+
+function checkSpace(plan: readonly PlannedBlock[], bytes: number, target: string): void {
+  if (bytes > 0 && plan.some(({ block }) => isDense(block.meta)))
+    checkSpaceForPlain(disk, bytes, { directory: target, keepsReserve: true })
+}
+
 export function refuseHive(directory: string): void {
   if (!disk.exists(`${directory}/promhive/member.json`)) return
   const remedy = 'Use `promhive cluster backup` and `restore-backup` instead'
@@ -86,15 +128,24 @@ export function refuseHive(directory: string): void {
 
 async function exportAll(job: Export): Promise<void> {
   const { source, target } = job
+  const isInPlace = source === target
+  if (isInPlace && hasDenseBlocks(disk, source)) removeReplacedBlocks(disk, source)
+
   await withDatabase(source, job, async (database, isDamaged) => {
+    const plan = planExport(disk, database.blocks, target)
+    checkSpace(plan, isInPlace ? bytesToReplace(disk, plan) : bytesToCopy(plan, canShareFiles(source, target)), target)
+
     // Turn the target's own head into blocks. That takes time and memory, so skip it if the source has imported this
     // head and is undamaged
-    if (source !== target && hasHead(disk, target) && (isDamaged || !hasTakenOver(disk, source, target)))
+    if (!isInPlace && hasHead(disk, target) && (isDamaged || !hasTakenOver(disk, source, target)))
       await withDatabase(target, job, (theirs) => exportHeads(theirs, job))
 
-    for (const block of database.blocks) exportBlock(block, job)
+    for (const block of isInPlace ? database.blocks : plan.map((one) => one.block)) exportBlock(block, job)
     exportHeads(database, job)
   })
+
+  disk.remove(preparedDirectory(target))
+  if (isInPlace && !hasDenseBlocks(disk, source)) unmarkDense(disk, source)
 }
 
 async function withDatabase(
@@ -113,13 +164,15 @@ async function withDatabase(
   }
 }
 
-function exportBlock(block: BlockReader, { source, target, nowMs, warn }: Export): void {
+function exportBlock(block: BlockReader, job: Export): void {
+  const { source, target, nowMs, warn } = job
   const { meta, path, tombstones } = block
   if (meta.minTime >= nowMs) {
     warn(`block ${meta.ulid} is left out, because it begins in the future`)
     if (source === target) disk.rename(path, `${source}/future-${meta.ulid}`)
     return
   }
+  if (isDense(meta)) return exportDenseBlock(disk, block, job)
 
   // The block may need a new name for Prometheus. If not, `exported` is `meta` itself
   const exported = exportedMeta(disk, block, target)
@@ -130,8 +183,7 @@ function exportBlock(block: BlockReader, { source, target, nowMs, warn }: Export
       writeMeta(disk, copy, { ...exported, maxTime: Math.min(meta.maxTime, nowMs) })
   }
   if (source === target) adjust(path)
-  else if (!disk.exists(`${target}/${exported.ulid}`))
-    copyBlock(meta.ulid, source, target, { name: exported.ulid, adjust })
+  else copyBlock(meta.ulid, source, target, { name: exported.ulid, adjust })
 }
 
 /** Finds the two-hour windows in which the heads have samples, and writes a block for each. */

@@ -2,7 +2,7 @@
 // time windows, so different blocks may share a name. Prometheus takes names as unique, and deletes each block that
 // another one lists as a parent. So an exported block gets a name from its contents, and no parents.
 import type { Disk } from '../../../ports/disk.ts'
-import type { BlockMeta } from '../../../tsdb/block/meta.ts'
+import { isDense, type BlockMeta } from '../../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
 import { derivedUlid } from '../../../tsdb/block/ulid.ts'
 
@@ -22,7 +22,19 @@ export function exportedMeta(disk: Disk, { meta, path }: BlockReader, target: st
   const fingerprint = fingerprintOf(disk, path)
   if (fingerprint === fingerprintOf(disk, `${target}/${meta.ulid}`)) return meta
 
-  const ulid = derivedUlid(meta.ulid, fingerprint)
+  return renamedMeta(meta, derivedUlid(meta.ulid, fingerprint))
+}
+
+export function exportedName(disk: Disk, block: BlockReader, target: string): string {
+  return isDense(block.meta) ? plainName(disk, block) : exportedMeta(disk, block, target).ulid
+}
+
+/** The name of a dense block's plain copy. That copy lacks deleted and damaged samples, so these change the name. */
+export function plainName(disk: Disk, { meta, path, tombstones, isDamaged }: BlockReader): string {
+  return derivedUlid(meta.ulid, JSON.stringify([fingerprintOf(disk, path), tombstones.entries(), isDamaged]))
+}
+
+export function renamedMeta(meta: BlockMeta, ulid: string): BlockMeta {
   return { ...meta, ulid, compaction: { ...meta.compaction, sources: [ulid], parents: [] }, shard: null }
 }
 

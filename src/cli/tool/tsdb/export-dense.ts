@@ -1,0 +1,70 @@
+// The part of `tsdb export` that puts plain copies of dense blocks (plain-copies.ts) into the target.
+import { messageOf } from '../../../base/errors.ts'
+import type { Disk } from '../../../ports/disk.ts'
+import { damagedFileOf } from '../../../tsdb/block/corrupt.ts'
+import { deleteBlock, openBlocks, setAsideBlock } from '../../../tsdb/block/directory.ts'
+import { hintsWithKey } from '../../../tsdb/block/key.ts'
+import { readMeta, writeMeta, type BlockMeta } from '../../../tsdb/block/meta.ts'
+import { PageCache } from '../../../tsdb/block/pages.ts'
+import type { BlockReader } from '../../../tsdb/block/reader.ts'
+import { renamedMeta } from './exported-meta.ts'
+import { preparePlainCopy } from './plain-copies.ts'
+
+/** `source` and `target` are real paths, and may be the same. */
+export type Export = Readonly<{ source: string; target: string; nowMs: number; warn: (message: string) => void }>
+
+/** Within one directory, the copy replaces the block. A damaged block is then kept as `damaged-‹ULID›`. */
+export function exportDenseBlock(disk: Disk, block: BlockReader, job: Export): void {
+  const { source, target, nowMs } = job
+  const isInPlace = source === target
+  const path = copyWhatIsReadable(disk, block, job)
+  if (path !== null) {
+    const copy = readMeta(disk, path)
+    const meta = { ...describeCopy(copy, block, isInPlace), maxTime: Math.min(copy.maxTime, nowMs) }
+    writeMeta(disk, path, meta)
+    // An interrupted export of a damaged block may have got this far
+    deleteBlock(disk, target, meta.ulid)
+    disk.rename(path, `${target}/${meta.ulid}`)
+    disk.syncDirectory(target)
+  }
+  if (!isInPlace) return
+
+  // Open files would keep their space
+  block.close()
+  if (block.isDamaged) setAsideBlock(disk, source, block.meta.ulid)
+  else deleteBlock(disk, source, block.meta.ulid)
+}
+
+function copyWhatIsReadable(disk: Disk, block: BlockReader, { target, warn }: Export): string | null {
+  try {
+    return preparePlainCopy(disk, block, target)
+  } catch (thrown) {
+    if (damagedFileOf(thrown)?.startsWith(`${block.path}/`) !== true) throw thrown
+    warn(`${messageOf(thrown)}. The damaged part of this block is left out`)
+    block.isDamaged = true
+    return preparePlainCopy(disk, block, target)
+  }
+}
+
+function describeCopy(copy: BlockMeta, { meta, isDamaged }: BlockReader, isInPlace: boolean): BlockMeta {
+  // The rest of a damaged block must not claim to have all samples of its sources
+  if (isDamaged) return { ...renamedMeta(copy, copy.ulid), shard: isInPlace ? meta.shard : null }
+  if (!isInPlace) return meta.shard === null ? copy : renamedMeta(copy, copy.ulid)
+
+  // As after a compaction, so that Promhive can return to the directory, and uploads nothing again
+  const { ulid, minTime, maxTime } = meta
+  return {
+    ...copy,
+    compaction: { ...meta.compaction, hints: hintsWithKey(meta), parents: [{ ulid, minTime, maxTime }] },
+  }
+}
+
+/**
+ * Removes the blocks that a crash has left beside their replacements. A dense one would lock other programs out, and
+ * the parent of a dense one would count again once that is gone.
+ */
+export function removeReplacedBlocks(disk: Disk, directory: string): void {
+  const { blocks, obsolete } = openBlocks(disk, new PageCache(0), directory)
+  for (const block of blocks) block.close()
+  for (const ulid of obsolete) deleteBlock(disk, directory, ulid)
+}

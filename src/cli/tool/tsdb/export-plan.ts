@@ -1,0 +1,70 @@
+// Which blocks `tsdb export` has to write, and the space that they take.
+import { ifUsable } from '../../../base/file-errors.ts'
+import { finishSteps } from '../../../base/steps.ts'
+import type { Disk } from '../../../ports/disk.ts'
+import { isDense, type BlockMeta } from '../../../tsdb/block/meta.ts'
+import type { BlockReader } from '../../../tsdb/block/reader.ts'
+import { verifyBlock } from '../../../tsdb/block/verify.ts'
+import { plainBytes } from '../../../tsdb/compact/plain-size.ts'
+import { hasSourcesOf, readableMetas, sourcesOf } from './block-sources.ts'
+import { exportedName } from './exported-meta.ts'
+import { preparedDirectory } from './plain-copies.ts'
+
+/** `bytes` is its size in Prometheus' format. `isPrepared`: it is dense, and its plain copy exists. */
+export type PlannedBlock = Readonly<{ block: BlockReader; bytes: number; isPrepared: boolean }>
+
+/** For a dense block that is too damaged for an estimate. */
+const assumedGrowth = 5
+
+/** The blocks whose samples `target` lacks, or has only in dense form. */
+export function planExport(disk: Disk, blocks: readonly BlockReader[], target: string): PlannedBlock[] {
+  const present = readableMetas(disk, target).filter((meta) => !isDense(meta))
+  const isIntact = ({ ulid }: BlockMeta): boolean =>
+    ifUsable(() => finishSteps(verifyBlock(disk, `${target}/${ulid}`))) !== null
+
+  return blocks.flatMap((block) => {
+    const name = exportedName(disk, block, target)
+    const isInPlace = block.path === `${target}/${block.meta.ulid}`
+    const isPresent = isInPlace
+      ? !isDense(block.meta)
+      : disk.exists(`${target}/${name}`) || originalsOf(block, present)?.every(isIntact) === true
+    if (isPresent) return []
+
+    const bytes = ifUsable(() => finishSteps(plainBytes(disk, [block]))) ?? assumedGrowth * block.sizeBytes
+    return [{ block, bytes, isPrepared: disk.exists(`${preparedDirectory(target)}/${name}`) }]
+  })
+}
+
+/**
+ * The blocks of Prometheus from which Promhive has made this one; null unless all are present. A second copy of their
+ * samples would count against Prometheus' size limit, and make it delete the oldest blocks.
+ */
+function originalsOf({ meta, tombstones }: BlockReader, present: readonly BlockMeta[]): BlockMeta[] | null {
+  // The shards of all servers give their sources the same names
+  if (meta.shard !== null) return null
+
+  const originals = present.filter((one) => hasSourcesOf(meta, one))
+  const surplus = originals.reduce((sum, { stats }) => sum + stats.numSamples, 0) - meta.stats.numSamples
+  if (surplus < 0 || new Set(originals.flatMap(sourcesOf)).size < sourcesOf(meta).length) return null
+  // A merged block takes its deletions along, because Prometheus removes its parents
+  return isDense(meta) || (surplus === 0 && tombstones.count === 0) ? originals : null
+}
+
+/** The space that the blocks need in another directory. @param canLink whether plain ones become hard links. */
+export function bytesToCopy(plan: readonly PlannedBlock[], canLink: boolean): number {
+  const written = plan.filter(({ block, isPrepared }) => (isDense(block.meta) ? !isPrepared : !canLink))
+  return written.reduce((sum, { bytes }) => sum + bytes, 0)
+}
+
+/** The most space that is needed at any time while each dense block in turn is replaced by its copy. */
+export function bytesToReplace(disk: Disk, plan: readonly PlannedBlock[]): number {
+  let usedBytes = 0
+  let peakBytes = 0
+  for (const { block, bytes, isPrepared } of plan) {
+    if (!isPrepared) usedBytes += bytes
+    peakBytes = Math.max(peakBytes, usedBytes)
+    // A snapshot's link keeps the files on the disk
+    if (disk.stat(`${block.path}/index`).links === 1) usedBytes -= block.sizeBytes
+  }
+  return peakBytes
+}

@@ -1,0 +1,86 @@
+// Estimates the space that dense blocks take in Prometheus' format. A fixed factor would not do: noisy gauges hardly
+// grow, but constants grow more than tenfold. So some chunks are converted.
+import { PromhiveError } from '../../base/errors.ts'
+import type { Steps } from '../../base/steps.ts'
+import { reserveBytes } from '../../ports/disk-reserve.ts'
+import type { Disk } from '../../ports/disk.ts'
+import { decodeAt } from '../block/corrupt.ts'
+import { isDense } from '../block/meta.ts'
+import type { BlockReader } from '../block/reader.ts'
+import { sampleCount } from '../chunks/decode.ts'
+import { inPrometheusEncodings } from '../chunks/dense/convert.ts'
+import type { ChunkData } from '../chunks/encode.ts'
+
+/** The time [minTime, maxTime). */
+type Range = Readonly<{ minTime: number; maxTime: number }>
+
+const sampledSeriesMax = 256
+/** About what a chunk takes besides its data: length, encoding, checksum and its entry in the index. */
+const chunkOverheadBytes = 12
+/** Its multiples spread evenly, without following a period in the series, such as the modes of a CPU. */
+const goldenRatio = (Math.sqrt(5) - 1) / 2
+
+/** The size of the samples that these blocks have in a range, by default of all. Throws if it meets damage. */
+export function* plainBytes(disk: Disk, blocks: readonly BlockReader[], range?: Range): Steps<number> {
+  let bytes = 0
+  for (const block of blocks) {
+    const share = shareWithin(block.meta, range ?? block.meta)
+    if (!isDense(block.meta)) bytes += share * block.sizeBytes
+    else bytes += share * disk.stat(`${block.path}/index`).sizeBytes + (yield* chunkBytes(block, range ?? block.meta))
+  }
+  return Math.ceil(bytes)
+}
+
+/** Converts one chunk of some series, and takes it as typical of its series. */
+function* chunkBytes(block: BlockReader, range: Range): Steps<number> {
+  const refs = block.allSeries()
+  const count = Math.min(refs.length, sampledSeriesMax)
+  const seriesPerSample = refs.length / count
+  let bytes = 0
+  for (let i = 0; i < count; i++) {
+    const fraction = (i * goldenRatio) % 1
+    const ref = refs[Math.floor((i + fraction) * seriesPerSample)]!
+    const chunks = block.chunksOf(ref, range.minTime, range.maxTime - 1)
+    const chunk = chunks[Math.floor(fraction * chunks.length)]
+    if (chunk === undefined) continue
+
+    const plain = decodeAt(`${block.path}/chunks`, 0, () => inPrometheusEncodings([chunk]))
+    const bytesPerSample = sum(plain, (one) => one.bytes.length + chunkOverheadBytes) / samplesOf(chunk)
+    const samples = sum(chunks, (one) => samplesOf(one) * shareWithin({ ...one, maxTime: one.maxTime + 1 }, range))
+    bytes += bytesPerSample * samples * seriesPerSample
+    yield
+  }
+  return bytes
+}
+
+const sum = (chunks: readonly ChunkData[], of: (chunk: ChunkData) => number): number =>
+  chunks.reduce((total, chunk) => total + of(chunk), 0)
+
+const samplesOf = ({ encoding, bytes }: ChunkData): number => Math.max(1, sampleCount(encoding, bytes))
+
+function shareWithin({ minTime, maxTime }: Range, range: Range): number {
+  const overlapMs = Math.min(maxTime, range.maxTime) - Math.max(minTime, range.minTime)
+  return Math.max(0, overlapMs) / Math.max(1, maxTime - minTime)
+}
+
+/** Where a plain block is written. An upload may use the disk's reserve, because retention waits for it. */
+export type PlainTarget = Readonly<{ directory: string; keepsReserve: boolean }>
+
+/** Throws STORAGE_FULL if some of the blocks are dense, and a plain block of the range would not fit. */
+export function* checkSpaceForRange(disk: Disk, blocks: readonly BlockReader[], range: Range, to: PlainTarget): Steps {
+  if (blocks.some(({ meta }) => isDense(meta))) checkSpaceForPlain(disk, yield* plainBytes(disk, blocks, range), to)
+}
+
+/** Throws STORAGE_FULL unless so many bytes fit. */
+export function checkSpaceForPlain(disk: Disk, bytes: number, { directory, keepsReserve }: PlainTarget): void {
+  const { freeBytes, totalBytes } = disk.space(directory)
+  const neededBytes = bytes + (keepsReserve ? reserveBytes(totalBytes) : 0)
+  // Some network and FUSE file systems report no sizes
+  if (totalBytes === 0 || neededBytes <= freeBytes) return
+
+  throw new PromhiveError(
+    'STORAGE_FULL',
+    `cannot write dense blocks in Prometheus' format: ${directory} needs about ${Math.ceil(neededBytes / 1e6)} MB, ` +
+      `and has ${Math.floor(freeBytes / 1e6)} MB free`,
+  )
+}
