@@ -19,7 +19,7 @@ import { withShardsOf } from '../../cluster/placement/plan-splits.ts'
 import type { Table, TableValue } from '../../cluster/ports.ts'
 import { decodeTable, encodeTable, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { assertChange, assertTable } from '../../protocols/bus/table-invariants.ts'
-import { retryMs, slowSyncMs } from './timers.ts'
+import { retryMs, slowSyncMs, tableOutageMs } from './timers.ts'
 import { readState, writeState, type StateFormat } from '../../src/ports/state-file.ts'
 
 export type LocalTableDependencies = Readonly<{
@@ -36,8 +36,6 @@ const format: StateFormat<Readonly<{ table: string }>> = {
   shape: object({ table: text }),
   checked: ({ table }) => table,
 }
-/** Members read the table every few seconds (lost-table.ts), so a longer time without a response is a NATS outage. */
-const outageMs = 10_000
 /** How long the disk counts as slow after a slow save, during which nothing else could measure the disk. */
 const afterSlowSaveMs = 60_000
 /**
@@ -120,7 +118,7 @@ export class LocalTable {
   /** For how long NATS has been responding since its last outage; 0 during an outage. */
   get answeringMs(): number {
     const nowMs = this.#deps.clock.monotonicMs()
-    return nowMs - this.#answeredMs > outageMs ? 0 : nowMs - this.#outageEndedMs
+    return nowMs - this.#answeredMs > tableOutageMs ? 0 : nowMs - this.#outageEndedMs
   }
 
   onChange(handler: (table: ClusterTable) => void): () => void {
@@ -144,7 +142,7 @@ export class LocalTable {
   async refresh(): Promise<ClusterTable | null> {
     const value = await this.#deps.table.read()
     const nowMs = this.#deps.clock.monotonicMs()
-    if (nowMs - this.#answeredMs > outageMs) this.#outageEndedMs = nowMs
+    if (nowMs - this.#answeredMs > tableOutageMs) this.#outageEndedMs = nowMs
     this.#answeredMs = nowMs
 
     this.#version = value?.version ?? 0

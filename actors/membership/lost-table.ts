@@ -8,7 +8,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { isOlder } from '../../protocols/bus/cluster-table.ts'
 import { revisionsAhead, type LocalTable } from './local-table.ts'
-import { unresponsiveMs } from './timers.ts'
+import { heartbeatsPerTableRead, unresponsiveMs } from './timers.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 
 /** What the other members have said about their connection to NATS. */
@@ -23,10 +23,8 @@ export type OtherMembers = Readonly<{
 /** Queries all other members by HTTP, and adopts the newest table among theirs. */
 export type FindOthers = () => Promise<OtherMembers>
 
-/** While NATS has the table, it is read once per this many heartbeats. */
-const heartbeatsPerRead = 3
 /** How long unresponsive members delay a restore, since they may be connected to servers that have the table. */
-const unresponsiveMsMax = 15_000
+const unresponsiveMsMax = 3 * unresponsiveMs
 
 export class LostTable {
   readonly #own: NodeId
@@ -61,7 +59,7 @@ export class LostTable {
 
   /** To be called with every heartbeat. Never rejects. */
   async poll(findOthers: FindOthers | null): Promise<void> {
-    if (this.#isPolling || (!this.#localTable.isMissing && ++this.#heartbeats % heartbeatsPerRead !== 0)) return
+    if (this.#isPolling || (!this.#localTable.isMissing && ++this.#heartbeats % heartbeatsPerTableRead !== 0)) return
     this.#isPolling = true
     try {
       await this.#poll(findOthers)

@@ -52,7 +52,7 @@ import { beforeStorageOpens, type StorageFacts } from './storage-facts.ts'
 
 const changeDeadlineMs = 30_000
 /** How long the start of a new node waits for a heartbeat that admits it, so that its first writes are not refused. */
-const admissionWaitMs = 3_000
+const admissionWaitMs = 3 * heartbeatEveryMs
 
 export class NodeMembership implements Membership {
   readonly number: NodeId

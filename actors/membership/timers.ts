@@ -1,9 +1,17 @@
-// The times that the parts of a hive share. docs/internals/replication.md#timers says what depends on them.
-import { assert } from '../../src/base/assert.ts'
+// The times that several parts of a hive share, or that depend on each other. A time that must exceed another one is
+// derived from it. docs/internals/replication.md#timers says what happens if an assumption is violated.
+//
+// When a shard's leader is cut off, in heartbeats since its last one arrived:
+//
+//   0 ──── 3 ──────────────── 5 ───────────────── 60
+//          partitionedMs      unresponsiveMs      lostMs
+//          it stops leading   another one leads   its replicas are replaced
 
 // Failure detection
 
 export const heartbeatEveryMs = 1_000
+/** Separates events on different nodes that must happen in order. Each node checks only once per heartbeat. */
+const marginMs = 2 * heartbeatEveryMs
 /** A node whose last heartbeat is older than this has missed one. */
 export const heartbeatDueMs = 1.1 * heartbeatEveryMs
 /**
@@ -11,8 +19,11 @@ export const heartbeatDueMs = 1.1 * heartbeatEveryMs
  * missing writes.
  */
 export const partitionedMs = 3 * heartbeatEveryMs
-/** Time without a heartbeat after which others take over a node's targets, rule groups and leadership. */
-export const unresponsiveMs = 5 * heartbeatEveryMs
+/**
+ * Time without a heartbeat after which others take over a node's targets, rule groups and leadership. A partitioned
+ * leader has noticed by then.
+ */
+export const unresponsiveMs = partitionedMs + marginMs
 /** Time without a heartbeat after which a node's replicas are replaced by new ones on other nodes. */
 export const lostMs = 60 * heartbeatEveryMs
 /** A disk whose syncs take longer than this is slow. */
@@ -20,37 +31,60 @@ export const slowSyncMs = 1_000
 
 // Leadership. These are leases: they decide whether a query may skip asking NATS for the end of a log.
 
-/** How long a former shard leader keeps sending acks. */
-export const ackGraceMs = 8_000
-/** How long a new shard leader may still lack records that its predecessor acknowledged. */
-export const settledMs = 10_000
+/**
+ * The longest that a new leader holds an ack for its predecessor to step down. A partitioned one has done so by then.
+ * One whose heartbeats still claim the shard is connected, so it receives the records too.
+ */
+export const claimedMsMax = unresponsiveMs + heartbeatEveryMs
+/** How long a former leader keeps sending acks, so that writers get them while its successor holds its own. */
+export const ackGraceMs = claimedMsMax + marginMs
+/** How long a new leader may still lack records that its predecessor acknowledged. */
+export const settledMs = ackGraceMs + marginMs
 
-assert(partitionedMs < unresponsiveMs, 'a partitioned leader must notice before another node replaces it')
-assert(ackGraceMs < settledMs, 'a former leader must stop sending acks before queries trust the new one')
+// The table
 
-// Durability
+/** Besides watching the table, each member reads it once per this many heartbeats, to notice its loss. */
+export const heartbeatsPerTableRead = 3
+/** NATS has had an outage if three reads of the table in a row got no response. */
+export const tableOutageMs = (3 * heartbeatsPerTableRead + 1) * heartbeatEveryMs
 
-/** How long a writer keeps acked records, because replicas write them to disk with a delay (received-records.ts). */
-export const recentMs = 10_000
+// Durability: at any time, a record is with its writer or on the disk of a replica.
+
+/** A record that NATS has not accepted within this time is spooled. */
+export const spoolAfterMs = 1_000
+/** A record that NATS has accepted but no replica has acked within this time may be lost, and is spooled too. */
+export const unackedMs = 2 * spoolAfterMs
+/** How long a record normally waits in the memory of a replica's node until it is written (received-records.ts). */
+export const writeEveryMs = 100
+/** How long a writer keeps acked records, so that even a replica on a very slow disk has written them. */
+export const recentMs = 100 * writeEveryMs
 
 // Waiting for other nodes
 
 /** For a response that normally comes at once, and that the caller can do without. */
 export const replyMs = 1_000
-/** For another node's view of the hive. */
+/** For another node's view of the hive. That node may itself wait `replyMs` for NATS. */
 export const viewDeadlineMs = 3 * replyMs
+/** For the view of a node that is probably down. */
+export const shortViewDeadlineMs = replyMs + 300
+/** How long a read waits for a replica to apply records or to finish a split. */
+export const appliedWaitMs = 2_000
 /** For requests that carry hints or labels, or that let a replica catch up first. */
-export const requestDeadlineMs = 5_000
+export const requestDeadlineMs = appliedWaitMs + 3 * replyMs
 /** For queries and snapshots. Pings end such a request earlier if the node fails (peers.ts). */
 export const longDeadlineMs = 600_000
 /** For requests that write or fetch whole blocks before they respond. */
 export const transferDeadlineMs = 3_600_000
 /** How long a recovery waits for an unreachable node, and how long queries avoid one. */
-export const absentPeerMs = 10_000
+export const absentPeerMs = 2 * unresponsiveMs
+/** How often a node is polled while queries avoid it. */
+export const pollAbsentPeerMs = absentPeerMs / 2
 /** How long a live node that is better suited for a task has to act, before another one does. */
-export const takeOverMs = 30_000
+export const takeOverMs = 3 * absentPeerMs
+/** How long a node may take to finish a task that it gives up, so that it is done before another one takes over. */
+export const finishTaskMs = takeOverMs / 2
 /** After this long, files that were kept for other nodes are removed. */
-export const abandonedMs = 600_000
+export const abandonedMs = 10 * lostMs
 
 // Polling and retrying
 

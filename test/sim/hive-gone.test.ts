@@ -3,7 +3,6 @@
 // good, and is told.
 import { expect, it } from 'vitest'
 import { goneStatus } from '../../src/replication/replicas/data-loss-logger.ts'
-import { writeEveryMs } from '../../src/replication/writing/received-records.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { labelValue } from '../../src/model/labels.ts'
@@ -11,6 +10,7 @@ import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { Workload } from '../../src/simulation/workload.ts'
 import { variants } from '../support/long-tests.ts'
+import { writeEveryMs } from '../../actors/membership/timers.ts'
 
 it.each(
   variants(

@@ -2,7 +2,7 @@
 // nodes write and read many times a second. RUNS=… runs that many seeds, from SEED=… on.
 import { writeFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { writeEveryMs } from '../../src/replication/writing/received-records.ts'
+import { writeEveryMs } from '../../actors/membership/timers.ts'
 import { Gaps } from '../../src/storage/shared/gaps.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'

@@ -11,6 +11,7 @@ import type { AppendReport, HiddenAppends } from '../../../protocols/bus/append-
 import { subjects } from '../../../protocols/bus/subjects.ts'
 import type { NodeId } from '../../model/ids.ts'
 import type { Clock } from '../../ports/clock.ts'
+import { hiveHiddenMsMax } from '../../storage/shared/isolation.ts'
 
 export type AppendReportsDependencies = Readonly<{
   bus: Bus
@@ -21,7 +22,8 @@ export type AppendReportsDependencies = Readonly<{
 
 const busDeadlineMs = 500
 const httpDeadlineMs = 2_500
-const clientWaitMs = 500
+/** A client waits no longer for HTTP than for NATS. */
+const clientWaitMs = busDeadlineMs
 /** How long a rule waits for a node whose last request has timed out. */
 const retryWaitMs = 250
 /**
@@ -29,10 +31,8 @@ const retryWaitMs = 250
  * waiting.
  */
 const skipMs = 3_000
-/**
- * How long a late report is reused. Replicas must still be able to hide what was appended since (`hiveHiddenMsMax`).
- */
-const reuseMs = 5_000
+/** How long a late report is reused. Replicas must still be able to hide what was appended since. */
+const reuseMs = hiveHiddenMsMax / 3
 
 export class AppendReports {
   readonly #node: NodeId

@@ -20,7 +20,7 @@ import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { addHints } from '../spooling/hint-sender.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
 import type { ShardReplicas } from '../replicas/shard-replicas.ts'
-import { busyPollMs, replyMs, settledMs } from '../../../actors/membership/timers.ts'
+import { appliedWaitMs, busyPollMs, replyMs, settledMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
 import { affecting, isGap, refuseLosses, spansOf } from '../../storage/shared/losses.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
@@ -71,10 +71,8 @@ export type ReplicaResponderDependencies = Readonly<{
   hasCrashed: boolean
 }>
 
-/** How long a query waits for a replica to apply records or to finish a split. */
-const appliedWaitMs = 2_000
 /** Replaces `appliedWaitMs` in the caller's last attempt, unless this node is partitioned. */
-const lastAttemptWaitMs = 10_000
+const lastAttemptWaitMs = 5 * appliedWaitMs
 /**
  * If a replica lags the known end of its log by more records than this, a query waits for it to catch up, except in the
  * last attempt.

@@ -14,7 +14,12 @@
 //   a poll too                                       avoid it                 include it every few seconds
 //   a poll, and others do its work (`isGone`)        leave it out             only ping it in the background
 import type { Membership } from '../../../actors/membership/membership.ts'
-import { absentPeerMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
+import {
+  absentPeerMs,
+  pollAbsentPeerMs,
+  shortViewDeadlineMs,
+  viewDeadlineMs,
+} from '../../../actors/membership/timers.ts'
 import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
 import type { PeerView, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
@@ -26,14 +31,6 @@ import type { OwnReplicas } from './replica-responder.ts'
 import { missingRecordsRequest, viewRequest } from '../peers/questions.ts'
 
 export type ViewPollerDependencies = Readonly<{ membership: Membership; own: OwnReplicas; peers: Peers; clock: Clock }>
-
-/**
- * The timeout for polling a node that is probably down. It must exceed `replyMs`, the time that the node may wait for
- * NATS.
- */
-const pollUnresponsiveMs = 1_300
-/** How often a node is polled again that has failed a poll, but still has its work. */
-const pollAgainMs = 5_000
 
 export class ViewPoller {
   /** Until when replicas may lack spooled records. A poll that finds them on all responding replicas ends this. */
@@ -130,7 +127,7 @@ export class ViewPoller {
     const { membership, clock } = this.#deps
     if (node === membership.number) return true
     if (this.isGone(node)) return false
-    return this.isReached(node) || clock.monotonicMs() - (this.#pollFailedMs.get(node) ?? -Infinity) > pollAgainMs
+    return this.isReached(node) || clock.monotonicMs() - (this.#pollFailedMs.get(node) ?? -Infinity) > pollAbsentPeerMs
   }
 
   async #viewOf(node: NodeId, shards: readonly ShardId[]): Promise<PeerView> {
@@ -138,7 +135,7 @@ export class ViewPoller {
     const { revision } = membership.table
     if (node === membership.number) return own.view(shards, revision)
 
-    const deadlineMs = this.isReached(node) && !membership.isTakenOver(node) ? viewDeadlineMs : pollUnresponsiveMs
+    const deadlineMs = this.isReached(node) && !membership.isTakenOver(node) ? viewDeadlineMs : shortViewDeadlineMs
     const view = await peers.request(node, viewRequest(shards, revision), deadlineMs).catch((thrown: unknown) => {
       this.#pollFailedMs.set(node, clock.monotonicMs())
       throw thrown

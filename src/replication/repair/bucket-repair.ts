@@ -44,7 +44,7 @@ export type BucketRepairDependencies = Readonly<{
 
 /** How long to wait for a repair from another replica, which is cheaper than one from the bucket. */
 const replicaFirstMs = 20_000
-const retryMs = 5 * 60_000
+const attemptEveryMs = 5 * 60_000
 
 export class BucketRepair {
   readonly #deps: BucketRepairDependencies
@@ -74,7 +74,7 @@ export class BucketRepair {
       for (const block of damaged) {
         if (this.#isStopped || (!isUrgent && clock.monotonicMs() < this.#dueMs.get(block.ulid)!)) continue
         const outcome = await this.#repair(block).catch(warn(block.ulid))
-        this.#dueMs.set(block.ulid, outcome === 'incomplete' ? Infinity : clock.monotonicMs() + retryMs)
+        this.#dueMs.set(block.ulid, outcome === 'incomplete' ? Infinity : clock.monotonicMs() + attemptEveryMs)
       }
     })
   }

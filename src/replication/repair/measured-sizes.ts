@@ -19,7 +19,7 @@ export type MeasuredSizesDependencies = Readonly<{
   limitBytes: () => number
 }>
 
-const retryMs = 60_000
+const measureAgainMs = 60_000
 
 export class MeasuredSizes {
   readonly #deps: MeasuredSizesDependencies
@@ -73,7 +73,7 @@ export class MeasuredSizes {
       this.diskWait = null
     } catch (thrown) {
       this.diskWait = lacksRoom(thrown) ? thrown.message : null
-      this.#dueMs = clock.monotonicMs() + retryMs
+      this.#dueMs = clock.monotonicMs() + measureAgainMs
       logger.warn(
         { err: messageOf(thrown) },
         'Cannot measure whether foreign blocks fit into the retention size: retrying in a minute',

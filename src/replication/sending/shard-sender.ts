@@ -37,6 +37,7 @@ import {
 import {
   abandonedMs,
   absentPeerMs,
+  finishTaskMs,
   housekeepingEveryMs,
   requestDeadlineMs,
   takeOverMs,
@@ -406,7 +407,7 @@ export class ShardSender {
     const { positions, remoteWrite: sender, log } = this.#state
     const { membership, remoteWrite } = this.#deps
     const isOver = positions.isLost || membership.isPartitioned
-    await sender.stop(isOver ? 0 : Math.min(takeOverMs / 2, remoteWrite.flushDeadlineMs))
+    await sender.stop(isOver ? 0 : Math.min(finishTaskMs, remoteWrite.flushDeadlineMs))
     sender.leave()
     log.close()
     if (isOver) this.#unsaved = positions.taken

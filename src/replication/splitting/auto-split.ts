@@ -29,7 +29,7 @@ export const outnumberedForMs = 30 * 60_000
  * of a short burst count as active for an hour after their last sample.
  */
 export const oversizedForMs = 3 * 3_600_000
-const pollEveryMs = 60_000
+const checkEveryMs = 60_000
 
 export class AutoSplit {
   readonly #deps: AutoSplitDependencies
@@ -48,7 +48,7 @@ export class AutoSplit {
 
   #later(): void {
     if (this.#stopped) return
-    this.#timer = this.#deps.clock.after(pollEveryMs, () => {
+    this.#timer = this.#deps.clock.after(checkEveryMs, () => {
       void this.#poll()
         .catch((thrown: unknown) => {
           if (!(thrown instanceof PromhiveError)) throw thrown

@@ -34,7 +34,7 @@ export type HintSenderDependencies = Readonly<{
 }>
 
 const triesMax = 4
-const retryMs = 100
+const quickRetryMs = 100
 const slowRequestMs = 250
 const requestBytesMax = 4 << 20
 const warnEveryMs = 60_000
@@ -166,7 +166,7 @@ export class HintSender {
           recipient.state = 'unresponsive'
           this.#logFailure(node, recipient, thrown)
           if (!membership.isAlive(node)) break
-          await clock.sleep(retryMs)
+          await clock.sleep(quickRetryMs)
         }
       }
       resolve()

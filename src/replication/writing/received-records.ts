@@ -13,7 +13,7 @@ import { freeColumn } from '../../base/short-lived-columns.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { makeDurableDirectory, type Disk, type DiskFile } from '../../ports/disk.ts'
 import type { LogRecord } from '../../../cluster/ports.ts'
-import { pollEveryMs } from '../../../actors/membership/timers.ts'
+import { pollEveryMs, writeEveryMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
 import { SyncTimer } from '../disk/sync-timer.ts'
 
@@ -25,10 +25,6 @@ export type ReceivedRecordsDependencies = Readonly<{
   fileBytes?: number
 }>
 
-/**
- * How long a record normally waits in memory. Meanwhile the node that appended it can resend it (recent-records.ts).
- */
-export const writeEveryMs = 100
 /** Callers of `writeSoon` within this time share one write. */
 const writeSoonMs = 20
 const magic = 0x52524850

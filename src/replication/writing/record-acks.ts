@@ -19,7 +19,13 @@ import { acknowledgerOf, type Membership } from '../../../actors/membership/memb
 import { publisherEpochs } from '../../storage/shared/publishers.ts'
 import { supersededBy } from '../../storage/shared/refusals.ts'
 import type { LogStatus } from './log-status.ts'
-import { ackGraceMs, busyPollMs, heartbeatDueMs, unresponsiveMs } from '../../../actors/membership/timers.ts'
+import {
+  ackGraceMs,
+  busyPollMs,
+  claimedMsMax,
+  heartbeatDueMs,
+  unresponsiveMs,
+} from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
 
 /**
@@ -47,11 +53,6 @@ type Applied = [
  * Acks are sent together only up to this size of their rejections, so that the message stays below the limit of NATS.
  */
 const batchBytesMax = 256 << 10
-/**
- * The longest that an ack is held. By then a partitioned old leader has stepped down. An old leader whose heartbeats
- * still claim the shard is connected, so it receives the records too.
- */
-const claimedMsMax = unresponsiveMs + 1_000
 
 export class RecordAcks {
   readonly #bus: Bus

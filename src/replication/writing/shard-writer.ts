@@ -34,12 +34,10 @@ import type { SpooledSeries } from '../spooling/spooled-series.ts'
 import type { LogStatus } from './log-status.ts'
 import { RecentRecords, type SentRecord } from './recent-records.ts'
 import { UnackedRecords } from './unacked-records.ts'
+import { spoolAfterMs, unackedMs } from '../../../actors/membership/timers.ts'
 
 /** The first wait before an append is repeated. The wait doubles until the record is spooled. */
 const firstRetryMs = 50
-const spoolAfterMs = 1_000
-/** A record that NATS has accepted but no replica has applied within this time may be lost, and is spooled. */
-const unackedMs = 2_000
 
 const logSequenceOf = (appenderSequence: number): number => appenderSequence * 2
 const appenderSequenceOf = (logSequence: number): number => Math.floor(logSequence / 2)
