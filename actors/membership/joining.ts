@@ -72,7 +72,7 @@ const nodesMax = 64
  */
 export async function join(
   options: MembershipOptions,
-  deps: MembershipDependencies & Pick<LocalTableDependencies, 'isDiskSlow'>,
+  deps: MembershipDependencies & Pick<LocalTableDependencies, 'isDiskSlow' | 'invariants'>,
 ): Promise<Joined> {
   const { directory } = options
   makeDurableDirectory(deps.disk, directory)

@@ -17,10 +17,12 @@ import type { Clock } from '../../src/ports/clock.ts'
 import type { Disk } from '../../src/ports/disk.ts'
 import { withShardsOf } from '../../cluster/placement/plan-splits.ts'
 import type { Table, TableValue } from '../../cluster/ports.ts'
-import { decodeTable, encodeTable, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { decodeTable, encodeTable, isOlder, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { assertChange, assertTable } from '../../protocols/bus/table-invariants.ts'
 import { retryMs, slowSyncMs, tableOutageMs } from './timers.ts'
 import { readState, writeState, type StateFormat } from '../../src/ports/state-file.ts'
+import { assert } from '../../src/base/assert.ts'
+import { isFailedAssertion, type InvariantMonitor } from './invariant-monitor.ts'
 
 export type LocalTableDependencies = Readonly<{
   table: Table
@@ -30,6 +32,7 @@ export type LocalTableDependencies = Readonly<{
   path: string
   /** Whether other syncs of this node are slow. See `#adopt`. */
   isDiskSlow: () => boolean
+  invariants: InvariantMonitor
 }>
 
 const format: StateFormat<Readonly<{ table: string }>> = {
@@ -158,8 +161,11 @@ export class LocalTable {
    * Throws UNAVAILABLE if the outcome is unknown.
    */
   async found(table: ClusterTable): Promise<boolean> {
+    const replaced = this.isMissing ? this.foreign : null
+    assert(replaced === null || isOlder(table, replaced), 'a hive would replace the table of an older hive')
     assertTable(table)
     this.#checkFence()
+
     // A restore overwrites the foreign or outdated table that NATS may have. A founder expects no value (version 0).
     const version = await this.#deps.table.write(encodeTable(table), this.isMissing ? this.#version : 0)
     if (version === null) return false
@@ -206,6 +212,9 @@ export class LocalTable {
         }
         await this.refresh()
       } catch (thrown) {
+        // Most callers ignore a failure, and try again later.
+        if (isFailedAssertion(thrown)) this.#deps.invariants.report(thrown)
+
         // Retrying is safe even if the write may have succeeded: `step` sees in the newest table whether its change was
         // made.
         if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE' || clock.monotonicMs() >= endMs)
@@ -251,8 +260,7 @@ export class LocalTable {
       table.hive === this.#table?.hive
         ? table.revision <= this.#table.revision
         : this.#table !== null && this.#savesToDisk
-    if (isStale) return
-    assertTable(table)
+    if (isStale || !this.#isValid(table)) return
 
     // Saving blocks the main thread, so on a slow disk this node would look dead, which changes the table again.
     // Changes of leaders and work need not be saved: after a restart, the node learns of them as if it had been down
@@ -262,6 +270,18 @@ export class LocalTable {
     this.#table = table
     if (this.#savesToDisk && !maySkip) this.#save()
     for (const handler of this.#handlers) handler(table)
+  }
+
+  /** A node keeps its previous table in place of an invalid one. Without a previous table, it cannot start. */
+  #isValid(table: ClusterTable): boolean {
+    try {
+      assertTable(table)
+      return true
+    } catch (thrown) {
+      if (this.#table === null) throw thrown
+      this.#deps.invariants.report(thrown)
+      return false
+    }
   }
 
   #save(): void {

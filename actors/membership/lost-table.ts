@@ -57,7 +57,7 @@ export class LostTable {
     return [...this.#heard].flatMap(([node, atMs]) => (atMs > sinceMs ? [node] : [])).sort((a, b) => a - b)
   }
 
-  /** To be called with every heartbeat. Never rejects. */
+  /** To be called with every heartbeat. Rejects only because of a bug. */
   async poll(findOthers: FindOthers | null): Promise<void> {
     if (this.#isPolling || (!this.#localTable.isMissing && ++this.#heartbeats % heartbeatsPerTableRead !== 0)) return
     this.#isPolling = true

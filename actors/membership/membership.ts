@@ -16,6 +16,7 @@ import type { Fence } from './member-machine.ts'
 import { lostMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 import type { StorageFacts } from './storage-facts.ts'
+import type { InvariantMonitor } from './invariant-monitor.ts'
 
 /** What a node does when one of its targets is due. Only local targets of other machines are not scraped. */
 export type ScrapeDuty = 'scrape' | 'record-down' | 'skip'
@@ -133,6 +134,8 @@ export interface Membership {
   readonly wasDrained: boolean
   readonly table: ClusterTable
   readonly work: WorkShare
+  /** Takes the reports of bugs that must not end the process. */
+  readonly invariants: InvariantMonitor
   /** Tells whether this node's wall clock disagrees with those of the other nodes. */
   readonly clocks: Pick<ClockCheck, 'problem' | 'isWrong' | 'isDoubted' | 'whenCompared'>
   /** The nodes that have no disk space for samples, and leave their work to others. */

@@ -49,6 +49,7 @@ import { OwnEntry } from './own-entry.ts'
 import { withDenseFormat } from '../../protocols/bus/older-members.ts'
 import { withDemoted, withPartialDropped, withPromoted } from './replica-changes.ts'
 import { beforeStorageOpens, type StorageFacts } from './storage-facts.ts'
+import { InvariantMonitor } from './invariant-monitor.ts'
 
 const changeDeadlineMs = 30_000
 /** How long the start of a new node waits for a heartbeat that admits it, so that its first writes are not refused. */
@@ -58,6 +59,7 @@ export class NodeMembership implements Membership {
   readonly number: NodeId
   readonly wasDrained: boolean
   readonly work: OwnWork
+  readonly invariants: InvariantMonitor
   readonly fullNodes: FullNodes
   readonly backloggedNodes: BackloggedNodes
   readonly clocks: Liveness['clocks']
@@ -107,7 +109,9 @@ export class NodeMembership implements Membership {
     { number, localTable, wasDrained }: Joined,
     options: MembershipOptions,
     deps: MembershipDependencies,
+    invariants: InvariantMonitor,
   ) {
+    this.invariants = invariants
     this.number = number
     this.wasDrained = wasDrained
     this.#deps = deps
@@ -162,9 +166,10 @@ export class NodeMembership implements Membership {
 
   /** Throws as `join` does. */
   static async open(options: MembershipOptions, deps: MembershipDependencies): Promise<NodeMembership> {
+    const invariants = new InvariantMonitor(deps.clock, deps.logger)
     let membership: NodeMembership | null = null
     const isDiskSlow = (): boolean => membership !== null && membership.#slow.isDiskSlow
-    membership = new NodeMembership(await join(options, { ...deps, isDiskSlow }), options, deps)
+    membership = new NodeMembership(await join(options, { ...deps, isDiskSlow, invariants }), options, deps, invariants)
 
     for (let waitedMs = 0; membership.#isJoining && waitedMs < admissionWaitMs; waitedMs += busyPollMs)
       await deps.clock.sleep(busyPollMs)
@@ -469,11 +474,15 @@ export class NodeMembership implements Membership {
     if (this.fence !== null) return
 
     this.#assigner.poll()
-    void this.#lostTable.poll(this.#storage.findOthers)
-    void this.#fetchTableIfSlow()
-    void this.#unreached.poll(this, this.#storage.findOthers)
-    void this.#entry.publish()
-    void this.#planner.poll()
+    const tasks = [
+      this.#lostTable.poll(this.#storage.findOthers),
+      this.#fetchTableIfSlow(),
+      this.#unreached.poll(this, this.#storage.findOthers),
+      this.#entry.publish(),
+      this.#planner.poll(),
+    ]
+    for (const task of tasks) task.catch((thrown: unknown) => this.invariants.report(thrown))
+
     this.#timer = this.#deps.clock.after(untilMark(this.#deps.clock, heartbeatEveryMs), () => this.#heartbeat())
   }
 

@@ -5,7 +5,7 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import { markLost } from '../../cluster/placement/lost-replicas.ts'
 import { planPartial } from '../../cluster/placement/plan-partial.ts'
 import { planWork, type SlotWeights } from '../../cluster/placement/plan-work.ts'
-import { nodeOf, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { nodeOf, type ClusterNode, type ClusterTable, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import { recordFormats } from '../../protocols/bus/older-members.ts'
 import { runsNats } from '../../protocols/bus/nats-generation.ts'
 import { assertPlan } from '../../protocols/bus/table-invariants.ts'
@@ -16,7 +16,7 @@ import { diskSpaceOf, isLost, isPlanner, plannedRows, type Membership } from './
 import { heartbeatEveryMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 
-export type PlannerDependencies = Pick<MembershipDependencies, 'clock' | 'logger'> &
+export type PlannerDependencies = Pick<MembershipDependencies, 'clock'> &
   Readonly<{
     membership: Membership
     localTable: LocalTable
@@ -49,9 +49,9 @@ export class Planner {
     this.#deps = deps
   }
 
-  /** To be called with every heartbeat. Never rejects. */
+  /** To be called with every heartbeat. Rejects only because of a bug. */
   async poll(): Promise<void> {
-    const { membership, localTable, clock, logger } = this.#deps
+    const { membership, localTable, clock } = this.#deps
     if (this.#isPlanning || !this.#mayPlan || !isPlanner(membership)) return
 
     const { table } = membership
@@ -67,8 +67,7 @@ export class Planner {
       await localTable.change((newest) => (this.#mayPlan ? this.#next(newest) : null), heartbeatEveryMs)
     } catch (thrown) {
       const isUnavailable = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
-      if (!isUnavailable)
-        logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: planning failed')
+      if (!isUnavailable) throw thrown
     } finally {
       this.#isPlanning = false
     }
@@ -113,13 +112,8 @@ export class Planner {
 
   /** The next change of the table that improves the distribution of shards and work; null if none is needed. */
   #next(table: ClusterTable): Partial<ClusterTable> | null {
-    const { membership, slotHolders, weights, pinned, isNeeded } = this.#deps
-    const isAlive = (node: NodeId): boolean => membership.isAlive(node)
-    const space = diskSpaceOf(membership, table)
-    const hasFiles = (node: NodeId, shard: ShardId): boolean => space.hasFiles(node, shard)
-    const planned = markLost(plannedRows(membership, table, this.#isStarting), isAlive, this.#isThere)
-    const rows = planPartial(table, planned, isAlive, this.#isThere, hasFiles, this.#isStarting)
-    assertPlan(table, rows, this.#isThere)
+    const { slotHolders, weights, pinned, isNeeded } = this.#deps
+    const rows = this.#nextRows(table)
     const work = planWork(table, (node) => slotHolders().includes(node), weights(), { pinned: pinned() })
 
     const isDrained = ({ number, state }: ClusterNode): boolean =>
@@ -129,5 +123,23 @@ export class Planner {
       !runsNats(table.nats, number)
     if (rows === table.rows && work === table.work && !table.nodes.some(isDrained)) return null
     return { rows, work, nodes: table.nodes.map((node) => (isDrained(node) ? { ...node, state: 'left' } : node)) }
+  }
+
+  /** If the plan is faulty, all replicas stay where they are, but the work of dead nodes is still reassigned. */
+  #nextRows(table: ClusterTable): readonly TableRow[] {
+    const { membership } = this.#deps
+    const isAlive = (node: NodeId): boolean => membership.isAlive(node)
+    const space = diskSpaceOf(membership, table)
+    const hasFiles = (node: NodeId, shard: ShardId): boolean => space.hasFiles(node, shard)
+
+    try {
+      const planned = markLost(plannedRows(membership, table, this.#isStarting), isAlive, this.#isThere)
+      const rows = planPartial(table, planned, isAlive, this.#isThere, hasFiles, this.#isStarting)
+      assertPlan(table, rows, this.#isThere)
+      return rows
+    } catch (thrown) {
+      membership.invariants.report(thrown)
+      return table.rows
+    }
   }
 }

@@ -42,6 +42,7 @@ import {
 } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import { viewRequest } from '../peers/questions.ts'
+import { isFailedAssertion } from '../../../actors/membership/invariant-monitor.ts'
 
 export type LogChangesDependencies = Readonly<{
   membership: Membership
@@ -140,7 +141,8 @@ export class LogChanges {
           shard >= membership.table.rows.length || isOver() ? undefined : await this.#poll(shard, replica, attempt)
         if (next !== undefined) return next
       } catch (thrown) {
-        if (!(thrown instanceof PromhiveError)) throw thrown
+        if (isFailedAssertion(thrown)) membership.invariants.report(thrown)
+        else if (!(thrown instanceof PromhiveError)) throw thrown
         logger.debug(
           { shard, why: messageOf(thrown) },
           'Cannot determine yet where a replica continues after the loss of its log',

@@ -38,6 +38,10 @@ export class ReplicaDropper {
   async drop(shard: ShardId, removal: Removal): Promise<void> {
     const { membership, workers, hiveLog, logger } = this.#deps
     assert(mayDelete(membership, shard, removal), `a needed replica of shard ${shard} is deleted as ${removal.kind}`)
+    assert(
+      this.#local.of(shard).life.hasTag('moving'),
+      `the replica of shard ${shard} is deleted while it serves queries`,
+    )
 
     // The next copy reuses the blocks
     const keepsBlocks = removal.kind === 'replaced' || removal.kind === 'incomplete'

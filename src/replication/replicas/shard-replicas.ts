@@ -24,6 +24,7 @@ import { isGap } from '../../storage/shared/losses.ts'
 import { mayBeHandedBack, mayDelete } from './replica-removal.ts'
 import { sourcesOf, type Replica, type ShardReplicasDependencies, type Work } from './local-replicas.ts'
 import { ReplicaWork } from './replica-work.ts'
+import { isFailedAssertion } from '../../../actors/membership/invariant-monitor.ts'
 
 /** No replica begins to be copied or replaced while this many are being created, replaced or dropped. */
 const transfersAtOnceMax = 2
@@ -283,14 +284,15 @@ export class ShardReplicas {
 
   /** Starts the work of a state. After a failure, waits `slowRetryMs` before checking the table again. */
   #enter(shard: ShardId, state: Work): void {
-    const { workers, clock, logger } = this.#deps
+    const { membership, workers, clock, logger } = this.#deps
     const replica = this.#of(shard)
     if (this.isMoving(shard)) replica.moves++
     this.#work
       .run(shard, state)
       .catch(async (thrown: unknown) => {
         if (this.#stopped) return
-        if (state !== 'yielding')
+        if (isFailedAssertion(thrown)) membership.invariants.report(thrown)
+        else if (state !== 'yielding')
           logger.warn({ shard, err: messageOf(thrown) }, 'Cannot create or drop a replica of a shard now: retrying')
         await clock.sleep(slowRetryMs)
       })

@@ -4,7 +4,7 @@ import type { NodeMembership } from '../../../actors/membership/node-membership.
 import { goneOf } from '../../../cluster/placement/later-logs.ts'
 import type { ClusterNode, ClusterTable } from '../../../protocols/bus/cluster-table.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
-import type { MetricFamily } from '../../base/metrics.ts'
+import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
 import { unavailableShards, underReplicatedShards } from './hive-status.ts'
 import { slowNodes } from './impaired-nodes.ts'
 
@@ -60,6 +60,12 @@ export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
       [[[], goneOf(table)?.records ?? 0]],
     ),
     gauge('shards_with_gone_records', 'Shards that have permanently lost records.', [[[], goneOf(table)?.shards ?? 0]]),
+    singleMetric(
+      'counter',
+      'promhive_cluster_failed_invariants_total',
+      'Failures of internal checks of the hive on this node. Each is a bug, which the log describes.',
+      membership.invariants.failures,
+    ),
     gauge('table_revision', 'Revision of the hive’s table that this node uses.', [[[], table.revision]]),
     gauge('cut_off', 'Whether this node has no contact to the hive, or to its logs.', [[[], isApart ? 1 : 0]]),
     gauge(

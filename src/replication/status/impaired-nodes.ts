@@ -6,6 +6,7 @@ import type { ClusterNodeStatus } from '../../../protocols/http/cluster-response
 export function nodeWarnings(membership: NodeMembership, nodes: readonly ClusterNodeStatus[]): string[] {
   const live = nodes.filter(({ alive }) => alive)
   return [
+    ...membership.invariants.warnings,
     ...slowNodes(membership).map(slowNodeText),
     ...live.filter(({ number }) => membership.fullNodes.has(number)).map(fullNodeText),
     ...live.filter(({ number }) => membership.backloggedNodes.has(number)).map(backloggedNodeText),

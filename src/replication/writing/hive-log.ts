@@ -31,6 +31,7 @@ export type HiveLogDependencies = Readonly<{
   received: ReceivedRecords
   clock: Clock
   logger: Logger
+  invariants: ShardWriterDependencies['invariants']
 }>
 
 type ShardState = {
@@ -74,6 +75,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
       spoolSplit,
       series,
       clock,
+      invariants: deps.invariants,
       announcer: () => this.#announcer,
       alias: () => this.#alias,
     }

@@ -35,6 +35,7 @@ import type { LogStatus } from './log-status.ts'
 import { RecentRecords, type SentRecord } from './recent-records.ts'
 import { UnackedRecords } from './unacked-records.ts'
 import { spoolAfterMs, unackedMs } from '../../../actors/membership/timers.ts'
+import type { InvariantMonitor } from '../../../actors/membership/invariant-monitor.ts'
 
 /** The first wait before an append is repeated. The wait doubles until the record is spooled. */
 const firstRetryMs = 50
@@ -66,6 +67,7 @@ export type ShardWriterDependencies = Readonly<{
   /** Stores the announcements that spooled records need, so that a later run can repeat them. */
   series: SpooledSeries
   clock: Clock
+  invariants: Pick<InvariantMonitor, 'check'>
   /** Null until the appender exists. The spool sends the records of earlier runs before that. */
   announcer: () => Announcer | null
   /** The publisher id under which a superseded process sends its own records (fenced-exit.ts); otherwise null. */
@@ -87,7 +89,7 @@ export class ShardWriter {
   readonly #shard: ShardId
   readonly #deps: ShardWriterDependencies
   /** An ack moves records from here to `#recent`. */
-  readonly #unacked = new UnackedRecords((record) => this.#recent.add(record, this.#deps.clock.monotonicMs()))
+  readonly #unacked: UnackedRecords
   #recent = new RecentRecords()
   #logStart: Offset | null = null
   #written: Offset = 0
@@ -105,6 +107,7 @@ export class ShardWriter {
   constructor(shard: ShardId, deps: ShardWriterDependencies) {
     this.#shard = shard
     this.#deps = deps
+    this.#unacked = new UnackedRecords((record) => this.#recent.add(record, deps.clock.monotonicMs()), deps.invariants)
   }
 
   /** The first offset of the shard's current log; null until this node has followed the split that adds the shard. */
@@ -203,10 +206,10 @@ export class ShardWriter {
 
   /** Handles an ack: a replica has applied this node's records up to `offset`. */
   ack(offset: Offset): void {
-    assert(
-      !this.#deps.spoolSplit.isCopyingFrom(this.#shard),
-      'an ack would discard records that a new shard still needs',
-    )
+    const { spoolSplit, invariants } = this.#deps
+    const mayDiscard = !spoolSplit.isCopyingFrom(this.#shard)
+    if (!invariants.check(mayDiscard, 'an ack would discard records that a new shard still needs')) return
+
     this.#unacked.ack(offset)
     this.#deps.spool.applied(this.#shard, offset)
   }

@@ -8,10 +8,10 @@
 //
 // Invariant: the records are in the order of their sequences. A replica drops a record that arrives after a later one.
 // Invariant: a record that an ack covers stays only while it is being spooled.
-import { assert } from '../../base/assert.ts'
 import type { Offset } from '../../model/ids.ts'
 import type { HintedRecord } from '../../storage/shared/operations.ts'
 import type { SentRecord } from './recent-records.ts'
+import type { InvariantMonitor } from '../../../actors/membership/invariant-monitor.ts'
 
 export type UnackedRecord = {
   readonly record: HintedRecord
@@ -24,10 +24,12 @@ export type UnackedRecord = {
 export class UnackedRecords {
   #records: UnackedRecord[] = []
   #ackedTo: Offset = 0
+  readonly #invariants: Pick<InvariantMonitor, 'check'>
   readonly #onAcked: (record: SentRecord) => void
 
   /** @param onAcked gets each record that an ack removes. */
-  constructor(onAcked: (record: SentRecord) => void) {
+  constructor(onAcked: (record: SentRecord) => void, invariants: Pick<InvariantMonitor, 'check'>) {
+    this.#invariants = invariants
     this.#onAcked = onAcked
   }
 
@@ -108,7 +110,7 @@ export class UnackedRecords {
   /** Removes the records that the spool has taken. The others stay in memory. */
   endSpooling(records: readonly UnackedRecord[], spooled: ReadonlySet<UnackedRecord>): void {
     for (const unacked of records) {
-      assert(unacked.isSpooling, 'a record has been spooled twice')
+      this.#invariants.check(unacked.isSpooling, 'a record has been spooled twice')
       unacked.isSpooling = false
     }
     this.#records = this.#records.filter((unacked) => !spooled.has(unacked))
@@ -124,7 +126,7 @@ export class UnackedRecords {
     let end = 0
     for (const unacked of this.#records) {
       const { record, state, sentMs, isSpooling } = unacked
-      assert(
+      this.#invariants.check(
         record.sequence <= (this.#records[end + 1]?.record.sequence ?? Infinity),
         'unacked records are out of order',
       )

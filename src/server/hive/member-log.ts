@@ -64,6 +64,7 @@ export async function openMemberLog(
     received,
     clock,
     logger,
+    invariants: membership.invariants,
   })
 
   const failed = logChecks.find((result) => result.status === 'rejected')

@@ -12,6 +12,15 @@ import { HiveLog } from '../../../src/replication/writing/hive-log.ts'
 import { LogStatus } from '../../../src/replication/writing/log-status.ts'
 import { ReceivedRecords } from '../../../src/replication/writing/received-records.ts'
 import { OpenSeries } from '../../../src/storage/main/open-series.ts'
+import { assert } from '../../../src/base/assert.ts'
+
+/** Fails the test where a node would only report the bug. */
+export const strictInvariants = {
+  check(condition, why) {
+    assert(condition, why)
+    return true
+  },
+}
 
 export async function openHiveLog({
   log,
@@ -49,6 +58,7 @@ export async function openHiveLog({
     received,
     clock,
     logger,
+    invariants: strictInvariants,
   })
   const openSeries = []
   const announcer = {

@@ -1,10 +1,14 @@
 import { expect, it } from 'vitest'
 import { UnackedRecords } from '../../../src/replication/writing/unacked-records.ts'
+import { strictInvariants } from '../../support/hive/writer.ts'
 
 const sent = (sequence, offset = sequence, sentMs = 0) => ({ record: { publisher: 1, sequence }, offset, sentMs })
 function listOf(...sequences) {
   const acked = []
-  const list = new UnackedRecords(({ record, offset, sentMs }) => acked.push([record.sequence, offset, sentMs]))
+  const list = new UnackedRecords(
+    ({ record, offset, sentMs }) => acked.push([record.sequence, offset, sentMs]),
+    strictInvariants,
+  )
   for (const sequence of sequences) list.add(sent(sequence))
   return { list, acked, states: () => list.all.map(({ record, state }) => `${record.sequence} ${state.kind}`) }
 }
