@@ -27,14 +27,17 @@ const tieToleranceMs = 600_000
 /** How long a wrong clock stays in doubt when no node is left to compare it with. */
 const doubtMs = 24 * 3_600_000
 
-/** A lead is a wall time minus this node's monotonic time. */
-type Heard = Readonly<{ reading: ClockReading; atMs: number; leadsMs: readonly number[]; leadMs: number }>
+/**
+ * Another node's clock. A lead is a wall time minus this node's monotonic time, so it is constant while a clock runs
+ * evenly. `leadsMs` has those of the recent heartbeats, and `leadMs` that of the least delayed one.
+ */
+type PeerClock = Readonly<{ reading: ClockReading; atMs: number; leadsMs: readonly number[]; leadMs: number }>
 
 export class ClockCheck {
   readonly #clock: Clock
   readonly #own: NodeId
   readonly #startMs: number
-  readonly #heard = new Map<NodeId, Heard>()
+  readonly #heard = new Map<NodeId, PeerClock>()
   /**
    * How long this node's last heartbeat took to come back. Other nodes' heartbeats may be equally late, which would
    * make their clocks look slow.
@@ -60,9 +63,14 @@ export class ClockCheck {
   }
 
   hear(reading: ClockReading): void {
-    if (reading.number === this.#own) return void (this.#delayMs = Math.max(0, this.#clock.nowMs() - reading.wallMs))
+    if (reading.number === this.#own) {
+      this.#delayMs = Math.max(0, this.#clock.nowMs() - reading.wallMs)
+      return
+    }
+
     const atMs = this.#clock.monotonicMs()
     const before = this.#heard.get(reading.number)
+    // After a clock was set back, its earlier leads would hide the new, smaller ones.
     const isContinued = before !== undefined && reading.wallMs > before.reading.wallMs - toleranceMs
     const leadsMs = [...(isContinued ? before.leadsMs : []), reading.wallMs - atMs].slice(-heartbeatsKept)
     this.#heard.set(reading.number, { reading, atMs, leadsMs, leadMs: largest(leadsMs) })
@@ -73,7 +81,8 @@ export class ClockCheck {
     const nowMs = this.#clock.monotonicMs()
     const isWrong = this.problem !== null
     if (isWrong) this.#doubtedUntilMs = nowMs + doubtMs
-    else if (this.#witnesses.some(this.#agrees)) this.#doubtedUntilMs = -Infinity
+    else if (this.#liveClocks.some(this.#agrees)) this.#doubtedUntilMs = -Infinity
+
     if (this.#hasJumped || this.isDoubted) this.#trustedSinceMs = nowMs
     this.#lastLeadMs = this.#leadMs
     return {
@@ -90,22 +99,24 @@ export class ClockCheck {
     return heard === undefined || heard.leadsMs.length < skewHeartbeatsMin ? 0 : heard.leadMs - this.#leadMs
   }
 
-  get #witnesses(): Heard[] {
+  get #liveClocks(): PeerClock[] {
     const nowMs = this.#clock.monotonicMs()
     return [...this.#heard.values()].filter(({ atMs }) => nowMs - atMs <= unresponsiveMs)
   }
 
-  readonly #agrees = ({ leadMs }: Heard): boolean => {
+  readonly #agrees = ({ leadMs }: PeerClock): boolean => {
     const skewMs = leadMs - this.#leadMs
     return skewMs <= toleranceMs && skewMs >= -toleranceMs - this.#delayMs
   }
 
   /** Describes the error of this node's clock; null unless the clock is known to be wrong. */
   get problem(): string | null {
-    const { agreeing = [], others = [] } = Object.groupBy(this.#witnesses, (one) =>
+    const { agreeing = [], others = [] } = Object.groupBy(this.#liveClocks, (one) =>
       this.#agrees(one) ? 'agreeing' : 'others',
     )
-    const trustOf = (group: readonly Heard[]): number => largest(group.map(({ reading }) => reading.trustedMs))
+    const trustOf = (group: readonly PeerClock[]): number => largest(group.map(({ reading }) => reading.trustedMs))
+
+    // Each group of other clocks that agree among themselves may outvote this node's group.
     for (const { leadMs } of others) {
       const group = others.filter((one) => Math.abs(one.leadMs - leadMs) < toleranceMs)
       const skewMs = Math.abs(leadMs - this.#leadMs)
@@ -114,7 +125,10 @@ export class ClockCheck {
         this.#hasJumped ? 0 : this.#clock.monotonicMs() - this.#trustedSinceMs,
       )
       const winsTie = skewMs > tieToleranceMs && trustOf(group) > ownTrustMs
-      if (group.length + Number(winsTie) <= agreeing.length + 1) continue
+      const ownVotes = agreeing.length + 1
+      const isOutvoted = group.length > ownVotes || (group.length === ownVotes && winsTie)
+      if (!isOutvoted) continue
+
       const direction = leadMs > this.#leadMs ? 'behind' : 'ahead of'
       return `the clock of this node is ${printDuration(Math.round(skewMs / 1000) * 1000)} ${direction} the hive`
     }

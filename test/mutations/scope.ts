@@ -22,7 +22,7 @@ const decidingFiles = [
   'cluster/placement/*.ts',
   'protocols/bus/table-invariants.ts',
   'src/replication/{writing,spooling}/*.ts',
-  'src/replication/replicas/{hand-over,log-changes,lost-deletions,local-replicas,replica-dropper,replica-work,shard-replicas}.ts',
+  'src/replication/replicas/{hand-over,log-changes,lost-deletions,local-replicas,replica-dropper,replica-reports,replica-work,shard-replicas}.ts',
   'src/retention/*.ts',
   'src/ruler/rule-store.ts',
   'src/storage/main/{ack-tracker,log-feeder,record-sender,trim-log}.ts',

@@ -211,6 +211,7 @@ export class PeerResponder {
     const { own, workers, clock } = this.#deps
     const operation = peerOperations.get(request.operation)
     if (operation === undefined) throw new PromhiveError('BAD_REQUEST', `no node answers ${request.operation}`)
+
     const { isOfRule, arrivedMs } = request.query ?? { isOfRule: false, arrivedMs: clock.nowMs() }
     const priority = isOfRule ? priorities.rule : priorities.client
     const demand = {
@@ -221,11 +222,13 @@ export class PeerResponder {
       advice: 'select fewer series, use a larger step or a shorter range',
     }
     const options = { ...request, isLastAttempt: request.isPatient }
+
     return workers.queryMemory.run(demand, async (reservation) => {
       // After `handOver`, the workers' memory no longer counts, because the responses are reserved again below
       const responses = await reservation.handOver(() =>
         own.request(operation, questionOf(request), options, reservation),
       )
+
       // Reserve three times the size: for the responses, for their encoded message, and for the buffers that the
       // encoder outgrows.
       const bytes = copiedBytes(responses)
@@ -244,6 +247,7 @@ export class PeerResponder {
     const { workers, replicas } = this.#deps
     if (!replicas.isInUse(shard))
       throw new PromhiveError('UNAVAILABLE', `cannot copy shard ${shard}: it is not here`, { shard })
+
     const until = workers.receivedTo(shard)
     return {
       ...(await this.#newTransfer((directory) =>
@@ -263,6 +267,7 @@ export class PeerResponder {
       throw new PromhiveError('UNAVAILABLE', `${recordsSpooled()} records of this node wait for the NATS servers`)
     // An empty transfer gets no directory, because the disk may be full
     if (shards.length === 0) return Promise.resolve({ copy: '', files: [] })
+
     return this.#newTransfer(async (directory) => {
       const about = { shards, total, offsets: shards.map(() => 0), isLookedUp: true, isLastAttempt: false }
       await own.request(operations.writeWindow, { directory, startMs, endMs }, about)
@@ -335,6 +340,7 @@ export class PeerResponder {
     if (transfer === undefined || !transfer.names.has(name))
       throw new PromhiveError('NOT_FOUND', `the transfer has no file ${name}`, { copy: transferId })
     transfer.usedMs = Math.max(transfer.usedMs, clock.monotonicMs())
+
     const file = disk.open(`${transfer.directory}/${name}`, 'read')
     try {
       const bytes = new Uint8Array(Math.min(bytesMax, file.size() - position))

@@ -72,6 +72,7 @@ export class Peers {
     const peer = nodeOf(table, node)
     if (peer === undefined)
       throw new PromhiveError('UNAVAILABLE', `cannot send a request to node ${node}: the hive does not know it`)
+
     const stop = new Cancel()
     const cancel = (): void => stop.cancel()
     signal?.addEventListener('abort', cancel, { once: true })
@@ -79,11 +80,14 @@ export class Peers {
     const unwatch = membership.onChange(() => {
       if (wasAlive && !membership.isAlive(node)) cancel()
     })
+
+    // The response counts against the memory of its query, and the peer ranks the query as this node does.
     const reservation = reservationOf(signal)
     const into = reservation === null ? undefined : new ReservedBody(reservation, expansionOf(request))
     const rank = reservation?.rank
     const query = rank && { isOfRule: rank.priority === priorities.rule, arrivedMs: rank.arrivedMs }
     const sent = request.kind === 'ask' && query !== undefined ? { ...request, query } : request
+
     const send = (remainingMs: number): Promise<HttpResponse> => this.#send(peer, sent, remainingMs, stop, into)
     let response: HttpResponse
     try {
@@ -95,6 +99,7 @@ export class Peers {
       signal?.removeEventListener('abort', cancel)
       unwatch()
     }
+
     into?.checkComplete()
     if (response.status === 200) return currentResponse(node, request, decodePeerMessage(response.body))
     if (response.status === 500) {

@@ -117,7 +117,6 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   lacks(spooled: readonly SpooledId[]): Promise<number[]> {
-    // A hint request without records only checks for the records in `after`
     return addHints(this.#deps.workers, missingRecordsRequest(spooled))
   }
 
@@ -128,20 +127,18 @@ export class ReplicaResponder implements OwnReplicas {
   progress(): ShardProgress | null {
     const { membership, replicas, workers, hiveLog } = this.#deps
     const { table, number, isPartitioned, fence } = membership
+    if (isPartitioned || fence !== null) return null
+
     // Offsets do not describe all writes while some exist only as hints, or while a shard splits
     const shards = [...table.rows.keys()]
-    if (
-      isPartitioned ||
-      fence !== null ||
-      shards.some((shard) => hiveLog.writer(shard).hasHints || replicas.isSplitting(shard))
-    )
-      return null
+    if (shards.some((shard) => hiveLog.writer(shard).hasHints || replicas.isSplitting(shard))) return null
 
     const isSteady = (shard: ShardId): boolean =>
       replicas.isInUse(shard) && !replicas.isMoving(shard) && workers.isFollowing(shard)
     const led = shards.filter(
       (shard) => table.rows[shard]!.ready[0] === number && isSteady(shard) && !this.#mayLackAckedRecords(shard),
     )
+
     const offsets = shards.map((shard) => this.written(shard))
     // A restarted worker may still be replaying records that were already acknowledged, so the known end of the log
     // counts too
@@ -158,7 +155,7 @@ export class ReplicaResponder implements OwnReplicas {
         : await this.prepare(about, isolationOf(operation, request) ?? [])
 
     // A loss is a time range in which a replica may lack samples. Unless the caller has accepted the loss, the read
-    // fails, so that the caller can try another replica
+    // fails, so that the caller can try another replica.
     // The caller expects gaps in a replica that is not in-sync, and an upload must not wait for samples that are gone
     const acceptsGaps = about.isPartial === true || operation.name === operations.writeWindow.name
     const isAccepted = (loss: Loss): boolean =>
@@ -203,16 +200,7 @@ export class ReplicaResponder implements OwnReplicas {
     // `offsets` already cover all acked records.
     const needed = await Promise.all(
       shards.map(async (shard, i) => {
-        const { ready, partial = [] } = membership.table.rows[shard] ?? { ready: [] as number[] }
-        const isListed = ready.includes(membership.number) || (isPartial && partial.includes(membership.number))
-        if (!isListed || !replicas.isInUse(shard) || replicas.isMoving(shard))
-          throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no in-sync replica`, {
-            shard,
-          })
-        // The log was lost, and this node has yet to find where the replica continues. Other nodes may already write to
-        // a new log.
-        if (!isLastAttempt && !workers.isFollowing(shard))
-          throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: NATS has lost its log`, { shard })
+        this.#checkReadable(shard, isPartial, isLastAttempt)
 
         const end = log.end(shard)
         const isBehind = !isLastAttempt && end - received[i]! > behindMax
@@ -247,6 +235,22 @@ export class ReplicaResponder implements OwnReplicas {
       }
     }
     return { shards, verify }
+  }
+
+  /** Throws UNAVAILABLE unless this node may answer for a shard. */
+  #checkReadable(shard: ShardId, isPartial: boolean, isLastAttempt: boolean): void {
+    const { replicas, workers, membership } = this.#deps
+    const { ready, partial = [] } = membership.table.rows[shard] ?? { ready: [] as number[] }
+    const isListed = ready.includes(membership.number) || (isPartial && partial.includes(membership.number))
+    if (!isListed || !replicas.isInUse(shard) || replicas.isMoving(shard))
+      throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no in-sync replica`, {
+        shard,
+      })
+
+    // The log was lost, and this node has yet to find where the replica continues. Other nodes may already write to
+    // a new log.
+    if (!isLastAttempt && !workers.isFollowing(shard))
+      throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: NATS has lost its log`, { shard })
   }
 
   /** Like `prepare`, for replicas that cannot catch up. They stay readable while their replacement is downloaded. */
@@ -323,6 +327,7 @@ export class ReplicaResponder implements OwnReplicas {
       isSure: false,
     }
     if (isPartitioned) return knownHere
+
     const confirm = async (): Promise<typeof knownHere> => {
       const end = await hiveLog.status.endOf(shard)
       // NATS reports a lost log as short or empty, and this node may have no replica that would notice the loss. So
@@ -333,6 +338,7 @@ export class ReplicaResponder implements OwnReplicas {
         (end > 0 || (await log.isThere(shard)))
       return isIntact && workers.isFollowing(shard) ? { end, isSure: true } : knownHere
     }
+
     const confirmed = confirm().catch(() => knownHere)
     return Promise.race([confirmed, clock.sleep(replyMs).then(() => knownHere)])
   }

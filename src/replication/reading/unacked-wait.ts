@@ -9,6 +9,7 @@ import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { ShardId } from '../../model/ids.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Isolation } from '../../storage/shared/isolation.ts'
+import { logSequenceOf } from '../writing/shard-writer.ts'
 
 const waitMsMax = 2_000
 const pollMs = 50
@@ -17,12 +18,6 @@ const pollMs = 50
  * this node.
  */
 const skipMs = 30_000
-
-/**
- * An isolation has the appender's sequences, but replicas know those of the log. The log's are doubled, which leaves
- * the odd numbers for the spooled copies of records (shard-writer.ts).
- */
-const sequenceInLog = (appenderSequence: number): number => 2 * appenderSequence
 
 export class UnackedWait {
   readonly #clock: Clock
@@ -37,8 +32,9 @@ export class UnackedWait {
 
   async wait(isolation: Isolation, shards: readonly ShardId[]): Promise<void> {
     const waits = isolation.flatMap(({ publisher, unacked = [] }) => {
+      // An isolation has the appender's sequences, but replicas know those of the log.
       const records = unacked.flatMap(([shard, sequence]) =>
-        shards.includes(shard) ? { shard, publisher, sequence: sequenceInLog(sequence) } : [],
+        shards.includes(shard) ? { shard, publisher, sequence: logSequenceOf(sequence) } : [],
       )
       return records.length === 0 ? [] : this.#waitFor(publisher, records)
     })

@@ -69,40 +69,56 @@ export class BlockOrigins {
    * progress.
    */
   #scan(scansMin: number): boolean {
-    const { disk, logger, dataDirectory, hive } = this.#deps
-    const checked = this.#checked
-    const found = this.#found
-    const stats = (directory: string): unknown[] =>
-      disk.list(directory).map((name) => disk.stat(`${directory}/${name}`))
-    let hasConverted = false
+    const { disk, dataDirectory } = this.#deps
+    const checkedBefore = this.#checked
+    const foundBefore = this.#found
     this.#checked = new Map()
     this.#found = new Map()
+
+    let hasConverted = false
     for (const name of unlessUnreadable(() => blockNames(disk, dataDirectory)) ?? []) {
-      const path = `${dataDirectory}/${name}`
-      const files = unlessUnreadable(() => {
-        const version = JSON.stringify(disk.stat(`${path}/meta.json`))
-        if (checked.get(name) !== version && isOfOtherStorage(readMeta(disk, path), hive))
-          return JSON.stringify([stats(path), stats(`${path}/chunks`)])
-        this.#checked.set(name, version)
-        return null
-      })
+      const files = unlessUnreadable(() => this.#inspect(name, checkedBefore.get(name)))
       if (files === null) continue
-      const scans = found.get(name)?.files === files ? found.get(name)!.scans + 1 : 0
+
+      const before = foundBefore.get(name)
+      const scans = before?.files === files ? before.scans + 1 : 0
       this.#found.set(name, { files, scans })
-      if (scans >= scansMin)
-        try {
-          if (isDamaged(disk, path)) throw new Error('its files are incomplete or damaged')
-          logger.info(
-            { block: name, as: makeBlockForeign(disk, dataDirectory, name) },
-            'A block of another Promhive is imported',
-          )
-          hasConverted = true
-        } catch (thrown) {
-          if (scans === scansMin)
-            logger.error({ block: name, err: messageOf(thrown) }, 'Cannot import a block of another Promhive')
-        }
+      if (scans < scansMin) continue
+
+      const isConverted = this.#convert(name, scans === scansMin)
+      hasConverted ||= isConverted
     }
     return hasConverted
+  }
+
+  /** For a block of another storage, returns the sizes and times of its files. Notes any other block as checked. */
+  #inspect(name: string, checkedVersion: string | undefined): string | null {
+    const { disk, dataDirectory, hive } = this.#deps
+    const path = `${dataDirectory}/${name}`
+    const version = JSON.stringify(disk.stat(`${path}/meta.json`))
+    if (version === checkedVersion || !isOfOtherStorage(readMeta(disk, path), hive)) {
+      this.#checked.set(name, version)
+      return null
+    }
+
+    const stats = (directory: string): unknown[] =>
+      disk.list(directory).map((file) => disk.stat(`${directory}/${file}`))
+    return JSON.stringify([stats(path), stats(`${path}/chunks`)])
+  }
+
+  /** Returns whether the block has become a foreign one. Only the first failure is logged. */
+  #convert(name: string, isFirstAttempt: boolean): boolean {
+    const { disk, logger, dataDirectory } = this.#deps
+    try {
+      if (isDamaged(disk, `${dataDirectory}/${name}`)) throw new Error('its files are incomplete or damaged')
+      const newName = makeBlockForeign(disk, dataDirectory, name)
+      logger.info({ block: name, as: newName }, 'A block of another Promhive is imported')
+      return true
+    } catch (thrown) {
+      if (isFirstAttempt)
+        logger.error({ block: name, err: messageOf(thrown) }, 'Cannot import a block of another Promhive')
+      return false
+    }
   }
 
   /** The blocks whose conversion keeps failing. */

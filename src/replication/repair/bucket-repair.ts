@@ -1,6 +1,9 @@
 // Replaces damaged blocks by their samples in the bucket, on a single server and where no replica can
 // (docs/internals/repair.md). A bucket that covers a block's time range may still lack some of the block's samples.
 // Proving completeness needs the block's meta.json, so the proof is recorded while the block is intact.
+//
+// A loss is a time range in which a replica may lack samples; that of a damaged block has the block's ULID as its id. A
+// block's sources identify the uploads from which it was compacted.
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -60,20 +63,18 @@ export class BucketRepair {
 
   /** Makes the attempts that are due, or all attempts if `isUrgent`. A failure is logged, and its loss remains. */
   run(isUrgent: boolean): Promise<void> {
-    const { clock, logger, pull } = this.#deps
-    const warn = (block?: string) => (thrown: unknown) =>
-      void (
-        this.#isStopped || logger.warn({ block, err: messageOf(thrown) }, 'Cannot repair from the bucket now: retrying')
-      )
+    const { clock, pull } = this.#deps
     return this.#serial.run(async () => {
       if (this.#isStopped) return
-      await this.#recordUploads().catch(warn())
+      await this.#recordUploads().catch((thrown: unknown) => this.#warn(thrown))
+
       const damaged = this.#damaged()
       const firstMs = clock.monotonicMs() + (pull === null ? 0 : replicaFirstMs)
       this.#dueMs = new Map(damaged.map(({ ulid }) => [ulid, this.#dueMs.get(ulid) ?? firstMs]))
+
       for (const block of damaged) {
         if (this.#isStopped || (!isUrgent && clock.monotonicMs() < this.#dueMs.get(block.ulid)!)) continue
-        const outcome = await this.#repair(block).catch(warn(block.ulid))
+        const outcome = await this.#repair(block).catch((thrown: unknown) => this.#warn(thrown, block.ulid))
         this.#dueMs.set(block.ulid, outcome === 'incomplete' ? Infinity : clock.monotonicMs() + attemptEveryMs)
       }
     })
@@ -81,6 +82,11 @@ export class BucketRepair {
 
   stop(): void {
     this.#isStopped = true
+  }
+
+  #warn(thrown: unknown, block?: string): void {
+    if (this.#isStopped) return
+    this.#deps.logger.warn({ block, err: messageOf(thrown) }, 'Cannot repair from the bucket now: retrying')
   }
 
   #lossesOf(ulid: string): Loss[] {
@@ -91,17 +97,20 @@ export class BucketRepair {
     return this.#deps.state.uploaded.filter(({ ulid }) => this.#lossesOf(ulid).length > 0)
   }
 
+  /** Records the proof for each block that is newly in the bucket, and drops the proofs of blocks that are gone. */
   async #recordUploads(): Promise<void> {
     const { workers, state, status, uploaded } = this.#deps
     const deletions = state.deletions.length
     const metas = (await workers.requestAll(operations.blocks, null)).flat() as WrittenMeta[]
     const needed = new Set([...metas.map(({ ulid }) => ulid), ...workers.losses.all.map(({ id }) => id)])
     const known = new Set(state.uploaded.map(({ ulid }) => ulid))
+
     // The record of a compacted block stays until the new block has inherited its sources
     const unrecorded = metas.filter(({ ulid }) => !known.has(ulid)).map(rangeOf)
     const kept = state.uploaded.filter(
       ({ ulid, ranges }) => needed.has(ulid) || ranges.some((range) => touches(unrecorded, range)),
     )
+
     const inBucket = union(status().ownBlocks.map(rangeOf))
     const added = uploaded(metas.map((meta) => ({ ...meta, shard: meta.promhive ?? null })))
       .filter(({ ulid }) => !known.has(ulid))
@@ -119,9 +128,11 @@ export class BucketRepair {
         samples: (meta.stats.numTombstones ?? 0) > 0 ? null : (meta.stats.numSamples ?? null),
         deletions,
       }))
+
     if (added.length > 0 || kept.length < state.uploaded.length) state.noteUploaded([...kept, ...added])
   }
 
+  /** The sources that the bucket has in a time range, or had when earlier blocks were recorded. */
   #sourcesEver(range: TimeRange): number[] {
     const { state, status } = this.#deps
     const present = rawBlocks(status().ownBlocks).filter((block) => touches([rangeOf(block)], range))
@@ -136,14 +147,18 @@ export class BucketRepair {
     await client.call('list', null)
     const [loss] = this.#lossesOf(id)
     if (loss === undefined) return 'done'
+
     const span = { startMs: ranges[0]!.startMs, endMs: ranges.at(-1)!.endMs }
     let samples = 0
-    for (const shard of block.shard === null ? Array.from({ length: firstShards }, (_, i) => i) : [block.shard.shard]) {
+    // A foreign block has series of all shards.
+    const shards = block.shard === null ? Array.from({ length: firstShards }, (_, i) => i) : [block.shard.shard]
+    for (const shard of shards) {
       // A single server does not know the shard of a block without meta.json, so the loss may be noted for other shards
       if (pull === null)
         await workers.requestOwner(shard, repairOperations.addLoss, { shard, id, span, cause: loss.cause })
       samples += await this.#fill(shard, block, loss)
     }
+
     if (!this.#isComplete(block, samples)) {
       logger.warn(
         { block: id, range: printSpan(span) },
@@ -151,6 +166,7 @@ export class BucketRepair {
       )
       return 'incomplete'
     }
+
     // Ending the first loss sets the damaged block aside, so all shards must be filled before any loss ends
     for (const { shard } of this.#lossesOf(id))
       await workers.requestOwner(shard, repairOperations.install, { shard, id, path: null, rest: null })
@@ -166,11 +182,14 @@ export class BucketRepair {
    */
   #isComplete({ shard, ranges, hasGaps, sources = [], samples, deletions }: UploadedBlock, copied: number): boolean {
     const { state, status, workers, firstShards } = this.#deps
+    if (samples !== null && copied >= samples) return true
+
     const hasSplit = shard !== null && workers.modulusOf(shard.shard) !== Math.max(firstShards, shard.generation)
     const hasDeleted = state.deletions.slice(deletions).some((deletion) => touches(ranges, deletion))
     const present = new Set(rawBlocks(status().ownBlocks).flatMap((block) => [...block.sources]))
     const hasAllBlocks = !hasGaps && sources.every((source) => present.has(source))
-    return (samples !== null && copied >= samples) || (hasAllBlocks && (samples === null || hasSplit || hasDeleted))
+    const isCountUnreliable = samples === null || hasSplit || hasDeleted
+    return isCountUnreliable && hasAllBlocks
   }
 
   /** Returns the number of copied samples. */
@@ -179,6 +198,7 @@ export class BucketRepair {
     const { deletions, target } = state
     const modulus = workers.modulusOf(shard)
     if (modulus === null) throw new PromhiveError('UNAVAILABLE', `shard ${shard} is splitting or moving`)
+
     makeDurableDirectory(disk, directory)
     try {
       await client.call('extract', {

@@ -51,14 +51,11 @@ export class MeasuredSizes {
    */
   async measure(blocks: readonly ForeignBlock[]): Promise<void> {
     const { membership, workers, clock, logger, limitBytes } = this.#deps
+    if (limitBytes() === 0 || this.#isBusy || clock.monotonicMs() < this.#dueMs) return
+
     const ids = new Map(blocks.map((block) => [this.#idOf(block), block.key]))
-    if (
-      limitBytes() === 0 ||
-      this.#isBusy ||
-      clock.monotonicMs() < this.#dueMs ||
-      ids.keys().every((id) => this.#sizes.has(id))
-    )
-      return
+    if (ids.keys().every((id) => this.#sizes.has(id))) return
+
     this.#isBusy = true
     try {
       const shards = membership.table.rows.length

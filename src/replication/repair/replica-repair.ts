@@ -2,9 +2,13 @@
 // in this order:
 //
 //   scrub ─▶ fetch the samples of each loss from another node ─▶ compare with the other replicas ─▶ list it as verified in the table
+//
+// A scrub checks all checksums. A loss is a time range in which a replica may lack samples: through damage, through
+// missed records (a gap), or because it has yet to import them from a foreign block, which has series of all shards.
+// `movesOf` counts how often a replica was replaced, so a change shows that earlier findings no longer apply.
 import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ExtractResponse } from '../../../protocols/bus/peer-message.ts'
-import type { ExtractRequest, Loss, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
+import type { ExtractRequest, ForeignBlock, Loss, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { largest, smallest } from '../../base/extremes.ts'
 import { Serial } from '../../base/serial.ts'
@@ -35,6 +39,10 @@ export type ReplicaRepairDependencies = BlockImportsDependencies &
     dataDirectory: string
   }>
 
+/** A node that may have the samples of a loss: in a foreign block, or else in its replica. */
+type Source = Readonly<{ node: NodeId; block: ForeignBlock | null }>
+
+/** The state of verifying and repairing one replica. */
 class Progress {
   readonly serial = new Serial()
   isBusy = false
@@ -136,20 +144,23 @@ export class ReplicaRepair {
     if (membership.fence !== null) return
     void this.#pollImports()
     if (membership.isPartitioned) return
+
     membership.table.rows.forEach(({ verified }, shard) => {
       const progress = this.#of(shard)
       if (verified === undefined) progress.isScrubbed = false
       if (progress.isBusy || !this.#isInSync(shard)) return
+
       const losses = this.#lossesOf(shard).map(({ id }) => `${id} ${this.imports.holders(id).length}`)
-      const isAsked = verified?.includes(membership.number) === false
+      const isVerificationDue = verified?.includes(membership.number) === false
       const inputs = JSON.stringify([
         losses,
-        isAsked,
+        isVerificationDue,
         losses.length > 0 && membership.table.revision,
         replicas.movesOf(shard),
         this.#othersOf(shard).sort((a, b) => a - b),
       ])
       if (inputs === progress.inputs && clock.monotonicMs() < progress.dueMs) return
+
       if (inputs !== progress.inputs) progress.attempts = 0
       progress.inputs = inputs
       void this.#attempt(shard, progress)
@@ -179,10 +190,10 @@ export class ReplicaRepair {
         'Cannot verify or repair a replica now: retrying',
       )
     }
+
     progress.attempts = isDone ? 0 : progress.attempts + 1
-    progress.dueMs =
-      clock.monotonicMs() +
-      (isDone ? compareEveryMs : doubledWaitMs({ firstMs: pollEveryMs / 4, maxMs: retryMsMax }, progress.attempts))
+    const backOffMs = doubledWaitMs({ firstMs: pollEveryMs / 4, maxMs: retryMsMax }, progress.attempts)
+    progress.dueMs = clock.monotonicMs() + (isDone ? compareEveryMs : backOffMs)
     progress.isBusy = false
   }
 
@@ -190,17 +201,20 @@ export class ReplicaRepair {
     const { membership, workers, replicas } = this.#deps
     const progress = this.#of(shard)
     const moves = replicas.movesOf(shard)
-    const isAsked = membership.table.rows[shard]!.verified !== undefined
-    if (progress.scrubbedMoves !== moves || (isAsked && !progress.isScrubbed)) {
+    const isVerificationDue = membership.table.rows[shard]!.verified !== undefined
+    if (progress.scrubbedMoves !== moves || (isVerificationDue && !progress.isScrubbed)) {
       await workers.requestOwner(shard, repairOperations.scrub, { shard })
       if (progress.scrubbedMoves !== moves) progress.exhausted.clear()
       progress.scrubbedMoves = moves
-      progress.isScrubbed = isAsked
+      progress.isScrubbed = isVerificationDue
     }
-    if (!(await this.#isComplete(shard))) await this.#list(shard, false)
+
+    if (!(await this.#isComplete(shard))) await this.#markVerified(shard, false)
     await this.#repair(shard)
     for (const node of this.#othersOf(shard)) await this.#compare(shard, node)
-    await this.#list(shard, (await this.#isComplete(shard)) && progress.isScrubbed && replicas.movesOf(shard) === moves)
+
+    const isVerified = (await this.#isComplete(shard)) && progress.isScrubbed && replicas.movesOf(shard) === moves
+    await this.#markVerified(shard, isVerified)
   }
 
   /** An import that waits for room must not keep shards from moving. Its samples are safe in the foreign block. */
@@ -216,6 +230,7 @@ export class ReplicaRepair {
     const moves = replicas.movesOf(shard)
     for await (const { span, own, other } of this.#comparison.lacks(shard, node)) {
       if (replicas.movesOf(shard) !== moves) return
+
       const cause = `it has ${own} samples where ${nodeOf(membership.table, node)!.name} has ${other}`
       logger.error({ shard, range: printSpan(span), cause }, 'A replica lacks samples that another one has')
       await workers.requestOwner(shard, repairOperations.addLoss, { shard, span, cause })
@@ -227,7 +242,7 @@ export class ReplicaRepair {
    * Records in the table whether the replica is verified, if the planner is waiting to remove another replica of the
    * shard.
    */
-  async #list(shard: ShardId, isVerified: boolean): Promise<void> {
+  async #markVerified(shard: ShardId, isVerified: boolean): Promise<void> {
     const { membership } = this.#deps
     const { number } = membership
     const step = ({ verified, ...row }: TableRow): TableRow | null => {
@@ -242,33 +257,44 @@ export class ReplicaRepair {
     const { exhausted, refusedBytes } = this.#of(shard)
     let failure: unknown = null
     let diskWait: string | null = null
+
     for (const { id, isImport = false } of this.#lossesOf(shard)) {
       const tried = exhausted.get(id) ?? new Set()
       exhausted.set(id, tried)
       const isFromBlock = isImport && !this.imports.isGone(id)
       if (isFromBlock && (await this.imports.awaitsRoom())) continue
-      for (const { node, block } of isFromBlock
+
+      const sources: readonly Source[] = isFromBlock
         ? this.imports.holders(id)
-        : this.#othersOf(shard).map((node) => ({ node, block: null }))) {
+        : this.#othersOf(shard).map((node) => ({ node, block: null }))
+      for (const source of sources) {
         const loss = this.#lossesOf(shard).find((one) => one.id === id)
         if (loss === undefined || !this.#isInSync(shard)) break
         try {
-          const state =
-            block ?? (await this.#comparison.summary(shard, node)).losses.filter((other) => overlaps(other, loss))
-          const isIntact = Array.isArray(state) ? state.length === 0 : !state.isDamaged
-          const source = JSON.stringify([node, state])
-          if (isIntact || !tried.has(source)) await this.#fillFrom(loss, node, block?.key)
-          tried.add(source)
+          await this.#trySource(loss, source, tried)
         } catch (thrown) {
           if (lacksRoom(thrown)) diskWait = thrown.message
           else failure = thrown
         }
       }
     }
+
+    // Forget the losses that have ended.
     for (const byLoss of [exhausted, refusedBytes])
       for (const id of byLoss.keys()) if (!this.#lossesOf(shard).some((loss) => loss.id === id)) byLoss.delete(id)
     this.#noteDiskWait(shard, diskWait)
     if (failure !== null) throw failure
+  }
+
+  /** A source that is incomplete itself is used only once, until its state changes. `tried` records such uses. */
+  async #trySource(loss: Loss, { node, block }: Source, tried: Set<string>): Promise<void> {
+    const allLosses = block === null ? (await this.#comparison.summary(loss.shard, node)).losses : []
+    const sourceLosses = allLosses.filter((other) => overlaps(other, loss))
+    const isIntact = sourceLosses.length === 0 && block?.isDamaged !== true
+
+    const state = JSON.stringify([node, block ?? sourceLosses])
+    if (isIntact || !tried.has(state)) await this.#fillFrom(loss, node, block?.key)
+    tried.add(state)
   }
 
   #noteDiskWait(shard: ShardId, why: string | null): void {
@@ -284,6 +310,7 @@ export class ReplicaRepair {
     const moves = replicas.movesOf(shard)
     const span = { startMs, endMs }
     const directory = `${this.#root}/${shard}`
+
     // Catch up with the log first. Otherwise older deletions in the log would apply to a block that arrived after them
     if (key !== undefined) await this.#comparison.summary(shard, membership.number)
     const about = { shard, total: membership.table.rows.length, offset: workers.appliedTo(shard) }
@@ -296,6 +323,7 @@ export class ReplicaRepair {
         directory,
       )
       if (replicas.movesOf(shard) !== moves || !this.#isInSync(shard)) return
+
       const [name] = blockNames(disk, directory)
       const rest = commonPart(span, lacking)
       await workers.requestOwner(shard, repairOperations.install, {
@@ -304,6 +332,7 @@ export class ReplicaRepair {
         path: name === undefined ? null : `${directory}/${name}`,
         rest,
       })
+
       const fields = { shard, from: nodeOf(membership.table, node)!.name, range: printSpan(rest ?? span) }
       if (rest !== null)
         logger.error(fields, 'A replica cannot be repaired completely, because the other copy is incomplete too')

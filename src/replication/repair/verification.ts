@@ -41,15 +41,18 @@ export class StorageVerification {
     const workers = this.#workers
     const { losses } = workers
     const accepted: string[] = []
+    // Damage that is already known counts as found by this run too.
     const foundBefore = losses.found - losses.all.filter(({ isImport }) => isImport !== true).length
     let error = ''
     this.#last = { isRunning: true, error, found: 0, accepted }
+
     try {
       await workers.requestAll(repairOperations.scrub, { shard: null })
       if (acceptsLosses && (await this.#repair?.imports.stopWaiting()))
         accepted.push('retention deletes the imported samples that do not fit')
       await this.#repair?.now()
       this.#bucketLosses = await this.#repairFromBucket()
+
       for (const loss of acceptsLosses ? losses.uncovered : []) {
         if (this.#repair?.isTemporary(loss) === true) continue
         await workers.requestOwner(loss.shard, repairOperations.acceptLoss, loss)
@@ -58,6 +61,7 @@ export class StorageVerification {
     } catch (thrown) {
       error = messageOf(thrown)
     }
+
     this.#last = { isRunning: false, error, found: losses.found - foundBefore + this.#bucketLosses.length, accepted }
   }
 }

@@ -162,6 +162,7 @@ async function append(
     const key = labelsKey(one.labels)
     let handle = known.get(key)
     if (handle === undefined) known.set(key, (handle = appender.open(one.labels)))
+
     const ranges = deleted(one.labels)
     for (let i = 0; i < one.times.length; i++) {
       const histogram = one.histograms?.[i] ?? null
@@ -177,6 +178,7 @@ async function append(
       }
     }
   }
+
   await appender.append({ length: at, handles, values, times, timeMs: 0, startTimes, histograms, lateMs })
 }
 

@@ -19,7 +19,6 @@ import type { Rng } from '../../base/rng.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
 import { goneBehind, withBase, withNewLog } from '../../../cluster/placement/later-logs.ts'
-import { isMarkedLost } from '../../../cluster/placement/lost-replicas.ts'
 import { withChild, withWantedShards } from '../../../cluster/placement/plan-splits.ts'
 import { firstModulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import {
@@ -32,17 +31,10 @@ import {
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { ReplicaPosition } from '../../storage/main/other-replicas.ts'
 import type { Peers } from '../peers/peers.ts'
-import {
-  absentPeerMs,
-  lostMs,
-  pollEveryMs,
-  replyMs,
-  takeOverMs,
-  viewDeadlineMs,
-} from '../../../actors/membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
-import { viewRequest } from '../peers/questions.ts'
+import { absentPeerMs, lostMs, pollEveryMs, replyMs, takeOverMs } from '../../../actors/membership/timers.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
 import { isFailedAssertion } from '../../../actors/membership/invariant-monitor.ts'
+import { owingNodes, requestReports, type ReplicaReports } from './replica-reports.ts'
 
 export type LogChangesDependencies = Readonly<{
   membership: Membership
@@ -85,28 +77,6 @@ export type LogChangesDependencies = Readonly<{
  * the table lacks the shard. `isOver`: see `continueLog`.
  */
 type Attempt = Readonly<{ polls: number; waitedMs: number; isOver: () => boolean }>
-/**
- * The position of another node's in-sync replica. `isBefore`: the table lists that node before this one, which breaks
- * ties.
- */
-type OtherPosition = ReplicaPosition & Readonly<{ isBefore: boolean }>
-/**
- * What the other nodes have reported about a shard.
- *
- *   positions        The positions of their in-sync replicas.
- *   offsets          By node: the last offset of its replica, in-sync or not.
- *   applied          The `discardedTo` of each node: replicas have applied that record, and its writer cannot resend
- *                    it.
- *   acked            By node, including this one: its `ackedTo`.
- *   isUnresponsive   A node with an in-sync replica did not respond, or has not opened the replica yet.
- */
-type Others = Readonly<{
-  positions: readonly OtherPosition[]
-  offsets: ReadonlyMap<number, number>
-  applied: readonly Offset[]
-  acked: ReadonlyMap<NodeId, Offset>
-  isUnresponsive: boolean
-}>
 
 /** A log counts as lost only after this many polls, because NATS may not know all its streams right after a start. */
 const pollsMin = 3
@@ -128,18 +98,21 @@ export class LogChanges {
    */
   async continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null> {
     const { membership, clock, logger } = this.#deps
+    const isListed = (): boolean => shard < membership.table.rows.length
+
     let sinceMs = clock.monotonicMs()
     for (let polls = 1; !this.#stopped && !isOver(); polls++) {
-      if (membership.isPartitioned || shard >= membership.table.rows.length) {
+      if (membership.isPartitioned || !isListed()) {
         polls = 0
         sinceMs = clock.monotonicMs()
       }
+
       try {
-        if (shard >= membership.table.rows.length) await this.#addShard(shard, replica, isOver)
-        const attempt = { polls, waitedMs: clock.monotonicMs() - sinceMs, isOver }
-        const next =
-          shard >= membership.table.rows.length || isOver() ? undefined : await this.#poll(shard, replica, attempt)
-        if (next !== undefined) return next
+        if (!isListed()) await this.#addShard(shard, replica, isOver)
+        if (isListed() && !isOver()) {
+          const next = await this.#poll(shard, replica, { polls, waitedMs: clock.monotonicMs() - sinceMs, isOver })
+          if (next !== 'undecided') return next
+        }
       } catch (thrown) {
         if (isFailedAssertion(thrown)) membership.invariants.report(thrown)
         else if (!(thrown instanceof PromhiveError)) throw thrown
@@ -148,8 +121,9 @@ export class LogChanges {
           'Cannot determine yet where a replica continues after the loss of its log',
         )
       }
+
       // Poll more often while the table lacks the child of a split, because writes to it are waiting.
-      await clock.sleep(shard >= membership.table.rows.length ? unlistedPollMs : pollEveryMs)
+      await clock.sleep(isListed() ? pollEveryMs : unlistedPollMs)
     }
     return null
   }
@@ -163,9 +137,11 @@ export class LogChanges {
     const step = (table: ClusterTable): Partial<ClusterTable> | null => {
       const { rows, split } = table
       if (isOver()) return null
+
       // The table does not know of this split, so NATS must have lost that change. Request the split again.
       if (shard > rows.length && (split?.to ?? 0) <= shard) return withWantedShards(table, firstModulusOf(shard))
       if (shard !== rows.length) return null
+
       const row = rows[parentOf(shard)]!
       const parent = this.#deps.parentOf(shard)
       const log = {
@@ -180,13 +156,14 @@ export class LogChanges {
         parent === 'split' && row.ready.includes(membership.number) && sharedUntil(row, replica) === replica.offset
       return isBase ? withChild(table, { ...log, base: replica.offset }) : null
     }
+
     if (membership.isPartitioned || step(membership.table) === null) return
     await membership.addShard(step)
     if (shard < membership.table.rows.length) logger.info({ shard: parentOf(shard), child: shard }, 'A shard has split')
   }
 
   /**
-   * One attempt of `continueLog`. Resolves with undefined if there is no decision yet. The cases, in order:
+   * One attempt of `continueLog`. The cases, in order:
    *
    *   - The replica ends at the base of a new log: it switches to that log.
    *   - Its log is still the current one, and intact: it stays in it.
@@ -198,58 +175,42 @@ export class LogChanges {
     shard: ShardId,
     replica: ReplicaPosition,
     { polls, waitedMs, isOver }: Attempt,
-  ): Promise<ReplicaPosition | null | undefined> {
+  ): Promise<ReplicaPosition | null | 'undecided'> {
     const { membership, clock, logger, save, renew } = this.#deps
     const row = membership.table.rows[shard]!
     const first = logOf(row)
     const base = row.logs?.at(-1)?.base
     if (endsAtBase(row, replica) && (await this.#mayBegin(shard, row))) return this.#begin(shard, first, isOver)
-    if (polls === 0) return undefined
-    const others = await this.#others(shard, row)
-    const isThere = await this.#isThere(
-      shard,
-      first,
-      first === replica.log ? [replica, ...others.positions] : others.positions,
-    )
+    if (polls === 0) return 'undecided'
+
+    const others = await requestReports(this.#deps, shard, row)
+    const positions = first === replica.log ? [replica, ...others.positions] : others.positions
+    const isIntact = await this.#isIntact(shard, first, positions)
     if (isOver()) return null
     // The responses may describe the new log of a later table, which looks like the old one if both are empty.
-    if (logOf(membership.table.rows[shard]!) !== first) return undefined
-    if (isThere && first === replica.log) return replica
+    if (logOf(membership.table.rows[shard]!) !== first) return 'undecided'
+
+    if (isIntact && first === replica.log) return replica
     // Another node has created the stream since `#mayBegin`, so the next poll switches to it.
-    if (isThere && endsAtBase(row, replica)) return undefined
-    if (polls < pollsMin) return undefined
-    if (isThere && others.positions.some((one) => one.log === first)) {
+    if (isIntact && endsAtBase(row, replica)) return 'undecided'
+
+    if (polls < pollsMin) return 'undecided'
+    if (isIntact && others.positions.some((one) => one.log === first)) {
       renew(shard)
       return null
     }
-    // Among the nodes with the most records, the first in the table starts the log.
-    const isBehind = others.positions.some(
-      ({ offset, isBefore }) => offset > replica.offset || (offset === replica.offset && isBefore),
-    )
-    const isWaiting = (others.isUnresponsive && waitedMs < absentPeerMs) || (isBehind && waitedMs < takeOverMs)
-    // If no in-sync replica responds for `lostMs`, a replica that is not in-sync, such as a learner's, may start the
-    // log. But a partial replica must not: in-sync replicas that return later would be dropped, and the older records
-    // that only they have would be lost.
-    const isPartial = row.partial?.includes(membership.number) === true
-    const isLeft =
-      row.ready.includes(membership.number) || (!isPartial && others.positions.length === 0 && waitedMs > lostMs)
-    if (isWaiting || !isLeft) return undefined
-    // Save the replica first, because the new log will not contain its records.
-    if (!(await save(shard)) && waitedMs < 2 * takeOverMs) return undefined
-    const gone = await this.#gone(shard, row, replica.offset, others, isThere ? (base ?? 0) : 0)
-    // Collect the nodes that may have records that this replica lacks. The table lists them as `owed`, and queries
-    // report a gap until they have appended their samples to the new log. They are unresponsive nodes, partial replicas
-    // that kept going while all in-sync ones were down, and nodes that have yet to drop a replica.
-    const hasMore = (node: NodeId): boolean =>
-      node !== membership.number && (others.offsets.get(node) ?? Infinity) > replica.offset
-    // A node that this replica has continued without has nothing more, unless it says so.
-    const inSync = row.ready.filter((node) => !isMarkedLost(row, node) || isMarkedLost(row, membership.number))
-    const replicas = [...inSync, ...(row.partial ?? []), ...others.offsets.keys()].filter(hasMore)
-    // Writers may have more records too, if the replicas crashed before they had all acked records on their disks.
-    const writers = [...others.acked].flatMap(([node, offset]) => (offset > replica.offset ? [node] : []))
-    const nodes = [...new Set([...replicas, ...writers])]
+
+    if (!this.#mayBecomeBase(row, replica, others, waitedMs)) return 'undecided'
+    // Save the replica first, because the new log will not contain its records. A full disk must not block forever.
+    const isSaved = await save(shard)
+    if (!isSaved && waitedMs < 2 * takeOverMs) return 'undecided'
+
+    const gone = await this.#gone(shard, row, replica.offset, others, isIntact ? (base ?? 0) : 0)
+    const nodes = owingNodes(row, membership.number, replica.offset, others)
     const owed = nodes.length > 0 ? { nodes, toMs: Math.round(clock.nowMs()) } : undefined
-    const isRebased = isThere && base !== undefined
+
+    // An intact log whose base is down only gets a new base.
+    const isRebased = isIntact && base !== undefined
     const next = {
       first: isRebased ? first : this.#nextLog(Math.max(replica.offset, first)),
       base: replica.offset,
@@ -264,11 +225,30 @@ export class LogChanges {
       { shard, behind: replica.offset },
       'NATS has lost the log of a shard: a new one begins after the records of this node',
     )
+
     // Queries cannot read the shard until a replica follows the new log, so this replica switches now instead of at its
     // next poll.
     const changed = membership.table.rows[shard]!
     const mayBegin = !isOver() && endsAtBase(changed, replica) && (await this.#mayBegin(shard, changed))
-    return mayBegin ? this.#begin(shard, logOf(changed), isOver) : undefined
+    return mayBegin ? this.#begin(shard, logOf(changed), isOver) : 'undecided'
+  }
+
+  /** Whether the shard should continue from this node's replica now, instead of waiting for a better one. */
+  #mayBecomeBase(row: TableRow, replica: ReplicaPosition, others: ReplicaReports, waitedMs: number): boolean {
+    const { number } = this.#deps.membership
+    if (others.isUnresponsive && waitedMs < absentPeerMs) return false
+
+    // Among the nodes with the most records, the first in the table starts the log.
+    const isBehind = others.positions.some(
+      ({ offset, isBefore }) => offset > replica.offset || (offset === replica.offset && isBefore),
+    )
+    if (isBehind && waitedMs < takeOverMs) return false
+    if (row.ready.includes(number)) return true
+
+    // If no in-sync replica responds for `lostMs`, another one, such as a learner's, may start the log. But a partial
+    // replica must not: in-sync replicas that return later would be dropped, and the shard's history with them.
+    const isPartial = row.partial?.includes(number) === true
+    return !isPartial && others.positions.length === 0 && waitedMs > lostMs
   }
 
   #nextLog(offset: Offset): Offset {
@@ -295,11 +275,11 @@ export class LogChanges {
     shard: ShardId,
     row: TableRow,
     offset: Offset,
-    others: Others,
+    others: ReplicaReports,
     base: Offset,
   ): Promise<GoneRecords | undefined> {
     const { clock, discardedTo, newestMs, isTorn } = this.#deps
-    const applied = base > 0 ? [base] : [discardedTo(shard), ...others.applied]
+    const applied = base > 0 ? [base] : [discardedTo(shard), ...others.discarded]
     return goneBehind(row, {
       offset,
       applied,
@@ -319,12 +299,14 @@ export class LogChanges {
   async #mayBegin(shard: ShardId, row: TableRow): Promise<boolean> {
     const { membership, clock } = this.#deps
     const first = logOf(row)
-    if (await this.#isThere(shard, first, [])) return true
+    if (await this.#isIntact(shard, first, [])) return true
     if (!row.ready.includes(membership.number)) return false
+
     const startMs = clock.monotonicMs()
-    const { positions, isUnresponsive } = await this.#others(shard, row, row.ready)
+    const { positions, isUnresponsive } = await requestReports(this.#deps, shard, row, row.ready)
     const followers = positions.filter(({ log, offset }) => log === first && offset >= first)
-    if (followers.length > 0) return this.#isThere(shard, first, followers)
+    if (followers.length > 0) return this.#isIntact(shard, first, followers)
+
     // The responses count only if they are fresh: after a slow poll, a replica may have read from the log since it
     // responded. And if this node is partitioned, the stream may exist on NATS servers other than its own.
     return !isUnresponsive && clock.monotonicMs() - startMs <= replyMs && !membership.isPartitioned
@@ -334,7 +316,7 @@ export class LogChanges {
    * Whether the log exists and every given replica can continue in it: the log neither ends before the replica nor is
    * trimmed past it.
    */
-  async #isThere(shard: ShardId, log: Offset, positions: readonly ReplicaPosition[]): Promise<boolean> {
+  async #isIntact(shard: ShardId, log: Offset, positions: readonly ReplicaPosition[]): Promise<boolean> {
     const { first, end } = await this.#deps.log.refresh(shard)
     const offsets = positions.flatMap((one) => (one.log === log ? [one.offset] : []))
     return (
@@ -342,43 +324,6 @@ export class LogChanges {
       offsets.every((offset) => first <= offset + 1) &&
       (await this.#deps.log.isThere(shard))
     )
-  }
-
-  /**
-   * Requests the views of a shard from the nodes in `only`; by default from all other nodes that are alive or have an
-   * in-sync or partial replica of it.
-   */
-  async #others(shard: ShardId, { ready, partial = [] }: TableRow, only?: readonly NodeId[]): Promise<Others> {
-    const { membership, request } = this.#deps
-    const { number, table } = membership
-    const positions: OtherPosition[] = []
-    const offsets = new Map<number, number>()
-    const applied: Offset[] = []
-    const acked = new Map([[number, this.#deps.ackedTo(shard)]])
-    let isUnresponsive = false
-    const poll = async (node: NodeId): Promise<void> => {
-      const view = await request(node, viewRequest([shard], table.revision), viewDeadlineMs)
-      applied.push(view.applied[0]!)
-      acked.set(node, view.acked[0]!)
-      const position = view.places[0]
-      if (position !== undefined && position !== null) offsets.set(node, position.offset)
-      if (!ready.includes(node)) return
-      // A node that has just started may not have opened its replica yet. Older versions report no position.
-      if (position === null) isUnresponsive = true
-      else if (position !== undefined)
-        positions.push({ ...position, isBefore: ready.indexOf(node) < ready.indexOf(number) })
-    }
-    const living = table.nodes.map((node) => node.number).filter((node) => membership.isAlive(node))
-    const nodes = [...new Set(only ?? [...ready, ...partial, ...living])].filter((node) => node !== number)
-    const polls = await Promise.allSettled(nodes.map(poll))
-    return {
-      positions,
-      offsets,
-      applied,
-      acked,
-      isUnresponsive:
-        isUnresponsive || polls.some(({ status }, i) => status === 'rejected' && ready.includes(nodes[i]!)),
-    }
   }
 
   stop(): void {

@@ -40,7 +40,7 @@ const emptyTombstonesBytes = 9
 export class ReplicaFetcher {
   readonly #deps: ReplicaFetcherDependencies
   /** The monotonic time at which the bytes fetched so far would have arrived at the permitted rate. */
-  #paidMs = 0
+  #permittedAtMs = 0
   /** By shard: the progress of the running download, in bytes. */
   readonly progress = new Map<number, { fetched: number; all: number }>()
 
@@ -67,6 +67,8 @@ export class ReplicaFetcher {
     const directory = `${dataDirectory}/promhive/incoming/${shard}`
     const request = { kind: 'copy', shard, withManifest: true } as const
     const { copy: transferId, files: all, until } = await peers.request(from, request, deadlineMs)
+
+    // The files by block. Those of the head count as the block ''.
     const offered = [...Map.groupBy(all, ({ name }) => blockOf(name))]
     const pathOf = (block: string): string => `${dataDirectory}/${block}`
     const isIntact = (block: string): boolean =>
@@ -74,6 +76,7 @@ export class ReplicaFetcher {
     const intact = new Set(offered.map(([block]) => block).filter(isIntact))
     // A foreign block belongs to all shards, so it may be here already.
     const foreign = offered.filter(([block]) => intact.has(block) && !isBlockOf(disk, pathOf(block), shard))
+
     const release = async (): Promise<void> =>
       void (await peers.request(from, { kind: 'release', copy: transferId }, deadlineMs).catch(() => {}))
     const progress = { fetched: 0, all: 0 }
@@ -81,7 +84,9 @@ export class ReplicaFetcher {
     try {
       makeDurableDirectory(disk, `${directory}/shard/chunks`)
       makeDurableDirectory(disk, `${directory}/blocks`)
-      const manifest = await this.#manifest(directory, transferId, all, from)
+      const manifest = await this.#fetchManifest(directory, transferId, all, from)
+
+      // Blocks outside the manifest are foreign ones, which are not needed once replicas import them.
       const isNeeded = (block: string): boolean =>
         block === '' ||
         manifest === null ||
@@ -90,37 +95,24 @@ export class ReplicaFetcher {
       const blocks = offered.filter((one) => !foreign.includes(one) && isNeeded(one[0]))
       const files = blocks.flatMap(([, own]) => own)
       progress.all = files.reduce((sum, { bytes }) => sum + bytes, 0)
-      const wanted = new Set(files.map(({ name }) => `${directory}/${name}`))
-      // Remove staged blocks that the source no longer has. Even an empty directory would be moved into place as if it
-      // were a block.
-      for (const block of disk.list(`${directory}/blocks`))
-        if (!blocks.some(([name]) => name === block)) disk.remove(`${directory}/blocks/${block}`)
-      for (const path of filesBelow(disk, directory)) if (!wanted.has(path)) disk.remove(path)
-      const ownManifest = loadManifest(disk, shardDirectory(dataDirectory, shard))
-      const ownGaps = ownManifest.losses.filter(isGap)
-      const hasGap = (block: string): boolean =>
-        ownManifest.blocks.some((one) => one.ulid === block && ownGaps.some((gap) => overlaps(gap, one)))
-      for (const [block, own] of blocks)
-        if (reusesBlocks && intact.has(block) && !hasGap(block)) this.#reuse(directory, own)
-      for (const file of files) await this.#file(directory, transferId, file, from, progress)
+
+      this.#removeUnwanted(directory, files)
+      if (reusesBlocks)
+        this.#reuseBlocks(
+          shard,
+          directory,
+          blocks.filter(([block]) => intact.has(block)),
+        )
+      for (const file of files) await this.#fetchFile(directory, transferId, file, from, progress)
+
+      // Of the foreign blocks that are here already, only the deletions are needed.
       const tombstones = foreign.flatMap(([, own]) => own).filter((file) => !isIdentifiedBySize(file))
       disk.remove(`${directory}/deletions`)
       await this.fetchGiven(from, { copy: transferId, files: tombstones }, `${directory}/deletions`)
       await mergeTombstones(this.#deps, `${directory}/deletions`)
       claimBlocks(disk, `${directory}/blocks`, this.#deps.hive)
-      const deletionsIn = (path: string): number => loadManifest(disk, path).deletedUntil
-      const deletedUntil = deletionsIn(`${directory}/shard`)
-      // A source that has lost its history knows of none of the earlier deletions
-      const hasAllDeletions = deletedUntil === 0 || deletedUntil === deletionsIn(shardDirectory(dataDirectory, shard))
-      // The old replica may have the samples of the source's gap, and `rescue` keeps only blocks
-      if (manifest?.losses.some(isGap) === true)
-        await this.#deps.workers.requestOwner(shard, repairOperations.saveHead, {
-          shard,
-          directory: `${directory}/head`,
-        })
-      await clear()
-      const kept = manifest === null ? [] : this.#rescue(shard, directory, manifest, reusesBlocks && hasAllDeletions)
-      this.#place(shard, directory, kept)
+
+      await this.#replace(shard, directory, manifest, clear, reusesBlocks)
       return { release, until }
     } catch (thrown) {
       await release()
@@ -130,8 +122,56 @@ export class ReplicaFetcher {
     }
   }
 
-  /** Null if the source runs an older release. */
-  async #manifest(
+  /** Removes what an earlier attempt has staged, unless it is among these files. */
+  #removeUnwanted(directory: string, files: readonly CopiedFile[]): void {
+    const { disk } = this.#deps
+    const wanted = new Set(files.map(({ name }) => `${directory}/${name}`))
+    // Remove staged blocks that the source no longer has. Even an empty directory would be moved into place as if it
+    // were a block.
+    for (const block of disk.list(`${directory}/blocks`))
+      if (!files.some(({ name }) => blockOf(name) === block)) disk.remove(`${directory}/blocks/${block}`)
+    for (const path of filesBelow(disk, directory)) if (!wanted.has(path)) disk.remove(path)
+  }
+
+  /** Stages these blocks from the old replica, except those in whose time range it has missed records. */
+  #reuseBlocks(shard: ShardId, directory: string, blocks: readonly (readonly [string, CopiedFile[]])[]): void {
+    const { disk, dataDirectory } = this.#deps
+    const manifest = loadManifest(disk, shardDirectory(dataDirectory, shard))
+    const gaps = manifest.losses.filter(isGap)
+    const incomplete = manifest.blocks.filter((block) => gaps.some((gap) => overlaps(gap, block)))
+
+    for (const [name, files] of blocks) if (!incomplete.some(({ ulid }) => ulid === name)) this.#reuse(directory, files)
+  }
+
+  /** Replaces the old replica by the staged one. See `make` for the parameters. */
+  async #replace(
+    shard: ShardId,
+    directory: string,
+    manifest: Manifest | null,
+    clear: () => Promise<void>,
+    reusesBlocks: boolean,
+  ): Promise<void> {
+    const { disk, dataDirectory } = this.#deps
+    // Blocks of the old replica may join the new one only if they have missed no deletion.
+    const deletionsIn = (path: string): number => loadManifest(disk, path).deletedUntil
+    const deletedUntil = deletionsIn(`${directory}/shard`)
+    // A source that has lost its history knows of none of the earlier deletions
+    const hasAllDeletions = deletedUntil === 0 || deletedUntil === deletionsIn(shardDirectory(dataDirectory, shard))
+
+    // The old replica may have the samples of the source's gap, and `rescue` keeps only blocks
+    if (manifest?.losses.some(isGap) === true)
+      await this.#deps.workers.requestOwner(shard, repairOperations.saveHead, {
+        shard,
+        directory: `${directory}/head`,
+      })
+
+    await clear()
+    const kept = manifest === null ? [] : this.#rescue(shard, directory, manifest, reusesBlocks && hasAllDeletions)
+    this.#place(shard, directory, kept)
+  }
+
+  /** The list of the source's blocks and losses; null if the source runs an older release. */
+  async #fetchManifest(
     directory: string,
     transferId: string,
     files: readonly CopiedFile[],
@@ -139,7 +179,7 @@ export class ReplicaFetcher {
   ): Promise<Manifest | null> {
     const file = files.find(({ name }) => name === 'shard/manifest')
     if (file === undefined) return null
-    await this.#file(directory, transferId, file, from, { fetched: 0 })
+    await this.#fetchFile(directory, transferId, file, from, { fetched: 0 })
     return readManifest(this.#deps.disk, `${directory}/shard`)
   }
 
@@ -152,11 +192,14 @@ export class ReplicaFetcher {
   #rescue(shard: ShardId, directory: string, { losses }: Manifest, isUsable: boolean): string[] {
     const { disk, dataDirectory } = this.#deps
     const kept: string[] = []
-    for (const name of losses.length === 0 ? [] : blockNames(disk, dataDirectory)) {
+    if (losses.length === 0) return kept
+
+    for (const name of blockNames(disk, dataDirectory)) {
       const path = `${dataDirectory}/${name}`
       if (!isBlockOf(disk, path, shard, this.#deps.hive) || isDamaged(disk, path)) continue
       const span = spanOf(readMeta(disk, path))
       if (!losses.some((loss) => loss.isImport !== true && overlaps(loss, span))) continue
+
       const target = isUsable ? `${directory}/blocks/${name}` : `${dataDirectory}/outdated-${name}`
       // The source's block of this name is intact.
       if (isUsable && disk.exists(target) && !losses.some(({ block }) => block === name)) continue
@@ -194,10 +237,10 @@ export class ReplicaFetcher {
    * transfer.
    */
   async fetchGiven(from: NodeId, { copy: transferId, files }: FileTransfer, directory: string): Promise<void> {
-    for (const file of files) await this.#file(directory, transferId, file, from, { fetched: 0 })
+    for (const file of files) await this.#fetchFile(directory, transferId, file, from, { fetched: 0 })
   }
 
-  async #file(
+  async #fetchFile(
     directory: string,
     transferId: string,
     { name, bytes }: CopiedFile,
@@ -210,6 +253,7 @@ export class ReplicaFetcher {
       progress.fetched += bytes
       return
     }
+
     const folder = path.slice(0, path.lastIndexOf('/'))
     makeDurableDirectory(disk, folder)
     const file = disk.open(`${path}.part`, 'create')
@@ -231,6 +275,7 @@ export class ReplicaFetcher {
     } finally {
       file.close()
     }
+
     disk.rename(`${path}.part`, path)
     disk.syncDirectory(folder)
   }
@@ -239,8 +284,8 @@ export class ReplicaFetcher {
   async #pace(bytes: number): Promise<void> {
     const { clock, bytesPerSecond } = this.#deps
     const now = clock.monotonicMs()
-    this.#paidMs = Math.max(now, this.#paidMs) + (bytes / bytesPerSecond) * 1000
-    if (this.#paidMs - now > 10) await clock.sleep(this.#paidMs - now)
+    this.#permittedAtMs = Math.max(now, this.#permittedAtMs) + (bytes / bytesPerSecond) * 1000
+    if (this.#permittedAtMs - now > 10) await clock.sleep(this.#permittedAtMs - now)
   }
 
   /**
@@ -254,6 +299,7 @@ export class ReplicaFetcher {
     const { disk, dataDirectory } = this.#deps
     this.clear(shard, kept)
     this.placeBlocks(directory)
+
     const own = shardDirectory(dataDirectory, shard)
     makeDurableDirectory(disk, `${dataDirectory}/promhive/shards`)
     disk.rename(`${directory}/shard`, own)

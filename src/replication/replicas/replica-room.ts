@@ -51,12 +51,14 @@ export class ReplicaRoom {
     if (this.#waiting.has(shard)) return false
     const { workers, membership, diskRoom, clock, logger } = this.#deps
     const { table, number } = membership
+
     const bytesMax = nodeOf(table, number)?.headBytes || Infinity
-    const held = table.rows.filter((_, its) => workers.holds(its)).length
+    const held = table.rows.filter((_, other) => workers.holds(other)).length
     // All shards are about equally large, so each new replica is estimated at the average size of this node's replicas.
     const addedBytes = (workers.headBytes / Math.max(1, held)) * (copying.length + 1)
     const hasMemory = workers.headBytes + addedBytes <= bytesMax || addedBytes <= workers.freeBytes() * freeShare
     if (hasMemory && diskRoom.admits([shard, ...copying])) return true
+
     if (clock.monotonicMs() - this.#warnedMs >= warnEveryMs) {
       this.#warnedMs = clock.monotonicMs()
       if (hasMemory)
@@ -70,6 +72,7 @@ export class ReplicaRoom {
           'The memory limit leaves no room for another replica: add a node, or memory',
         )
     }
+
     // The planner knows the disk space, and picks another node if this node withdraws. The planner does not know the
     // free memory.
     void this.#wait(shard, hasMemory ? 0 : table.copies)
@@ -79,11 +82,13 @@ export class ReplicaRoom {
   async #wait(shard: ShardId, inSyncMin: number): Promise<void> {
     const { membership, clock } = this.#deps
     this.#waiting.add(shard)
+
     // If the shard has enough in-sync replicas, this node withdraws as its learner. A waiting learner would keep the
     // planner from balancing replicas, and lower the series limits, because `shardHeadBytes` divides a node's memory
     // among all replicas that it has or learns. If the table cannot be changed now, the next refusal tries again.
     if (this.#withdrawn(membership.table.rows[shard]!, inSyncMin) !== null)
       await membership.changeLogs(shard, (row) => this.#withdrawn(row, inSyncMin)).catch(() => {})
+
     await clock.sleep(slowRetryMs)
     this.#waiting.delete(shard)
     this.#retry()

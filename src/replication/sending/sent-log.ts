@@ -64,14 +64,14 @@ export class SentLog implements RetainedLog {
    * The records that were cached when a new log replaced the lost log. They are dropped once remote write has passed
    * them.
    */
-  #before: readonly LogRecord[] = []
+  #cachedOfLostLog: readonly LogRecord[] = []
   #recentBytes = 0
   /** Counts the calls of `storedRecords`, each of which needs a publisher id of its own. */
-  #made = 0
+  #rebuilds = 0
   /** The end of the log when records were last rebuilt. */
   #rebuiltAt = 0
   /** Count and size of all records received here. */
-  #seen = { records: 0, bytes: 0 }
+  #received = { records: 0, bytes: 0 }
   readonly close: () => void
 
   constructor(deps: SentLogDependencies) {
@@ -79,22 +79,24 @@ export class SentLog implements RetainedLog {
     this.shardShown = deps.shard
     this.modulus = deps.isChild === true ? firstModulusOf(deps.shard) : 1
     this.beginNew = deps.beginNew
-    this.close = deps.hiveLog.listen(deps.shard, (record) => this.#take(record))
+    this.close = deps.hiveLog.listen(deps.shard, (record) => this.#cache(record))
   }
 
-  #take(record: LogRecord): void {
+  #cache(record: LogRecord): void {
     const recent = this.#recent
     const { length } = record.bytes
     const last = recent.at(-1)?.offset
     if (last !== undefined && record.offset !== last + 1) {
       // A restarted storage worker reads some records again. They have been received before, so they are ignored.
       if (record.offset <= last) return
-      if (isLaterLog(record.offset, last)) this.#before = this.#recent
+      if (isLaterLog(record.offset, last)) this.#cachedOfLostLog = this.#recent
       this.#recent = []
       this.#recentBytes = 0
     }
-    this.#seen.records++
-    this.#seen.bytes += Math.max(length, recordBytesMin)
+
+    this.#received.records++
+    this.#received.bytes += Math.max(length, recordBytesMin)
+
     // Copy the bytes, because the originals go to the storage worker.
     this.#recent.push({ ...record, bytes: record.bytes.slice() })
     this.#recentBytes += length
@@ -115,6 +117,10 @@ export class SentLog implements RetainedLog {
     return offset < this.#logStart
   }
 
+  get #firstCached(): Offset {
+    return this.#recent[0]?.offset ?? Infinity
+  }
+
   get #logStart(): Offset {
     return this.#deps.hiveLog.writer(this.#deps.shard).logStart ?? 1
   }
@@ -125,7 +131,7 @@ export class SentLog implements RetainedLog {
 
   /** The estimated size of the log in NATS, based on the average size of the records received here. */
   get bytes(): number {
-    const { records, bytes } = this.#seen
+    const { records, bytes } = this.#received
     // A stream that NATS has lost starts at 1 again, far below the offsets of the current log. The offsets in between
     // are not records.
     const first = Math.max(this.first(), this.#logStart)
@@ -138,31 +144,35 @@ export class SentLog implements RetainedLog {
    */
   async *read(_shard: ShardId, from: Offset, lacksRefs = false): AsyncGenerator<SendableRecord, void, undefined> {
     let next = from
-    const before = lacksRefs ? [] : this.#before
-    for (const record of before) {
+    const cached = lacksRefs ? [] : this.#cachedOfLostLog
+    for (const record of cached) {
       if (record.offset !== next) continue
       yield record
       next++
     }
+
     const begin = this.#logStart
     if (next < begin) {
       const lostEnd = this.#deps.lostEnd()
-      if (next - 1 !== before.at(-1)?.offset || next <= lostEnd) {
+      const wasAllCached = next - 1 === cached.at(-1)?.offset && next > lostEnd
+      if (!wasAllCached) {
+        // The local replica lacks records of the lost log, and is about to be replaced.
         if (this.#deps.replicaEnd() < lostEnd) return
-        yield* storedRecords(this.#deps.stored, next, begin, ++this.#made)
+        yield* storedRecords(this.#deps.stored, next, begin, ++this.#rebuilds)
         this.#rebuiltAt = this.end()
       }
       next = begin
     }
     if (next > this.end()) return
-    const first = this.#recent[0]?.offset ?? Infinity
-    if (next < first) {
+
+    // Of the current log, only a backlog comes from NATS.
+    if (next < this.#firstCached) {
       try {
         for await (const record of this.#deps.log.read(this.#deps.shard, next)) {
           yield record
           next = record.offset + 1
           // The remaining records are cached.
-          if (next >= (this.#recent[0]?.offset ?? Infinity)) break
+          if (next >= this.#firstCached) break
         }
       } catch (thrown) {
         // Stop here instead of skipping the lost records. A later `read` rebuilds them, once this node knows the
@@ -171,8 +181,9 @@ export class SentLog implements RetainedLog {
         throw thrown
       }
     }
+
     for (;;) {
-      const record = this.#recent[next - (this.#recent[0]?.offset ?? Infinity)]
+      const record = this.#recent[next - this.#firstCached]
       if (record === undefined) return
       yield record
       next++
@@ -189,7 +200,7 @@ export class SentLog implements RetainedLog {
   }
 
   keepFrom(_shard: ShardId, offset: Offset): Promise<void> {
-    if (offset > (this.#before.at(-1)?.offset ?? Infinity)) this.#before = []
+    if (offset > (this.#cachedOfLostLog.at(-1)?.offset ?? Infinity)) this.#cachedOfLostLog = []
     if (offset < Infinity) this.#deps.hiveLog.keepFrom(this.#deps.shard, offset)
     return Promise.resolve()
   }

@@ -5,7 +5,7 @@
 //
 // The sender stores the positions by compare-and-set before each request, and stops when it finds that another node has
 // overwritten them. So only one node makes new requests. If the sender fails, its successor builds the same request
-// again from the two positions.
+// again from the two positions. A position is a row of two numbers: an offset, and an entry within that record.
 import { crc32c } from '../../base/crc32c.ts'
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { smallest } from '../../base/extremes.ts'
@@ -134,13 +134,13 @@ export class SentPositions implements PositionStore {
   #owner: NodeId
   #version: number
   /** Checksum of the stored value, to skip a write that would change nothing. */
-  #check = 0
+  #storedChecksum = 0
   #stored: Endpoints
   #storedMs = 0
   /** The most recently queued write to NATS. */
-  #last: Promise<boolean> = Promise.resolve(true)
+  #lastWrite: Promise<boolean> = Promise.resolve(true)
   /** The write that is queued but has not started. */
-  #next: Promise<boolean> | null = null
+  #queuedWrite: Promise<boolean> | null = null
   /** Whether a write has found that the value no longer names this process as the sender. */
   isLost = false
 
@@ -185,8 +185,9 @@ export class SentPositions implements PositionStore {
     )
     // Other shards' senders may be waiting for this shard's progress.
     const hasMoved = [...this.#stored].some(([key, { unsent }]) => !isSameMark(unsent, endpoints.get(key)?.unsent))
-    if (isNew || hasEnded || hasMoved || isEnding || this.#deps.clock.monotonicMs() - this.#storedMs > idleWriteMs)
-      await this.#store()
+    const isOverdue = this.#deps.clock.monotonicMs() - this.#storedMs > idleWriteMs
+
+    if (isNew || hasEnded || hasMoved || isEnding || isOverdue) await this.#store()
     return this.#stored
   }
 
@@ -196,7 +197,9 @@ export class SentPositions implements PositionStore {
    */
   async note(key: string, positions: Progress): Promise<boolean> {
     const { allows, clock } = this.#deps
-    if (!(await allows(key, positions.section).catch(() => false))) return clock.sleep(retryMs).then(() => false)
+    const isAllowed = await allows(key, positions.section).catch(() => false)
+    if (!isAllowed) return clock.sleep(retryMs).then(() => false)
+
     this.#endpoints.set(key, positions)
     return this.#store()
   }
@@ -220,13 +223,13 @@ export class SentPositions implements PositionStore {
 
   /** Stores the positions. Changes made during a write are batched into the next one. */
   #store(): Promise<boolean> {
-    if (this.#next !== null) return this.#next
-    const next = this.#last.then(() => {
-      this.#next = null
+    if (this.#queuedWrite !== null) return this.#queuedWrite
+    const next = this.#lastWrite.then(() => {
+      this.#queuedWrite = null
       return this.#put()
     })
-    this.#next = next
-    this.#last = next
+    this.#queuedWrite = next
+    this.#lastWrite = next
     return next
   }
 
@@ -235,17 +238,19 @@ export class SentPositions implements PositionStore {
     const { value, clock, node, epoch, onLost } = this.#deps
     const endpoints = new Map(this.#endpoints)
     const bytes = encodeSent({ owner: this.#owner, epoch, endpoints })
-    const check = crc32c(bytes, 0, bytes.length)
+    const checksum = crc32c(bytes, 0, bytes.length)
+
     for (let tries = 0; tries < triesMax && !this.isLost; tries++) {
       try {
-        const version = check === this.#check ? this.#version : await value.write(bytes, this.#version)
+        const version = checksum === this.#storedChecksum ? this.#version : await value.write(bytes, this.#version)
         if (version !== null) {
           this.#version = version
-          this.#check = check
+          this.#storedChecksum = checksum
           this.#stored = endpoints
           this.#storedMs = clock.monotonicMs()
           return true
         }
+
         // A version conflict is a takeover if the value names another node or a newer incarnation of this one.
         // Otherwise the response to an earlier write was lost, or NATS has lost the value, and the write is repeated.
         const found = await readSent(value)
@@ -257,6 +262,7 @@ export class SentPositions implements PositionStore {
         await clock.sleep(retryMs)
       }
     }
+
     if (this.isLost) await clock.sleep(retryMs)
     return false
   }

@@ -12,7 +12,7 @@ import { splitLogOf } from '../../../cluster/placement/plan-splits.ts'
 import type { SharedLog, VersionedValue } from '../../../cluster/ports.ts'
 import { logOf } from '../../../protocols/bus/cluster-table.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
-import type { Base, SendToPeer } from '../../../protocols/bus/peer-responses.ts'
+import type { SendToPeer } from '../../../protocols/bus/peer-responses.ts'
 import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
 import { defaultBounds, RemoteWrite, type RemoteWriteDependencies } from '../../remote-write/manager.ts'
 import type { PositionsFile } from '../../remote-write/positions-file.ts'
@@ -43,6 +43,7 @@ import {
   takeOverMs,
 } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
+import { neededBy, newBaseAgeMs, ShardBases } from './shard-bases.ts'
 
 export type ShardSenderDependencies = Readonly<{
   shard: ShardId
@@ -65,18 +66,11 @@ export type ShardSenderDependencies = Readonly<{
 export type SenderConfig = Readonly<{ options: readonly RemoteWriteOptions[]; externalLabels: Labels }>
 
 const newBaseBytes = 16 << 20
-/**
- * A new base is written when the newest base is this old. The age limits how much of the log a node must read again
- * when it takes over.
- */
-const newBaseAgeMs = 600_000
-/** Bases accumulate while a receiver is down. Above this number, a node that stands by removes every second base. */
-const basesMax = 12
 const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
 
 type State =
-  /** Ready to take over. `keptMs`: when the bases were last updated; `log`: the log that the replica followed then. */
-  | Readonly<{ kind: 'standingBy'; keptMs: number; log?: Offset | undefined }>
+  /** Ready to take over. The bases were last updated at `updatedMs`, when the replica followed `log`. */
+  | Readonly<{ kind: 'standingBy'; updatedMs: number; log?: Offset | undefined }>
   /**
    * This node leads the shard, but another live node is still recorded as the sender, or has not responded to
    * `#recall`. After a timeout, this node takes over anyway.
@@ -84,7 +78,7 @@ type State =
   | Readonly<{ kind: 'waiting'; sinceMs: number }>
   | Readonly<{ kind: 'sending'; remoteWrite: RemoteWrite; positions: SentPositions; log: SentLog }>
   /** This node has no replica of the shard. */
-  | Readonly<{ kind: 'away'; sinceMs: number }>
+  | Readonly<{ kind: 'withoutReplica'; sinceMs: number }>
 
 /** The facts from which `nextStep` decides. */
 export type SenderView = Readonly<{
@@ -119,10 +113,11 @@ export function nextStep({
 export class ShardSender {
   readonly #deps: ShardSenderDependencies
   readonly #splits: SplitSending
+  readonly #bases: ShardBases
   #config: SenderConfig
-  #state: State = { kind: 'standingBy', keptMs: -Infinity }
+  #state: State = { kind: 'standingBy', updatedMs: -Infinity }
   /** The progress as last read from NATS or disk, or as this node left it when it stopped sending. */
-  #heard: Sent | null = null
+  #lastKnown: Sent | null = null
   /** Progress that this node made but could not store in NATS. */
   #unsaved: Taken | null = null
   /**
@@ -136,12 +131,13 @@ export class ShardSender {
 
   constructor(deps: ShardSenderDependencies, config: SenderConfig) {
     this.#deps = deps
+    this.#bases = new ShardBases(deps)
     this.#splits = new SplitSending(deps)
     this.#config = config
     const { shard, file, remoteWrite } = deps
     try {
       const ended = file.readSent(shard)
-      this.#heard = ended === null ? null : decodeSent(ended)
+      this.#lastKnown = ended === null ? null : decodeSent(ended)
     } catch (thrown) {
       remoteWrite.logger.error({ shard, err: messageOf(thrown) }, 'cannot read the progress of remote write')
     }
@@ -149,7 +145,7 @@ export class ShardSender {
 
   /** The latest progress that this node knows of. */
   get known(): Sent | null {
-    return this.#state.kind === 'sending' ? this.#state.positions.taken : (this.#unsaved ?? this.#heard)
+    return this.#state.kind === 'sending' ? this.#state.positions.taken : (this.#unsaved ?? this.#lastKnown)
   }
 
   /** Takes over, hands over or stands by, whichever is due. Never rejects. */
@@ -192,6 +188,7 @@ export class ShardSender {
   async #poll(): Promise<void> {
     const { shard, membership, workers, log, remoteWrite } = this.#deps
     if (this.#isStopped) return
+
     // A replica that is still opening has applied nothing yet, and does not count.
     const isHeld = workers.holds(shard) && !this.#isJoining() && (workers.appliedTo(shard) > 0 || log.end(shard) === 0)
     const state = this.#state
@@ -201,11 +198,12 @@ export class ShardSender {
     const isLost = isSending && (state.positions.isLost || membership.fence !== null)
     const step = nextStep({ isSending, isLost, isHeld, isLeader, isPartitioned: membership.isPartitioned })
     if (step !== 'takeOver') this.#firstAttempt = null
+
     switch (step) {
       case 'stay':
         // This node is partitioned and cannot see whether the previous sender is still active, so that time must not
         // count as waiting.
-        if (state.kind === 'waiting') this.#state = { kind: 'standingBy', keptMs: -Infinity }
+        if (state.kind === 'waiting') this.#state = { kind: 'standingBy', updatedMs: -Infinity }
         return
       case 'handOver':
         return this.#handOver()
@@ -217,8 +215,9 @@ export class ShardSender {
         // Update the bases at once if the log has changed: the bases of a lost log are useless, and the sender may fail
         // at any moment.
         const followed = workers.positionOf(shard)?.log
-        if (state.kind === 'standingBy' && state.log === followed && nowMs - state.keptMs < housekeepingEveryMs) return
-        this.#state = { kind: 'standingBy', keptMs: nowMs, log: followed }
+        if (state.kind === 'standingBy' && state.log === followed && nowMs - state.updatedMs < housekeepingEveryMs)
+          return
+        this.#state = { kind: 'standingBy', updatedMs: nowMs, log: followed }
         return this.#standBy()
       }
     }
@@ -240,9 +239,9 @@ export class ShardSender {
    */
   #forgetLater(nowMs: number): void {
     const { shard, file } = this.#deps
-    if (this.#state.kind === 'away' && nowMs - this.#state.sinceMs < abandonedMs) return
-    if (this.#state.kind === 'away') for (const offset of file.bases(shard)) file.removeBase(shard, offset)
-    this.#state = { kind: 'away', sinceMs: nowMs }
+    if (this.#state.kind === 'withoutReplica' && nowMs - this.#state.sinceMs < abandonedMs) return
+    if (this.#state.kind === 'withoutReplica') for (const offset of file.bases(shard)) file.removeBase(shard, offset)
+    this.#state = { kind: 'withoutReplica', sinceMs: nowMs }
   }
 
   /**
@@ -250,32 +249,36 @@ export class ShardSender {
    * tries again.
    */
   async #takeOver(): Promise<void> {
-    const { shard, shards, membership, workers, log, hiveLog, value, file, remoteWrite } = this.#deps
+    const { shard, membership, workers, log, value, file, remoteWrite } = this.#deps
     const { clock, logger } = remoteWrite
-    const storedProgress = await readSent(value)
+    const stored = await readSent(value)
     const begin = logOf(membership.table.rows[shard]!)
+
     // NATS may have lost the progress together with the log, so request it from the other nodes.
-    const recalled = storedProgress === null && begin > 1 ? await this.#recall() : null
-    const known =
-      storedProgress !== null && storedProgress.version === this.#unsaved?.version
-        ? this.#unsaved
-        : (storedProgress ?? recalled?.sent ?? (await this.#initial()))
+    const recalled = stored === null && begin > 1 ? await this.#recall() : null
+    // This node's unsaved progress is newer, unless another sender has written since.
+    const isUnsavedNewer = stored !== null && stored.version === this.#unsaved?.version
+    const known = isUnsavedNewer ? this.#unsaved : (stored ?? recalled?.sent ?? (await this.#initial()))
     const sent = known === null ? null : sentInLog(known, begin)
-    const owner = storedProgress === null ? 0 : sent!.owner
-    const isElsewhere =
-      recalled === null ? owner !== 0 && owner !== membership.number && membership.isAlive(owner) : !recalled.isSure
-    if (isElsewhere) {
+
+    // Wait for a node that is still sending, or that may remember more.
+    const owner = stored === null ? 0 : sent!.owner
+    const isSentByOther = owner !== 0 && owner !== membership.number && membership.isAlive(owner)
+    if (isSentByOther || recalled?.haveAllResponded === false) {
       const sinceMs = this.#state.kind === 'waiting' ? this.#state.sinceMs : clock.monotonicMs()
       this.#state = { kind: 'waiting', sinceMs }
-      if (clock.monotonicMs() - sinceMs < (storedProgress === null ? absentPeerMs : takeOverMs)) return
+      if (clock.monotonicMs() - sinceMs < (isSentByOther ? takeOverMs : absentPeerMs)) return
     }
+
     const beginNew = sent === null && begin > 1 ? this.#beginInLostLog(begin) : undefined
     await log.refresh(shard)
     // A log that ends before the replica's last record has been lost by NATS. Wait until a new log replaces it.
     if (log.end(shard) < workers.appliedTo(shard)) return
+
     const beginRetried = this.#beginAfterFailure(begin)
     this.#firstAttempt ??= { begin, end: log.end(shard) }
-    await this.#ensureBase(beginNew === undefined ? neededBy(sent, begin) : begin, owner)
+    await this.#bases.ensureBefore(beginNew === undefined ? neededBy(sent, begin) : begin, owner)
+
     const allows = (key: string, section: Section | undefined): Promise<boolean> => this.#splits.allows(key, section)
     const onLost = (): void => void this.poll()
     const positions = await SentPositions.take(
@@ -283,7 +286,16 @@ export class ShardSender {
       sent,
     )
     if (positions === null) return
+
     this.#unsaved = null
+    await this.#startSending(positions, beginNew ?? beginRetried)
+    this.#firstAttempt = null
+    logger.debug({ shard, before: owner }, 'This node sends a shard by remote write')
+  }
+
+  /** @param beginNew where endpoints without a position begin. By default, they get only new records. */
+  async #startSending(positions: SentPositions, beginNew: Offset | undefined): Promise<void> {
+    const { shard, shards, membership, workers, log, hiveLog, file, remoteWrite } = this.#deps
     const stored: StoredRecordsDependencies = {
       since: (offset) => workers.requestOwner(shard, operations.since, { shard, offset }),
       samples: (startMs, endMs) => this.#storedSamples(startMs, endMs),
@@ -293,34 +305,34 @@ export class ShardSender {
       },
       ageMsMax: remoteWrite.ageMsMax ?? defaultBounds.ageMsMax,
     }
-    const own = new SentLog({
+    const sentLog = new SentLog({
       shard,
       log,
       hiveLog,
       stored,
       lostEnd: () => membership.table.rows[shard]!.logs?.at(-1)?.base ?? 0,
       replicaEnd: () => workers.positionOf(shard)?.offset ?? 0,
-      beginNew: beginNew ?? beginRetried,
+      beginNew,
       isChild: splitLogOf(membership.table.rows[shard]!) !== undefined,
     })
+
     const sender = new RemoteWrite({
       ...remoteWrite,
-      log: own,
+      log: sentLog,
       positions,
       otherShards: (key, section) => this.#deps.marks.besides(shard, key, section),
-      announced: () => this.#announced(),
+      announced: () => this.#bases.current(),
       decisions: (_, from) => workers.decisions(shard, from),
       bounds: { ...defaultBounds, bytesMax: defaultBounds.bytesMax / shards, newBaseBytes, newBaseAgeMs },
     })
-    this.#state = { kind: 'sending', remoteWrite: sender, positions, log: own }
+
+    this.#state = { kind: 'sending', remoteWrite: sender, positions, log: sentLog }
     try {
       await sender.apply(this.#config.options, this.#config.externalLabels)
     } catch (thrown) {
       await this.#handOver()
       throw thrown
     }
-    this.#firstAttempt = null
-    logger.debug({ shard, before: owner }, 'This node sends a shard by remote write')
   }
 
   /**
@@ -349,6 +361,7 @@ export class ShardSender {
     const split = splitLogOf(membership.table.rows[shard]!)
     if (split !== undefined && split.first < begin && remoteWrite.clock.nowMs() - split.splitMs! < newBaseAgeMs)
       return split.first
+
     const bases = file.bases(shard)
     return bases.includes(begin - 1) ? bases[0]! + 1 : undefined
   }
@@ -376,10 +389,9 @@ export class ShardSender {
   }
 
   /**
-   * Collects the progress that this node and all other live nodes remember, and returns the most advanced. `isSure`:
-   * all responded.
+   * Collects the progress that this node and all other live nodes remember, and returns the most advanced.
    */
-  async #recall(): Promise<Readonly<{ sent: Taken | null; isSure: boolean }>> {
+  async #recall(): Promise<Readonly<{ sent: Taken | null; haveAllResponded: boolean }>> {
     const { shard, membership, request } = this.#deps
     const others = membership.table.nodes.filter(
       ({ number }) => number !== membership.number && membership.isAlive(number),
@@ -387,6 +399,7 @@ export class ShardSender {
     const responses = await Promise.allSettled(
       others.map(({ number }) => request(number, { kind: 'sent', shard }, requestDeadlineMs)),
     )
+
     const known = responses.flatMap((response) =>
       response.status === 'fulfilled' && response.value instanceof Uint8Array ? [decodeSent(response.value)] : [],
     )
@@ -394,7 +407,7 @@ export class ShardSender {
     const farthest = known.sort((a, b) => neededOf(b) - neededOf(a))[0]
     return {
       sent: farthest === undefined ? null : { ...farthest, version: 0 },
-      isSure: responses.every(({ status }) => status === 'fulfilled'),
+      haveAllResponded: responses.every(({ status }) => status === 'fulfilled'),
     }
   }
 
@@ -406,89 +419,20 @@ export class ShardSender {
     if (this.#state.kind !== 'sending') return
     const { positions, remoteWrite: sender, log } = this.#state
     const { membership, remoteWrite } = this.#deps
-    const isOver = positions.isLost || membership.isPartitioned
-    await sender.stop(isOver ? 0 : Math.min(finishTaskMs, remoteWrite.flushDeadlineMs))
+    const mustStopNow = positions.isLost || membership.isPartitioned
+    await sender.stop(mustStopNow ? 0 : Math.min(finishTaskMs, remoteWrite.flushDeadlineMs))
     sender.leave()
     log.close()
-    if (isOver) this.#unsaved = positions.taken
+
+    if (mustStopNow) this.#unsaved = positions.taken
     else await positions.release()
-    this.#heard = positions.taken
-    this.#state = { kind: 'standingBy', keptMs: -Infinity }
+    this.#lastKnown = positions.taken
+    this.#state = { kind: 'standingBy', updatedMs: -Infinity }
   }
 
-  #announced(): Promise<Base> {
-    const { shard, workers } = this.#deps
-    return workers.requestOwner(shard, operations.announced, { shard })
-  }
-
-  /** Keeps a base from before the first record that the sender still needs, and the log from there on. */
   async #standBy(): Promise<void> {
-    const { shard, file, hiveLog, workers, remoteWrite } = this.#deps
-    const stored = await readSent(this.#deps.value)
-    if (stored !== null) this.#heard = stored
-    const begin = logOf(this.#deps.membership.table.rows[shard]!)
-    // In a new log, the sender may not have stored its progress yet, so assume that the sender needs the log from the
-    // start.
-    await this.#ensureBase(stored === null && begin > 1 ? begin : neededBy(stored, begin), stored?.owner)
-    const bases = file.bases(shard)
-    const newest = bases.at(-1)
-    if (newest === undefined) return
-    const isOld = remoteWrite.clock.nowMs() - file.baseTakenMs(shard, newest) > newBaseAgeMs
-    if (isOld && workers.appliedTo(shard) > newest) await this.#takeBase()
-    const needed = stored === null ? 0 : neededBy(stored, begin)
-    while (bases.length > 1 && bases[1]! < needed) file.removeBase(shard, bases.shift()!)
-    if (bases.length > basesMax) for (let i = 1; i < bases.length - 1; i += 2) file.removeBase(shard, bases[i]!)
-    hiveLog.keepFrom(shard, bases[0]! + 1)
+    const progress = await readSent(this.#deps.value)
+    if (progress !== null) this.#lastKnown = progress
+    await this.#bases.keepUpWith(progress)
   }
-
-  async #takeBase(): Promise<void> {
-    const { shard, file, remoteWrite } = this.#deps
-    const base = await this.#announced()
-    try {
-      await file.writeBase(shard, base, remoteWrite.clock.nowMs())
-    } catch (thrown) {
-      remoteWrite.logger.error(
-        { shard, err: messageOf(thrown) },
-        'cannot store the series that remote write needs to continue',
-      )
-    }
-  }
-
-  /**
-   * Ensures that this node has a base from before the record `needed`. If all its own bases are newer, fetches one from
-   * another node.
-   */
-  async #ensureBase(needed: Offset, owner = 0): Promise<void> {
-    const { shard, file, hiveLog, log, membership, request, remoteWrite } = this.#deps
-    for (const offset of file.bases(shard)) if (offset + 1 < log.first(shard)) file.removeBase(shard, offset)
-    if (file.bases(shard).length === 0) await this.#takeBase()
-    const oldest = file.bases(shard)[0]
-    if (needed === Infinity || (oldest !== undefined && oldest < needed)) return
-    const { nodes, rows } = membership.table
-    const { ready } = rows[shard]!
-    // `owner` is the node that sends or last sent the shard; 0 if none.
-    for (const node of new Set([owner, ...ready, ...nodes.map(({ number }) => number)])) {
-      // Try replicas even if they look dead, because their heartbeats may not have arrived yet.
-      if (node === 0 || node === membership.number || !(ready.includes(node) || membership.isAlive(node))) continue
-      try {
-        const base = await request(node, { kind: 'base', shard, before: needed }, requestDeadlineMs)
-        if (base === null) continue
-        await file.writeBase(shard, base, remoteWrite.clock.nowMs())
-        return hiveLog.keepFrom(shard, base.offset + 1)
-      } catch (thrown) {
-        remoteWrite.logger.debug(
-          { shard, node, err: messageOf(thrown) },
-          'A node does not respond with the series that remote write needs',
-        )
-      }
-    }
-  }
-}
-
-/**
- * The first offset that remote write needs of the current log, which starts at `begin`; Infinity if there is no
- * progress. Earlier offsets belong to lost logs, whose samples are read from storage instead.
- */
-function neededBy(sent: Sent | null, begin: Offset): number {
-  return sent === null ? Infinity : Math.max(begin, neededOf(sent))
 }

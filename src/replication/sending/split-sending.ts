@@ -55,6 +55,7 @@ export class SplitSending {
     const { shard, sent } = this.#deps
     const parent = await readSent(sent(parentOf(shard)))
     if (parent === null) return null
+
     const start = [Float64Array.of(first, 0)]
     return {
       owner: 0,
@@ -68,9 +69,11 @@ export class SplitSending {
   /** Whether the shard may send to the endpoint with this key yet. Throws UNAVAILABLE if NATS does not respond. */
   async allows(key: string, section?: Section): Promise<boolean> {
     const { membership, sent } = this.#deps
-    for (let { shard } = this.#deps; !this.#passed.has(key); shard = parentOf(shard)) {
+    // Walk up from this shard through its ancestors.
+    for (let shard = this.#deps.shard; !this.#passed.has(key); shard = parentOf(shard)) {
       const split = splitLogOf(membership.table.rows[shard]!)
       if (split === undefined) break
+
       const parent = await readSent(sent(parentOf(shard)))
       // `split.base` is the parent's offset at the split. Passing that offset is not enough if the parent's log was
       // lost: rebuilt records have higher offsets (stored-records.ts), even for samples from before the split. So the
@@ -79,6 +82,7 @@ export class SplitSending {
       if (parent === null || progressTo(parent, key, section).some((positions) => neededBy(positions) < passed))
         return false
     }
+
     this.#passed.add(key)
     return true
   }
@@ -91,10 +95,12 @@ export class SplitSending {
     const { shard, membership, request } = this.#deps
     const { rows } = membership.table
     const read = async (other: ShardId): Promise<readonly SeriesColumns[]> => {
+      // `other` may have split off indirectly. Its series left this shard with its ancestor `child`.
       let child = other
       while (parentOf(child) > shard) child = parentOf(child)
       const splitMs = other > shard && parentOf(child) === shard ? splitLogOf(rows[child]!)?.splitMs : undefined
       if (splitMs === undefined || splitMs + overlapMs < range.startMs) return []
+
       const question = { ...range, endMs: Math.min(range.endMs, splitMs + overlapMs) }
       const about = { shards: [other], total: rows.length, offsets: [0], isLookedUp: false, isLastAttempt: true }
       const message = operationRequest(operations.samples, question, about)

@@ -4,7 +4,9 @@
 // Remote write stores its position as an offset, so a rebuilt record needs an offset that means the same on every node.
 // Each successive log of a shard begins in its own range of `offsetsPerLog` offsets, far beyond the end of the lost
 // log. A rebuilt record gets an offset just below the range of the replacement log, and this offset encodes the
-// record's second.
+// record's second:
+//
+//   lost log │ unused │ reserved: one offset for each second since 2020 │ range of the replacement log
 import { offsetsPerLog } from '../../../protocols/bus/cluster-table.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import type { Base } from '../../../protocols/bus/peer-responses.ts'
@@ -16,7 +18,7 @@ import type { SeriesColumns } from '../../storage/shared/operations.ts'
 import type { Offset } from '../../model/ids.ts'
 
 /** The number of offsets before the range of a replacement log that are reserved to encode seconds. */
-const seconds = 2 ** 30
+const reservedOffsets = 2 ** 30
 /**
  * The second that the first reserved offset encodes: the start of 2020, in Unix time. Older samples count as this
  * second.
@@ -25,7 +27,7 @@ const firstSecond = 1_577_836_800
 /** Samples are read from the storage in time ranges of this length. */
 const spanMs = 60_000
 /** The publisher id of rebuilt records, before an epoch is added. It has a node number that no real node has. */
-const writer = 2 ** 20 * publisherEpochs
+const rebuildingPublisher = 2 ** 20 * publisherEpochs
 
 export type StoredRecordsDependencies = Readonly<{
   /** The time range of the samples that the replica received after the record at this offset. */
@@ -44,7 +46,8 @@ export type StoredRecordsDependencies = Readonly<{
 }>
 
 /** The first of the reserved offsets just below the range of the log that starts at `begin`. */
-const secondsBefore = (begin: Offset): number => Math.floor(begin / offsetsPerLog) * offsetsPerLog - seconds
+const firstReservedOffset = (begin: Offset): number =>
+  Math.floor(begin / offsetsPerLog) * offsetsPerLog - reservedOffsets
 const secondOf = (timeMs: number): number => Math.max(0, Math.floor(timeMs / 1000) - firstSecond)
 
 /**
@@ -52,53 +55,58 @@ const secondOf = (timeMs: number): number => Math.max(0, Math.floor(timeMs / 100
  * More samples are then sent, and none are lost.
  */
 function timeOf(offset: Offset): number {
-  const second = (offset % offsetsPerLog) - (offsetsPerLog - seconds)
+  const second = (offset % offsetsPerLog) - (offsetsPerLog - reservedOffsets)
   return second < 0 ? Infinity : (second + firstSecond) * 1000
 }
 
 /**
  * Yields rebuilt records with the samples that a lost log had at offset `from` and later.
  * @param begin the first offset of the replacement log.
- * @param life the epoch in the records' publisher id. It must increase with each call, so that the reader drops the
+ * @param epoch part of the records' publisher id. It must increase with each call, so that the reader drops the
  * refs of earlier calls.
  */
 export async function* storedRecords(
   { since, samples, base, ageMsMax }: StoredRecordsDependencies,
   from: number,
   begin: Offset,
-  life: number,
+  epoch: number,
 ): AsyncGenerator<SendableRecord, void, undefined> {
-  const offsets = secondsBefore(begin)
+  const firstOffset = firstReservedOffset(begin)
   const { fromMs, toMs } = await since(from - 1)
   // If `from` is one of the offsets that this call yields, resume at its second. `from` may also encode a second of an
   // earlier rebuild. In that case the log that followed is lost too, and may have had samples from before that second,
   // so start at the earlier of the two times.
-  const oldestMs = Math.min(timeOf(from), from > offsets ? Infinity : fromMs)
+  const oldestMs = Math.min(timeOf(from), from > firstOffset ? Infinity : fromMs)
   const firstMs = Math.floor(Math.max(oldestMs, toMs - ageMsMax) / 1000) * 1000
-  const publisher = writer + life
+
+  const publisher = rebuildingPublisher + epoch
   const refs = new Map<string, number>()
   const builder = new WriteBatchBuilder()
   let sequence = 0
-  const record = (timeMs: number, offset = offsets + secondOf(timeMs)): SendableRecord => ({
+  const record = (timeMs: number, offset = firstOffset + secondOf(timeMs)): SendableRecord => ({
     offset,
     publisher,
     sequence: ++sequence,
     bytes: builder.encode(timeMs),
     isRebuilt: true,
   })
+
   for (let startMs = firstMs; startMs <= toMs; startMs += spanMs) {
     const found = await samples(startMs, Math.min(toMs, startMs + spanMs - 1))
+    // For each series, the index of its next sample
     const next = new Uint32Array(found.length)
     for (let atMs = startMs; atMs < startMs + spanMs; atMs += 1000) {
-      found.forEach((series, i) => (next[i] = add(builder, refs, series, next[i]!, atMs + 1000)))
+      for (let i = 0; i < found.length; i++) next[i] = add(builder, refs, found[i]!, next[i]!, atMs + 1000)
       if (!builder.empty) yield record(atMs)
     }
   }
+
   for (const ref of refs.values()) builder.release(ref)
   yield record(toMs, begin - 1)
+
   // Repeat the announcements of the real writers, because records in the new log use their refs. These records have the
   // same offset as the record yielded above, which the reader has already passed, so the reader takes their refs but
-  // sends no samples from them.
+  // sends no samples from them. Their sequences are fractions that rise to the writer's last one.
   for (const { publisher: other, sequence: until, records } of base(begin)?.publishers ?? [])
     for (const [i, bytes] of records.entries())
       yield { offset: begin - 1, publisher: other, sequence: until - 1 + (i + 1) / records.length, bytes }
@@ -117,12 +125,14 @@ function add(
 ): number {
   let at = from
   if (at >= times.length || times[at]! >= endMs) return at
+
   const key = labelsKey(labels)
   let ref = refs.get(key)
   if (ref === undefined) {
     refs.set(key, (ref = refs.size))
     builder.announce(ref, labelBytes(labels))
   }
+
   for (; at < times.length && times[at]! < endMs; at++) {
     const histogram = histograms?.[at] ?? null
     const startTimeMs = startTimes?.[at] ?? 0

@@ -1,6 +1,8 @@
 // Gives this node's senders the progress of the other shards' senders, so that all keep pace
 // (src/remote-write/pace.ts). The marks are read from the progress in NATS. Unlike a message, the stored progress
 // outlasts its sender, so the other shards also wait while a shard changes its leader.
+//
+// A shard's `unsent` mark has the time of the oldest samples that it has yet to send to an endpoint.
 import type { Clock } from '../../ports/clock.ts'
 import type { HiveProgress } from '../../remote-write/pace.ts'
 import type { Mark } from '../../remote-write/positions.ts'
@@ -32,12 +34,18 @@ export class UnsentMarks {
     await this.#readAll()
     const marks = new Map<ShardId, Mark>()
     let sentMs = 0
-    for (const [shard, sent] of this.#known)
-      for (const { unsent, sentMs: itsMs = 0 } of sent === null ? [] : progressTo(sent, key, section)) {
-        sentMs = Math.max(sentMs, itsMs)
-        if (shard !== own && unsent !== undefined && unsent.sampleMs < (marks.get(shard)?.sampleMs ?? Infinity))
-          marks.set(shard, unsent)
+
+    for (const [shard, sent] of this.#known) {
+      if (sent === null) continue
+      for (const progress of progressTo(sent, key, section)) {
+        sentMs = Math.max(sentMs, progress.sentMs ?? 0)
+        const { unsent } = progress
+        if (shard === own || unsent === undefined) continue
+
+        // If several endpoints of a shard match, the slowest counts.
+        if (unsent.sampleMs < (marks.get(shard)?.sampleMs ?? Infinity)) marks.set(shard, unsent)
       }
+    }
     return { marks, sentMs }
   }
 }

@@ -76,14 +76,24 @@ export class SpoolSplit {
 
   async #copy(parent: ShardId, child: ShardId, later: readonly HintedRecord[]): Promise<void> {
     const { spool, saveSeries, clock } = this.#deps
-    let copies = 0
+    let hasCopied = false
+
     const keep = async (record: HintedRecord): Promise<void> => {
+      // A record that was made after the split has none of the child's series.
       if (modulusOfRecord(record.bytes) >= firstModulusOf(child)) return
-      if (copies++ === 0) await saveSeries(parent, child)
-      while ((this.#isDiskFull = (await spool.keepCopy(child, record)).kind !== 'ok')) await clock.sleep(retryMs)
+      if (!hasCopied) await saveSeries(parent, child)
+      hasCopied = true
+
+      for (;;) {
+        const { kind } = await spool.keepCopy(child, record)
+        this.#isDiskFull = kind !== 'ok'
+        if (!this.#isDiskFull) return
+        await clock.sleep(retryMs)
+      }
     }
+
     for await (const record of spool.unapplied(parent, 0)) await keep(record)
     for (const record of later) await keep(record)
-    if (copies > 0) void spool.show(child)
+    if (hasCopied) void spool.show(child)
   }
 }

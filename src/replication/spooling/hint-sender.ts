@@ -81,6 +81,7 @@ export class HintSender {
       return membership.isAlive(node) && this.#recipients.get(node)!.state === 'current' ? [delivered] : []
     })
     this.#pollLater()
+
     const timeout = Promise.withResolvers<void>()
     const timer = clock.after(replyMs, timeout.resolve)
     await Promise.race([Promise.all(deliveries), timeout.promise])
@@ -147,31 +148,40 @@ export class HintSender {
   }
 
   async #deliver(node: NodeId, recipient: Recipient): Promise<void> {
-    const { membership, clock } = this.#deps
     recipient.isSending = true
     while (recipient.next !== null) {
       const { resolve } = recipient.next
       recipient.next = null
-      for (let tries = 1; tries <= triesMax && !this.#stopped; tries++) {
-        try {
-          if (recipient.state === 'unresponsive') await this.#probe(node)
-          const skipped = new Set<ShardId>()
-          const behind = new Set<ShardId>()
-          while (!this.#stopped && (await this.#sendSome(node, recipient.delivered, skipped, behind)))
-            recipient.state = 'catchingUp'
-          recipient.state = 'current'
-          this.#logRecovery(node, recipient)
-          break
-        } catch (thrown) {
-          recipient.state = 'unresponsive'
-          this.#logFailure(node, recipient, thrown)
-          if (!membership.isAlive(node)) break
-          await clock.sleep(quickRetryMs)
-        }
-      }
+      await this.#deliverWithRetries(node, recipient)
       resolve()
     }
     recipient.isSending = false
+  }
+
+  /** Sends the node all spooled records that it lacks. Never rejects. */
+  async #deliverWithRetries(node: NodeId, recipient: Recipient): Promise<void> {
+    const { membership, clock } = this.#deps
+    for (let tries = 1; tries <= triesMax && !this.#stopped; tries++) {
+      try {
+        if (recipient.state === 'unresponsive') await this.#probe(node)
+
+        const skipped = new Set<ShardId>()
+        const behind = new Set<ShardId>()
+        while (!this.#stopped) {
+          const hasMore = await this.#sendSome(node, recipient.delivered, skipped, behind)
+          if (!hasMore) break
+          recipient.state = 'catchingUp'
+        }
+
+        recipient.state = 'current'
+        return this.#logRecovery(node, recipient)
+      } catch (thrown) {
+        recipient.state = 'unresponsive'
+        this.#logFailure(node, recipient, thrown)
+        if (!membership.isAlive(node)) return
+        await clock.sleep(quickRetryMs)
+      }
+    }
   }
 
   #logFailure(node: NodeId, recipient: Recipient, thrown: unknown): void {
@@ -236,6 +246,7 @@ export class HintSender {
         after.push(last)
         lastByShard.set(shard, last)
       }
+
       for await (const { offset, ...record } of spool.unapplied(shard, last?.offset ?? 0)) {
         // The publisher's previous record, if that went through the log instead of the spool
         const previousInLog = skippedBefore(record, lastByShard.get(shard))
@@ -246,6 +257,7 @@ export class HintSender {
           after.push({ shard, ...previousInLog })
           assumed.add(shard)
         }
+
         for (const hint of [...announcements, record]) {
           records.push({ shard, record: hint })
           bytes += hint.bytes.length

@@ -40,6 +40,7 @@ export class SpooledSeries {
         )
         continue
       }
+
       const byPublisher = (this.#earlier[shard] = new Map<number, OpenSeries>())
       // Sort by sequence, because an entry whose first write failed is stored after newer entries.
       for (const entry of entries.sort((a, b) => a.sequence - b.sequence)) {
@@ -62,7 +63,8 @@ export class SpooledSeries {
    */
   async inherit(parent: ShardId, child: ShardId): Promise<void> {
     for (const [publisher, series] of this.#earlier[parent] ?? []) {
-      ;(this.#earlier[child] ??= new Map()).set(publisher, series)
+      this.#earlier[child] ??= new Map()
+      this.#earlier[child].set(publisher, series)
       await this.save(child, publisher, series, false)
     }
   }
@@ -82,6 +84,7 @@ export class SpooledSeries {
       // If this fails, the old entries only take space.
       log.trim(shard, log.end(shard) + 1).catch(() => {})
     }
+
     const saved = (this.#saved[shard] ??= new WeakMap())
     const write = async (entry: OpenSeriesEntry): Promise<void> => {
       const { kind } = await log.append(shard, new Uint8Array(encodePeerMessage(entry)), {
@@ -91,6 +94,7 @@ export class SpooledSeries {
       if (kind === 'ok' || kind === 'tooBig') saved.set(entry, 'stored')
       else saved.delete(entry)
     }
+
     const writes: Promise<void>[] = []
     for (const entry of entries) {
       if (!saved.has(entry)) saved.set(entry, write(entry))

@@ -61,6 +61,7 @@ export async function fencedExit(deps: FencedExitDependencies): Promise<Fence> {
     const unwatch = membership.onChange(check)
     check()
   })
+
   await (kind === 'superseded' ? resendRecords(deps) : sealSamples(deps))
   return kind
 }
@@ -76,27 +77,28 @@ async function resendRecords({
   clock,
   random,
 }: FencedExitDependencies): Promise<void> {
-  const alias =
-    (aliasNodes + Math.floor(random.next() * aliasNodes)) * publisherEpochs + (appender.publisher % publisherEpochs)
+  const aliasNode = aliasNodes + Math.floor(random.next() * aliasNodes)
+  const alias = aliasNode * publisherEpochs + (appender.publisher % publisherEpochs)
   await hiveLog.resendAs(alias)
+
   // If a shard has split, its child needs the resent records too. This process gets no acks, which would reveal a
   // split. So it must read the table again, and may finish only if the table shows no new shard and no pending split.
   const knowsAllShards = async (): Promise<boolean> => {
     const { shards } = appender
-    return (
-      (await membership.refresh().then(
-        () => true,
-        () => false,
-      )) &&
-      shards === appender.shards &&
-      nextToSplit(membership.table) === null
-    )
+    try {
+      await membership.refresh()
+    } catch {
+      return false
+    }
+    return shards === appender.shards && nextToSplit(membership.table) === null
   }
+
   await appender.drain()
   while (!(await hiveLog.isFlushed()) || !(await knowsAllShards())) {
     await clock.sleep(retryMs)
     await appender.drain()
   }
+
   // Nobody will write under the alias again. An empty record with its next epoch makes the replicas release its open
   // series.
   await supersede(alias + 1, { membership, log, clock })
@@ -114,6 +116,7 @@ async function sealSamples(deps: FencedExitDependencies): Promise<void> {
     // `positionOf` is null until then.
     while (shards.some((shard) => workers.holds(shard) && workers.positionOf(shard) === null))
       await clock.sleep(retryMs)
+
     for (const shard of shards)
       await workers.requestOwner(shard, operations.sealRecords, {
         shard,
@@ -122,14 +125,17 @@ async function sealSamples(deps: FencedExitDependencies): Promise<void> {
       })
     await workers.snapshotTo(directory, false)
   }
+
   await appender.drain()
-  for (let logged = ''; ; await clock.sleep(retryMs)) {
+  let logged = ''
+  for (;;) {
     try {
       return await seal(deps, write)
     } catch (thrown) {
       if (messageOf(thrown) !== logged)
         logger.error({ err: messageOf(thrown) }, 'Cannot write the samples of this node as blocks: retrying')
       logged = messageOf(thrown)
+      await clock.sleep(retryMs)
     }
   }
 }

@@ -35,14 +35,16 @@ export function pairElections(clock: Clock, hive: Hive | null, headBytes = Infin
 
   const { bus, membership } = hive
   serve(bus, subjects.pairElections(membership.number), electHere)
+
   const skippedUntilMs = new Map<number, number>()
   const request: Elect = async (claims) => {
     // Try the nodes that precede this one in the table. If none responds, this node is the elector
     for (const node of membership.table.nodes) {
       const { number } = node
       if (number === membership.number || membership.isPartitioned) break
-      if (hasLeft(node) || !membership.isAlive(number) || clock.monotonicMs() < (skippedUntilMs.get(number) ?? 0))
-        continue
+      const isSkipped = clock.monotonicMs() < (skippedUntilMs.get(number) ?? 0)
+      if (hasLeft(node) || !membership.isAlive(number) || isSkipped) continue
+
       try {
         return await sendRequest(bus, subjects.pairElections(number), claims, deadlineMs)
       } catch {
@@ -52,6 +54,7 @@ export function pairElections(clock: Clock, hive: Hive | null, headBytes = Infin
     }
     return electHere(claims)
   }
+
   return async (claims) => {
     const parts: ReturnType<Elect>[] = []
     for (let from = 0; from < claims.length; from += claimsPerRequestMax)

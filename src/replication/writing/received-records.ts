@@ -41,8 +41,8 @@ const writeNowBytes = 1 << 20
 const waitingBytesMax = 64 << 20
 
 type Entry = LogRecord & Readonly<{ shard: ShardId }>
-/** A file on disk. `lasts` has the offset of each shard's last record in it, until a snapshot covers that record. */
-type RecordsFile = { readonly path: string; readonly lasts: Map<number, number> }
+/** A file on disk. `lastOffsets` has each shard's last record in it, until a snapshot covers that record. */
+type RecordsFile = { readonly path: string; readonly lastOffsets: Map<number, number> }
 type OpenFile = { readonly file: DiskFile; size: number; readonly written: RecordsFile }
 
 export class ReceivedRecords {
@@ -74,29 +74,30 @@ export class ReceivedRecords {
   constructor(deps: ReceivedRecordsDependencies) {
     this.#deps = deps
     this.writeTimer = new SyncTimer(deps.clock)
+
     const { disk, directory } = deps
     makeDurableDirectory(disk, directory)
     for (const name of disk.list(directory).filter((name) => name.endsWith('.records'))) {
       this.#lastFileNumber = Math.max(this.#lastFileNumber, Number.parseInt(name, 10) || 0)
-      const written = { path: `${directory}/${name}`, lasts: this.#lastsOf(`${directory}/${name}`) }
-      for (const [shard, offset] of written.lasts)
+      const written = { path: `${directory}/${name}`, lastOffsets: this.#lastOffsetsOf(`${directory}/${name}`) }
+      for (const [shard, offset] of written.lastOffsets)
         this.#receivedTo.set(shard, Math.max(offset, this.#receivedTo.get(shard) ?? 0))
       this.#files.push(written)
     }
     this.isNew = this.#files.length === 0
   }
 
-  #lastsOf(path: string): Map<number, number> {
-    const lasts = new Map<number, number>()
+  #lastOffsetsOf(path: string): Map<number, number> {
+    const lastOffsets = new Map<number, number>()
     try {
-      this.#forEachEntry(path, ({ shard, offset }) => lasts.set(shard, offset))
+      this.#forEachEntry(path, ({ shard, offset }) => lastOffsets.set(shard, offset))
     } catch (thrown) {
       this.#deps.logger.warn(
         { err: messageOf(thrown) },
         'Cannot read the records that this node’s replicas received before this start',
       )
     }
-    return lasts
+    return lastOffsets
   }
 
   /** Stores a record that has arrived for the replica of a shard. Copies its bytes. */
@@ -104,6 +105,7 @@ export class ReceivedRecords {
     // Skip records that are read again after a node or worker restart, and all records while the disk is too slow.
     if (offset <= (this.#receivedTo.get(shard) ?? 0) || this.#next.length > waitingBytesMax) return
     this.#receivedTo.set(shard, offset)
+
     const next = this.#next
     next.u32(bytes.length)
     next.u32(shard)
@@ -111,6 +113,7 @@ export class ReceivedRecords {
     next.f64(publisher)
     next.f64(sequence)
     next.raw(bytes)
+
     if (next.length > writeNowBytes && !this.#hasFailed) void this.write()
     this.#writeLater()
   }
@@ -152,7 +155,7 @@ export class ReceivedRecords {
       await this.writeTimer.time(() => open.file.writeSynced([bytes], open.size))
       open.size += part.length
       for (const { shard, offset } of entriesIn(bytes, partHeadBytes))
-        if (offset > (this.#snapshotTo.get(shard) ?? 0)) open.written.lasts.set(shard, offset)
+        if (offset > (this.#snapshotTo.get(shard) ?? 0)) open.written.lastOffsets.set(shard, offset)
       if (open.size > (this.#deps.fileBytes ?? fileBytesDefault)) this.#closeFile()
       this.#hasFailed = false
       part.length = partHeadBytes
@@ -165,6 +168,7 @@ export class ReceivedRecords {
           'Cannot write the records that this node’s replicas of shards receive: only the NATS servers have them now',
         )
       this.#hasFailed = true
+
       // Retry this part, followed by the records that have arrived since.
       part.raw(this.#next.written().subarray(partHeadBytes))
       this.#next.length = partHeadBytes
@@ -177,9 +181,10 @@ export class ReceivedRecords {
   async #openFile(): Promise<OpenFile> {
     const { disk, directory } = this.#deps
     const path = `${directory}/${String(++this.#lastFileNumber).padStart(8, '0')}.records`
-    const written = { path, lasts: new Map<number, number>() }
+    const written = { path, lastOffsets: new Map<number, number>() }
     const file = disk.open(path, 'create')
     this.#files.push(written)
+
     const head = new ByteWriter(8)
     head.u32(magic)
     head.u32(version)
@@ -202,10 +207,10 @@ export class ReceivedRecords {
   saved(shard: ShardId, offset: Offset): void {
     this.#snapshotTo.set(shard, offset)
     for (const written of this.#files.slice()) {
-      const { lasts } = written
-      if ((lasts.get(shard) ?? Infinity) <= offset) lasts.delete(shard)
+      const { lastOffsets } = written
+      if ((lastOffsets.get(shard) ?? Infinity) <= offset) lastOffsets.delete(shard)
       // The newest file may still grow.
-      if (lasts.size === 0 && written !== this.#files.at(-1)) this.#remove(written)
+      if (lastOffsets.size === 0 && written !== this.#files.at(-1)) this.#remove(written)
     }
   }
 
@@ -229,14 +234,15 @@ export class ReceivedRecords {
   async *read(shard: ShardId, from: Offset): AsyncGenerator<LogRecord, void, undefined> {
     if ((this.#receivedTo.get(shard) ?? 0) < from) return
     await this.write()
+
     let next = from
-    for (const { path, lasts } of this.#files.slice()) {
-      if ((lasts.get(shard) ?? 0) < next) continue
+    for (const { path, lastOffsets } of this.#files.slice()) {
+      if ((lastOffsets.get(shard) ?? 0) < next) continue
       // At a start, all shards read at once. Each copies only its own records, so that it does not hold the whole file
       // while it yields.
       const records: LogRecord[] = []
-      this.#forEachEntry(path, ({ shard: its, ...record }) => {
-        if (its === shard && record.offset === next + records.length)
+      this.#forEachEntry(path, ({ shard: entryShard, ...record }) => {
+        if (entryShard === shard && record.offset === next + records.length)
           records.push({ ...record, bytes: record.bytes.slice() })
       })
       next += records.length
@@ -272,6 +278,7 @@ function emptyPart(): ByteWriter {
 function* entriesOf(file: Uint8Array): Generator<Entry, void, undefined> {
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength)
   if (file.length < 8 || view.getUint32(0, true) !== magic || view.getUint32(4, true) !== version) return
+
   for (let at = 8; at + partHeadBytes <= file.length;) {
     const from = at + partHeadBytes
     const end = from + view.getUint32(at, true)

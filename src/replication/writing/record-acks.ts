@@ -8,6 +8,10 @@
 //   partitioned still serves queries but gets no new records, so its responses would lack acknowledged samples without
 //   a warning.
 //
+// An ack passes three queues, all of which are normally empty:
+//
+//   applied ─▶ written to disk, if required ─▶ this node has heartbeats ─▶ no old leader claims the shard ─▶ delivered
+//
 // Two processes can run as the same node, for example on a cloned disk, and both receive that node's acks. So an ack
 // has the epoch of the node's newest incarnation that the replica has seen. An older incarnation learns from the epoch
 // that it is superseded, and ignores the ack.
@@ -26,7 +30,7 @@ import {
   heartbeatDueMs,
   unresponsiveMs,
 } from '../../../actors/membership/timers.ts'
-import type { Offset, ShardId } from '../../model/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 
 /**
  * `isPartial`: the ack is from a partial replica, which may have accepted samples that in-sync replicas reject.
@@ -40,14 +44,14 @@ export type OnApplied = (
   isPartial: boolean,
   modulus: number,
 ) => void
-type Applied = [
-  shard: ShardId,
-  offset: Offset,
-  refusals: Uint32Array | null,
-  publisher: number,
-  isPartial: boolean,
-  modulus: number,
-]
+type Ack = Readonly<{
+  shard: ShardId
+  offset: Offset
+  refusals: Uint32Array | null
+  publisher: number
+  isPartial: boolean
+  modulus: number
+}>
 
 /**
  * Acks are sent together only up to this size of their rejections, so that the message stays below the limit of NATS.
@@ -62,16 +66,17 @@ export class RecordAcks {
   /** By shard: when this node last sent an ack as its leader. */
   readonly #leaderMs: number[] = []
   readonly #unsubscribe: () => void
-  readonly #waiting = new Map<number, AckBatch>()
+  /** By writer: the acks for its next message. */
+  readonly #batches = new Map<NodeId, AckBatch>()
   /**
    * Acks of records that were applied while this node was partitioned. They wait until heartbeats can show who leads.
    */
-  readonly #unsure: Applied[] = []
+  readonly #whilePartitioned: Ack[] = []
   /**
    * By shard: acks that wait for an old leader to step down. They stay in order, because an ack also completes all
    * earlier records.
    */
-  readonly #held = new Map<number, Readonly<{ record: Applied; sinceMs: number }>[]>()
+  readonly #held = new Map<number, Readonly<{ ack: Ack; sinceMs: number }>[]>()
   /**
    * By shard: the last ack that waits for a disk write. Acks are cumulative, so sending a later one first would hide
    * its rejections.
@@ -90,9 +95,9 @@ export class RecordAcks {
       ({ epoch = 0, offsets, refusals, partial = [], moduli }) => {
         if (!this.#isCurrent(epoch)) return
         const refused = new Map(refusals)
-        const unsure = new Set(partial)
+        const ofPartial = new Set(partial)
         for (let i = 0; i < offsets.length; i += 2)
-          this.#onApplied(offsets[i]!, offsets[i + 1]!, refused.get(i) ?? null, unsure.has(i), moduli?.[i / 2] ?? 1)
+          this.#onApplied(offsets[i]!, offsets[i + 1]!, refused.get(i) ?? null, ofPartial.has(i), moduli?.[i / 2] ?? 1)
       },
     )
   }
@@ -113,10 +118,7 @@ export class RecordAcks {
 
   /** Whether this node currently sends acks for a shard. */
   acknowledges(shard: ShardId): boolean {
-    return (
-      acknowledgerOf(this.#membership, shard) === this.#membership.number ||
-      this.#clock.monotonicMs() - this.#leaderMs[shard]! < ackGraceMs
-    )
+    return acknowledgerOf(this.#membership, shard) === this.#membership.number || this.#hasLedRecently(shard)
   }
 
   /**
@@ -133,29 +135,41 @@ export class RecordAcks {
   ): void {
     const previous = this.#afterWrite.get(shard)
     if (written === undefined && previous === undefined)
-      return this.#whenSure(shard, offset, refusals, publisher, modulus)
+      return this.#whenConnected(shard, offset, refusals, publisher, modulus)
+
     const passed: Promise<void> = Promise.all([previous, written]).then(() => {
       if (this.#afterWrite.get(shard) === passed) this.#afterWrite.delete(shard)
-      this.#whenSure(shard, offset, refusals, publisher, modulus)
+      this.#whenConnected(shard, offset, refusals, publisher, modulus)
     })
     this.#afterWrite.set(shard, passed)
   }
 
-  #whenSure(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, modulus: number): void {
+  #whenConnected(
+    shard: ShardId,
+    offset: Offset,
+    refusals: Uint32Array | null,
+    publisher: number,
+    modulus: number,
+  ): void {
     const { table, number } = this.#membership
-    const record: Applied = [shard, offset, refusals, publisher, !table.rows[shard]!.ready.includes(number), modulus]
-    if (!this.#membership.isPartitioned && this.#unsure.length === 0) return this.#whenUnclaimed(record)
+    const isPartial = !table.rows[shard]!.ready.includes(number)
+    const ack = { shard, offset, refusals, publisher, isPartial, modulus }
+    if (!this.#membership.isPartitioned && this.#whilePartitioned.length === 0) return this.#whenUnclaimed(ack)
+
     // Without heartbeats, this node cannot know whether it is the leader. After a reconnect, they arrive within a
     // second.
-    if (this.#unsure.push(record) === 1)
-      this.#clock.after(heartbeatDueMs, () => this.#unsure.splice(0).forEach((one) => this.#whenUnclaimed(one)))
+    if (this.#whilePartitioned.push(ack) === 1)
+      this.#clock.after(heartbeatDueMs, () =>
+        this.#whilePartitioned.splice(0).forEach((one) => this.#whenUnclaimed(one)),
+      )
   }
 
-  #whenUnclaimed(record: Applied): void {
-    const [shard] = record
+  #whenUnclaimed(ack: Ack): void {
+    const { shard } = ack
     const held = this.#held.get(shard)
-    if (held === undefined && !this.#mustWait(shard)) return this.#appliedNow(...record)
-    const one = { record, sinceMs: this.#clock.monotonicMs() }
+    if (held === undefined && !this.#mustWait(shard)) return this.#deliver(ack)
+
+    const one = { ack, sinceMs: this.#clock.monotonicMs() }
     if (held !== undefined) return void held.push(one)
     this.#held.set(shard, [one])
     this.#releaseLater(shard)
@@ -166,9 +180,10 @@ export class RecordAcks {
       const held = this.#held.get(shard)!
       const untilMs = this.#mustWait(shard) ? this.#clock.monotonicMs() - claimedMsMax : Infinity
       const due = held.splice(0, held.findLastIndex(({ sinceMs }) => sinceMs <= untilMs) + 1)
+
       if (held.length > 0) this.#releaseLater(shard)
       else this.#held.delete(shard)
-      for (const { record } of due) this.#appliedNow(...record)
+      for (const { ack } of due) this.#deliver(ack)
     })
   }
 
@@ -185,6 +200,7 @@ export class RecordAcks {
     const { table, number } = this.#membership
     if (this.#membership.isClaimed(shard)) return true
     if (this.#log.sinceFailureMs >= unresponsiveMs) return false
+
     const { ready } = table.rows[shard]!
     if (ready[0] !== number) return true
     // This node is the preferred leader. A peer took over only if the outage was long, and then that peer still looks
@@ -192,35 +208,51 @@ export class RecordAcks {
     return this.#log.sureMs < unresponsiveMs && ready.some((node) => node !== number && !this.#membership.isAlive(node))
   }
 
-  #appliedNow(...[shard, offset, refusals, publisher, isPartial, modulus]: Applied): void {
+  #deliver(ack: Ack): void {
+    const { shard, offset, refusals, publisher, isPartial, modulus } = ack
     const { number, fence } = this.#membership
     // A fenced process leaves the hive with its replicas. Without an ack, writers keep their records for the next
     // leader.
     if (fence !== null) return
-    const nowMs = this.#clock.monotonicMs()
-    if (acknowledgerOf(this.#membership, shard) === number) this.#leaderMs[shard] = nowMs
-    else if (!(nowMs - this.#leaderMs[shard]! < ackGraceMs)) return
+
+    if (acknowledgerOf(this.#membership, shard) === number) this.#leaderMs[shard] = this.#clock.monotonicMs()
+    else if (!this.#hasLedRecently(shard)) return
+
     const writer = Math.floor(publisher / publisherEpochs)
     const epoch = supersededBy(refusals) || publisher % publisherEpochs
-    if (writer === number)
-      return this.#isCurrent(epoch) ? this.#onApplied(shard, offset, refusals, isPartial, modulus) : undefined
-    if (writer === 0) return
-    const waitingBytes =
-      this.#waiting.get(writer)?.refusals.reduce((sum, [, { byteLength }]) => sum + byteLength, 0) ?? 0
-    if (waitingBytes > 0 && waitingBytes + (refusals?.byteLength ?? 0) > batchBytesMax) this.#send()
-    if (this.#waiting.size === 0) queueMicrotask(() => this.#send())
-    let acks = this.#waiting.get(writer)
-    if (acks === undefined) this.#waiting.set(writer, (acks = { offsets: [], refusals: [] }))
-    acks.epoch = Math.max(acks.epoch ?? 0, epoch)
-    if (refusals !== null) acks.refusals.push([acks.offsets.length, refusals])
-    if (isPartial) (acks.partial ??= []).push(acks.offsets.length)
-    if (modulus > 1) (acks.moduli ??= [])[acks.offsets.length / 2] = modulus
-    acks.offsets.push(shard, offset)
+    if (writer === number) {
+      if (this.#isCurrent(epoch)) this.#onApplied(shard, offset, refusals, isPartial, modulus)
+    } else if (writer !== 0) {
+      this.#addToBatch(writer, epoch, ack)
+    }
+  }
+
+  #hasLedRecently(shard: ShardId): boolean {
+    return this.#clock.monotonicMs() - (this.#leaderMs[shard] ?? -Infinity) < ackGraceMs
+  }
+
+  /** Acks for the same writer share a message, which is sent in a microtask. */
+  #addToBatch(writer: NodeId, epoch: number, { shard, offset, refusals, isPartial, modulus }: Ack): void {
+    const batchedBytes =
+      this.#batches.get(writer)?.refusals.reduce((sum, [, { byteLength }]) => sum + byteLength, 0) ?? 0
+    if (batchedBytes > 0 && batchedBytes + (refusals?.byteLength ?? 0) > batchBytesMax) this.#send()
+    if (this.#batches.size === 0) queueMicrotask(() => this.#send())
+
+    const batch = this.#batches.get(writer) ?? { offsets: [], refusals: [] }
+    this.#batches.set(writer, batch)
+    batch.epoch = Math.max(batch.epoch ?? 0, epoch)
+
+    // `offsets` has two numbers for each ack. The rarely used lists refer to an ack by its index there.
+    const index = batch.offsets.length
+    batch.offsets.push(shard, offset)
+    if (refusals !== null) batch.refusals.push([index, refusals])
+    if (isPartial) (batch.partial ??= []).push(index)
+    if (modulus > 1) (batch.moduli ??= [])[index / 2] = modulus
   }
 
   #send(): void {
-    for (const [writer, acks] of this.#waiting) publish(this.#bus, subjects.acks(writer), acks)
-    this.#waiting.clear()
+    for (const [writer, acks] of this.#batches) publish(this.#bus, subjects.acks(writer), acks)
+    this.#batches.clear()
   }
 
   stop(): void {

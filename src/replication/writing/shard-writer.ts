@@ -40,7 +40,7 @@ import type { InvariantMonitor } from '../../../actors/membership/invariant-moni
 /** The first wait before an append is repeated. The wait doubles until the record is spooled. */
 const firstRetryMs = 50
 
-const logSequenceOf = (appenderSequence: number): number => appenderSequence * 2
+export const logSequenceOf = (appenderSequence: number): number => appenderSequence * 2
 const appenderSequenceOf = (logSequence: number): number => Math.floor(logSequence / 2)
 
 const justReplaced: AppendOutcome = { kind: 'unavailable', why: 'the log has just been replaced' }
@@ -178,6 +178,7 @@ export class ShardWriter {
       const outcome = await this.send(record)
       // The log was replaced meanwhile, and the record may have gone to the lost log.
       if (generation !== this.#generation) continue
+
       if (outcome.kind === 'ok') {
         // A replica that reaches this offset has all records from before `startMs`. The time of a retry would be too
         // late, because NATS may return the offset that it gave to the first attempt.
@@ -186,6 +187,7 @@ export class ShardWriter {
         this.#watchUnacked()
       }
       if (outcome.kind === 'ok' || outcome.kind === 'tooBig') return outcome
+
       if (clock.monotonicMs() + waitMs - startMs > spoolAfterMs) break
       await clock.sleep(waitMs)
     }
@@ -193,14 +195,13 @@ export class ShardWriter {
     // A record that NATS can never take would block all later records in the spool.
     if (bytes.length > log.recordBytesMax) return { kind: 'tooBig', bytesMax: log.recordBytesMax }
     void this.spoolUnacked()
+
     // An attempt above may still reach the log, but so late that shards reject its samples as out of order. Shards
     // accept late samples from a spool, so the spooled copy gets its own sequence number and is not dropped as a
     // duplicate. Applying a sample twice is harmless. Applying a deletion twice is not, so records with deletions keep
     // their number.
-    const spooled = await this.#spool(
-      isRepeatable(bytes) ? { publisher, sequence: record.sequence + 1, bytes } : record,
-      null,
-    )
+    const copy = isRepeatable(bytes) ? { publisher, sequence: record.sequence + 1, bytes } : record
+    const spooled = await this.#spool(copy, null)
     return spooled.kind === 'ok' ? { kind: 'spooled' } : spooled
   }
 
@@ -264,6 +265,7 @@ export class ShardWriter {
     if (records.length === 0) return
     const outcomes = await Promise.all(records.map(({ record }, i) => this.#spool(record, offsets[i]!)))
     this.#unacked.endSpooling(records, new Set(records.filter((_, i) => outcomes[i]!.kind === 'ok')))
+
     // Queries wait until their replica reaches `written`. They now get these records as hints, so lower it to the last
     // ack, unless a newer record was written meanwhile.
     if (this.#written === offsets.at(-1)) this.#written = this.ackedTo
@@ -317,6 +319,7 @@ export class ShardWriter {
         // enough, because that may lie behind later records.
         if (next !== record) this.#recent.add(sent, nowMs)
       }
+
       if (next === record) return outcome
       if (outcome.kind === 'tooBig') return { kind: 'unavailable', why: whyTooBig(next.bytes, outcome.bytesMax) }
       if (outcome.kind !== 'ok') return outcome
@@ -340,6 +343,7 @@ export class ShardWriter {
 
     const failed = this.#announcedPublisher === record.publisher ? null : await this.#announce(record, publisher)
     const outcome = failed ?? (await log.append(this.#shard, record.bytes, { publisher, sequence: record.sequence }))
+
     status.noteAppend(outcome, startMs)
     if (outcome.kind === 'ok' || outcome.kind === 'ambiguous')
       status.onAppend(this.#shard, clock.monotonicMs() - startMs)
@@ -374,6 +378,7 @@ export class ShardWriter {
         clock.nowMs(),
         own?.limitsOf(this.#shard),
       ) ?? []
+
     // A shard drops a record unless its sequence is above the publisher's last sequence. So the announcements get
     // fractions just below the record's sequence: they are applied if the record is new to the replica, and dropped
     // with the record otherwise.
@@ -389,6 +394,7 @@ export class ShardWriter {
     const shard = this.#shard
     const announcer = this.#deps.announcer()
     assert(announcer !== null, 'a record is spooled without the appender that knows its series')
+
     const isSpoolEmpty = spool.isTrimmed(shard) && !spool.holds(shard)
     const saving = series.save(shard, announcer.publisher, announcer.openSeries(shard), isSpoolEmpty)
     return (await Promise.all([spool.keep(shard, record.bytes, record, offset), saving]))[0]

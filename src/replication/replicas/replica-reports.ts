@@ -1,0 +1,89 @@
+// After NATS has lost a shard's log, asks the other nodes by HTTP how far they have got in it. log-changes.ts decides
+// from these reports where the shard continues.
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { viewDeadlineMs } from '../../../actors/membership/timers.ts'
+import { isMarkedLost } from '../../../cluster/placement/lost-replicas.ts'
+import type { TableRow } from '../../../protocols/bus/cluster-table.ts'
+import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+import type { ReplicaPosition } from '../../storage/main/other-replicas.ts'
+import type { Peers } from '../peers/peers.ts'
+import { viewRequest } from '../peers/questions.ts'
+
+type Dependencies = Readonly<{
+  membership: Membership
+  request: Peers['request']
+  /** The offset of this node's last record that a replica has acked. */
+  ackedTo: (shard: ShardId) => Offset
+}>
+
+/** `isBefore`: the table lists the replica's node before this one, which breaks ties. */
+type OtherPosition = ReplicaPosition & Readonly<{ isBefore: boolean }>
+
+export type ReplicaReports = {
+  /** The positions of the other in-sync replicas. */
+  readonly positions: OtherPosition[]
+  /** By node: the last offset of its replica, in-sync or not. */
+  readonly offsets: Map<NodeId, Offset>
+  /** For each other node, the last of its own records that was acked, and that it can no longer resend. */
+  readonly discarded: Offset[]
+  /** By node, including this one: the last of its own records that was acked. */
+  readonly acked: Map<NodeId, Offset>
+  /** A node with an in-sync replica did not respond, or has not opened the replica yet. */
+  isUnresponsive: boolean
+}
+
+/** @param only the nodes to ask; by default, all that are alive or have an in-sync or partial replica. */
+export async function requestReports(
+  { membership, request, ackedTo }: Dependencies,
+  shard: ShardId,
+  { ready, partial = [] }: TableRow,
+  only?: readonly NodeId[],
+): Promise<ReplicaReports> {
+  const { number: own, table } = membership
+  const reports: ReplicaReports = {
+    positions: [],
+    offsets: new Map(),
+    discarded: [],
+    acked: new Map([[own, ackedTo(shard)]]),
+    isUnresponsive: false,
+  }
+
+  const ask = async (node: NodeId): Promise<void> => {
+    const view = await request(node, viewRequest([shard], table.revision), viewDeadlineMs)
+    reports.discarded.push(view.applied[0]!)
+    reports.acked.set(node, view.acked[0]!)
+
+    // The position is null if the node has no open replica, and undefined if it runs an older release.
+    const position = view.places[0]
+    if (position === null && ready.includes(node)) reports.isUnresponsive = true
+    if (position === null || position === undefined) return
+
+    reports.offsets.set(node, position.offset)
+    if (ready.includes(node))
+      reports.positions.push({ ...position, isBefore: ready.indexOf(node) < ready.indexOf(own) })
+  }
+
+  const live = table.nodes.map(({ number }) => number).filter((node) => membership.isAlive(node))
+  const nodes = [...new Set(only ?? [...ready, ...partial, ...live])].filter((node) => node !== own)
+  const outcomes = await Promise.allSettled(nodes.map(ask))
+
+  const failed = nodes.filter((_, i) => outcomes[i]!.status === 'rejected')
+  if (failed.some((node) => ready.includes(node))) reports.isUnresponsive = true
+  return reports
+}
+
+/**
+ * The nodes that may have records after `base`, the end of this node's replica. If a new log continues from there, they
+ * owe it their samples, and queries report a gap until they have appended them.
+ */
+export function owingNodes(row: TableRow, own: NodeId, base: Offset, { offsets, acked }: ReplicaReports): NodeId[] {
+  // A node that this replica has continued without has nothing more, unless it says so.
+  const inSync = row.ready.filter((node) => !isMarkedLost(row, node) || isMarkedLost(row, own))
+  // Partial replicas kept going while all in-sync ones were down. `offsets` adds those that have yet to be dropped.
+  const replicas = [...inSync, ...(row.partial ?? []), ...offsets.keys()]
+  const mayBeAhead = replicas.filter((node) => node !== own && (offsets.get(node) ?? Infinity) > base)
+
+  // Writers may have more records too, if the replicas crashed before they had all acked records on their disks.
+  const writers = [...acked].flatMap(([node, offset]) => (offset > base ? [node] : []))
+  return [...new Set([...mayBeAhead, ...writers])]
+}

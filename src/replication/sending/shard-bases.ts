@@ -1,0 +1,125 @@
+// Keeps what this node needs to take over remote write of one shard at any time (shard-sender.ts).
+//
+// Records name their series by refs, whose labels earlier records have announced. Reading can therefore only start at a
+// base: a snapshot of the mapping from refs to labels at one offset. Bases are files, identified by that offset.
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { requestDeadlineMs } from '../../../actors/membership/timers.ts'
+import type { SharedLog } from '../../../cluster/ports.ts'
+import { logOf } from '../../../protocols/bus/cluster-table.ts'
+import type { Base, SendToPeer } from '../../../protocols/bus/peer-responses.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
+import type { RemoteWriteDependencies } from '../../remote-write/manager.ts'
+import type { PositionsFile } from '../../remote-write/positions-file.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { operations } from '../../storage/shared/operations.ts'
+import type { HiveLog } from '../writing/hive-log.ts'
+import { neededOf, type Sent } from './sent-positions.ts'
+
+export type ShardBasesDependencies = Readonly<{
+  shard: ShardId
+  membership: Membership
+  workers: StorageWorkers
+  log: SharedLog
+  hiveLog: HiveLog
+  file: PositionsFile
+  request: SendToPeer
+  remoteWrite: Pick<RemoteWriteDependencies, 'clock' | 'logger'>
+}>
+
+/**
+ * A new base is written when the newest base is this old. The age limits how much of the log a node must read again
+ * when it takes over.
+ */
+export const newBaseAgeMs = 600_000
+/** Bases accumulate while a receiver is down. Above this number, a node that stands by removes every second base. */
+const basesMax = 12
+
+export class ShardBases {
+  readonly #deps: ShardBasesDependencies
+
+  constructor(deps: ShardBasesDependencies) {
+    this.#deps = deps
+  }
+
+  /** Keeps a base from before the first record that the sending node still needs, and the log from there on. */
+  async keepUpWith(progress: Sent | null): Promise<void> {
+    const { shard, membership, file, hiveLog, workers, remoteWrite } = this.#deps
+    const begin = logOf(membership.table.rows[shard]!)
+    // In a log that has replaced a lost one, the sender may not have stored its progress yet, and may need all records.
+    const mayNeedWholeLog = progress === null && begin > 1
+    await this.ensureBefore(mayNeedWholeLog ? begin : neededBy(progress, begin), progress?.owner)
+
+    const bases = file.bases(shard)
+    const newest = bases.at(-1)
+    if (newest === undefined) return
+    const isOld = remoteWrite.clock.nowMs() - file.baseTakenMs(shard, newest) > newBaseAgeMs
+    if (isOld && workers.appliedTo(shard) > newest) await this.#takeBase()
+
+    // Of the bases that the sender has passed, only the newest is of use.
+    const needed = progress === null ? 0 : neededBy(progress, begin)
+    while (bases.length > 1 && bases[1]! < needed) file.removeBase(shard, bases.shift()!)
+    if (bases.length > basesMax) for (let i = 1; i < bases.length - 1; i += 2) file.removeBase(shard, bases[i]!)
+    hiveLog.keepFrom(shard, bases[0]! + 1)
+  }
+
+  /**
+   * Ensures that this node has a base from before the record `needed`. If all its own bases are newer, fetches one from
+   * another node.
+   */
+  async ensureBefore(needed: Offset, owner = 0): Promise<void> {
+    const { shard, file, hiveLog, log, membership, request, remoteWrite } = this.#deps
+    // A base is useless once the log lacks the records that follow it.
+    for (const offset of file.bases(shard)) if (offset + 1 < log.first(shard)) file.removeBase(shard, offset)
+    if (file.bases(shard).length === 0) await this.#takeBase()
+
+    const oldest = file.bases(shard)[0]
+    if (needed === Infinity || (oldest !== undefined && oldest < needed)) return
+
+    const { nodes, rows } = membership.table
+    const { ready } = rows[shard]!
+    // `owner` is the node that sends or last sent the shard; 0 if none.
+    for (const node of new Set([owner, ...ready, ...nodes.map(({ number }) => number)])) {
+      // Try replicas even if they look dead, because their heartbeats may not have arrived yet.
+      if (node === 0 || node === membership.number || !(ready.includes(node) || membership.isAlive(node))) continue
+      try {
+        const base = await request(node, { kind: 'base', shard, before: needed }, requestDeadlineMs)
+        if (base === null) continue
+        await file.writeBase(shard, base, remoteWrite.clock.nowMs())
+        return hiveLog.keepFrom(shard, base.offset + 1)
+      } catch (thrown) {
+        remoteWrite.logger.debug(
+          { shard, node, err: messageOf(thrown) },
+          'A node does not respond with the series that remote write needs',
+        )
+      }
+    }
+  }
+
+  /** A base at the last record that the local replica has applied. */
+  current(): Promise<Base> {
+    const { shard, workers } = this.#deps
+    return workers.requestOwner(shard, operations.announced, { shard })
+  }
+
+  async #takeBase(): Promise<void> {
+    const { shard, file, remoteWrite } = this.#deps
+    const base = await this.current()
+    try {
+      await file.writeBase(shard, base, remoteWrite.clock.nowMs())
+    } catch (thrown) {
+      remoteWrite.logger.error(
+        { shard, err: messageOf(thrown) },
+        'cannot store the series that remote write needs to continue',
+      )
+    }
+  }
+}
+
+/**
+ * The first offset that remote write needs of the current log, which starts at `begin`; Infinity if there is no
+ * progress. Earlier offsets belong to lost logs, whose samples are read from storage instead.
+ */
+export function neededBy(sent: Sent | null, begin: Offset): number {
+  return sent === null ? Infinity : Math.max(begin, neededOf(sent))
+}
