@@ -52,10 +52,16 @@ export class BackloggedNodes {
 
     if (isBacklogged) {
       this.#nodes.add(number)
-      this.#logger.warn({}, 'No current replica has the spooled samples of this node: it offers its work to others')
+      this.#logger.warn(
+        {},
+        'This node has a large backlog of spooled samples: other nodes scrape and evaluate rules in its place until a replica has them',
+      )
     } else {
       this.#nodes.delete(number)
-      this.#logger.info({}, 'This node no longer waits for its spool, and takes work again')
+      this.#logger.info(
+        {},
+        'The backlog of spooled samples no longer delays this node: it scrapes and evaluates rules again',
+      )
     }
   }
 }

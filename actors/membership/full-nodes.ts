@@ -47,7 +47,7 @@ export class FullNodes {
       this.#nodes.add(this.#own)
       this.#logger.warn(
         { free_bytes: freeBytes },
-        'The disk is full and NATS accepts no records: this node offers its work to others',
+        'The disk is full and NATS accepts no records: this node cannot store samples, and leaves its targets and rules to others. Free disk space',
       )
     } else if (this.has(this.#own) && nowMs - this.#lastFullMs >= recoveryMs) {
       this.#nodes.delete(this.#own)

@@ -103,7 +103,10 @@ export async function join(
   } catch (thrown) {
     const isNatsDown = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
     if (identity === null || localTable.table === null || !isNatsDown) throw thrown
-    deps.logger.warn({ err: messageOf(thrown) }, 'NATS is down: this node starts with the table it has kept')
+    deps.logger.warn(
+      { err: messageOf(thrown) },
+      'NATS is down: this node starts with its saved list of members and shards, and spools new samples',
+    )
     return { number: identity.number, localTable, wasDrained }
   }
 
@@ -128,10 +131,11 @@ export async function join(
 
   // A missing table must not lead to a second hive, if one is known to exist or a member responds
   if (tableInNats === null && (options.mayFound === false || (await isAnybodyHere(deps)))) {
-    deps.logger.warn({}, 'NATS has lost the table of the hive: this node waits until a member gives it back')
+    deps.logger.warn({}, 'NATS has lost the table of the hive: this node waits until an existing member restores it')
     tableInNats = await untilAvailable(
       deps,
-      async () => (await localTable.refresh()) ?? fail('they have lost the table of the hive'),
+      async () =>
+        (await localTable.refresh()) ?? fail('NATS has lost the table of the hive, and no member has restored it'),
       joinDeadlineMs,
     )
   }
@@ -252,7 +256,7 @@ export function checkRoom(table: ClusterTable, name: string, code: 'CONFIG_INVAL
   if (currentNodes(table).length >= nodesMax)
     throw new PromhiveError(
       code,
-      `cannot add ${name} to the hive: it has ${nodesMax} nodes, the most there may be. Drain those that will not return`,
+      `cannot add ${name} to the hive: it has ${nodesMax} nodes, which is the maximum. Drain those that will not return`,
     )
 }
 
@@ -287,8 +291,7 @@ async function untilAvailable<T>(
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE' || clock.monotonicMs() >= endMs)
         throw thrown
-      if (thrown.message !== logged)
-        logger.warn({ why: thrown.message }, 'NATS is not ready for this node, which waits')
+      if (thrown.message !== logged) logger.warn({ why: thrown.message }, 'Cannot join the hive yet: waiting for NATS')
       logged = thrown.message
       await clock.sleep(pollEveryMs)
     }

@@ -292,7 +292,7 @@ export class LocalTable {
     } catch (thrown) {
       this.#deps.logger.error(
         { err: messageOf(thrown) },
-        'The table of the hive cannot be kept on disk: this node would not start without NATS',
+        'Cannot save the table of the hive to disk: this node may be unable to restart while NATS is down',
       )
     }
     if (clock.monotonicMs() - startMs > slowSyncMs) this.#slowSaveMs = clock.monotonicMs()

@@ -86,7 +86,7 @@ export class LostTable {
     if (!this.#hasWarned)
       this.#logger.warn(
         { hive: own.hive },
-        'These NATS servers do not have the table of the hive: this node looks for the others',
+        'These NATS servers do not have the table of the hive: asking the other members whether the hive has moved',
       )
     this.#hasWarned = true
     if (findOthers === null) return

@@ -176,7 +176,7 @@ export class NodeMembership implements Membership {
     if (membership.#isJoining)
       deps.logger.warn(
         {},
-        'No member of the hive has contact: this node takes no writes until one has, or all are drained',
+        'No other member of the hive responds: this node rejects writes. Start a member, or drain those that will not return',
       )
     return membership
   }

@@ -132,7 +132,7 @@ export class SlowNodes {
         this.#recoveryMs = isRelapse ? nextWaitMs(this.#recoveryMs, recoveryMs.max) : recoveryMs.first
         this.#logger.warn(
           { part, recovery_ms: this.#recoveryMs },
-          'This node is much slower than the others, and offers them its work',
+          'This node is much slower than the others, and leaves its targets and rules to them. Check its disk, network and CPU',
         )
       }
       this.#ownSlowPart = part

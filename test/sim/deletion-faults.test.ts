@@ -96,7 +96,7 @@ it('a replica that returns after the loss of the log brings its own deletions, a
   await hive.delete('3')
   hive.world.startNode('a')
   await hive.wait(40)
-  expect(hive.world.log.join()).toContain('Samples that only this replica')
+  expect(hive.world.log.join()).toContain('Samples that only this node had')
   expect(await hive.readReplicas()).toMatchObject(equal)
 })
 

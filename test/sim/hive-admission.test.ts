@@ -38,7 +38,7 @@ it.each(variants([[['a']], [['a', 'b']]]))(
     world.startNode('c')
     await world.clock.advance(90_000)
     await expect(write('c')).rejects.toThrow('this node has joined the hive, and no member knows of it yet')
-    expect(world.log.filter((line) => line.includes('this node takes no writes until'))).toHaveLength(1)
+    expect(world.log.filter((line) => line.includes('this node rejects writes'))).toHaveLength(1)
     split(false)
     await world.clock.advance(20_000)
     expect(await write('c')).toMatchObject({ appended: 1, pending: false })

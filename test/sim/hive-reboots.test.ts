@@ -245,7 +245,7 @@ it.each(['in turn', 'at once'])('new disks %s are a loss, until it is accepted',
   await advance(40)
 
   expect(inSync('a')).toEqual(everyShard('1,2'))
-  expect(logged('The log no longer contains')).toEqual([])
+  expect(logged('records that NATS no longer has')).toEqual([])
   for (const name of ['a', 'b']) expect(lossesOf(name)).toHaveLength(4)
   expect(world.node('a').member.warnings().join()).toMatch(/On a, 4 of 4 shards may lack.*On b, 4 of 4/)
   expect((await read('b')).warnings).toContain('the replicas that had them are gone')

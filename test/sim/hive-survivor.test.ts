@@ -246,7 +246,7 @@ it('pages while a node sends the spool of a long partition, and then gives that 
   endFaults()
   expect(await site.pagesWithin(45)).toEqual([])
   expect(warnings()).toEqual([])
-  expect(world.log.filter((line) => line.includes('takes work again'))).toHaveLength(1)
+  expect(world.log.filter((line) => line.includes('it scrapes and evaluates rules again'))).toHaveLength(1)
 })
 
 it('keeps paging and all samples when its hints have moved to blocks, through a restart and the return of the other machine', async () => {
@@ -287,5 +287,5 @@ it('keeps paging and all samples when its hints have moved to blocks, through a 
   await expectPaging('h2')
   for (const name of site.names) await expectAllScrapes(name)
   expect(world.disk('b').list('/data/promhive/shards/0/hints')).toEqual([])
-  expect(world.log.filter((line) => line.includes('offers its work'))).toEqual([])
+  expect(world.log.filter((line) => /a large backlog|leaves its targets/.test(line))).toEqual([])
 })

@@ -127,7 +127,7 @@ function shardsByNode(
     // After a lost log, even in-sync replicas may lack samples of the window until other nodes have appended them to
     // the new log.
     if (node === undefined || owedUntilMs(membership, shard) > startMs)
-      throw new PromhiveError('UNAVAILABLE', `no living node has all samples of shard ${shard}`, { shard })
+      throw new PromhiveError('UNAVAILABLE', `no live node has all samples of shard ${shard}`, { shard })
     shares.get(node)!.push(shard)
   })
   return shares

@@ -64,7 +64,7 @@ export function distributeBroughtBlocks(deps: BroughtBlocksDependencies): () => 
 
     stop()
     disk.remove(directory)
-    logger.info({}, 'The hive has the samples that this node has brought along')
+    logger.info({}, 'The hive has copied the samples that this node had before it joined')
   }
 
   const stop = every(clock, slowRetryMs, poll)

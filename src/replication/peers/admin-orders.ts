@@ -54,7 +54,7 @@ export async function orderOthers<Order extends AdminOrder>(
     const why =
       readyBefore(shard)
         .flatMap((node) => failures.get(node) ?? [])
-        .join('; ') || `no living node has shard ${shard}, or it has just moved`
+        .join('; ') || `no live node has shard ${shard}, or it has just moved`
     throw new PromhiveError('UNAVAILABLE', `cannot create a complete snapshot: ${why}`, { shard })
   }
 

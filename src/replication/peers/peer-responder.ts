@@ -210,7 +210,8 @@ export class PeerResponder {
   #runOperation(request: OperationRequest, signal: Cancellation): Promise<unknown[]> {
     const { own, workers, clock } = this.#deps
     const operation = peerOperations.get(request.operation)
-    if (operation === undefined) throw new PromhiveError('BAD_REQUEST', `no node answers ${request.operation}`)
+    if (operation === undefined)
+      throw new PromhiveError('BAD_REQUEST', `this node does not support the operation ${request.operation}`)
 
     const { isOfRule, arrivedMs } = request.query ?? { isOfRule: false, arrivedMs: clock.nowMs() }
     const priority = isOfRule ? priorities.rule : priorities.client
@@ -246,7 +247,7 @@ export class PeerResponder {
   async #transferShard(shard: ShardId, withManifest: boolean): Promise<ShardTransfer> {
     const { workers, replicas } = this.#deps
     if (!replicas.isInUse(shard))
-      throw new PromhiveError('UNAVAILABLE', `cannot copy shard ${shard}: it is not here`, { shard })
+      throw new PromhiveError('UNAVAILABLE', `cannot copy shard ${shard}: this node has no current replica`, { shard })
 
     const until = workers.receivedTo(shard)
     return {
@@ -264,7 +265,10 @@ export class PeerResponder {
   window({ shards, total, startMs, endMs }: WindowRequest): Promise<FileTransfer> {
     const { own, disk, recordsSpooled } = this.#deps
     if (recordsSpooled() > 0)
-      throw new PromhiveError('UNAVAILABLE', `${recordsSpooled()} records of this node wait for the NATS servers`)
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        `${recordsSpooled()} records are still spooled on this node, and wait for NATS`,
+      )
     // An empty transfer gets no directory, because the disk may be full
     if (shards.length === 0) return Promise.resolve({ copy: '', files: [] })
 

@@ -111,7 +111,7 @@ export class Peers {
     }
     throw new PromhiveError(
       'UNAVAILABLE',
-      `cannot send a request to ${peer.name}: it responds with ${response.status}`,
+      `cannot send a request to ${peer.name}: it responds with HTTP status ${response.status}`,
       { node },
     )
   }

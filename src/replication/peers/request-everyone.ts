@@ -169,7 +169,7 @@ export function requestEveryone({
       const name = membership.table.nodes.find(({ number }) => number === node)?.name
       logger.warn(
         { node: name, question: channel.name, err: messageOf(thrown) },
-        'A node does not respond: status pages lack its part',
+        'A node does not respond: status pages are incomplete',
       )
       onFailure()
     }

@@ -263,7 +263,7 @@ export class HiveHolders implements SeriesHolders {
       throw new PromhiveError('UNAVAILABLE', `cannot read samples: ${this.#membership.fence.why}`)
     if (responses.length === 0)
       throw (
-        unreadableError ?? new PromhiveError('UNAVAILABLE', 'cannot read anything: no node that has samples answers')
+        unreadableError ?? new PromhiveError('UNAVAILABLE', 'cannot read any shard: no node with a replica responds')
       )
     return responses
   }
@@ -490,7 +490,7 @@ export class HiveHolders implements SeriesHolders {
     const why = inSyncNodes(this.#membership, shard)
       .map((one) => failures.get(one))
       .join('; ')
-    return new PromhiveError('UNAVAILABLE', `cannot read shard ${shard}: no node that has it answers: ${why}`, {
+    return new PromhiveError('UNAVAILABLE', `cannot read shard ${shard}: no node with a replica responds: ${why}`, {
       shard,
     })
   }

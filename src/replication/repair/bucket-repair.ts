@@ -162,7 +162,7 @@ export class BucketRepair {
     if (!this.#isComplete(block, samples)) {
       logger.warn(
         { block: id, range: printSpan(span) },
-        'The bucket may lack samples of a damaged block: the warnings stay',
+        'The bucket may lack samples of a damaged block: queries of its time range keep their warning',
       )
       return 'incomplete'
     }

@@ -223,7 +223,7 @@ export class LogChanges {
     })
     logger.warn(
       { shard, behind: replica.offset },
-      'NATS has lost the log of a shard: a new one begins after the records of this node',
+      'NATS has lost the log of a shard: a new log continues from the replica on this node',
     )
 
     // Queries cannot read the shard until a replica follows the new log, so this replica switches now instead of at its

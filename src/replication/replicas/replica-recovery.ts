@@ -85,10 +85,7 @@ export class ReplicaRecovery implements OtherReplicas {
   isCopiedAnew(shard: ShardId): boolean {
     const { membership, logger } = this.#deps
     if (isAlone(membership.table.rows[shard]!, membership.number)) return false
-    logger.warn(
-      { shard },
-      'The log no longer contains the records that the replica of a shard lacks: the replica is replaced',
-    )
+    logger.warn({ shard }, 'A replica has missed records that NATS no longer has: it will be copied from another node')
     this.#renew(shard)
     return true
   }
@@ -101,7 +98,7 @@ export class ReplicaRecovery implements OtherReplicas {
       if (!(thrown instanceof PromhiveError)) throw thrown
       this.#deps.logger.error(
         { shard, from, err: thrown.message },
-        'Stored records for a replica of a shard cannot be read completely',
+        'Cannot replay all records of a replica from disk: the rest must come from NATS',
       )
     }
   }

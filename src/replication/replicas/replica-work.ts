@@ -160,7 +160,7 @@ export class ReplicaWork {
     }
 
     await membership.promote(shard)
-    logger.info({ shard, seconds: (clock.monotonicMs() - startMs) / 1000 }, 'This node has a replica of a shard')
+    logger.info({ shard, seconds: (clock.monotonicMs() - startMs) / 1000 }, 'A new replica on this node is in sync')
   }
 
   /**
@@ -198,7 +198,11 @@ export class ReplicaWork {
 
     // The next attempt must wait, because it gets the same files until the source has written a snapshot.
     if (replica.isOutdated)
-      throw new PromhiveError('UNAVAILABLE', `the copy of shard ${shard} cannot continue in its log`, { shard })
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        `the downloaded replica of shard ${shard} cannot catch up from the current log`,
+        { shard },
+      )
     return fetched.until
   }
 
@@ -252,10 +256,7 @@ export class ReplicaWork {
         )
 
       const from = new Date(Math.max(0, Math.min(fromMs, dateMsMax))).toISOString()
-      logger.info(
-        { shard, samples, from },
-        'Samples that only this replica of a shard had are in the log of the hive now',
-      )
+      logger.info({ shard, samples, from }, 'Samples that only this node had were sent to the other replicas')
     }
 
     await membership.changeLogs(shard, (row) => withBrought(row, membership.number))

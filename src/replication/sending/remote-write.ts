@@ -112,7 +112,7 @@ export class HiveRemoteWrite {
     } catch (thrown) {
       remoteWrite.logger.warn(
         { shard, err: messageOf(thrown) },
-        'remote_write is gone, and it is unknown whether all samples were sent',
+        'remote_write was removed from the configuration, and it is unknown whether all samples were sent',
       )
     }
   }

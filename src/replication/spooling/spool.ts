@@ -184,7 +184,7 @@ export class Spool {
     sharedOffset: number | null = null,
   ): Promise<AppendOutcome> {
     const { log, bytes, bytesMax } = this.#deps
-    if (bytes() > bytesMax) return { kind: 'full', why: `NATS is down, and ${bytes()} bytes are spooled` }
+    if (bytes() > bytesMax) return { kind: 'full', why: `NATS is down, and the spool is full at ${bytes()} bytes` }
 
     // Other nodes may write newer samples to the shard while this record waits, so allow its samples to arrive out of
     // order.
@@ -322,13 +322,13 @@ export class Spool {
     this.#sending.add(shard)
     this.#send(shard)
       .catch((thrown: unknown) =>
-        this.#deps.logger.error({ shard, err: messageOf(thrown) }, 'cannot send spooled records: they stay on disk'),
+        this.#deps.logger.error({ shard, err: messageOf(thrown) }, 'Cannot send spooled records: they stay on disk'),
       )
       .finally(() => {
         this.#sending.delete(shard)
         if (!this.#hasWarned || !this.isEmpty) return
         this.#hasWarned = false
-        this.#deps.logger.info({}, 'NATS has all spooled records')
+        this.#deps.logger.info({}, 'NATS accepts records again, and all spooled records have been sent')
       })
   }
 

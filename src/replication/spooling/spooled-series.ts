@@ -36,7 +36,7 @@ export class SpooledSeries {
       } catch (thrown) {
         logger.warn(
           { shard, err: messageOf(thrown) },
-          'Cannot read the series of spooled records: replicas must know them from the log',
+          'Cannot read the series of spooled records: their samples may be dropped if NATS has lost its log too',
         )
         continue
       }

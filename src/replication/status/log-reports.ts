@@ -35,7 +35,7 @@ export function unsettledLogs(
   return [
     ...(shardsWithoutLog === 0
       ? []
-      : [`the NATS servers lack the logs of ${shardsWithoutLog} shards, and new ones are begun`]),
+      : [`the NATS servers lack the logs of ${shardsWithoutLog} shards: starting new logs`]),
     ...(shardsLackingSamples === 0
       ? []
       : [`${shardsLackingSamples} shards lack samples that other nodes may have, and wait for them`]),

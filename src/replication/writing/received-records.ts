@@ -165,7 +165,7 @@ export class ReceivedRecords {
       if (!this.#hasFailed)
         this.#deps.logger.warn(
           { err: messageOf(thrown) },
-          'Cannot write the records that this node’s replicas of shards receive: only the NATS servers have them now',
+          'Cannot write received records to disk: after a crash, this node would need them from NATS. Check the disk',
         )
       this.#hasFailed = true
 
@@ -219,7 +219,10 @@ export class ReceivedRecords {
     try {
       this.#deps.disk.remove(written.path)
     } catch (thrown) {
-      this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot remove records that are in a snapshot')
+      this.#deps.logger.warn(
+        { err: messageOf(thrown) },
+        'Cannot remove a file of received records that is no longer needed',
+      )
     }
   }
 

@@ -207,7 +207,7 @@ export function checkHiveFlags(flags: ServeFlags): void {
   )
     refuse('cluster.address', 'it is not a URL')
   if ((flags['cluster.nats-cert'] === '') !== (flags['cluster.nats-key'] === ''))
-    refuse('cluster.nats-cert', '--cluster.nats-cert and --cluster.nats-key belong together')
+    refuse('cluster.nats-cert', '--cluster.nats-cert and --cluster.nats-key must be given together')
 }
 
 /** The URL at which other nodes reach this one. */

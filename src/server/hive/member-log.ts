@@ -71,7 +71,7 @@ export async function openMemberLog(
   if (failed !== undefined)
     logger.warn(
       { err: String(failed.reason) },
-      'The logs of the hive are unavailable: queries see the samples on this node',
+      'Cannot reach the streams in NATS: this node starts with the samples on its disk',
     )
   return { log: hiveLog, received, spoolRoomBytes: () => Math.max(0, spool.bytesMax - spool.bytes()) }
 }

@@ -202,7 +202,10 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     fenced: fencedExit({ ...deps, origin: () => originOf(deps, workers) }),
     onLogReplaced(shard, first) {
       repeatLostDeletions({ ...deps, holders }, shard, first, () => !isStopped).catch((thrown: unknown) =>
-        logger.warn({ shard, err: String(thrown) }, 'Cannot look for deletions that were lost with a log'),
+        logger.warn(
+          { shard, err: String(thrown) },
+          'Cannot check whether NATS has lost a deletion: if deleted samples reappear, send delete_series again',
+        ),
       )
     },
     unsettled: () => [...lossReports.texts(), ...splitter.progress(), ...unsettledLogs(deps, replicas)],

@@ -169,7 +169,7 @@ export async function openHiveNode(
     if (statefulSet === '' || !(await isScaledAway(statefulSet, flags['cluster.name'], kubeconfig, ports))) return
     logger.info(
       { statefulSet },
-      'The StatefulSet was scaled down: this node gives its samples to others, and ends then',
+      'The StatefulSet was scaled down: this node moves its replicas to other nodes, and then exits',
     )
     await hive.membership.leave()
   }

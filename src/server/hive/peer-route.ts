@@ -26,7 +26,9 @@ function secretRefusal(secret: string, hiveSecret: string): Reply | null {
   const given = utf8Bytes(secret)
   const wanted = utf8Bytes(hiveSecret)
   const isCorrect = given.length === wanted.length && timingSafeEqual(given, wanted)
-  return isCorrect ? null : { status: 403, body: utf8Bytes('this is for nodes of the hive') }
+  return isCorrect
+    ? null
+    : { status: 403, body: utf8Bytes('only nodes of the hive may use this path: the secret is missing or wrong') }
 }
 
 export async function servePeer(
@@ -71,7 +73,7 @@ export async function respondToPeer(
     if (!(thrown instanceof PromhiveError))
       logger.error(
         { err: thrown instanceof Error ? thrown.stack : String(thrown) },
-        'BUG: a question of another node failed',
+        'BUG: a request from another node failed',
       )
     return { status: 500, body: encodeFailure(thrown) }
   }

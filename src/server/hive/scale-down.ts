@@ -30,7 +30,7 @@ export async function isScaledAway(
   } catch (thrown) {
     deps.logger.warn(
       { err: messageOf(thrown) },
-      'Kubernetes does not answer whether this pod will return: this node keeps its samples',
+      'Cannot ask Kubernetes whether the StatefulSet was scaled down: this node exits without a drain, and keeps its samples',
     )
     return false
   }

@@ -53,7 +53,7 @@ export async function sendRest(
   if (!remoteWrite.isCaughtUp)
     logger.error(
       {},
-      'samples that were not sent by remote write before this node founds a hive are dropped: the receiver does not accept them',
+      'Remote write could not send its backlog before this server became a node of a hive: the receiver will lack these samples',
     )
   await remoteWrite.stop()
 }

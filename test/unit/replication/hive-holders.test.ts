@@ -148,7 +148,7 @@ it('says why a shard cannot be read', async () => {
   const { query } = hive({ dead: [2, 3] })
   const failure = await query()
   expect(failure).toMatchObject({ code: 'UNAVAILABLE', detail: { shard: 1 } })
-  expect(failure.message).toBe('cannot read shard 1: no node that has it answers: node 2 is down; node 3 is down')
+  expect(failure.message).toBe('cannot read shard 1: no node with a replica responds: node 2 is down; node 3 is down')
 })
 
 it('answers without a lost shard where the caller takes gaps, and does not ask for it again at once', async () => {
