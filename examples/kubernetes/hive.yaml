@@ -3464,6 +3464,15 @@ data:
         for: 5m
         labels:
           severity: critical
+      - alert: PromhiveInvariantFailed
+        annotations:
+          description: Search the log of {{ $labels.namespace }}/{{ $labels.pod }} for
+            BUG, and please report it.
+          summary: An internal check of the hive has failed. The node keeps running.
+        expr: increase(promhive_cluster_failed_invariants_total{job="promhive"}[15m])
+          > 0
+        labels:
+          severity: warning
       - alert: PromhiveNodeSlow
         annotations:
           description: Check the {{ $labels.part }} and the CPU of {{ $labels.member }}.

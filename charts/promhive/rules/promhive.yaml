@@ -132,6 +132,12 @@ groups:
         annotations:
           summary: Some samples of the hive cannot be read.
           description: 'No living node has a whole copy of {{ $value }} shards, so that answers are incomplete.'
+      - alert: PromhiveInvariantFailed
+        expr: increase(promhive_cluster_failed_invariants_total{job="promhive"}[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: An internal check of the hive has failed. The node keeps running.
+          description: 'Search the log of {{ $labels.namespace }}/{{ $labels.pod }} for BUG, and please report it.'
       - alert: PromhiveNodeSlow
         expr: max by (member, part) (promhive_cluster_slow_node{job="promhive"}) > 0
         for: 5m

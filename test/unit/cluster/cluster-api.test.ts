@@ -88,6 +88,7 @@ it('shows the hive, and takes orders by name', async () => {
     ['promhive_cluster_logs_replaced', 0],
     ['promhive_cluster_records_gone', 0],
     ['promhive_cluster_shards_with_gone_records', 0],
+    ['promhive_cluster_failed_invariants_total', 0],
     ['promhive_cluster_table_revision', expect.any(Number)],
     ['promhive_cluster_cut_off', 0],
     ['promhive_cluster_node_scrapes_failing'],
