@@ -15,7 +15,7 @@ import type { Peers } from '../peers/peers.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
 import type { HandedOver } from './hand-over.ts'
 import type { ReplicaFetcher } from './replica-fetcher.ts'
-import { replicaMachine, type Held } from './replica-machine.ts'
+import type { Held, replicaMachine } from './replica-machine.ts'
 
 export type ShardReplicasDependencies = Readonly<{
   workers: StorageWorkers
