@@ -164,6 +164,14 @@ groups:
           summary: '{{ $labels.instance }} lacks stored samples that no replica could repair'
           runbook_url: '{{ $externalURL }}/manual?page=runbook#a-block-is-damaged'
 
+      - alert: HiveInvariantFailed
+        expr: increase(promhive_cluster_failed_invariants_total[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'An internal check has failed on {{ $labels.instance }}, which keeps running'
+          runbook_url: '{{ $externalURL }}/manual?page=runbook-server#an-internal-check-has-failed'
+
       - alert: HiveNodeSlow
         expr: max by (member, part) (promhive_cluster_slow_node)
         for: 15m

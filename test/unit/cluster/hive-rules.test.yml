@@ -81,3 +81,16 @@ tests:
       - expr: *fired
         eval_time: 36m
         exp_samples: [{ labels: '{alertname="HiveDeltasSplit"}', value: 1 }]
+
+  - name: a failed invariant fires for a quarter of an hour
+    interval: 1m
+    input_series:
+      - { series: 'promhive_cluster_failed_invariants_total{instance="a"}', values: '0 0 1x18' }
+      - { series: 'promhive_cluster_failed_invariants_total{instance="b"}', values: '0x20' }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="HiveInvariantFailed", alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{instance="a"}', value: 1 }]
+      - expr: ALERTS{alertname="HiveInvariantFailed"}
+        eval_time: 19m
+        exp_samples: []
