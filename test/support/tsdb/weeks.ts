@@ -45,8 +45,8 @@ export function* seriesOf(node, block) {
   }
 }
 
-/** @param endMs a multiple of `blockMs`. */
-export function writeWeeks(directory, { nodes, blocks, endMs }) {
+/** `endMs` is a multiple of `blockMs`. `pack` may rewrite the chunks of a series, which are cut as by Prometheus. */
+export function writeWeeks(directory, { nodes, blocks, endMs, pack = (chunks) => chunks }) {
   const disk = nodeDisk()
   disk.makeDirectory(directory)
   const rng = seededRng(1)
@@ -62,7 +62,7 @@ export function writeWeeks(directory, { nodes, blocks, endMs }) {
       for (let time = minTime + 1000; time < minTime + blockMs; time += stepMs)
         samples.push(time, (value = next(value, rng)))
       lastValues.set(labels.join(), value)
-      writer.add(labels, encodeChunks(samples))
+      writer.add(labels, pack(encodeChunks(samples)))
     }
     writer.finish({ minTime, maxTime: minTime + blockMs, compaction: newCompaction(writer.ulid), shard: null })
   }
