@@ -184,7 +184,7 @@ groups:
 
       - alert: HiveDeltasSplit
         expr: >-
-          count(rate(prometheus_http_requests_total{handler="/api/v1/otlp/v1/metrics", code="200"}[10m]) > 0
+          count(group by (job, instance) (rate(prometheus_http_requests_total{handler=~".*/otlp.*", code="200"}[10m]) > 0)
           and on (job, instance) promhive_cluster_risky_setting{kind="otlp-deltas"}) > 1
         for: 30m
         labels:

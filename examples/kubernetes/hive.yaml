@@ -3534,8 +3534,8 @@ data:
           description: Counters are wrong unless all deltas of a series go to one of the
             {{ $value }} nodes.
           summary: Several nodes receive OTLP, and each adds up only its own deltas.
-        expr: count(rate(prometheus_http_requests_total{job="promhive", handler="/api/v1/otlp/v1/metrics",
-          code="200"}[10m]) > 0 and on (job, instance) promhive_cluster_risky_setting{job="promhive",
+        expr: count(group by (job, instance) (rate(prometheus_http_requests_total{job="promhive",
+          handler=~".*/otlp.*", code="200"}[10m]) > 0) and on (job, instance) promhive_cluster_risky_setting{job="promhive",
           kind="otlp-deltas"}) > 1
         for: 30m
         labels:

@@ -183,7 +183,7 @@ groups:
           description: 'Only {{ $labels.member }} had discovered {{ $value }} targets.'
       - alert: PromhiveDeltasSplit
         expr: >-
-          count(rate(prometheus_http_requests_total{job="promhive", handler="/api/v1/otlp/v1/metrics", code="200"}[10m]) > 0
+          count(group by (job, instance) (rate(prometheus_http_requests_total{job="promhive", handler=~".*/otlp.*", code="200"}[10m]) > 0)
           and on (job, instance) promhive_cluster_risky_setting{job="promhive", kind="otlp-deltas"}) > 1
         for: 30m
         labels: { severity: warning }
