@@ -30,7 +30,9 @@ export function capacityBytes(report: DiskReport): number {
  * it copies.
  */
 export class DiskSpace {
+  /** By node: its report, and the sizes of its in-sync replicas. */
   readonly #reports = new Map<NodeId, Readonly<{ report: DiskReport; sizes: ReadonlyMap<ShardId, number> }>>()
+  /** By shard: the size of its largest in-sync replica. */
   readonly #sizes = new Map<ShardId, number>()
   /** For shards with pending imports: their sizes afterwards. */
   readonly #finalSizes = new Map<ShardId, number>()
@@ -40,9 +42,11 @@ export class DiskSpace {
     for (const { number } of table.nodes) {
       const report = reportOf(number)
       if (report === undefined) continue
-      // Other replicas may be partial, and will grow.
+
+      // Only an in-sync replica shows a shard's full size. The others are still growing.
       const inSync = report.replicas.filter(([shard]) => table.rows[shard]?.ready.includes(number))
       this.#reports.set(number, { report, sizes: new Map(inSync.map(([shard, bytes]) => [shard, bytes])) })
+
       for (const [shard, bytes] of inSync) this.#sizes.set(shard, Math.max(bytes, this.#sizes.get(shard) ?? 0))
       for (const [shard, bytes] of report.pending ?? [])
         this.#finalSizes.set(shard, Math.max(this.sizeOf(number, shard) + bytes, this.#finalSizes.get(shard) ?? 0))
@@ -84,9 +88,13 @@ export class DiskSpace {
   fitsSplit(node: NodeId, child: ShardId): boolean {
     const report = this.#reports.get(node)?.report
     if (report === undefined) return true
+
+    const splitBytesByShard = new Map(report.replicas.map(([shard, , splitBytes]) => [shard, splitBytes]))
     let bytes = usedBytes(report)
-    for (let added = report.shards; added <= child; added++)
-      bytes += report.replicas.find(([shard]) => shard === shardOfHash(added, report.shards))?.[2] ?? 0
+    for (let added = report.shards; added <= child; added++) {
+      const ancestor = shardOfHash(added, report.shards)
+      bytes += splitBytesByShard.get(ancestor) ?? 0
+    }
     return this.fits(node, bytes)
   }
 }

@@ -11,7 +11,14 @@ const learningMax = 2
  */
 const watermarks = { low: 0.8, high: 0.9 } as const
 
-type Load = { replicas: number; learning: number; bytes: number; finalBytes: number }
+type Load = {
+  /** Including those that the node is still building, which `learning` counts. */
+  replicas: number
+  learning: number
+  bytes: number
+  /** The size after the pending imports of foreign blocks. */
+  finalBytes: number
+}
 
 export class Hosts {
   readonly all: readonly NodeId[]
@@ -19,11 +26,13 @@ export class Hosts {
   readonly #zones: ReadonlyMap<NodeId, string>
   readonly #space: DiskSpace
 
+  /** @param isThere false for lost nodes, whose replicas are being replaced. */
   constructor({ nodes, rows }: ClusterTable, isThere: (node: NodeId) => boolean, space: DiskSpace) {
     this.all = nodes.filter(({ number, state }) => state === 'member' && isThere(number)).map(({ number }) => number)
     this.#loads = new Map(this.all.map((node) => [node, { replicas: 0, learning: 0, bytes: 0, finalBytes: 0 }]))
     this.#zones = new Map(nodes.map(({ number, zone }) => [number, zone]))
     this.#space = space
+
     rows.forEach(({ ready, learning }, shard) => {
       for (const node of ready) this.#add(shard, node, 1, 0)
       for (const node of learning) this.#add(shard, node, 1, 1)
@@ -61,7 +70,8 @@ export class Hosts {
   }
 
   /**
-   * Pending imports do not count here: one that has no room waits, and must not keep a shard from getting its replicas.
+   * Whether a node has the disk space for a replica. Pending imports do not count: an import without room waits, and
+   * must not keep a shard from getting its replicas.
    */
   fits(shard: ShardId, node: NodeId): boolean {
     return this.#space.fits(node, (this.#loads.get(node)?.bytes ?? 0) + this.#space.sizeOf(node, shard))
@@ -81,6 +91,7 @@ export class Hosts {
     const free = among.filter(
       (node) => !holders.includes(node) && this.#loads.get(node)!.learning < learningMax && this.fits(shard, node),
     )
+
     const inZone = (node: NodeId): number => Number(taken.has(this.zoneOf(node)))
     const fill = (node: NodeId): number => Math.max(watermarks.low, this.fillOf(node, shard))
     const mustDownload = (node: NodeId): number => Number(!this.hasFiles(node, shard))

@@ -1,10 +1,12 @@
-// Records in the table which of a shard's listed replicas it has continued without. Heartbeats cannot tell: after a
-// start or an outage of NATS, a node does not know for how long the others have been down.
+// A node that has been down for long is lost. If no other node can replace its replica, the shard's row still lists it
+// as in-sync (`ready`), although it lacks the newer samples. The row's field `lost` marks such nodes. Heartbeats cannot
+// replace this mark: after a start or an outage of NATS, a node does not know for how long the others have been down.
 import type { TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 
 /**
  * Marks the lost nodes that stay listed because no node replaces them. Returns the same array if there are none.
+ * @param isAlive false for nodes that have been unresponsive for some seconds.
  * @param isThere false for lost nodes.
  */
 export function markLost(
@@ -14,6 +16,7 @@ export function markLost(
 ): readonly TableRow[] {
   const marked = rows.map((row) => {
     const { ready, learning, verified, lost = [] } = row
+    // A learner, or the check before a removal (`verified`), means that the lost replica is being replaced
     const continues = ready.some(isAlive) && learning.length === 0 && verified === undefined
     const next = ready.filter((node) => lost.includes(node) || (continues && !isThere(node)))
     return next.length === lost.length && next.every((node) => lost.includes(node)) ? row : withLost(row, next)

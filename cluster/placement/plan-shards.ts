@@ -34,57 +34,73 @@ export function planShards(
   const hosts = new Hosts(table, isThere, space)
   if (hosts.all.length === 0) return table.rows
 
-  const replicas = Math.min(table.copies, hosts.all.length)
-  const isHost = hosts.has
-  const mayLead = (node: NodeId): boolean => isHost(node) && !isSlow(node)
-  const isLeaving = (node: NodeId): boolean => nodeOf(table, node)?.state !== 'member'
+  const mayLead = (node: NodeId): boolean => hosts.has(node) && !isSlow(node)
+  const step = { table, hosts, wanted: Math.min(table.copies, hosts.all.length), isThere, isSlow, mayLead }
+  const plans = table.rows.map((row, shard) => planRow(step, shard, row))
 
-  const successorIn = ({ ready }: TableRow): NodeId | undefined => {
-    if (!isThere(ready[0]!)) return ready.find(mayLead) ?? ready.find(isThere)
-    return isSlow(ready[0]!) ? ready.find(mayLead) : undefined
-  }
-
-  let changed = false
-  // Whether every shard has exactly the wanted number of in-sync replicas, and no learner
-  let settled = true
-  const rows = table.rows.map((before, shard) => {
-    let row = before
-    // The surplus replicas, which are to be removed
-    let spare: readonly NodeId[] = []
-    if (!row.learning.every(isHost)) row = { ...row, learning: row.learning.filter(isHost) }
-
-    const inSync = row.ready.filter(isHost)
-    if (inSync.length + row.learning.length < replicas) {
-      // If all in-sync replicas are down, a learner has no source to copy from, and would only keep its node from
-      // building others.
-      const node = row.ready.some(isThere) ? hosts.placeFor(shard, row) : undefined
-      if (node !== undefined) row = hosts.learn(shard, row, node)
-      else if (row.ready.some(isThere)) settled = false
-    } else if (inSync.length >= replicas && row.ready.length > replicas) {
-      // Replicas on draining or lost nodes are removed first
-      if (inSync.length < table.copies) spare = row.ready.filter(isLeaving)
-      else if (row.ready.length > inSync.length) spare = row.ready.filter((node) => !isHost(node))
-      else spare = [hosts.mostDispensable(inSync)]
-      for (const node of spare) hosts.remove(shard, node)
-    }
-    row = withoutSpare(table, row, spare, isThere)
-
-    const successor = successorIn(row)
-    if (successor !== undefined) row = ledBy(row, successor)
-
-    if (row !== before) changed = true
-    if (row.learning.length > 0 || row.ready.length < replicas || spare.length > 0) settled = false
-    return row
-  })
-  if (changed) return rows
-  if (!settled || hosts.all.some(isStarting)) return table.rows
+  if (plans.some(({ row }, shard) => row !== table.rows[shard])) return plans.map(({ row }) => row)
+  if (!plans.every(({ isSettled }) => isSettled) || hosts.all.some(isStarting)) return table.rows
 
   // All shards have their replicas. Only the first improvement that changes something is applied.
-  for (const step of [spreadOverZones, relieve, balanceReplicas]) {
-    const planned = step(table.rows, hosts)
+  for (const improve of [spreadOverZones, relieve, balanceReplicas]) {
+    const planned = improve(table.rows, hosts)
     if (planned !== table.rows) return planned
   }
   return balanceLeaders(table.rows, hosts.all, mayLead)
+}
+
+/** What the plans of all rows share. */
+type Step = Readonly<{
+  table: ClusterTable
+  hosts: Hosts
+  /** The number of replicas of each shard: fewer than the table asks for if there are too few hosts. */
+  wanted: number
+  isThere: (node: NodeId) => boolean
+  isSlow: (node: NodeId) => boolean
+  mayLead: (node: NodeId) => boolean
+}>
+
+/**
+ * Adds a missing replica or removes surplus ones, and replaces a lost or slow leader. The shard is settled if no
+ * replica remains to be added, built or removed.
+ */
+function planRow(step: Step, shard: ShardId, before: TableRow): Readonly<{ row: TableRow; isSettled: boolean }> {
+  const { table, hosts, wanted, isThere } = step
+  let row = before.learning.every(hosts.has) ? before : { ...before, learning: before.learning.filter(hosts.has) }
+
+  // If all in-sync replicas are down, a learner has no source to copy from, and would only keep its node from building
+  // others.
+  const needsLearner = row.ready.filter(hosts.has).length + row.learning.length < wanted && row.ready.some(isThere)
+  const learner = needsLearner ? hosts.placeFor(shard, row) : undefined
+  if (learner !== undefined) row = hosts.learn(shard, row, learner)
+
+  const spare = spareReplicas(step, row)
+  for (const node of spare) hosts.remove(shard, node)
+  row = withoutSpare(table, row, spare, isThere)
+
+  const leader = newLeader(step, row)
+  if (leader !== undefined) row = ledBy(row, leader)
+
+  const isComplete = !needsLearner && row.learning.length === 0 && row.ready.length >= wanted
+  return { row, isSettled: isComplete && spare.length === 0 }
+}
+
+/** The surplus replicas to remove next. Those on draining or lost nodes go first. */
+function spareReplicas({ table, hosts, wanted }: Step, { ready }: TableRow): readonly NodeId[] {
+  const onHosts = ready.filter(hosts.has)
+  if (onHosts.length < wanted || ready.length <= wanted) return []
+
+  // With too few hosts to replace it, a lost member keeps its replica
+  if (onHosts.length < table.copies) return ready.filter((node) => nodeOf(table, node)?.state !== 'member')
+  if (onHosts.length < ready.length) return ready.filter((node) => !hosts.has(node))
+  return [hosts.mostDispensable(onHosts)]
+}
+
+/** Undefined if the leader stays. */
+function newLeader({ isThere, isSlow, mayLead }: Step, { ready }: TableRow): NodeId | undefined {
+  const leader = ready[0]!
+  if (!isThere(leader)) return ready.find(mayLead) ?? ready.find(isThere)
+  return isSlow(leader) ? ready.find(mayLead) : undefined
 }
 
 /** The shards that lack a replica because no node has the disk space for it. */

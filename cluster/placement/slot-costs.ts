@@ -17,28 +17,31 @@ export function costsBySlot(items: readonly ItemCost[], slots: number): ItemCost
 }
 
 export class SlotCosts {
+  /** By slot: the cost in use, and when a report last agreed with it. */
   readonly #known = new Map<number, { cost: number; confirmedMs: number }>()
 
   note(costs: readonly ItemCost[], nowMs: number): void {
     for (const [slot, cost] of costs) {
-      const known = this.#known.get(slot)
-      if (known !== undefined && Math.max(cost / known.cost, known.cost / cost) < changeFactorMin)
-        known.confirmedMs = nowMs
-      else if (known === undefined || cost > known.cost || nowMs - known.confirmedMs > fallsAfterMs)
-        this.#known.set(slot, { cost, confirmedMs: nowMs })
+      const known = this.#known.get(slot) ?? { cost, confirmedMs: nowMs }
+      const isSimilar = Math.max(cost / known.cost, known.cost / cost) < changeFactorMin
+      const isOutdated = nowMs - known.confirmedMs > fallsAfterMs
+
+      if (isSimilar) this.#known.set(slot, { cost: known.cost, confirmedMs: nowMs })
+      else if (cost > known.cost || isOutdated) this.#known.set(slot, { cost, confirmedMs: nowMs })
     }
   }
 
   /** The weight of each slot. An item whose slot has no known cost counts as an average one. */
   weights(items: readonly Readonly<{ keyHash: number }>[], slots: number): number[] {
-    const costs = items.flatMap(({ keyHash }) => this.#known.get(keyHash % slots)?.cost ?? [])
-    const mean = costs.reduce((sum, cost) => sum + cost, 0) / costs.length || 1
+    const itemSlots = items.map(({ keyHash }) => keyHash % slots)
+    const costs = itemSlots.flatMap((slot) => this.#known.get(slot)?.cost ?? [])
+    const meanCost = costs.reduce((sum, cost) => sum + cost, 0) / costs.length || 1
+
     const weights = new Array<number>(slots).fill(0)
-    for (const { keyHash } of items)
-      weights[keyHash % slots]! += Math.max(
-        1,
-        Math.round((meanWeight * (this.#known.get(keyHash % slots)?.cost ?? mean)) / mean),
-      )
+    for (const slot of itemSlots) {
+      const cost = this.#known.get(slot)?.cost ?? meanCost
+      weights[slot]! += Math.max(1, Math.round((meanWeight * cost) / meanCost))
+    }
     return weights
   }
 }
