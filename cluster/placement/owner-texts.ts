@@ -26,7 +26,7 @@ export function ownerText({ nodes }: Assignment, ownership: Ownership, isTarget:
   const { reason, insteadOf, obstacle } = ownership
   // A node offers its rule groups to others only because of a backlog
   const why = obstacle === 'job-failing' && !isTarget ? 'is sending a large spool' : obstacleTexts[obstacle]
-  if (reason === 'stand-in') return `${owner} stands in for ${nameOf(insteadOf)}, which ${why}`
+  if (reason === 'stand-in') return `Node ${owner} stands in for ${nameOf(insteadOf)}, which ${why}`
 
   const error = `not scraped: this address means the machine of ${nameOf(insteadOf)}, which ${why}`
   const isLasting = obstacle === 'left' || obstacle === 'not-discovered'

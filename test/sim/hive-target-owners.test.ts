@@ -172,7 +172,7 @@ it('scrapes the targets that only one node knows, and says why it has them', asy
   await wait(30)
   expect(await valueOf('sum(up)')).toBe(21)
   expect(new Set((await targetsOf('b')).map(({ ownerReason }) => ownerReason))).toEqual(
-    new Set([undefined, 'On the machine of b', 'b stands in for a, which does not know this target']),
+    new Set([undefined, 'On the machine of b', 'Node b stands in for a, which does not know this target']),
   )
 })
 

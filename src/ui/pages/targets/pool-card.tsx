@@ -163,7 +163,6 @@ function TargetRow({ pool, target, isSiteDown, ordered }: RowProps) {
           <Long text={scrapeUrl} />
         </code>{' '}
         <PausedBadge until={pausedUntil} />
-        {target.ownerReason !== undefined && <span class="quiet small name">{target.ownerReason}</span>}
       </span>
       <span class={styles.labels}>
         <Labels labels={labels} without={labels['job'] === pool ? ['job'] : []} />
@@ -217,6 +216,7 @@ function TargetRow({ pool, target, isSiteDown, ordered }: RowProps) {
           )}
         </Menu>
       </span>
+      {target.ownerReason !== undefined && <div class={styles.owner}>{target.ownerReason}</div>}
       {lastError + problem !== '' && (
         <div class={styles.error}>
           {/* without the URL, which is displayed above */}
