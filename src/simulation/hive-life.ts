@@ -34,6 +34,8 @@ export type HiveLife = Readonly<{
   bulkReads: number
 }>
 
+const convertEveryMs = 7_000
+
 /** Minimizes a failing plan: removes each fault without which a promise is still broken. */
 export async function shrink(plan: HivePlan, mistake?: Mistake): Promise<HivePlan> {
   let small = plan
@@ -81,6 +83,7 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
       alertmanagers.forEach((host, i) => world.clock.after(i * 100, () => world.startAlertmanager(host)))
 
     scheduleFaults(world, plan.faults)
+    if (plan.storage?.denseAfterMs !== undefined) scheduleConversions(world, plan.endMs)
     // Queries the affected node more often when such a fault begins and ends
     for (const { kind, who, atMs, forMs } of plan.faults)
       if (kind.includes('cut off') || (expectations !== undefined && absenceKinds.includes(kind)))
@@ -121,4 +124,15 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
   world.end()
   const written = [...workload.written.values()].flat().filter(({ ackedMs }) => ackedMs < Infinity).length
   return { broken, events: world.log, written, reads: workload.reads, bulkReads: bulk?.checked ?? 0 }
+}
+
+/** Nodes look for blocks to convert only once a minute, which a short run would hardly ever see. */
+function scheduleConversions(world: HiveWorld, endMs: number): void {
+  const maintainAll = (): void => {
+    for (const { name, storage } of world.nodes)
+      storage
+        .maintain()
+        .catch((thrown: unknown) => world.say(`${name} cannot maintain its storage: ${messageOf(thrown)}`))
+  }
+  for (let atMs = convertEveryMs; atMs < endMs; atMs += convertEveryMs) world.clock.after(atMs, maintainAll)
 }

@@ -1,6 +1,7 @@
 // Plans a simulated run from a seed: the outages of scraped hosts, which should page, and the faults of the hive
 // itself. Times count from the start of the run. `planOfLength` draws the basic plan, and `planOf` adds variations.
 import { seededRng } from '../base/rng.ts'
+import type { StorageOptions } from '../server/storage/storage-options.ts'
 import type { Sizes } from './bulk-client.ts'
 import { hosts, type Work } from './configuration.ts'
 import type { Expectation } from './expectations.ts'
@@ -44,6 +45,8 @@ export type HivePlan = Readonly<{
   isEmbedded?: boolean
   /** Given in runs whose nodes discover different targets, which are drawn from it (uneven-targets.ts). */
   targetsSeed?: number
+  /** Overrides options of the nodes' storages. */
+  storage?: Partial<Pick<StorageOptions, 'workers' | 'denseAfterMs'>>
   /** Given in scripts. */
   expectations?: readonly Expectation[]
 }>
@@ -84,11 +87,19 @@ const machinesSeed = 0x3ac1 * 2 ** 32
 const machineLostMs = 150_000
 const rebootsEvery = 3 * machinesEvery
 const unevenEvery = 11
+const denseSeed = 0xde45 * 2 ** 32
+const denseShare = 0.2
 
 /** @param hours virtual time with faults; default: about a minute, or three for some seeds. */
 export function planOf(seed: number, hours = 0): HivePlan {
-  if (hours > 0) return planOfLength(seed, hours * 3_600_000)
-  return seed % unevenEvery === 0 ? withUnevenTargets(shortPlan(seed)) : shortPlan(seed)
+  const usual = hours > 0 ? planOfLength(seed, hours * 3_600_000) : shortPlan(seed)
+  const plan = seededRng(seed + denseSeed).chance(denseShare) ? withDenseBlocks(usual) : usual
+  return hours === 0 && seed % unevenEvery === 0 ? withUnevenTargets(plan) : plan
+}
+
+/** Converts each block soon after its cut. The windows are short, so that even a short run has blocks. */
+export function withDenseBlocks(plan: HivePlan): HivePlan {
+  return { ...plan, storage: { ...plan.storage, denseAfterMs: 1_000 }, chunkRangeMs: 40_000 }
 }
 
 function withUnevenTargets(plan: HivePlan): HivePlan {

@@ -145,6 +145,7 @@ class Script {
         replicas: (text) => ({ replicas: numberOf(text) }),
         uneven: (text) => ({ targetsSeed: numberOf(text) }),
         blocks: (text) => ({ chunkRangeMs: durationOf(text) }),
+        dense: (text) => ({ storage: { denseAfterMs: durationOf(text) } }),
         snapshots: (text) => ({ snapshotEveryMs: durationOf(text) }),
       }),
     }
@@ -295,6 +296,7 @@ export function printScript(plan: HivePlan): string {
   let text = `start ${nodes.join(' ')}${parts.length > 0 ? ` with ${parts.join(' and ')}` : ''}`
   text += ` shards=${shards} blocks=${chunkRangeMs / 1000}s${snapshots}`
   if (plan.targetsSeed !== undefined) text += ` uneven=${plan.targetsSeed}`
+  if (plan.storage?.denseAfterMs !== undefined) text += ` dense=${plan.storage.denseAfterMs / 1000}s`
   if (replicas !== 2) text += ` replicas=${replicas}`
 
   let nowMs = firstFaultMs

@@ -20,6 +20,8 @@ async function live(hive: StoredHive, rng) {
   await hive.write(3 + rng.below(5))
   await hive.readReplicas()
   await hive.wait(1)
+  // With dense blocks, one node begins with other formats than the rest
+  if (world.node('a').storage.conversion.afterMs > 0) await world.run(world.node('a').storage.maintain())
   const victim = pick(world.names)
   const members = () => world.nodes.filter((node) => nodeOf(table(), node.membership.number)?.state === 'member')
   const table = () => world.nodes[0].membership.table
@@ -119,7 +121,7 @@ it(
       const retentionBytes = rng.chance(0.2) ? 20_000 : 0
       const hive = new StoredHive(seed, {
         snapshotEveryMs: 5_000,
-        storage: { blocks: { retentionBytes }, workers: 1 + rng.below(2) },
+        storage: { blocks: { retentionBytes }, workers: 1 + rng.below(2), denseAfterMs: seed % 2 },
       })
       await live(hive, rng).catch((thrown) => {
         failed.push(`SEED=${seed}: ${thrown.message} ${JSON.stringify(thrown.actual ?? '')}`)

@@ -4,7 +4,7 @@
 import { expect, it } from 'vitest'
 import { liveHive } from '../../src/simulation/hive-life.ts'
 import { mistakes, type MistakeName } from '../../src/simulation/mistakes.ts'
-import { planOf, planOfLength } from '../../src/simulation/plan.ts'
+import { planOf, planOfLength, withDenseBlocks } from '../../src/simulation/plan.ts'
 import { isLong } from '../support/long-tests.ts'
 
 const seeds = Number(process.env['RUNS'] ?? (isLong ? 1_000 : 1))
@@ -33,6 +33,16 @@ it('keeps them while each node has all shards', { timeout }, async () => {
 
 it('keeps them while the nodes know different targets', { timeout }, async () => {
   expect((await liveHive({ ...planOfLength(2), targetsSeed: 1, endMs: 140_000 })).broken).toEqual([])
+})
+
+it('keeps them while blocks become dense', { timeout }, async () => {
+  let conversions = 0
+  for (let seed = first; seed < first + seeds; seed++) {
+    const { broken, events } = await liveHive(withDenseBlocks(planOf(seed)))
+    expect(broken.map(({ promise }) => `${seed}: ${promise}`)).toEqual([])
+    conversions += events.filter((line) => line.includes('converted to a dense one')).length
+  }
+  expect(conversions).toBeGreaterThan(seeds)
 })
 
 it('sends all that it stores', { timeout }, async () => {

@@ -48,3 +48,12 @@ it.each(process.env['LONG'] === '1' ? [1, 2, 3, 4, 5, 6] : [2])(
     expect(done.windows).toBeGreaterThan(0)
   },
 )
+
+it.each(process.env['LONG'] === '1' ? [1, 2, 3, 4, 5, 6, 7, 8] : [2])(
+  'blocks become dense, seed %i',
+  { timeout: 600_000 },
+  async (seed) => {
+    const done = await crashEverywhere(seed, { denseAfterMs: 1, stride: process.env['LONG'] === '1' ? 3 : 41 })
+    expect(done.conversions).toBeGreaterThan(0)
+  },
+)

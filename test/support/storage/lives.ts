@@ -160,6 +160,7 @@ const workload = {
 const counted = {
   windows: 'prometheus_tsdb_head_truncations_total',
   compactions: 'prometheus_tsdb_compactions_total',
+  conversions: 'promhive_dense_conversions_total',
   'vertical compactions': 'prometheus_tsdb_vertical_compactions_total',
   'cuts of stale series': 'prometheus_tsdb_stale_series_compactions_triggered_total',
   'late samples': 'prometheus_tsdb_head_out_of_order_samples_appended_total',
@@ -170,7 +171,13 @@ export const noWorkload = (): Workload =>
     ['crash points', 'deletions', ...Object.keys(workload), ...Object.keys(counted)].map((name) => [name, 0]),
   ) as Workload
 
-type LifeOptions = Readonly<{ rounds?: number; shards?: number; stride?: number; workers?: number }>
+type LifeOptions = Readonly<{
+  rounds?: number
+  shards?: number
+  stride?: number
+  workers?: number
+  denseAfterMs?: number
+}>
 
 /**
  * One life, and a crash before each of its operations on the disk: their number, and what was going on.
@@ -185,6 +192,7 @@ export async function crashEverywhere(
     shards = seed % 5 === 0 ? 2 : 1,
     stride = 1,
     workers,
+    denseAfterMs = 0,
   }: LifeOptions = {},
 ): Promise<Workload> {
   const done = noWorkload()
@@ -193,6 +201,7 @@ export async function crashEverywhere(
   const options = {
     ...(seed % 2 === 0 ? lateWorld : seed % 4 === 1 ? crashWorld : staleWorld),
     shards,
+    denseAfterMs,
     ...(workers && { workers, scaling: {} }),
   }
   const world = new StorageWorld(disk, baseMs, options)
