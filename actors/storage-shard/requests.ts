@@ -59,6 +59,7 @@ import { sharedPageBytes } from '../../src/base/memory/shared-pages.ts'
 import { replicaSizes } from '../../src/storage/worker/replica-sizes.ts'
 import { SeriesList } from '../../src/storage/worker/series-list.ts'
 import { repairRequests, type RepairHandlers } from '../../src/storage/worker/repair/requests.ts'
+import { usageRequests, type UsageHandlers } from '../../src/storage/worker/usage-requests.ts'
 import { affecting, beginsWithGap, gapsIn, refuseLosses } from '../../src/storage/shared/losses.ts'
 import { writeManifest } from '../../src/storage/shared/manifest-file.ts'
 import type { CopiedFile } from '../../protocols/bus/peer-message.ts'
@@ -70,13 +71,14 @@ type HandOverHandler = RequestHandler<RequestOf<typeof handOver>, ResponseOf<typ
 
 export function workerRequests(
   state: WorkerState,
-): Handlers & RepairHandlers & Readonly<{ handOver: HandOverHandler }> {
+): Handlers & RepairHandlers & UsageHandlers & Readonly<{ handOver: HandOverHandler }> {
   const handOver: HandOverHandler = ({ isTrial }) => ({ body: saveForOthers(state, isTrial) })
   return {
     ...queryRequests(state),
     ...seriesRequests(state),
     ...adminRequests(state),
     ...repairRequests(state),
+    ...usageRequests(state),
     handOver,
   }
 }

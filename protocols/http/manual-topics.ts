@@ -10,6 +10,8 @@ export const manualTopics = {
   retentionShortened: 'storage#leave-headroom',
   backlogDropped: 'remote-write#when-an-endpoint-is-down',
   diskReserve: 'storage#the-disks-reserve',
+  diskForecast: 'storage#how-long-will-the-disk-last',
+  denseBlocks: 'dense-blocks',
   discovery: 'configuration#discovery',
   sendingPair: 'topologies#a-pair-that-sends-by-remote-write',
   keptSamples: 'deleting#deletions-after-a-restore',

@@ -21,7 +21,8 @@ import type { SeriesBackend } from './series-routes.ts'
 import type { StatusBackend } from './status-routes.ts'
 import type { TargetsBackend } from './target-routes.ts'
 import type { OtlpBackend } from './writes/write-routes.ts'
-import type { CardinalityBackend } from './cardinality-routes.ts'
+import type { CardinalityBackend } from './usage/cardinality-routes.ts'
+import type { StorageBackend } from './usage/storage-routes.ts'
 import type { RulerBackend } from './rules/ruler-routes.ts'
 import type { DocumentsBackend } from './rules/saved-document-routes.ts'
 
@@ -41,6 +42,7 @@ export interface ApiBackend {
   readonly incidents: IncidentsBackend
   readonly status: StatusBackend
   readonly cardinality: CardinalityBackend
+  readonly storage: StorageBackend
   readonly admin: AdminBackend
   /** Receives samples of remote write. Used only with `enableRemoteWriteReceiver`. */
   readonly appender: Appender

@@ -37,7 +37,8 @@ import { labelRoutes, seriesRoute } from './series-routes.ts'
 import { statusRoutes } from './status-routes.ts'
 import { targetRoutes } from './target-routes.ts'
 import { writeRoutes } from './writes/write-routes.ts'
-import { cardinalityRoutes } from './cardinality-routes.ts'
+import { cardinalityRoutes } from './usage/cardinality-routes.ts'
+import { storageRoutes } from './usage/storage-routes.ts'
 import { rulerRoutes } from './rules/ruler-routes.ts'
 import { savedDocumentRoutes } from './rules/saved-document-routes.ts'
 
@@ -228,6 +229,7 @@ export function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...scoped(ruleRoutes),
     ...scoped(statusRoutes),
     ...scoped(cardinalityRoutes),
+    ...scoped(storageRoutes),
     ...adminRoutes(edge),
     ...scoped((scopedEdge) => readRoute(scopedEdge, gate)),
     ...writeRoutes(edge),

@@ -38,6 +38,7 @@ export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
       scope,
     ),
     ...scopedCardinality(backend, scope),
+    storage: { usage: closed, contents: (_, signal) => backend.storage.contents({ scope: scope.matchers }, signal) },
     cluster: null,
   }
 }

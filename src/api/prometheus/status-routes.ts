@@ -13,7 +13,7 @@ import { described, integer, listOf, mapOf, ref, text } from './openapi-schemas.
 import type { LimitsResponse, TenantLimitsResponse } from '../../../protocols/http/limit-responses.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 import { timeText } from './time-text.ts'
-import { cardinalityQuery, type CardinalityQuery } from './cardinality-routes.ts'
+import { cardinalityQuery, type CardinalityQuery } from './usage/cardinality-routes.ts'
 import type { QueryLanguage } from './query-routes.ts'
 import { tenantsOf } from '../../model/scope.ts'
 

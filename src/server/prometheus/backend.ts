@@ -14,7 +14,7 @@ import type { DashboardFiles } from '../../dashboards/library.ts'
 import { dashboards, type DashboardDependencies } from './dashboards.ts'
 import { consoles } from './pages.ts'
 import { largest } from '../../base/extremes.ts'
-import type { CardinalityBackend } from '../../api/prometheus/cardinality-routes.ts'
+import type { CardinalityBackend } from '../../api/prometheus/usage/cardinality-routes.ts'
 import { metricUse, seriesGrowth, type MetricUseDependencies } from './cardinality-backend.ts'
 import type { BacktestDependencies } from './backtests.ts'
 import { rulesBackend, targetsBackend, type ControlDependencies } from './control-backend.ts'
@@ -122,6 +122,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     userAssets: userAssets(settings.flags['web.user-assets']),
     dashboards: library,
     cardinality: cardinalityBackend(deps, library.showing),
+    storage: storageBackend(deps, series),
     profiles: deps.profiles,
     cluster: deps.cluster,
     alertmanager: deps.alertmanager,
@@ -148,6 +149,24 @@ function cardinalityBackend(
     },
     use: (metrics, signal) =>
       metricUse({ holders: deps.storage().holders, language, ruleGroups, dashboards }, metrics, signal),
+  }
+}
+
+/** Imports the code that measures the disk when it is first needed. */
+function storageBackend(deps: BackendDependencies, series: ApiBackend['series']): ApiBackend['storage'] {
+  const open = onFirstUse(async () => {
+    const { UsageReports } = await import('../storage/usage-reports.ts')
+    return new UsageReports({
+      storage: deps.storage(),
+      disk: deps.disk,
+      clock: deps.clock,
+      dataDirectory: deps.settings.dataDirectory,
+      reserving: (signal, work) => series.reserving(signal, 'try again later', work),
+    })
+  })
+  return {
+    usage: async () => (await open()).usage(),
+    contents: async ({ scope = [] }, signal) => (await open()).contents(scope, signal),
   }
 }
 

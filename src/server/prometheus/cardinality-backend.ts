@@ -2,7 +2,7 @@
 import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
 import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
 import type { Grown, GrowthData, MetricUseData } from '../../../protocols/http/cardinality-responses.ts'
-import type { CardinalityQuery } from '../../api/prometheus/cardinality-routes.ts'
+import type { CardinalityQuery } from '../../api/prometheus/usage/cardinality-routes.ts'
 import { maxTimeMs, minTimeMs } from '../../api/prometheus/parameters.ts'
 import type { QueryLanguage } from '../../api/prometheus/query-routes.ts'
 import type { TsdbStatus } from '../../api/prometheus/status-routes.ts'

@@ -1,4 +1,5 @@
-// /tsdb-status: what has grown and what has the most series, in all series or in those of a job, a metric or a label.
+// /tsdb-status: how long the disk will last. Then what has grown and what has the most series, in all series or in
+// those of a job, a metric or a label.
 import { ChevronRight } from 'lucide'
 import { Fragment } from 'preact'
 import type { GrowthData, MetricUseData } from '../../../protocols/http/cardinality-responses.ts'
@@ -14,6 +15,7 @@ import { PageHeader } from '../design/page-header.tsx'
 import { Long } from '../design/labels.tsx'
 import { clockText, countText, roughly } from '../text.ts'
 import { CountList, selectorOf } from './storage/cardinality-lists.tsx'
+import { DiskUsage } from './storage/disk-usage.tsx'
 import { DropRule, isUnused, MetricUses, UseMark } from './explore/metric-use.tsx'
 import { ScopeLink, type Scope } from '../parts/scope-link.tsx'
 import { SeriesLimits, TenantLimits } from '../parts/limits.tsx'
@@ -43,7 +45,7 @@ export default function TsdbPage() {
   return (
     <>
       <PageHeader title="Storage" />
-      {!isTop && <Path scope={scope} />}
+      {isTop ? <DiskUsage /> : <Path scope={scope} />}
       {/* The key keeps the lists of one scope from being shown under the name of the next */}
       <Cardinality key={JSON.stringify(scope)} scope={scope} isTop={isTop} />
       {isTop && Deleting !== null && <Deleting />}
@@ -113,6 +115,7 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
   const unused = use?.metrics.filter(isUnused).map(({ name }) => name) ?? []
   return (
     <>
+      {isTop && <h2>Series</h2>}
       <Figures counts={counts} growth={growth} isTop={isTop} />
       {isTop && <SeriesLimits />}
       {isTop && isTenant && <TenantLimits />}

@@ -5,7 +5,7 @@ import { dashboards, savedRules } from './document-topics.ts'
 import { backups, hive, status, targetsAndRules } from './operating-topics.ts'
 import { anyOf, type ApiTopic, type Content, type OwnOperation } from './own-operation.ts'
 import { formOf, parameterOf } from './parameters.ts'
-import { backtests, cardinality, queries, trial } from './query-topics.ts'
+import { backtests, cardinality, diskSpace, queries, trial } from './query-topics.ts'
 
 export const ownTopics: readonly ApiTopic[] = [
   status,
@@ -14,6 +14,7 @@ export const ownTopics: readonly ApiTopic[] = [
   targetsAndRules,
   queries,
   cardinality,
+  diskSpace,
   backtests,
   incidents,
   alertmanager,

@@ -108,6 +108,32 @@ export const cardinality: ApiTopic = {
   ],
 }
 
+export const diskSpace: ApiTopic = {
+  title: 'Disk space',
+  description: 'Find out how long the disk will last. In a hive, each node reports its own disk.',
+  guide: 'storage.md',
+  operations: [
+    {
+      methods: ['GET'],
+      path: '/api/promhive/storage',
+      right: 'read',
+      summary: 'Measure the disk',
+      description:
+        'Reports the space in use, the blocks, a forecast, and the progress of the conversion to dense blocks.',
+      response: data(typeNamed('StorageData')),
+    },
+    {
+      methods: ['GET'],
+      path: '/api/promhive/storage/contents',
+      right: 'read',
+      summary: 'Find what takes the space',
+      description:
+        'Estimates the ten largest metrics and jobs, and what dense blocks would save. A tenant gets only its own series.',
+      response: data(typeNamed('StorageContentsData')),
+    },
+  ],
+}
+
 const ruleFile = required('rules', 'The text of a rule file.')
 
 export const backtests: ApiTopic = {

@@ -49,8 +49,15 @@ function blockCommands(tsdb: Command, verb: Verb, io: ToolIo): void {
     'analyze',
     'Shows churn, cardinality and the utilization of chunks.',
     async (directory: string | undefined, blockId: string | undefined, flags: AnalyzeFlags) => {
-      const { analyzeTsdb } = await import('./analyze.ts')
-      analyzeTsdb(disk, directory ?? defaultDirectory, { ...flags, blockId: blockId ?? '' }, io.print)
+      const path = directory ?? defaultDirectory
+      const options = { ...flags, blockId: blockId ?? '' }
+      if (flags.estimateDense) {
+        const { estimateDense } = await import('./estimate-dense.ts')
+        await estimateDense(disk, path, options, io.print)
+      } else {
+        const { analyzeTsdb } = await import('./analyze.ts')
+        analyzeTsdb(disk, path, options, io.print)
+      }
       return exitCodes.success
     },
   )
@@ -59,6 +66,14 @@ function blockCommands(tsdb: Command, verb: Verb, io: ToolIo): void {
     .option('--limit <count>', 'number of items in each list', readInteger, 20)
     .option('--extended', 'also analyze the chunks', false)
     .option('--match <selector>', 'only series that match', '')
+    .addOption(
+      new Option(
+        '--estimate-dense',
+        'instead, estimate what dense blocks would save, and the largest metrics and jobs; of all blocks by default',
+      )
+        .default(false)
+        .conflicts('extended'),
+    )
 }
 
 function dumpCommands(tsdb: Command, verb: Verb, io: ToolIo): void {
@@ -214,7 +229,7 @@ function createCommands(create: Command, verb: Verb, features: () => PromqlFeatu
 /** promtool's default, a path in Prometheus' source tree. */
 const benchSeriesFile = '../../tsdb/testdata/20kseries.json'
 type BenchFlags = { out: string; metrics: number; scrapes: number }
-type AnalyzeFlags = { limit: number; extended: boolean; match: string }
+type AnalyzeFlags = { limit: number; extended: boolean; estimateDense: boolean; match: string }
 type DumpFlags = { minTime: number; maxTime: number; match: string[]; format: 'prom' | 'seriesjson' }
 /** `asGiven`: `maxBlockMs` is not rounded to one of the block lengths that Prometheus uses. */
 type CreateFlags = { humanReadable: boolean; quiet: boolean; maxBlockMs: number; asGiven: boolean }

@@ -41,8 +41,8 @@ export function CountList({ title, what, unit = 'Series', rows, scopeOf, note, f
         {rows.map(({ name, value, added }) => (
           <tr key={name}>
             <td>
-              {scopeOf === undefined ? (
-                <Long text={name} most={80} />
+              {scopeOf === undefined || name === '' ? (
+                <Long text={name || '(none)'} most={80} />
               ) : (
                 <ScopeLink to={scopeOf(name)}>
                   <MetricName name={name} />

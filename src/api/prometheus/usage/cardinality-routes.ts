@@ -1,13 +1,13 @@
 // /api/promhive/cardinality/*: finds the cause of a growing number of series, and the metrics that nobody would miss.
-import type { GrowthData, MetricUseData } from '../../../protocols/http/cardinality-responses.ts'
-import type { Cancellation } from '../../base/cancel.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import { success } from '../edge/envelope.ts'
-import { badRequest, type Form } from '../edge/form.ts'
-import type { Route } from '../edge/routes.ts'
-import { durationOr, integerOf } from './parameters.ts'
-import type { EdgeOf } from './prometheus-edge.ts'
-import type { QueryLanguage, Scoped } from './query-routes.ts'
+import type { GrowthData, MetricUseData } from '../../../../protocols/http/cardinality-responses.ts'
+import type { Cancellation } from '../../../base/cancel.ts'
+import type { Matcher } from '../../../model/matcher.ts'
+import { success } from '../../edge/envelope.ts'
+import { badRequest, type Form } from '../../edge/form.ts'
+import type { Route } from '../../edge/routes.ts'
+import { durationOr, integerOf } from '../parameters.ts'
+import type { EdgeOf } from '../prometheus-edge.ts'
+import type { QueryLanguage, Scoped } from '../query-routes.ts'
 
 export type CardinalityQuery = Scoped &
   Readonly<{

@@ -1,0 +1,77 @@
+// `tsdb analyze --estimate-dense`: what dense blocks would save, and which metrics and jobs take the most bytes.
+import { PromhiveError } from '../../../base/errors.ts'
+import { unlessAbsent } from '../../../base/file-errors.ts'
+import { finishSteps } from '../../../base/steps.ts'
+import type { Disk } from '../../../ports/disk.ts'
+import { sampleBlock } from '../../../tsdb/sampling/block-sample.ts'
+import {
+  estimateContents,
+  factsOf,
+  type BlockFacts,
+  type Contents,
+  type NamedBytes,
+} from '../../../tsdb/sampling/contents.ts'
+import { sumOfBytes } from '../../../tsdb/sampling/draw.ts'
+import { oneLine } from '../terminal-text.ts'
+import type { AnalyzeOptions } from './analyze.ts'
+import { openAllBlocks, openOneBlock, readSelector } from './database.ts'
+
+/** Covers all blocks unless one is named. Only reads, so a Prometheus or Promhive may be running on the directory. */
+export async function estimateDense(
+  disk: Disk,
+  path: string,
+  { blockId, limit, match }: Omit<AnalyzeOptions, 'extended'>,
+  print: (line: string) => void,
+): Promise<void> {
+  const matchers = match === '' ? [] : readSelector(match)
+  const readers = blockId === '' ? openAllBlocks(disk, path) : [openOneBlock(disk, path, blockId)]
+  if (readers.length === 0) throw new PromhiveError('NOT_FOUND', 'no blocks found')
+
+  try {
+    const blocks = readers.map(({ meta, sizeBytes }) => factsOf(meta, sizeBytes))
+    const contents = await estimateContents(
+      blocks,
+      { matchers, limit, estimatesDense: true },
+      async (ulid, options) => {
+        const reader = readers.find(({ meta }) => meta.ulid === ulid)!
+        return unlessAbsent(() => finishSteps(sampleBlock(reader, options)))
+      },
+    )
+    for (const line of report(blocks, contents, match)) print(line)
+  } finally {
+    for (const reader of readers) reader.close()
+  }
+}
+
+function* report(blocks: readonly BlockFacts[], contents: Contents, match: string): Iterable<string> {
+  const { plain = [], dense = [] } = Object.groupBy(blocks, ({ isDense }) => (isDense ? 'dense' : 'plain'))
+  yield `Plain blocks: ${plain.length}, ${sizeText(sumOfBytes(plain))}`
+  yield `Dense blocks: ${dense.length}, ${sizeText(sumOfBytes(dense))}`
+  if (match !== '') yield `Matcher: ${match}`
+  yield `Sampled series: ${contents.sampledSeries}`
+  if (contents.skippedBlocks > 0) yield `Blocks that were removed meanwhile: ${contents.skippedBlocks}`
+
+  if (contents.dense === null) {
+    yield `No estimate for dense blocks: ${plain.length === 0 ? 'all blocks are dense' : 'too few samples'}`
+  } else {
+    const { plainBytes, denseBytes } = contents.dense
+    const percent = Math.round(100 * (1 - denseBytes / plainBytes))
+    yield `Estimated size as dense blocks: ${sizeText(denseBytes)} instead of ${sizeText(plainBytes)} (${percent}% less)`
+  }
+
+  yield* list('Metrics', contents.metrics)
+  yield* list('Jobs', contents.jobs)
+}
+
+function* list(what: string, rows: readonly NamedBytes[]): Iterable<string> {
+  yield ''
+  yield `${what} with the most bytes (estimated):`
+  for (const { name, bytes } of rows) yield `${sizeText(bytes).padStart(8)}  ${oneLine(name) || '(none)'}`
+}
+
+/** `1.2 GB`. promtool's format lists every byte, which would not suit an estimate. */
+function sizeText(bytes: number): string {
+  const units = ['B', 'KB', 'MB', 'GB', 'TB', 'PB']
+  const power = Math.floor(Math.log10(Math.max(1, bytes)) / 3)
+  return `${(bytes / 1000 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]!}`
+}

@@ -1,0 +1,81 @@
+// Measures a data directory as `du` does, by the kind of its files.
+import type { DirectoryUsage, SpaceKind } from '../../../protocols/http/storage-responses.ts'
+import { isAbsent, isShortage } from '../../base/file-errors.ts'
+import type { Steps } from '../../base/steps.ts'
+import type { Allocation, Disk } from '../../ports/disk.ts'
+import { isUlid } from '../../tsdb/block/ulid.ts'
+
+/** Enough for 30,000 blocks. */
+const entriesMax = 200_000
+
+const kindsByPath = new Map<string, SpaceKind>([
+  ['promhive/shards', 'head'],
+  ['promhive/ended', 'head'],
+  ['promhive/log', 'log'],
+  ['promhive/pairs', 'log'],
+  ['promhive/received', 'log'],
+  ['promhive/kept', 'log'],
+  ['promhive/announced', 'log'],
+  ['cluster/nats', 'log'],
+  ['snapshots', 'snapshots'],
+  ['promhive/backups', 'snapshots'],
+  ['promhive/history', 'bucketCache'],
+])
+
+/**
+ * Takes a step for each file. A file with several names counts once, and for a block rather than for a snapshot,
+ * because the names of blocks sort first.
+ */
+export function* measureDirectory(
+  disk: Disk,
+  directory: string,
+  denseBlocks: ReadonlySet<string>,
+): Steps<DirectoryUsage> {
+  const bytes = { blocks: 0, denseBlocks: 0, head: 0, log: 0, snapshots: 0, bucketCache: 0, other: 0 }
+  const seen = new Set<string>()
+  let linkedBytes = 0
+  let entries = 0
+  let isComplete = true
+
+  function kindOf(path: string): SpaceKind | undefined {
+    if (!isUlid(path)) return kindsByPath.get(path)
+    return denseBlocks.has(path) ? 'denseBlocks' : 'blocks'
+  }
+
+  function count({ bytes: size, sharedId }: Allocation, kind: SpaceKind): void {
+    if (sharedId !== null) {
+      if (seen.has(sharedId)) return
+      seen.add(sharedId)
+      if (kind === 'blocks' || kind === 'denseBlocks') linkedBytes += size
+    }
+    bytes[kind] += size
+  }
+
+  function* visit(prefix: string, parentKind: SpaceKind): Steps {
+    for (const name of disk.list(`${directory}${prefix}`)) {
+      if (++entries > entriesMax) return
+      yield
+      const path = `${prefix}/${name}`
+      const kind = kindOf(path.slice(1)) ?? parentKind
+      try {
+        const allocation = allocationOf(disk, `${directory}${path}`)
+        count(allocation, kind)
+        if (allocation.isDirectory) yield* visit(path, kind)
+      } catch (thrown) {
+        if (isShortage(thrown)) throw thrown
+        // A running server removes files all the time
+        if (!isAbsent(thrown)) isComplete = false
+      }
+    }
+  }
+
+  count(allocationOf(disk, directory), 'other')
+  yield* visit('', 'other')
+  return { bytes, linkedBytes, isComplete: isComplete && entries <= entriesMax }
+}
+
+function allocationOf(disk: Disk, path: string): Allocation {
+  if (disk.allocation !== undefined) return disk.allocation(path)
+  const { sizeBytes, isDirectory } = disk.stat(path)
+  return { bytes: sizeBytes, isDirectory, sharedId: null }
+}

@@ -1,0 +1,135 @@
+// Answers the requests of the page Storage. Nothing is measured before a request, and one measurement of each kind
+// runs at a time, however many pages are open.
+import type { ConversionProgress, StorageContentsData, StorageData } from '../../../protocols/http/storage-responses.ts'
+import type { Cancellation } from '../../base/cancel.ts'
+import { smallest } from '../../base/extremes.ts'
+import { Serial } from '../../base/serial.ts'
+import { takeSlices } from '../../base/slices.ts'
+import { matchersKey, type Matcher } from '../../model/matcher.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { reserveBytes, spareBytes } from '../../ports/disk-reserve.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { ConversionStatus } from '../../retention/dense-conversion.ts'
+import { measureDirectory } from '../../retention/usage/directory-usage.ts'
+import { forecast } from '../../retention/usage/forecast.ts'
+import { coarsened, periodsOf } from '../../retention/usage/periods.ts'
+import { usageOperations, type WorkerUsage } from '../../storage/shared/usage-operations.ts'
+import { blockRanges, retentionBytes } from '../../tsdb/compact/plan.ts'
+import { estimateContents } from '../../tsdb/sampling/contents.ts'
+import type { Storage } from './storage.ts'
+
+export type UsageDependencies = Readonly<{
+  storage: Storage
+  disk: Disk
+  clock: Clock
+  dataDirectory: string
+  /** Runs work with a reservation of query memory. */
+  reserving: <T>(signal: Cancellation, work: (reservation: Cancellation) => Promise<T>) => Promise<T>
+}>
+
+const periodsMax = 200
+const namesMax = 10
+const cachedScopesMax = 100
+
+export class UsageReports {
+  readonly #deps: UsageDependencies
+  readonly #sampling = new Serial()
+  #measuring: Promise<StorageData> | null = null
+  /** The estimates for a list of blocks, by scope. */
+  #cache = { blocks: '', byScope: new Map<string, StorageContentsData>() }
+
+  constructor(deps: UsageDependencies) {
+    this.#deps = deps
+  }
+
+  usage(): Promise<StorageData> {
+    return (this.#measuring ??= this.#measure().finally(() => (this.#measuring = null)))
+  }
+
+  /** @param scope a tenant's matchers; empty for all series. */
+  contents(scope: readonly Matcher[], signal: Cancellation): Promise<StorageContentsData> {
+    const { storage, reserving } = this.#deps
+    return this.#sampling.run(async () => {
+      const { blocks } = await this.#ofWorkers(signal)
+      const names = blocks.map(({ ulid }) => ulid).join()
+      if (names !== this.#cache.blocks || this.#cache.byScope.size > cachedScopesMax)
+        this.#cache = { blocks: names, byScope: new Map() }
+      const cached = this.#cache.byScope.get(matchersKey(scope))
+      if (cached !== undefined) return cached
+
+      const query = { matchers: scope, limit: namesMax, estimatesDense: scope.length === 0 }
+      const contents = await estimateContents(blocks, query, async (ulid, options) => {
+        const samples = await reserving(signal, (reservation) =>
+          storage.workers.requestAll(usageOperations.sampleBlock, { ...options, ulid }, reservation),
+        )
+        return samples.find((sample) => sample !== null) ?? null
+      })
+      if (contents.skippedBlocks === 0) this.#cache.byScope.set(matchersKey(scope), contents)
+      return contents
+    })
+  }
+
+  async #ofWorkers(signal?: Cancellation): Promise<WorkerUsage> {
+    const all = await this.#deps.storage.workers.requestAll(usageOperations.usage, null, signal)
+    return {
+      blocks: all.flatMap(({ blocks }) => blocks),
+      headBytes: all.reduce((sum, { headBytes }) => sum + headBytes, 0),
+      headFromMs: smallest(all.map(({ headFromMs }) => headFromMs)),
+    }
+  }
+
+  async #measure(): Promise<StorageData> {
+    const { storage, disk, clock, dataDirectory } = this.#deps
+    const { blocks, headBytes, headFromMs } = await this.#ofWorkers()
+    const denseBlocks = new Set(blocks.filter(({ isDense }) => isDense).map(({ ulid }) => ulid))
+    const directory = (await takeSlices(measureDirectory(disk, dataDirectory, denseBlocks), clock))!.value
+    const { freeBytes, totalBytes, rootBytes = 0 } = disk.space(dataDirectory)
+
+    const options = storage.settings.blocks
+    const retention = {
+      timeMs: options.retentionMs,
+      sizeBytes: retentionBytes(options.retentionBytes, options.retentionPercentage, totalBytes),
+    }
+    const nowMs = clock.nowMs()
+    const periods = periodsOf(blocks)
+    const oldestMs = Math.min(headFromMs, periods[0]?.startMs ?? Infinity)
+    return {
+      nowMs,
+      isInHive: storage.hive !== null,
+      hasBucket: storage.shipping !== null,
+      disk:
+        totalBytes === 0
+          ? null
+          : { usedBytes: totalBytes - rootBytes - freeBytes, freeBytes, reserveBytes: reserveBytes(totalBytes) },
+      directory,
+      oldestMs: oldestMs === Infinity ? null : oldestMs,
+      retention,
+      forecast: forecast({
+        ...retention,
+        nowMs,
+        // While a hive imports a foreign block, its samples are there twice
+        blocks: blocks.filter(({ shard }) => shard !== null || storage.hive?.importsBlocks !== true),
+        longestBlockMs: blockRanges(storage.chunkRangeMs, options.maxBlockMs).at(-1)!,
+        denseAfterMs: storage.conversion.afterMs,
+        usedBytes: Object.values(directory.bytes).reduce((sum, bytes) => sum + bytes),
+        linkedBytes: directory.linkedBytes,
+        headAndLogBytes: headBytes + storage.logFiles.size().bytes,
+        spareBytes: spareBytes(disk, dataDirectory),
+      }),
+      periods: coarsened(periods, periodsMax),
+      conversion: progressOf(storage.conversion),
+    }
+  }
+}
+
+function progressOf({ afterMs, dense, pending, savedBytes, holds }: ConversionStatus): ConversionProgress | null {
+  if (afterMs === 0) return null
+  return {
+    afterMs,
+    denseBlocks: dense.blocks,
+    pendingBlocks: pending.blocks,
+    pendingBytes: pending.bytes,
+    savedBytes,
+    holds: holds.map(({ why, blocks }) => ({ why, blocks })),
+  }
+}

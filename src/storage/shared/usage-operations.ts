@@ -1,0 +1,18 @@
+// The operations by which a node asks its own storage workers what takes the space of its disk.
+import type { BlockSample, SampleOptions } from '../../tsdb/sampling/block-sample.ts'
+import type { BlockFacts } from '../../tsdb/sampling/contents.ts'
+import { operation } from './operations.ts'
+
+export type WorkerUsage = Readonly<{
+  /** With the sizes that retention counts. */
+  blocks: readonly BlockFacts[]
+  headBytes: number
+  /** Infinity if the head is empty. */
+  headFromMs: number
+}>
+
+export const usageOperations = {
+  usage: operation<null, WorkerUsage>('usage'),
+  /** Null if the worker does not manage the block, or if it is damaged or gone. */
+  sampleBlock: operation<SampleOptions & Readonly<{ ulid: string }>, BlockSample | null>('sampleBlock'),
+} as const

@@ -1,0 +1,86 @@
+// The handlers of ../shared/usage-operations.ts. Both pause for records and for other requests.
+import { smallest } from '../../base/extremes.ts'
+import { isAbsent, unlessAbsent } from '../../base/file-errors.ts'
+import type { Steps } from '../../base/steps.ts'
+import { damagedFileOf } from '../../tsdb/block/corrupt.ts'
+import type { BlockReader } from '../../tsdb/block/reader.ts'
+import { sampleBlock, type BlockSample, type SampleOptions } from '../../tsdb/sampling/block-sample.ts'
+import { factsOf, type BlockFacts } from '../../tsdb/sampling/contents.ts'
+import type { RequestOf, ResponseOf } from '../shared/operations.ts'
+import type { usageOperations, WorkerUsage } from '../shared/usage-operations.ts'
+import type { RequestContext, RequestHandler, WorkerResponse, WorkerState } from './state.ts'
+
+type Operations = typeof usageOperations
+export type UsageHandlers = {
+  readonly [Name in keyof Operations]: RequestHandler<RequestOf<Operations[Name]>, ResponseOf<Operations[Name]>>
+}
+
+/** The list of a block's series as it is read and decoded, and a series' part of the index's tables. */
+const bytesPerSeries = 16
+
+export function usageRequests(state: WorkerState): UsageHandlers {
+  return {
+    usage: (_, context) => inSlices(usage(state), context),
+    sampleBlock: ({ ulid, ...options }, context) => inSlices(sample(state, ulid, options, context), context),
+  }
+}
+
+function* usage({ blocks, head, shards }: WorkerState): Steps<WorkerUsage> {
+  const facts = new Map<BlockReader, BlockFacts | null>()
+  const measure = (block: BlockReader): BlockFacts => {
+    // A block that counts only in part, after a split or a repair, also has only that part of its samples
+    const all = factsOf(block.meta, blocks.sizeOf(block))
+    return { ...all, samples: (all.samples * all.bytes) / block.sizeBytes }
+  }
+  for (const block of blocks.inOrder()) {
+    facts.set(
+      block,
+      unlessAbsent(() => measure(block)),
+    )
+    yield
+  }
+
+  return {
+    // Listed again, because blocks may have been replaced during the pauses
+    blocks: blocks.inOrder().map((block) => facts.get(block) ?? measure(block)),
+    headBytes: head.chunks.chunkBytes,
+    headFromMs: smallest(shards.values().map(({ id, minTime }) => Math.min(minTime, head.outOfOrder.oldestTime(id)))),
+  }
+}
+
+function* sample(
+  { blocks }: WorkerState,
+  ulid: string,
+  options: SampleOptions,
+  { memory }: RequestContext,
+): Steps<BlockSample | null> {
+  const served = blocks.get(ulid)
+  if (served === undefined || served.isDamaged) return null
+  memory.reserve(served.meta.stats.numSeries * bytesPerSeries)
+
+  // A separate reader outlasts the removal of the block, and leaves no tables of old blocks in memory
+  let block: BlockReader | undefined
+  try {
+    block = blocks.openTemporary(served.path)
+    block.hold()
+    return yield* sampleBlock(block, options)
+  } catch (thrown) {
+    if (isAbsent(thrown) || damagedFileOf(thrown) !== null) return null
+    throw thrown
+  } finally {
+    block?.close()
+  }
+}
+
+function* inSlices<T>(steps: Steps<T>, { pause }: RequestContext): Steps<WorkerResponse<T>> {
+  try {
+    for (;;) {
+      const { done, value } = steps.next()
+      if (done === true) return { body: value }
+      // There is no view of the head to freeze
+      if (pause(() => {})) yield
+    }
+  } finally {
+    steps.return(undefined as T)
+  }
+}

@@ -1,0 +1,128 @@
+// Estimates from some series of a block which metrics and jobs take its bytes, and what the dense encoding would save.
+import { seededRng, type Rng } from '../../base/rng.ts'
+import type { Steps } from '../../base/steps.ts'
+import { labelValue, metricNameLabel } from '../../model/labels.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import { compileMatchers } from '../../model/matching.ts'
+import type { BlockReader } from '../block/reader.ts'
+import { sampleCount } from '../chunks/decode.ts'
+import { inDenseEncoding } from '../chunks/dense/convert.ts'
+import type { ChunkData } from '../chunks/encode.ts'
+import { SeriesEntry } from '../index/reader.ts'
+import { selectPostings } from '../index/select.ts'
+import { drawBySize, sumOfBytes } from './draw.ts'
+
+export type SampleOptions = Readonly<{
+  /** Empty for all series. */
+  matchers: readonly Matcher[]
+  /** The number of series that are measured, and of those that are also encoded. */
+  measuredMax: number
+  encodedMax: number
+  seed: number
+}>
+
+/** Shares are parts of the block's size. Each series also stands for those around it that were not measured. */
+export type BlockSample = Readonly<{
+  series: readonly Readonly<{ metric: string; job: string; share: number }>[]
+  savedShare: number
+  encodedSamples: number
+}>
+
+/** So much of a long series is encoded. It fills several dense chunks, so that a short last one hardly matters. */
+const runSamplesMax = 5_760
+const segmentRefs = 2 ** 32
+
+/** Takes a step for each series. Throws STORAGE_CORRUPT. */
+export function* sampleBlock(block: BlockReader, options: SampleOptions): Steps<BlockSample> {
+  const { index, chunks, meta, sizeBytes } = block
+  const { matchers, measuredMax, encodedMax, seed } = options
+  const rng = seededRng(seed)
+  const refs = matchers.length === 0 ? index.allPostings() : selectPostings(index, compileMatchers(matchers))
+  const count = Math.min(refs.length, measuredMax)
+  const stride = refs.length / count
+
+  // The entries of series grow with their chunks. The rest of the index is divided evenly.
+  const entriesBytes = meta.stats.numChunks === 0 ? 0 : index.toc.postings - index.toc.series
+  const indexBytesPerChunk = entriesBytes / Math.max(1, meta.stats.numChunks)
+  const indexBytesPerSeries =
+    (sizeBytes - chunks.sizeBytes - entriesBytes) / Math.max(refs.length, meta.stats.numSeries)
+
+  // Series are sorted by labels, so one from each stride gives every large metric its share of the sample
+  const entry = new SeriesEntry()
+  const measured: { ref: number; bytes: number }[] = []
+  const series: BlockSample['series'][number][] = []
+  for (let i = 0; i < count; i++) {
+    yield
+    const ref = refs[Math.floor((i + rng.next()) * stride)]!
+    index.series(ref, entry)
+    const labels = index.labels(entry)
+    const bytes = chunkBytesOf(block, entry)
+    const withIndex = bytes + entry.chunkCount * indexBytesPerChunk + indexBytesPerSeries
+    measured.push({ ref, bytes })
+    series.push({
+      metric: labelValue(labels, metricNameLabel),
+      job: labelValue(labels, 'job'),
+      share: (withIndex * stride) / sizeBytes,
+    })
+  }
+
+  const allChunkBytes = matchers.length === 0 ? chunks.sizeBytes : sumOfBytes(measured) * stride
+  let savedBytes = 0
+  let encodedSamples = 0
+  for (const [{ ref }, share] of drawBySize(measured, encodedMax, rng)) {
+    yield
+    index.series(ref, entry)
+    const { plain, samples } = drawRun(block, entry, rng)
+    const before = sizesOf(plain)
+    const after = sizesOf(inDenseEncoding(plain))
+    savedBytes += (share * allChunkBytes * (before.withIndex - after.withIndex)) / before.inSegment
+    encodedSamples += samples
+  }
+  return { series, savedShare: savedBytes / sizeBytes, encodedSamples }
+}
+
+/** A series' chunks are stored in a row, so only the last one in each segment file has to be read. */
+function chunkBytesOf({ chunks }: BlockReader, { chunkRefs, chunkCount }: SeriesEntry): number {
+  let bytes = 0
+  for (let i = 0; i < chunkCount; i++) {
+    const ref = chunkRefs[i]!
+    const next = i + 1 < chunkCount ? chunkRefs[i + 1]! : ref
+    const isFollowed = next > ref && Math.floor(next / segmentRefs) === Math.floor(ref / segmentRefs)
+    bytes += isFollowed ? next - ref : framedBytes(chunks.read(ref, ref))
+  }
+  return bytes
+}
+
+/** Consecutive chunks from a random one on. If the series ends first, earlier ones are added. */
+function drawRun({ chunks }: BlockReader, entry: SeriesEntry, rng: Rng): { plain: ChunkData[]; samples: number } {
+  const { minTimes, maxTimes, chunkRefs, chunkCount } = entry
+  const drawn = rng.below(chunkCount)
+  const plain: ChunkData[] = []
+  let samples = 0
+  for (let taken = 0; taken < chunkCount; taken++) {
+    const i = drawn + taken < chunkCount ? drawn + taken : chunkCount - 1 - taken
+    const bytes = chunks.read(chunkRefs[i]!, chunkRefs[i]!)
+    const count = sampleCount(chunks.encoding, bytes)
+    if (taken > 0 && samples + count > runSamplesMax) break
+    plain.push({ encoding: chunks.encoding, minTime: minTimes[i]!, maxTime: maxTimes[i]!, bytes })
+    samples += count
+  }
+  return { plain: plain.sort((a, b) => a.minTime - b.minTime), samples }
+}
+
+/** The index has three numbers for a chunk: the gap before it, its duration, and the signed distance to the next. */
+function sizesOf(chunks: readonly ChunkData[]): Readonly<{ inSegment: number; withIndex: number }> {
+  let inSegment = 0
+  let inIndex = 0
+  for (const [i, { bytes, minTime, maxTime }] of chunks.entries()) {
+    const gapMs = minTime - (chunks[i - 1]?.maxTime ?? minTime)
+    inSegment += framedBytes(bytes)
+    inIndex += varintBytes(gapMs) + varintBytes(maxTime - minTime) + varintBytes(2 * framedBytes(bytes))
+  }
+  return { inSegment, withIndex: inSegment + inIndex }
+}
+
+/** With length, encoding and checksum. */
+const framedBytes = ({ length }: Uint8Array): number => varintBytes(length) + 1 + length + 4
+
+const varintBytes = (value: number): number => (value < 128 ? 1 : 1 + varintBytes(value / 128))

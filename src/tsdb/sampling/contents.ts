@@ -1,0 +1,112 @@
+// Estimates what many blocks contain, with the same amount of work for a day and for years: it draws some blocks, then
+// some series of each, and encodes some hours of a few of these. The same blocks always give the same estimate.
+import { seededRng } from '../../base/rng.ts'
+import { compareText } from '../../model/labels.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import { isDense, type BlockMeta } from '../block/meta.ts'
+import type { BlockSample, SampleOptions } from './block-sample.ts'
+import { drawBySize, sumOfBytes } from './draw.ts'
+
+/** A block without its list of sources, which is long in an old one. */
+export type BlockFacts = Readonly<{
+  ulid: string
+  /** Null for a foreign block. */
+  shard: number | null
+  startMs: number
+  endMs: number
+  bytes: number
+  samples: number
+  isDense: boolean
+}>
+
+export const factsOf = (meta: BlockMeta, bytes: number): BlockFacts => ({
+  ulid: meta.ulid,
+  shard: meta.shard?.shard ?? null,
+  startMs: meta.minTime,
+  endMs: meta.maxTime,
+  bytes,
+  samples: meta.stats.numSamples,
+  isDense: isDense(meta),
+})
+
+export type ContentsQuery = Readonly<{
+  /** Empty for all series. */
+  matchers: readonly Matcher[]
+  /** The length of each list. */
+  limit: number
+  estimatesDense: boolean
+}>
+
+export type NamedBytes = Readonly<{ name: string; bytes: number }>
+
+export type Contents = Readonly<{
+  metrics: readonly NamedBytes[]
+  jobs: readonly NamedBytes[]
+  sampledSeries: number
+  skippedBlocks: number
+  /** The matching series in plain blocks, now and after a conversion; null if too few samples were encoded. */
+  dense: Readonly<{ plainBytes: number; denseBytes: number }> | null
+}>
+
+/** These three bounds apply to the plain blocks together, and again to the dense ones. */
+const blocksMax = 32
+const measuredMax = 16_000
+const encodedMax = 800
+const encodedSamplesMin = 10_000
+
+/** `bytes` is the size of the blocks for which the sample stands. */
+type WeightedSample = BlockSample & Readonly<{ bytes: number }>
+
+/** @param sample resolves to null if the block cannot be read. It is called for one block at a time. */
+export async function estimateContents(
+  blocks: readonly BlockFacts[],
+  { matchers, limit, estimatesDense }: ContentsQuery,
+  sample: (ulid: string, options: SampleOptions) => Promise<BlockSample | null>,
+): Promise<Contents> {
+  const rng = seededRng(1)
+  let skippedBlocks = 0
+
+  async function sampleSome(group: readonly BlockFacts[], encoded: number): Promise<WeightedSample[]> {
+    // Shards have different series, so each must get its share of the draws
+    const sorted = group.toSorted((a, b) => (a.shard ?? -1) - (b.shard ?? -1) || a.startMs - b.startMs)
+    const samples: WeightedSample[] = []
+    for (const [{ ulid }, share] of drawBySize(sorted, blocksMax, rng)) {
+      const found = await sample(ulid, {
+        matchers,
+        measuredMax: Math.ceil(share * measuredMax),
+        encodedMax: Math.ceil(share * encoded),
+        seed: rng.below(2 ** 31),
+      })
+      if (found === null) skippedBlocks++
+      else samples.push({ ...found, bytes: share * sumOfBytes(group) })
+    }
+    // The blocks that were read stand in for the others
+    const scale = sumOfBytes(group) / sumOfBytes(samples)
+    return samples.map((one) => ({ ...one, bytes: one.bytes * scale }))
+  }
+
+  const { plain = [], dense = [] } = Object.groupBy(blocks, (block) => (block.isDense ? 'dense' : 'plain'))
+  const ofPlain = await sampleSome(plain, estimatesDense ? encodedMax : 0)
+  const all = [...ofPlain, ...(await sampleSome(dense, 0))]
+
+  const plainBytes = matchers.length === 0 ? sumOfBytes(plain) : sumOfBytes(bytesBy('job', ofPlain))
+  const savedBytes = ofPlain.reduce((sum, { bytes, savedShare }) => sum + bytes * savedShare, 0)
+  const encodedSamples = ofPlain.reduce((sum, one) => sum + one.encodedSamples, 0)
+  return {
+    metrics: bytesBy('metric', all).slice(0, limit),
+    jobs: bytesBy('job', all).slice(0, limit),
+    sampledSeries: all.reduce((sum, { series }) => sum + series.length, 0),
+    skippedBlocks,
+    dense: encodedSamples < encodedSamplesMin ? null : { plainBytes, denseBytes: Math.round(plainBytes - savedBytes) },
+  }
+}
+
+/** The largest first. */
+function bytesBy(key: 'metric' | 'job', samples: readonly WeightedSample[]): NamedBytes[] {
+  const sums = new Map<string, number>()
+  for (const { series, bytes } of samples)
+    for (const one of series) sums.set(one[key], (sums.get(one[key]) ?? 0) + one.share * bytes)
+
+  const rows = Array.from(sums, ([name, bytes]) => ({ name, bytes: Math.round(bytes) }))
+  return rows.sort((a, b) => b.bytes - a.bytes || compareText(a.name, b.name))
+}

@@ -1,0 +1,124 @@
+// The top of the page Storage: how long the disk will last, and what takes its space.
+import type { NamedBytes, StorageContentsData, StorageData } from '../../../../protocols/http/storage-responses.ts'
+import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
+import { classes } from '../../design/classes.ts'
+import { Notice } from '../../design/notice.tsx'
+import { bytesText } from '../../parts/bytes-text.ts'
+import { KeyFigure, KeyFigures } from '../../parts/key-figures.tsx'
+import { LoadBoundary } from '../../parts/load-boundary.tsx'
+import { isTenant } from '../../server/caller.ts'
+import { useApiState } from '../../server/load.ts'
+import { BlockTimeline } from './block-timeline.tsx'
+import { CountList } from './cardinality-lists.tsx'
+import listStyles from './cardinality.module.css'
+import { DenseCard } from './dense-card.tsx'
+import styles from './disk-usage.module.css'
+import { counted, minuteText, outlookOf, spanText } from './outlook.ts'
+import { SpaceCard, usedBytesOf } from './space-card.tsx'
+
+const refreshMs = 15_000
+
+export function DiskUsage() {
+  const usage = useApiState<StorageData>(isTenant ? '' : 'api/promhive/storage', {}, refreshMs)
+  // Sampling reads blocks, so it is not repeated
+  const sampled = useApiState<StorageContentsData>('api/promhive/storage/contents')
+  const data = usage.answer?.data
+  const contents = sampled.answer?.data
+  return (
+    <>
+      <section>
+        <LoadBoundary of={[usage]}>
+          {data !== undefined && (
+            <>
+              <Summary data={data} />
+              <div class={classes('columns', styles.cards)}>
+                <SpaceCard data={data} />
+                <DenseCard data={data} estimate={contents?.dense} />
+              </div>
+              <BlockTimeline data={data} />
+            </>
+          )}
+        </LoadBoundary>
+      </section>
+      <section>
+        <LoadBoundary of={[sampled]}>{contents !== undefined && <Largest contents={contents} />}</LoadBoundary>
+      </section>
+    </>
+  )
+}
+
+function Summary({ data }: { data: StorageData }) {
+  const { nowMs, isInHive, hasBucket, disk, oldestMs, retention, forecast } = data
+  const { kind, title, detail } = outlookOf(data)
+  const neededBytes = retention.timeMs > 0 ? (forecast?.neededBytes ?? null) : retention.sizeBytes || null
+  const limits = [
+    retention.timeMs > 0 && `for ${spanText(retention.timeMs)}`,
+    retention.sizeBytes > 0 && `limited to ${bytesText(retention.sizeBytes)}`,
+  ]
+  return (
+    <>
+      <Notice kind={kind} manual={manualTopics.diskForecast}>
+        <b>{title}</b> {detail}
+      </Notice>
+      {isInHive && (
+        <p class="hint">
+          These figures are for the disk of this node. See <a href="cluster">all nodes</a>.
+          {retention.sizeBytes > 0 && ' The fullest node with this size limit ends the history for all of them.'}
+        </p>
+      )}
+      <KeyFigures>
+        <KeyFigure name="Space in use" value={bytesText(usedBytesOf(data))}>
+          {disk !== null && `${bytesText(disk.freeBytes)} free`}
+        </KeyFigure>
+        <KeyFigure
+          name={hasBucket ? 'Oldest sample on disk' : 'Oldest sample'}
+          value={oldestMs === null ? '–' : spanText(nowMs - oldestMs)}
+          suffix={oldestMs === null ? undefined : 'ago'}
+        >
+          {oldestMs !== null && minuteText(oldestMs)}
+        </KeyFigure>
+        <KeyFigure name="Growth in a day" {...estimated(forecast?.bytesPerDay ?? null)}>
+          {forecast === null ? 'too little data' : `${forecast.bytesPerSample.toFixed(2)} bytes a sample`}
+        </KeyFigure>
+        <KeyFigure name="Retention needs" {...estimated(neededBytes)}>
+          {limits.filter(Boolean).join(', ')}
+        </KeyFigure>
+      </KeyFigures>
+    </>
+  )
+}
+
+const estimated = (bytes: number | null) =>
+  bytes === null ? { value: '–' } : { value: bytesText(bytes), suffix: 'estimated' }
+
+function Largest({ contents: { metrics, jobs, sampledSeries, skippedBlocks } }: { contents: StorageContentsData }) {
+  if (sampledSeries + skippedBlocks === 0) return null
+  const list = (all: readonly NamedBytes[]) => ({
+    rows: all.map(({ name, bytes }) => ({ name, value: bytes })),
+    unit: 'Size',
+    format: bytesText,
+  })
+  return (
+    <>
+      <h2>What takes the space</h2>
+      <p class="hint">
+        Estimated from a sample of the blocks on this disk.
+        {skippedBlocks > 0 && ` ${counted(skippedBlocks, 'block')} had just been replaced, or could not be read.`}
+      </p>
+      <div class={classes('columns', listStyles.lists)}>
+        <CountList
+          title="Metrics with the most bytes"
+          what="Metric"
+          scopeOf={(metric) => ({ job: '', metric, label: '' })}
+          {...list(metrics)}
+        />
+        <CountList
+          title="Jobs with the most bytes"
+          what="Job"
+          scopeOf={(job) => ({ job, metric: '', label: '' })}
+          {...list(jobs)}
+        />
+      </div>
+    </>
+  )
+}
