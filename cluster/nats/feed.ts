@@ -19,7 +19,7 @@ import { isNoResponse, type NatsLink } from './link.ts'
 import { refusal } from './problem.ts'
 import { decodeRecord, recordMessageBytesMax } from './record.ts'
 import { pollRecords, type StoredRecord } from './record-polling.ts'
-import { errorCodeOf } from './streams.ts'
+import { errorCodeOf, streamNotFound } from './streams.ts'
 import { nextWaitMs } from '../../src/base/back-off.ts'
 import {
   consumerExpiryMs,
@@ -213,7 +213,9 @@ export class Feed {
     const { link, stream } = this.#options
     const cause = thrown instanceof PromhiveError ? (thrown.cause ?? thrown) : thrown
     const why = refusal(messageOf(cause))
-    const isRefused = errorCodeOf(cause) !== 0 && !isNoResponse(cause)
+    const code = errorCodeOf(cause)
+    // A stream is missing after each move to new servers, and the next attempt reports it as lost
+    const isRefused = code !== 0 && code !== streamNotFound && !isNoResponse(cause)
     const isKnown = [...link.unread.values()].includes(why)
     if (isRefused) link.unread.set(stream, why)
     if (isRefused && !isKnown)

@@ -7,10 +7,9 @@ import type { PromhiveError } from '../../src/base/errors.ts'
 import type { TableValue, VersionedValue } from '../ports.ts'
 import type { NatsLink } from './link.ts'
 import { refusal } from './problem.ts'
-import { errorCodeOf, unavailable, type Streams } from './streams.ts'
+import { errorCodeOf, streamNotFound, unavailable, type Streams } from './streams.ts'
 
 const noMessage = 10037
-const streamNotFound = 10059
 /**
  * The stream's size limit if the account requires one: enough for hundreds of table versions, or the positions of all
  * shards.

@@ -15,7 +15,7 @@ import { refusal } from './problem.ts'
 import { nextWaitMs } from '../../src/base/back-off.ts'
 import { slowServerMs } from './timers.ts'
 
-const streamNotFound = 10059
+export const streamNotFound = 10059
 /** The error code if another stream has the subjects, or if two nodes create the same stream at the same time. */
 const subjectsOverlap = 10065
 /** The error codes of a cluster with fewer servers than the requested replicas. */

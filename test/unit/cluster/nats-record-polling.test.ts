@@ -1,4 +1,5 @@
 // A feed whose consumer is late, and a stream leader that responds to requests for single records.
+import { JetStreamApiError } from '@nats-io/jetstream'
 import { expect, it, onTestFinished } from 'vitest'
 import { Feed } from '../../../cluster/nats/feed.ts'
 import { encodeRecord } from '../../../cluster/nats/record.ts'
@@ -53,7 +54,7 @@ function follow(stream, options = {}) {
     await clock.advance(1)
     for (const [i, time] of nanoseconds.entries()) hear(null, { reply: `$JS.ACK.log.c.1.${i + 1}.1.${time}.0`, data })
   }
-  return { clock, feed, seen, readTimes, consume }
+  return { clock, link, feed, seen, readTimes, consume }
 }
 
 it.each([
@@ -148,4 +149,14 @@ it('polling drops a response that arrives after the feed was cancelled', async (
   response.resolve()
   await clock.advance(1_000)
   expect({ seen, reads: readTimes.length }).toEqual({ seen: [], reads: 1 })
+})
+
+it.each([
+  { description: 'stream not found', err_code: 10059, refusals: 0 },
+  { description: 'maximum consumers limit reached', err_code: 10026, refusals: 1 },
+])('a consumer that fails with $description counts as $refusals refusals', async ({ refusals, ...error }) => {
+  const { clock, link } = follow({ seconds: [] })
+  link.hedgedRequest = () => Promise.reject(new JetStreamApiError({ code: 400, ...error }))
+  await clock.advance(100)
+  expect(link.unread.size).toBe(refusals)
 })
