@@ -20,6 +20,11 @@ import { Responder, type Reply } from './responder.ts'
 import { PartJoiner, partsOf, type ResponsePart } from './response-parts.ts'
 
 const codec = msgpackCodec(true)
+/** The status with which NATS itself responds if a subject has no subscriber. */
+const noResponders = 503
+
+/** Whether a request takes only one response, rather than a stream of them. */
+const isSingle = (requestId: string): boolean => requestId.includes('.one.')
 
 /**
  * Acknowledges `taken` messages in response to the request `question`, or cancels it if `taken` is 0. A null
@@ -43,61 +48,80 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
   const replies = `${names.reply}.${node}`
   const orders = `${names.root}.order`
 
-  const order = (requestId: string, responder: string | null, taken: number): void =>
-    publish(responder === null ? `${orders}.all` : `${orders}.${responder.slice(0, responder.indexOf('/'))}`, {
-      question: requestId,
-      responder,
-      taken,
-    } satisfies Order)
+  const sendOrder = (requestId: string, responder: string | null, taken: number): void => {
+    // A responder's id is ‹node›/‹number›
+    const to = responder === null ? 'all' : responder.slice(0, responder.indexOf('/'))
+    publish(`${orders}.${to}`, { question: requestId, responder, taken } satisfies Order)
+  }
+  const cancel = (requestId: string, responder: string | null): void => sendOrder(requestId, responder, 0)
 
-  const heard = (message: Msg): void => {
-    const requestId = message.subject.slice(names.reply.length + 1)
-    const one = pending.get(requestId)
-    if (message.headers?.code === 503) {
-      if (one === undefined) return
-      pending.delete(requestId)
-      return one.target.fail(new PromhiveError('UNAVAILABLE', 'cannot send a request: nobody listens'))
+  /** Acknowledges in batches, and only while the reader has room, so that a slow reader slows the responder down. */
+  const acknowledge = async (requestId: string, request: PendingRequest): Promise<void> => {
+    await request.target.room()
+    request.unacked++
+    if (request.unacked < windowMessages / 4 || !pending.has(requestId)) return
+
+    sendOrder(requestId, request.responder, request.unacked)
+    request.unacked = 0
+  }
+
+  /** Passes a message of the chosen responder on to the requester. */
+  const accept = (requestId: string, request: PendingRequest, response: Reply | ResponsePart): void => {
+    const { target, parts } = request
+    const lacksPart = response.kind === 'part' ? !parts.follows(response) : parts.isWaiting
+    if (lacksPart)
+      return target.fail(new PromhiveError('UNAVAILABLE', 'cannot read a response: NATS has dropped a part of it'))
+
+    if (response.kind === 'answer' || response.kind === 'part') {
+      const whole = response.kind === 'answer' ? response : joined(parts, response)
+      if (whole !== null) target.send({ body: whole.body })
+      if (!request.single) void acknowledge(requestId, request)
+      return
     }
+
+    pending.delete(requestId)
+    if (response.kind === 'end') target.end()
+    else target.fail(new PromhiveError(response.code, response.message, response.detail))
+  }
+
+  const onResponse = (message: Msg): void => {
+    const requestId = message.subject.slice(names.reply.length + 1)
+    const request = pending.get(requestId)
+    if (message.headers?.code === noResponders) {
+      pending.delete(requestId)
+      return request?.target.fail(new PromhiveError('UNAVAILABLE', 'cannot send a request: nobody listens'))
+    }
+
     const response = unpack<Reply | ResponsePart>(message)?.value
     if (response === undefined) return
-    const hasData = response.kind === 'answer' || response.kind === 'part'
-    if (one === undefined || (one.responder !== null && one.responder !== response.from)) {
-      if (hasData && !requestId.includes('.one.')) order(requestId, response.from, 0)
-      return
+
+    if (request !== undefined) {
+      request.responder ??= response.from
+      if (request.responder === response.from) return accept(requestId, request, response)
     }
-    one.responder = response.from
-    if (response.kind === 'part' ? !one.parts.follows(response) : one.parts.isWaiting)
-      return one.target.fail(new PromhiveError('UNAVAILABLE', 'cannot read a response: NATS has dropped a part of it'))
-    if (hasData) {
-      const whole = response.kind === 'answer' ? response : joined(one.parts, response)
-      if (whole !== null) one.target.send({ body: whole.body })
-      if (one.single) return
-      // Acknowledges responses in batches, and only while the reader has room, so that a slow reader slows the
-      // responder down.
-      void one.target.room().then(() => {
-        if (++one.unacked < windowMessages / 4 || !pending.has(requestId)) return
-        order(requestId, response.from, one.unacked)
-        one.unacked = 0
-      })
-      return
-    }
-    pending.delete(requestId)
-    if (response.kind === 'end') one.target.end()
-    else one.target.fail(new PromhiveError(response.code, response.message, response.detail))
+
+    // The request is over, or another responder was first
+    const maySendMore = !isSingle(requestId) && (response.kind === 'answer' || response.kind === 'part')
+    if (maySendMore) cancel(requestId, response.from)
   }
+
   const sendRequest = (subject: string, message: BusMessage, target: ReplyTarget, single: boolean): void => {
     checkSubject(subject)
     if (!link.connected)
       throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: there is no connection to NATS`, {
         subject,
       })
+
     const requestId = `${node}.${single ? 'one' : 'many'}.${++requests}`
-    const one: PendingRequest = { target, single, parts: new PartJoiner(), responder: null, unacked: 0 }
-    pending.set(requestId, one)
+    const request: PendingRequest = { target, single, parts: new PartJoiner(), responder: null, unacked: 0 }
+    pending.set(requestId, request)
     target.onUnwanted(() => {
       // After the only response to a single request, the responder has finished and needs no cancellation.
-      if (pending.delete(requestId) && !(single && one.responder !== null)) order(requestId, one.responder, 0)
+      const hasFinished = single && request.responder !== null
+      const wasPending = pending.delete(requestId)
+      if (wasPending && !hasFinished) cancel(requestId, request.responder)
     })
+
     try {
       publish(`${names.bus}.${subject}`, message.body, `${names.reply}.${requestId}`)
     } catch (thrown) {
@@ -106,15 +130,15 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
     }
   }
 
-  link.subscribe(`${replies}.>`, heard)
-  for (const to of [node, 'all']) link.subscribe(`${orders}.${to}`, responding.ordered)
+  link.subscribe(`${replies}.>`, onResponse)
+  for (const to of [node, 'all']) link.subscribe(`${orders}.${to}`, responding.onOrder)
   link.onConnectionChange((connected) => {
     if (connected) return
     // Responses that were in transit are lost, so no pending request can complete.
     for (const { target } of pending.values())
       target.fail(new PromhiveError('UNAVAILABLE', 'the connection to NATS was lost'))
     pending.clear()
-    responding.leaveAll()
+    responding.closeAll()
   })
 
   return {
@@ -154,6 +178,7 @@ function messaging(link: NatsLink) {
     if (link.connected) link.connection!.publish(subject, bytes, reply === undefined ? {} : { reply })
   }
   const publish = (subject: string, value: unknown, reply?: string): void => send(subject, codec.pack(value), reply)
+
   /** Returns the number of messages that the reply took. */
   const publishReply = (subject: string, reply: Reply): number => {
     const bytes = codec.pack(reply)
@@ -165,6 +190,7 @@ function messaging(link: NatsLink) {
     for (const part of parts) publish(subject, part)
     return parts.length
   }
+
   /** Returns null if the message cannot be decoded, for example because another program sent it. */
   const unpack = <T>(message: Msg): { value: T } | null => {
     try {
@@ -184,41 +210,40 @@ function messaging(link: NatsLink) {
 function respondingSide(link: NatsLink, names: HiveNames, node: string) {
   const { publishReply, unpack } = messaging(link)
   /** The active responders, by request id and then by responder id. */
-  const answering = new Map<string, Map<string, Responder>>()
+  const active = new Map<string, Map<string, Responder>>()
   let responders = 0
 
-  const ordered = (message: Msg): void => {
-    const given = unpack<Order>(message)?.value
-    const workers = given === undefined ? undefined : answering.get(given.question)
-    if (given === undefined || workers === undefined) return
-    for (const [id, responder] of workers) {
-      if (given.responder !== null && given.responder !== id) continue
-      if (given.taken > 0) responder.taken(given.taken)
-      else responder.leave()
+  const onOrder = (message: Msg): void => {
+    const order = unpack<Order>(message)?.value
+    if (order === undefined) return
+
+    for (const [id, responder] of active.get(order.question) ?? []) {
+      if (order.responder !== null && order.responder !== id) continue
+      if (order.taken > 0) responder.acknowledge(order.taken)
+      else responder.close()
     }
   }
+
+  const openResponder = (replySubject: string): Responder => {
+    const requestId = replySubject.slice(names.reply.length + 1)
+    const id = `${node}/${++responders}`
+    const ofRequest = active.get(requestId) ?? new Map<string, Responder>()
+    const onClose = (): void => {
+      ofRequest.delete(id)
+      if (ofRequest.size === 0) active.delete(requestId)
+    }
+
+    const responder = new Responder(id, isSingle(requestId), (reply) => publishReply(replySubject, reply), onClose)
+    ofRequest.set(id, responder)
+    active.set(requestId, ofRequest)
+    return responder
+  }
+
   const respond = (message: Msg, handler: (message: BusMessage, reply: ReplyTarget) => void): void => {
     const body = unpack<unknown>(message)
     if (body === null) return
-    let reply: ReplyTarget = noReply
-    if (message.reply !== undefined && message.reply !== '') {
-      const to = message.reply
-      const requestId = to.slice(names.reply.length + 1)
-      const id = `${node}/${++responders}`
-      let workers = answering.get(requestId)
-      if (workers === undefined) answering.set(requestId, (workers = new Map()))
-      const responder = new Responder(
-        id,
-        requestId.includes('.one.'),
-        (given) => publishReply(to, given),
-        () => {
-          workers.delete(id)
-          if (workers.size === 0) answering.delete(requestId)
-        },
-      )
-      workers.set(id, responder)
-      reply = responder
-    }
+
+    const reply = message.reply ? openResponder(message.reply) : noReply
     try {
       handler({ body: body.value }, reply)
     } catch (thrown) {
@@ -230,8 +255,10 @@ function respondingSide(link: NatsLink, names: HiveNames, node: string) {
       })
     }
   }
-  const leaveAll = (): void => {
-    for (const workers of answering.values()) for (const responder of workers.values()) responder.leave()
+
+  const closeAll = (): void => {
+    for (const ofRequest of active.values()) for (const responder of ofRequest.values()) responder.close()
   }
-  return { ordered, respond, leaveAll }
+
+  return { onOrder, respond, closeAll }
 }

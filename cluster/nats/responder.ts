@@ -22,33 +22,35 @@ export class Responder implements ReplyTarget {
   readonly #post: (response: Reply) => number
   /** Whether the request takes only one response, rather than a stream of them. */
   readonly #single: boolean
-  readonly #done: () => void
-  #ahead = 0
-  readonly #rooms: (() => void)[] = []
-  readonly #listeners: (() => void)[] = []
+  readonly #onClose: () => void
+  #unacked = 0
+  readonly #waitingForRoom: (() => void)[] = []
+  readonly #closeListeners: (() => void)[] = []
 
   /** @param post returns the number of messages that the response took, and throws if it can't be sent. */
-  constructor(id: string, single: boolean, post: (response: Reply) => number, done: () => void) {
+  constructor(id: string, single: boolean, post: (response: Reply) => number, onClose: () => void) {
     this.#id = id
     this.#single = single
     this.#post = post
-    this.#done = done
+    this.#onClose = onClose
   }
 
   send(message: BusMessage): void {
     if (!this.wanted) return
     try {
-      this.#ahead += this.#post({ from: this.#id, kind: 'answer', body: message.body })
+      this.#unacked += this.#post({ from: this.#id, kind: 'answer', body: message.body })
     } catch (thrown) {
       return this.fail(thrown)
     }
-    if (this.#single) this.leave()
+    if (this.#single) this.close()
   }
+
   end(): void {
     if (!this.wanted) return
     this.#post({ from: this.#id, kind: 'end' })
-    this.leave()
+    this.close()
   }
+
   fail(thrown: unknown): void {
     if (!this.wanted) return
     const error =
@@ -60,28 +62,31 @@ export class Responder implements ReplyTarget {
             detail: {},
           }
     this.#post({ from: this.#id, kind: 'fail', ...error })
-    this.leave()
+    this.close()
   }
+
   room(): Promise<void> {
-    if (!this.wanted || this.#ahead < windowMessages) return Promise.resolve()
-    return new Promise((resolve) => this.#rooms.push(resolve))
+    if (!this.wanted || this.#unacked < windowMessages) return Promise.resolve()
+    return new Promise((resolve) => this.#waitingForRoom.push(resolve))
   }
+
   onUnwanted(notify: () => void): void {
-    if (this.wanted) this.#listeners.push(notify)
+    if (this.wanted) this.#closeListeners.push(notify)
     else notify()
   }
 
   /** Called when the requester has read this number of messages. */
-  taken(messages: number): void {
-    this.#ahead -= messages
-    if (this.#ahead < windowMessages) for (const resolve of this.#rooms.splice(0)) resolve()
+  acknowledge(messages: number): void {
+    this.#unacked -= messages
+    if (this.#unacked < windowMessages) for (const resolve of this.#waitingForRoom.splice(0)) resolve()
   }
+
   /** Marks the request as finished or cancelled, and wakes everything that waits on it. */
-  leave(): void {
+  close(): void {
     if (!this.wanted) return
     this.wanted = false
-    this.#done()
-    for (const call of [...this.#rooms.splice(0), ...this.#listeners.splice(0)]) call()
+    this.#onClose()
+    for (const call of [...this.#waitingForRoom.splice(0), ...this.#closeListeners.splice(0)]) call()
   }
 }
 
