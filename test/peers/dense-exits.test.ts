@@ -64,13 +64,15 @@ async function start(home: ServerHome, ...flags: string[]): Promise<Server> {
   return server
 }
 
-async function expectInPrometheus(program: string, directory: string, config = '/dev/null'): Promise<void> {
+/** Returns Prometheus' own metrics. */
+async function expectInPrometheus(program: string, directory: string, config = '/dev/null'): Promise<string> {
   const address = `127.0.0.1:${await freePort()}`
   const flags = [`--config.file=${config}`, `--storage.tsdb.path=${directory}`, `--web.listen-address=${address}`]
   const server = new Server(new Process(program, flags), `http://${address}`)
   try {
     await until('Prometheus is ready', async () => (await fetch(`${server.url}/-/ready`)).ok)
     await expectAllSamples(server)
+    return await (await fetch(`${server.url}/metrics`)).text()
   } finally {
     await server.stop('SIGKILL')
   }
@@ -86,7 +88,8 @@ for (const program of new Set([prometheus, prometheus3]))
       const server = await start(home)
       // Version 2 asks for samples, and version 3 for streamed chunks
       home.write('reader.yml', `remote_read: [{ url: "${server.url}/api/v1/read", read_recent: true }]`)
-      await expectInPrometheus(program, `${path}/reader`, `${path}/reader.yml`)
+      const metrics = await expectInPrometheus(program, `${path}/reader`, `${path}/reader.yml`)
+      if (program === prometheus3) expect(metrics).toMatch(/queries_total\{.*response_type="chunked".*\} 1/)
 
       const response = await fetch(`${server.url}/api/v1/admin/tsdb/snapshot`, { method: 'POST' })
       const { data, warnings } = (await response.json()) as { data: { name: string }; warnings: string[] }
