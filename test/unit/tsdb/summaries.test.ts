@@ -17,6 +17,7 @@ import { idleTrimsMax, SummaryCache } from '../../../src/tsdb/block/summary-cach
 import { fallsMax } from '../../../src/tsdb/block/summary.ts'
 import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
 import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
+import { convertBlock } from '../../../src/tsdb/compact/convert.ts'
 import { compactBlocks } from '../../../src/tsdb/compact/merge.ts'
 import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
 import { Head } from '../../../src/tsdb/head/head.ts'
@@ -30,7 +31,7 @@ const stepMs = 600_000
 const overTime = ['absent', 'count', 'last', 'max', 'min', 'present', 'sum'].map((name) => `${name}_over_time`)
 const functions = ['rate', 'increase', 'resets', 'changes', 'delta', 'irate', ...overTime]
 
-function storage(cacheBytes) {
+function storage(cacheBytes, isDense = false) {
   const disk = new MemoryDisk()
   disk.makeDirectory('/data')
   const cache = Object.assign(new PageCache(1 << 20), { summaries: new SummaryCache(cacheBytes) })
@@ -71,7 +72,10 @@ function storage(cacheBytes) {
     blocks.splice(at, 2, open(finishSteps(compactBlocks(disk, '/data', old, undefined, 'xor', 200))))
     for (const block of old) block.close()
   }
-  const add = (rows, range) => blocks.push(open(writeBlock(disk, '/data', rows, range)))
+  function add(rows, range) {
+    const plain = open(writeBlock(disk, '/data', rows, range))
+    blocks.push(isDense ? open(finishSteps(convertBlock(disk, '/data', plain))) : plain)
+  }
   return { cache: cache.summaries, head, blocks, counts, answer, compact, add }
 }
 
@@ -108,10 +112,12 @@ function randomRow(rng, shape, fromStep, toStep) {
   return { labels: { __name__: 'm', shape }, samples: [], chunks }
 }
 
-it.each(Array.from({ length: repetitions(9) }, (_, seed) => seed))('summaries equal decoding, seed %i', (seed) => {
+const runs = [...Array.from({ length: repetitions(9) }, (_, seed) => [seed, 'plain']), [0, 'dense'], [1, 'dense']]
+
+it.each(runs)('summaries equal decoding, seed %i, %s blocks', (seed, format) => {
   const rng = seededRng(seed)
   const cacheBytes = seed % 3 === 2 ? 6_000 : 1 << 20
-  const { cache, head, blocks, counts, answer, compact, add } = storage(cacheBytes)
+  const { cache, head, blocks, counts, answer, compact, add } = storage(cacheBytes, format === 'dense')
   const names = Object.keys(shapes)
   const addBlock = (fromStep, toStep, some) => {
     const rows = some.map((shape) => randomRow(rng, shape, fromStep, toStep))
