@@ -40,11 +40,19 @@ beforeAll(async () => {
   }
   const killed = await home.start('--storage.dense-after=1d')
   const hasBegun = () => readdirSync(data).some((name) => name.includes('.tmp-')) || killed.log.includes('is converted')
-  await until('a conversion begins', hasBegun, 30_000, 1).finally(() => killed.stop('SIGKILL'))
+  try {
+    await until('a conversion begins', hasBegun, 30_000, 1)
+  } finally {
+    await killed.stop('SIGKILL')
+  }
 
   const server = await home.start('--storage.dense-after=1d')
   const isDone = async () => (await server.metric('promhive_dense_blocks')) === days.length
-  await until('all blocks are dense', isDone).finally(() => server.stop())
+  try {
+    await until('all blocks are dense', isDone)
+  } finally {
+    await server.stop()
+  }
 }, 120_000)
 
 async function expectRefusal(command, args, message) {
