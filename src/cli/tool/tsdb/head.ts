@@ -17,7 +17,7 @@ import type { CompiledMatcher } from '../../../model/matching.ts'
 import { SampleColumns } from '../../../model/samples.ts'
 import type { Disk } from '../../../ports/disk.ts'
 import { blockNames } from '../../../tsdb/block/directory.ts'
-import { isPartOfWindow, readMeta } from '../../../tsdb/block/meta.ts'
+import { isDense, isPartOfWindow, readMeta } from '../../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
 import { ChunkStore } from '../../../tsdb/head/chunk-store.ts'
 import { ExemplarRing } from '../../../tsdb/head/exemplars.ts'
@@ -281,7 +281,9 @@ function chunkRange(disk: Disk, path: string): number {
     try {
       const meta = readMeta(disk, `${path}/${ulid}`)
       // Only a block that a shard has cut from a whole window, and not yet merged, has the length of a window
-      if (meta.shard !== null && meta.compaction.level === 1 && !isPartOfWindow(meta))
+      const { level, sources } = meta.compaction
+      const isUnmerged = isDense(meta) ? sources.length === 1 : level === 1
+      if (meta.shard !== null && isUnmerged && !isPartOfWindow(meta))
         shortest = Math.min(shortest, meta.maxTime - meta.minTime)
     } catch {
       // This is reported when the blocks are opened
