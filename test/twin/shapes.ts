@@ -15,7 +15,7 @@ export type Files = Readonly<Record<string, string>>
 /** Launchers of the program that is tested, and of the one that runs until the upgrade. */
 export type Programs = Readonly<{ current: string; released: string }>
 /** What each start of a process draws from. A memory limit is at least `memoryBytes`, and more with several workers. */
-export type Resources = Readonly<{ workersMax: number; memoryBytes: number }>
+export type Resources = Readonly<{ workersMax: number; memoryBytes: number; drawsDense: boolean }>
 export type Event = 'upgrade' | 'restart' | 'kill' | 'compaction' | 'restore' | 'join' | 'drain' | 'reshard' | 'upload'
 
 const waitMs = 120_000
@@ -32,6 +32,8 @@ export async function post(server: Server, path: string, form: Readonly<Record<s
 class Node {
   readonly home: ServerHome
   server: Server | null = null
+  /** Whether the process has --storage.dense-after. */
+  converts = false
   /** Of processes that have ended. */
   #log = ''
 
@@ -82,6 +84,7 @@ class Node {
   }
 }
 
+const isDense = (meta): boolean => meta.promhiveFormat === 'dense'
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0)
 
 export abstract class Shape {
@@ -117,6 +120,11 @@ export abstract class Shape {
 
   get log(): string {
     return [...this.#retired, ...this.nodes].map((node, i) => `---- process ${i}\n${node.log}`).join('')
+  }
+
+  /** The number of dense blocks on the node that has the fewest. */
+  get denseBlocks(): number {
+    return Math.min(...this.nodes.map((node) => node.blocks().filter(isDense).length))
   }
 
   async open(): Promise<void> {
@@ -163,6 +171,17 @@ export abstract class Shape {
     const isMerged = (node: Node): boolean => node.blocks().some(({ minTime, maxTime }) => maxTime - minTime > 2 * hour)
     await until('blocks are merged', () => this.nodes.every(isMerged), waitMs, 200)
     await post(this.server, '/api/v1/admin/tsdb/clean_tombstones')
+  }
+
+  /** Makes all blocks dense, so that no plain replica can serve the next queries. They must be over 12 hours old. */
+  async conversion(): Promise<void> {
+    for (const node of this.nodes.filter(({ converts }) => !converts)) {
+      await node.stop('SIGTERM')
+      await this.start(node, true)
+      await this.settled()
+    }
+    const isDone = (): boolean => this.denseBlocks > 0 && this.nodes.every((node) => node.blocks().every(isDense))
+    await until('all blocks are dense', isDone, 2 * waitMs, 500)
   }
 
   /** Continues on new machines that have nothing but a backup, or the parts of a snapshot. */
@@ -217,14 +236,16 @@ export abstract class Shape {
   protected abstract workers(): number
   protected async settled(): Promise<void> {}
 
-  protected start(node: Node): Promise<void> {
+  protected start(node: Node, mustConvert = false): Promise<void> {
     const workers = this.workers()
     const limitBytes = Math.round(this.resources.memoryBytes * (1 + this.rng.next() ** 2)) + (workers - 1) * workerBytes
     // With a limit, release 0.2.0 refuses new series while ended ones take the memory
     const memoryLimit = this.isUpgraded && this.rng.chance(0.75) ? `${limitBytes}` : 'off'
+    node.converts = mustConvert || (this.resources.drawsDense && this.isUpgraded && this.rng.chance(0.6))
     return node.start(this.#launcher, memoryLimit, [
       `--storage.workers=${workers}`,
       `--storage.shards=${this.shards}`,
+      ...(node.converts ? [`--storage.dense-after=${1 + this.rng.below(12)}h`] : []),
       ...this.flags(node),
     ])
   }

@@ -32,7 +32,7 @@ const memoryFor = (series: number): number => (320 << 20) + series * 2000
 
 const short = {
   ...common,
-  resources: { workersMax: 3, memoryBytes: memoryFor(5000) },
+  resources: { workersMax: 3, memoryBytes: memoryFor(5000), drawsDense: false },
   seed: 1,
   size: { series: 5000, samples: 50_000, hours: 24 },
   drawn: 1,
@@ -46,7 +46,7 @@ function drawnPlan(seed: number) {
   const series = Number(env['TWIN_SERIES'] ?? Math.round(5000 * (seriesMax / 5000) ** (rng.next() ** 2)))
   const size = { series, samples: 400_000 + series * 10, hours: 24 + 2 * rng.below(5) }
   const liveEvents = [['restart'], ['kill'], ['join', 'reshard', 'drain'], ['restore']][rng.below(4)]
-  const resources = { workersMax: 7, memoryBytes: memoryFor(series) }
+  const resources = { workersMax: 7, memoryBytes: memoryFor(series), drawsDense: true }
   return { ...common, seed, size, resources, drawn: 4, isThorough: true, liveEvents }
 }
 
@@ -76,6 +76,7 @@ describe.skipIf(referenceMissing).each(plans)(`seed $seed, $size.series series $
         expect.fail(`${failures.length} failures, all with the logs in ${path}:\n${failures.slice(0, 5).join('\n')}`)
       }
       expect(outcome.judged).toBeGreaterThan(5 * outcome.notJudged)
+      expect(outcome.queriedDense.has(name), 'dense blocks were queried').toBe(plan.resources.drawsDense)
     })
   }
 })

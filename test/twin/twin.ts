@@ -38,6 +38,8 @@ export type Outcome = {
   judged: number
   notJudged: number
   samples: number
+  /** The shapes in which every node had dense blocks while all samples were queried. */
+  queriedDense: Set<string>
   failures: Map<string, string[]>
   logs: Map<string, string>
 }
@@ -77,7 +79,14 @@ export async function runTwin(plan: Plan): Promise<Outcome> {
 }
 
 class Twin {
-  readonly outcome: Outcome = { judged: 0, notJudged: 0, samples: 0, failures: new Map(), logs: new Map() }
+  readonly outcome: Outcome = {
+    judged: 0,
+    notJudged: 0,
+    samples: 0,
+    queriedDense: new Set(),
+    failures: new Map(),
+    logs: new Map(),
+  }
   readonly #plan: Plan
   readonly #rng: Rng
   readonly #reference: Awaited<ReturnType<typeof startReference>>
@@ -121,14 +130,15 @@ class Twin {
     const others = this.#plan.isThorough
       ? [['compaction', 'join', 'upload'], ...shuffled(rng, [['restore'], ['deletion']]), ['drain', 'upload', late]]
       : [['compaction', 'join', 'upload', 'drain']]
-    const rounds = [['deletion', 'reshard', early], ...others]
+    const conversion = this.#plan.resources.drawsDense ? ['conversion'] : []
+    const rounds = [['deletion', 'reshard', early, ...conversion], ...others]
     for (const [i, events] of rounds.entries()) {
       await this.#write(
         history.startMs + (history.endMs - history.startMs) * (i === rounds.length - 1 ? 1 : writtenShares[i]),
       )
       await this.#apply(events)
       // The live part ends with these questions too
-      if (this.#plan.isThorough || i < rounds.length - 1) await this.#ask(this.#historyQuestions())
+      if (this.#plan.isThorough || i < rounds.length - 1) await this.#askHistory()
     }
     await this.#runLive()
     if (this.#plan.isThorough) await this.#runRetention()
@@ -152,7 +162,7 @@ class Twin {
       this.#targets.generation++
       await this.#askLive()
     }
-    await this.#ask(this.#historyQuestions())
+    await this.#askHistory()
   }
 
   /** Comes last, because Prometheus keeps everything. */
@@ -168,6 +178,12 @@ class Twin {
         if (problem !== null) this.#fail(shape, `${question.text}: ${problem}`)
       }
     })
+  }
+
+  async #askHistory(): Promise<void> {
+    const dense = this.#running.filter((shape) => shape.denseBlocks > 0)
+    await this.#ask(this.#historyQuestions())
+    for (const { name } of dense) this.outcome.queriedDense.add(name)
   }
 
   async #askLive(): Promise<void> {
