@@ -9,13 +9,15 @@ import type { NatsLink } from './link.ts'
 import { refusal } from './problem.ts'
 import { errorCodeOf, streamNotFound, unavailable, type Streams } from './streams.ts'
 
+// JetStream's error codes
 const noMessage = 10037
+const wrongLastSequence = new Set([10071, 10164])
+
 /**
  * The stream's size limit if the account requires one: enough for hundreds of table versions, or the positions of all
  * shards.
  */
 const bytesWhereRequired = 16 << 20
-const wrongLastSequence = new Set([10071, 10164])
 
 export type LastMessageOptions = Readonly<{
   /** A description of the value, for messages. */

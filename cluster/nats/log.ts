@@ -27,7 +27,7 @@ const aheadMax = 256
 /** Opens the log. If there is a connection, reads the start and end of the existing streams. */
 export async function openNatsLog(link: NatsLink, names: HiveNames, counts: NatsCounts): Promise<SharedLog> {
   const log = new NatsLog(link, names, counts)
-  if (link.connected) await log.learn()
+  if (link.connected) await log.refreshAll()
   return log
 }
 
@@ -59,7 +59,7 @@ class NatsLog implements SharedLog {
   }
 
   /** Reads the first and last offset of all existing streams. */
-  async learn(): Promise<void> {
+  async refreshAll(): Promise<void> {
     try {
       for await (const { config, state } of this.#link.manager.streams.list(this.#names.logSubject('*'))) {
         const shard = this.#names.shardOf(config.name)
@@ -257,6 +257,7 @@ class NatsLog implements SharedLog {
       const { first, end: last } = await this.refresh(shard)
       if (from > last + 1) throw readFailed(shard, from, { kind: 'regressed', last })
       if (from < first) throw readFailed(shard, from, { kind: 'truncated', first })
+      // `from` is valid, but the read covers only the records that were known when it began
       if (from > end) return
     }
 

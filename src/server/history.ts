@@ -348,8 +348,8 @@ async function startParts(
     ...shared,
     client,
     workers: storage.workers,
-    uploaded: (blocks) => storage.shipping!.uploaded(blocks),
-    pull: hive && (() => hive.exchange.pull()),
+    selectUploaded: (blocks) => storage.shipping!.uploaded(blocks),
+    pullDeletions: hive && (() => hive.exchange.pull()),
     firstShards: storage.hive?.firstShards ?? storage.shards,
     directory: `${dataDirectory}/promhive/incoming/bucket`,
   })

@@ -19,7 +19,7 @@ export type HiveShippingDependencies = Readonly<{
  * The delay between the end of a window and its upload, as a fraction of its length. By then, most shards have written
  * it to blocks, and late samples have arrived.
  */
-export const restPart = 7 / 12
+export const uploadDelayFraction = 7 / 12
 
 /**
  * Another node takes over when a due window has waited this long and uploads have made no progress. Each rank adds to
@@ -46,16 +46,26 @@ export class HiveShipping {
    * long. The assigned node may be unable to reach the bucket, or may have been started without one.
    */
   async isAtWork(): Promise<boolean> {
-    const { clock, shipping, isOwn, rank, uploadedUntilMs } = this.#deps
-    const untilMs = uploadedUntilMs()
-    if (untilMs !== this.#seenUntilMs) {
-      this.#seenUntilMs = untilMs
-      this.#progressMs = clock.nowMs()
-      if (untilMs !== shipping.shippedUntilMs) this.#hasTakenOver = false
-    }
+    const { clock, shipping, isOwn, rank } = this.#deps
+    this.#noteProgress()
     if (isOwn()) this.#hasTakenOver = false
     if (isOwn() || this.#hasTakenOver) return true
+
     const waitMs = patienceMs + rank() * patienceByRankMs
-    return (this.#hasTakenOver = clock.nowMs() - this.#progressMs > waitMs && (await shipping.isOverdue(waitMs)))
+    const isStalled = clock.nowMs() - this.#progressMs > waitMs
+    this.#hasTakenOver = isStalled && (await shipping.isOverdue(waitMs))
+    return this.#hasTakenOver
+  }
+
+  /** Notes new uploads in the bucket. An upload by another node ends this node's takeover. */
+  #noteProgress(): void {
+    const { clock, shipping, uploadedUntilMs } = this.#deps
+    const untilMs = uploadedUntilMs()
+    if (untilMs === this.#seenUntilMs) return
+
+    this.#seenUntilMs = untilMs
+    this.#progressMs = clock.nowMs()
+    const isOwnUpload = untilMs === shipping.shippedUntilMs
+    if (!isOwnUpload) this.#hasTakenOver = false
   }
 }

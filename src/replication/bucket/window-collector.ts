@@ -48,6 +48,7 @@ export async function collectWindow(
     let files: FileTransfer['files']
     if (node === membership.number) {
       const transfer = await own.window(request)
+      // Moves the files instead of downloading them. `copy` is the transfer's id; without shards there is no transfer.
       if (shards.length > 0) own.take(transfer.copy, target)
       files = transfer.files
     } else {
@@ -68,8 +69,8 @@ export async function collectWindow(
 export type BlockLists = ResponseOf<typeof operations.blocks>[]
 
 /**
- * The blocks of the replicas from which windows are collected. Another replica may have a block earlier. Throws as
- * `collectWindow`.
+ * Lists the blocks of the replicas that `collectWindow` would read. Other replicas do not count, because they may cut a
+ * block before these do. Throws as `collectWindow`.
  */
 export async function collectedBlocks({
   membership,
@@ -77,11 +78,11 @@ export async function collectedBlocks({
   own,
 }: Pick<WindowCollectorDependencies, 'membership' | 'peers' | 'own'>): Promise<BlockLists> {
   // `isLookedUp`: each replica first catches up with the end of its log
-  const about = { total: membership.table.rows.length, isLookedUp: true, isLastAttempt: false }
+  const readOptions = { total: membership.table.rows.length, isLookedUp: true, isLastAttempt: false }
   const done = new Cancel()
   const lists = Array.from(shardsByNode(membership, Infinity), async ([node, shards]) => {
     if (shards.length === 0) return []
-    const request = operationRequest(operations.blocks, null, { shards, offsets: shards.map(() => 0), ...about })
+    const request = operationRequest(operations.blocks, null, { shards, offsets: shards.map(() => 0), ...readOptions })
     return node === membership.number ? own.respond(request, done) : peers.request(node, request, requestDeadlineMs)
   })
   return (await Promise.all(lists).finally(() => done.cancel())).flat()

@@ -28,7 +28,7 @@ export class SettledLeaders {
     // membership, so that this time starts again for a leader that was briefly down, even if no query ran during its
     // absence.
     this.#membership.onChange(() => {
-      for (const shard of this.#membership.table.rows.keys()) this.#leaderOf(shard)
+      for (const shard of this.#membership.table.rows.keys()) this.#trackLeader(shard)
     })
   }
 
@@ -37,7 +37,7 @@ export class SettledLeaders {
    * it responds.
    */
   isLeader(shard: ShardId, node: NodeId): boolean {
-    const leader = this.#leaderOf(shard)
+    const leader = this.#trackLeader(shard)
     // `quietMs` is the time without a response from JetStream, in which this node may have missed a change
     if (this.#own.quietMs > partitionedMs || this.#mayMove(shard, node)) return false
     // After a recent partition, this node cannot know whether another node was the leader meanwhile.
@@ -56,7 +56,7 @@ export class SettledLeaders {
   }
 
   /** Returns the shard's leader, and records the time if it has changed. */
-  #leaderOf(shard: ShardId): Readonly<{ node: NodeId; sinceMs: number }> {
+  #trackLeader(shard: ShardId): Readonly<{ node: NodeId; sinceMs: number }> {
     const known = this.#leaders[shard]
     const node = leaderOf(this.#membership, shard)
     if (known?.node !== node) this.#leaders[shard] = { node, sinceMs: this.#clock.monotonicMs() }
@@ -70,6 +70,7 @@ export class SettledLeaders {
    */
   #mayMove(shard: ShardId, node: NodeId): boolean {
     const { rows, nodes, copies: replicas } = this.#membership.table
+    // `verified` is set while the planner waits to remove a replica
     const { learning, verified } = rows[shard]!
     return (
       learning.length > 0 ||

@@ -1,6 +1,9 @@
 // Replaces damaged blocks by their samples in the bucket, on a single server and where no replica can
 // (docs/internals/repair.md). A bucket that covers a block's time range may still lack some of the block's samples.
-// Proving completeness needs the block's meta.json, so the proof is recorded while the block is intact.
+// To notice that, a repair needs facts from the block's meta.json, which may be damaged too. So they are saved early:
+//
+//   a block is intact and uploaded ─▶ save its sample count and sources as an `UploadedBlock`, in `state.uploaded`
+//   the block is damaged ───────────▶ copy its time range from the bucket ─▶ compare with that entry ─▶ end the loss
 //
 // A loss is a time range in which a replica may lack samples; that of a damaged block has the block's ULID as its id. A
 // block's sources identify the uploads from which it was compacted.
@@ -34,11 +37,12 @@ export type BucketRepairDependencies = Readonly<{
   state: HistoryState
   status: () => HistoryStatus
   /** Selects the blocks whose samples are all in the bucket. */
-  uploaded: (blocks: readonly StoredBlock[]) => StoredBlock[]
+  selectUploaded: (blocks: readonly StoredBlock[]) => StoredBlock[]
   /** Fetches the deletions that other nodes know; null on a single server. */
-  pull: (() => Promise<void>) | null
+  pullDeletions: (() => Promise<void>) | null
   /** The number of shards before any split. */
   firstShards: number
+  /** For temporary files. */
   directory: string
   disk: Disk
   clock: Clock
@@ -63,18 +67,19 @@ export class BucketRepair {
 
   /** Makes the attempts that are due, or all attempts if `isUrgent`. A failure is logged, and its loss remains. */
   run(isUrgent: boolean): Promise<void> {
-    const { clock, pull } = this.#deps
+    const { clock } = this.#deps
     return this.#serial.run(async () => {
       if (this.#isStopped) return
       await this.#recordUploads().catch((thrown: unknown) => this.#warn(thrown))
 
       const damaged = this.#damaged()
-      const firstMs = clock.monotonicMs() + (pull === null ? 0 : replicaFirstMs)
+      const firstMs = clock.monotonicMs() + (this.#isSingleServer ? 0 : replicaFirstMs)
       this.#dueMs = new Map(damaged.map(({ ulid }) => [ulid, this.#dueMs.get(ulid) ?? firstMs]))
 
       for (const block of damaged) {
         if (this.#isStopped || (!isUrgent && clock.monotonicMs() < this.#dueMs.get(block.ulid)!)) continue
         const outcome = await this.#repair(block).catch((thrown: unknown) => this.#warn(thrown, block.ulid))
+        // Another download would not bring samples that the bucket lacks, so only an urgent run tries that again
         this.#dueMs.set(block.ulid, outcome === 'incomplete' ? Infinity : clock.monotonicMs() + attemptEveryMs)
       }
     })
@@ -82,6 +87,10 @@ export class BucketRepair {
 
   stop(): void {
     this.#isStopped = true
+  }
+
+  get #isSingleServer(): boolean {
+    return this.#deps.pullDeletions === null
   }
 
   #warn(thrown: unknown, block?: string): void {
@@ -97,27 +106,27 @@ export class BucketRepair {
     return this.#deps.state.uploaded.filter(({ ulid }) => this.#lossesOf(ulid).length > 0)
   }
 
-  /** Records the proof for each block that is newly in the bucket, and drops the proofs of blocks that are gone. */
+  /** Adds an entry to `state.uploaded` for each newly uploaded block, and drops those of blocks that are gone. */
   async #recordUploads(): Promise<void> {
-    const { workers, state, status, uploaded } = this.#deps
+    const { workers, state, status, selectUploaded } = this.#deps
     const deletions = state.deletions.length
     const metas = (await workers.requestAll(operations.blocks, null)).flat() as WrittenMeta[]
     const needed = new Set([...metas.map(({ ulid }) => ulid), ...workers.losses.all.map(({ id }) => id)])
     const known = new Set(state.uploaded.map(({ ulid }) => ulid))
 
-    // The record of a compacted block stays until the new block has inherited its sources
+    // After a compaction, the entries of its inputs stay until the new block has an entry, which inherits their sources
     const unrecorded = metas.filter(({ ulid }) => !known.has(ulid)).map(rangeOf)
     const kept = state.uploaded.filter(
       ({ ulid, ranges }) => needed.has(ulid) || ranges.some((range) => touches(unrecorded, range)),
     )
 
     const inBucket = union(status().ownBlocks.map(rangeOf))
-    const added = uploaded(metas.map((meta) => ({ ...meta, shard: meta.promhive ?? null })))
+    const added = selectUploaded(metas.map((meta) => ({ ...meta, shard: meta.promhive ?? null })))
       .filter(({ ulid }) => !known.has(ulid))
-      // Samples that only the bucket has may have been deleted locally: release 0.2 did not write its deletions to the
-      // bucket
+      // Skip times in which the bucket has samples that the storage lacks. Release 0.2 deleted samples only locally, so
+      // a repair could bring them back.
       .filter((meta) => !touches(state.coverage.uncovered, rangeOf(meta)))
-      // The bucket's own retention may have removed the beginning
+      // Skip blocks whose beginning the bucket's own retention has removed
       .filter((meta) => touches(inBucket, rangeOf(meta)) && inBucket[0]!.startMs <= meta.minTime)
       .map((meta): UploadedBlock => ({
         ulid: meta.ulid,
@@ -141,9 +150,10 @@ export class BucketRepair {
   }
 
   async #repair(block: UploadedBlock): Promise<'done' | 'incomplete'> {
-    const { workers, client, pull, firstShards, logger } = this.#deps
+    const { workers, client, pullDeletions, firstShards, logger } = this.#deps
     const { ulid: id, ranges } = block
-    await pull?.()
+    await pullDeletions?.()
+    // Refresh the list of the bucket's blocks
     await client.call('list', null)
     const [loss] = this.#lossesOf(id)
     if (loss === undefined) return 'done'
@@ -153,10 +163,11 @@ export class BucketRepair {
     // A foreign block has series of all shards.
     const shards = block.shard === null ? Array.from({ length: firstShards }, (_, i) => i) : [block.shard.shard]
     for (const shard of shards) {
-      // A single server does not know the shard of a block without meta.json, so the loss may be noted for other shards
-      if (pull === null)
+      // Samples are installed only for a loss. A single server cannot tell the shard of a block whose meta.json is
+      // unreadable, and may have noted the loss only for other shards.
+      if (this.#isSingleServer)
         await workers.requestOwner(shard, repairOperations.addLoss, { shard, id, span, cause: loss.cause })
-      samples += await this.#fill(shard, block, loss)
+      samples += await this.#copyFromBucket(shard, block, loss)
     }
 
     if (!this.#isComplete(block, samples)) {
@@ -167,7 +178,8 @@ export class BucketRepair {
       return 'incomplete'
     }
 
-    // Ending the first loss sets the damaged block aside, so all shards must be filled before any loss ends
+    // Ending the first loss sets the damaged block aside, so all shards must be filled before any loss ends.
+    // To end a loss, install no further block (`path`), and leave no range missing (`rest`).
     for (const { shard } of this.#lossesOf(id))
       await workers.requestOwner(shard, repairOperations.install, { shard, id, path: null, rest: null })
     await workers.requestAll(operations.maintain, null)
@@ -176,14 +188,15 @@ export class BucketRepair {
   }
 
   /**
-   * A block that is marked and removed is not uploaded again, and its gap looks like a time without samples. The sample
-   * count distinguishes the two cases, unless a deletion or a split has lowered the count. In that case the sources are
-   * compared, which compactions and purges preserve.
+   * Whether the `copied` samples are all that the damaged block had. A block may have been removed from the bucket
+   * since, which looks like a time without samples. Comparing the sample counts reveals that. But deletions and splits
+   * lower the count too. After these, the bucket must instead still have all sources, which compactions preserve.
    */
   #isComplete({ shard, ranges, hasGaps, sources = [], samples, deletions }: UploadedBlock, copied: number): boolean {
     const { state, status, workers, firstShards } = this.#deps
     if (samples !== null && copied >= samples) return true
 
+    // `generation` is the shard's modulus when it wrote the block, or 1 if it had never split
     const hasSplit = shard !== null && workers.modulusOf(shard.shard) !== Math.max(firstShards, shard.generation)
     const hasDeleted = state.deletions.slice(deletions).some((deletion) => touches(ranges, deletion))
     const present = new Set(rawBlocks(status().ownBlocks).flatMap((block) => [...block.sources]))
@@ -192,8 +205,8 @@ export class BucketRepair {
     return isCountUnreliable && hasAllBlocks
   }
 
-  /** Returns the number of copied samples. */
-  async #fill(shard: number, { ulid: id, ranges }: UploadedBlock, { startMs, endMs }: Loss): Promise<number> {
+  /** Copies a shard's samples of a damaged block from the bucket, and returns their number. The loss remains. */
+  async #copyFromBucket(shard: number, { ulid: id, ranges }: UploadedBlock, { startMs, endMs }: Loss): Promise<number> {
     const { workers, client, state, firstShards, directory, disk } = this.#deps
     const { deletions, target } = state
     const modulus = workers.modulusOf(shard)
@@ -208,9 +221,13 @@ export class BucketRepair {
         ranges,
         directory,
       })
-      // A loss collects all deletions since it was noted, but the replica may have been replaced meanwhile
-      if (state.deletions !== deletions || state.target !== target)
+
+      // The download may have samples that were deleted while it ran. `install` applies the deletions that the replica
+      // has seen since its loss, but the replica may have been replaced meanwhile.
+      const isOutdated = state.deletions !== deletions || state.target !== target
+      if (isOutdated)
         throw new PromhiveError('UNAVAILABLE', 'samples were deleted, or the external labels have changed')
+
       let samples = 0
       for (const name of blockNames(disk, directory)) {
         samples += readMeta(disk, `${directory}/${name}`).stats.numSamples

@@ -1,11 +1,21 @@
 // The losses for which replicas have refused one query. The query avoids these replicas, and reads such a replica only
 // if no other is left.
+//
+// A loss is a time range in which a replica may lack samples. What the query does about it depends on its cause:
+//
+//                        missed records (`isGap`)   damage, or a pending import
+//   a client's query     warns                      warns
+//   a rule's query       ignores it                 warns
+//   without `Gaps`       ignores it                 throws
+//
+// An in-sync replica has missed records only if the shard had no better one, so a repair may never come.
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import type { Gaps } from '../../storage/shared/gaps.ts'
 import { isGap, lossesOf, refuseLosses } from '../../storage/shared/losses.ts'
 
 export class QueryLosses {
+  /** Collects the query's warnings; undefined if the caller accepts no partial response. */
   readonly #gaps: Gaps | undefined
   readonly #byNode = new Map<NodeId, readonly Loss[]>()
 
@@ -13,7 +23,7 @@ export class QueryLosses {
     this.#gaps = gaps
   }
 
-  /** Returns whether a node's error is a refusal because of losses. */
+  /** Remembers the losses that a node's error names. Returns whether there are any. */
   note(node: NodeId, thrown: unknown): boolean {
     const losses = lossesOf(thrown)
     this.#byNode.set(node, [...(this.#byNode.get(node) ?? []), ...losses])
@@ -25,16 +35,23 @@ export class QueryLosses {
   }
 
   /**
-   * Notes the losses of the chosen replica as gaps, and returns them; null if the shard must be left out. Throws
-   * without `gaps`. Only clients are told of missed records: see `isGap`.
+   * Accepts the losses of the replica that the query will read, by the table above.
+   * @returns the losses, which the request must name as accepted; null if the query must leave out the shard.
    */
   accept(shard: ShardId, node: NodeId): readonly Loss[] | null {
+    const gaps = this.#gaps
     const losses = this.#of(shard, node)
-    const isOfClient = this.#gaps?.isOfRule === false
-    const noted = losses.filter((loss) => isOfClient || !isGap(loss))
-    if (this.#gaps === undefined) refuseLosses(noted)
-    for (const loss of noted) this.#gaps!.lacksSpan(loss)
-    return !noted.every(isGap) && this.#gaps!.needsWholeRange ? null : losses
+    const damageAndImports = losses.filter((loss) => !isGap(loss))
+    if (gaps === undefined) {
+      refuseLosses(damageAndImports)
+      return losses
+    }
+
+    const reported = gaps.isOfRule ? damageAndImports : losses
+    for (const loss of reported) gaps.lacksSpan(loss)
+
+    const mustLeaveOut = gaps.needsWholeRange && damageAndImports.length > 0
+    return mustLeaveOut ? null : losses
   }
 
   #of(shard: ShardId, node: NodeId): readonly Loss[] {

@@ -50,7 +50,7 @@ export type Replica = {
   /** The samples that only this outdated replica had are in the current log. */
   isHandedOver: boolean
   /** This node has seen the planner prepare the replica's removal, so it was not removed during an absence. */
-  isGivenUp: boolean
+  isRemovalPlanned: boolean
   /** This node is removing itself from the nodes that owe samples. */
   isReporting: boolean
 }

@@ -1,5 +1,8 @@
 // Deletes this node's replicas. replica-removal.ts has the rule; this file collects the evidence for it from NATS and
 // from the other nodes, because the table alone may be out of date.
+//
+// A gap is a time range of which a replica has missed the records. A replica that was built while this node was down
+// may have a gap whose samples are only here.
 import { withLearner } from '../../../actors/membership/replica-changes.ts'
 import { requestDeadlineMs, slowRetryMs } from '../../../actors/membership/timers.ts'
 import { nodeOf, totalOf } from '../../../protocols/bus/cluster-table.ts'
@@ -26,12 +29,16 @@ export class ReplicaDropper {
   async dropSurplus(shard: ShardId): Promise<void> {
     const { membership, clock } = this.#deps
     const removal = { kind: 'surplus', inSync: await this.inSyncElsewhere(shard) } as const
+    // After a hand-over (hand-over.ts), the samples that only this replica had are known to be in the current log
     if (!this.#local.of(shard).isHandedOver) await this.checkLogHasRecords(shard)
 
-    // As a learner, the node keeps its samples of the gap. The others fetch them before the planner removes a replica.
-    if (await this.#mayFillGap(shard, removal.inSync))
+    if (await this.#mayFillGap(shard, removal.inSync)) {
+      // Rejoin the shard as a learner, which keeps its samples. The others fetch them before a replica is removed.
       await membership.changeLogs(shard, (row) => withLearner(row, membership.number))
-    else if (mayDelete(membership, shard, removal)) await this.drop(shard, removal)
+      return
+    }
+
+    if (mayDelete(membership, shard, removal)) await this.drop(shard, removal)
     else await clock.sleep(slowRetryMs)
   }
 
@@ -43,7 +50,7 @@ export class ReplicaDropper {
       `the replica of shard ${shard} is deleted while it serves queries`,
     )
 
-    // The next copy reuses the blocks
+    // In these cases a new replica follows, which reuses the blocks instead of downloading them
     const keepsBlocks = removal.kind === 'replaced' || removal.kind === 'incomplete'
     this.#local.of(shard).drops++
     await workers.drop(shard, keepsBlocks)
@@ -81,16 +88,22 @@ export class ReplicaDropper {
   async checkLogHasRecords(shard: ShardId): Promise<void> {
     const { workers, hiveLog } = this.#deps
     const { end } = await hiveLog.status.refresh(shard)
-    if (end < workers.receivedTo(shard) || !this.#local.isInUse(shard))
+    // Offsets prove nothing about a replica that follows a former log, or is in the middle of a split
+    const isCoveredByLog = end >= workers.receivedTo(shard) && this.#local.isInUse(shard)
+    if (!isCoveredByLog)
       throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that this node has`, { shard })
   }
 
-  /** Whether these nodes have lost history that this node's replica, which they replaced in its absence, may have. */
+  /** Whether the replica of one of these nodes has a gap whose samples the local replica may have. */
   async #mayFillGap(shard: ShardId, nodes: readonly NodeId[]): Promise<boolean> {
     const { membership, peers, workers } = this.#deps
     const { table, number } = membership
-    const hasHistory = !beginsWithGap(gapsIn(workers.losses.all, shard))
-    if (!hasHistory || this.#local.of(shard).isGivenUp || nodeOf(table, number)?.state !== 'member') return false
+    // A replica that began in the middle of the log has no older samples to offer
+    if (beginsWithGap(gapsIn(workers.losses.all, shard))) return false
+    // Before a planned removal, the other replicas have compared themselves with this one
+    if (this.#local.of(shard).isRemovalPlanned) return false
+    // A draining or drained node cannot become a learner
+    if (nodeOf(table, number)?.state !== 'member') return false
 
     // A replica with a gap refuses the test query, and names the gap in its error.
     const about = { shards: [shard], total: totalOf(table), offsets: [0], isLookedUp: false, isLastAttempt: false }

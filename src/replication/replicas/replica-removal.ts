@@ -44,6 +44,8 @@ export function mayBeHandedBack(membership: Membership): boolean {
   const hasTooFew = table.nodes.some((node) => replicasOf(node.number) - replicasOf(number) >= 2)
   if (nodeOf(table, number)?.state !== 'member' || !hasTooFew) return false
 
+  // `verified` is set while the planner waits to remove a replica
   const isMoving = table.rows.some(({ learning, verified }) => learning.length > 0 || verified !== undefined)
+  // Planning returns the same array if it has nothing to change
   return isMoving || plannedRows(membership) !== table.rows
 }

@@ -62,7 +62,7 @@ export class ShardReplicas {
         drops: 0,
         isOutdated: false,
         isHandedOver: false,
-        isGivenUp: false,
+        isRemovalPlanned: false,
         isReporting: false,
       })
     return this.#replicas[shard]!
@@ -208,7 +208,7 @@ export class ShardReplicas {
     const replica = this.#of(shard)
     const held = this.#held(shard)
     const role = this.#roleIn(row, held)
-    if (role === 'ready') replica.isGivenUp = row.verified !== undefined
+    if (role === 'ready') replica.isRemovalPlanned = row.verified !== undefined
     // In a large hive, a node has nothing to do with most shards.
     if (role === 'none' && held === 'nothing') return
 
@@ -255,7 +255,7 @@ export class ShardReplicas {
   #mayDrop(shard: ShardId): boolean {
     const { membership } = this.#deps
     if (!mayDelete(membership, shard, { kind: 'surplus', inSync: sourcesOf(membership, shard) })) return false
-    return this.#of(shard).isGivenUp || this.#room.isShort || !mayBeHandedBack(membership)
+    return this.#of(shard).isRemovalPlanned || this.#room.isShort || !mayBeHandedBack(membership)
   }
 
   /** Whether an outdated replica must continue, as the only in-sync replica or as a partial one. */

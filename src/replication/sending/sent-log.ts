@@ -43,17 +43,22 @@ export type SentLogDependencies = Readonly<{
   isChild?: boolean
 }>
 
+/** Whether a read at offset `next` has failed because NATS has lost records, or a new log has replaced that one. */
 function isLogLost(thrown: unknown, next: Offset): boolean {
   const failure = readFailureOf(thrown)
   return failure?.kind === 'regressed' || (failure?.kind === 'truncated' && isLaterLog(failure.first, next))
 }
 
-/** Presents one shard to remote write as a single-shard log. */
+/** Presents one shard to remote write as a single-shard log. `RetainedLog` documents the public members. */
 export class SentLog implements RetainedLog {
+  /** A restart of this node does not end the refs in the log, because other nodes write to it too. */
   readonly endsAtOpen = [Infinity]
+  /** Only for a metric. A stream in NATS has no segment files. */
   readonly segment = 0
   readonly isShared = true
+  /** The shard's real number, for log messages. Remote write passes 0 as `_shard`. */
   readonly shardShown: number
+  /** The shard's modulus at the start of its log; 1 unless a split has created the shard. */
   readonly modulus: number
   readonly beginNew: number | undefined
   readonly pollMs = pollEveryMs
@@ -144,6 +149,8 @@ export class SentLog implements RetainedLog {
    */
   async *read(_shard: ShardId, from: Offset, lacksRefs = false): AsyncGenerator<SendableRecord, void, undefined> {
     let next = from
+
+    // 1. A lost log, as far as it is cached
     const cached = lacksRefs ? [] : this.#cachedOfLostLog
     for (const record of cached) {
       if (record.offset !== next) continue
@@ -151,12 +158,15 @@ export class SentLog implements RetainedLog {
       next++
     }
 
+    // 2. The rest of the lost log, rebuilt from the replica's samples
     const begin = this.#logStart
     if (next < begin) {
       const lostEnd = this.#deps.lostEnd()
-      const wasAllCached = next - 1 === cached.at(-1)?.offset && next > lostEnd
-      if (!wasAllCached) {
-        // The local replica lacks records of the lost log, and is about to be replaced.
+      const lastRead = next - 1
+      const hasReadCache = lastRead === cached.at(-1)?.offset
+      const mustRebuild = !hasReadCache || lastRead < lostEnd
+      if (mustRebuild) {
+        // The local replica lacks records of the lost log. A later `read` continues once the replica is replaced.
         if (this.#deps.replicaEnd() < lostEnd) return
         yield* storedRecords(this.#deps.stored, next, begin, ++this.#rebuilds)
         this.#rebuiltAt = this.end()
@@ -165,13 +175,12 @@ export class SentLog implements RetainedLog {
     }
     if (next > this.end()) return
 
-    // Of the current log, only a backlog comes from NATS.
+    // 3. The current log from NATS, until the cache begins
     if (next < this.#firstCached) {
       try {
         for await (const record of this.#deps.log.read(this.#deps.shard, next)) {
           yield record
           next = record.offset + 1
-          // The remaining records are cached.
           if (next >= this.#firstCached) break
         }
       } catch (thrown) {
@@ -182,6 +191,7 @@ export class SentLog implements RetainedLog {
       }
     }
 
+    // 4. The current log from the cache
     for (;;) {
       const record = this.#recent[next - this.#firstCached]
       if (record === undefined) return
@@ -199,8 +209,10 @@ export class SentLog implements RetainedLog {
     return this.#deps.log.first(this.#deps.shard)
   }
 
+  /** Retains the records from `offset` on. Remote write passes Infinity when it has no endpoints left. */
   keepFrom(_shard: ShardId, offset: Offset): Promise<void> {
-    if (offset > (this.#cachedOfLostLog.at(-1)?.offset ?? Infinity)) this.#cachedOfLostLog = []
+    const lastOfLostLog = this.#cachedOfLostLog.at(-1)
+    if (lastOfLostLog !== undefined && offset > lastOfLostLog.offset) this.#cachedOfLostLog = []
     if (offset < Infinity) this.#deps.hiveLog.keepFrom(this.#deps.shard, offset)
     return Promise.resolve()
   }

@@ -76,7 +76,8 @@ export async function* storedRecords(
   // If `from` is one of the offsets that this call yields, resume at its second. `from` may also encode a second of an
   // earlier rebuild. In that case the log that followed is lost too, and may have had samples from before that second,
   // so start at the earlier of the two times.
-  const oldestMs = Math.min(timeOf(from), from > firstOffset ? Infinity : fromMs)
+  const isResuming = from > firstOffset
+  const oldestMs = isResuming ? timeOf(from) : Math.min(timeOf(from), fromMs)
   const firstMs = Math.floor(Math.max(oldestMs, toMs - ageMsMax) / 1000) * 1000
 
   const publisher = rebuildingPublisher + epoch
@@ -96,17 +97,19 @@ export async function* storedRecords(
     // For each series, the index of its next sample
     const next = new Uint32Array(found.length)
     for (let atMs = startMs; atMs < startMs + spanMs; atMs += 1000) {
-      for (let i = 0; i < found.length; i++) next[i] = add(builder, refs, found[i]!, next[i]!, atMs + 1000)
+      for (let i = 0; i < found.length; i++) next[i] = addSamples(builder, refs, found[i]!, next[i]!, atMs + 1000)
       if (!builder.empty) yield record(atMs)
     }
   }
 
+  // A last record without samples frees the refs, and moves the reader to the start of the new log
   for (const ref of refs.values()) builder.release(ref)
   yield record(toMs, begin - 1)
 
   // Repeat the announcements of the real writers, because records in the new log use their refs. These records have the
   // same offset as the record yielded above, which the reader has already passed, so the reader takes their refs but
-  // sends no samples from them. Their sequences are fractions that rise to the writer's last one.
+  // sends no samples from them. The reader drops a record unless its sequence exceeds the previous one, so the sequences
+  // are fractions that rise to the writer's last one.
   for (const { publisher: other, sequence: until, records } of base(begin)?.publishers ?? [])
     for (const [i, bytes] of records.entries())
       yield { offset: begin - 1, publisher: other, sequence: until - 1 + (i + 1) / records.length, bytes }
@@ -116,7 +119,7 @@ export async function* storedRecords(
  * Adds a series' samples from index `from` up to the time `endMs`, exclusive.
  * @returns the index of the next sample.
  */
-function add(
+function addSamples(
   builder: WriteBatchBuilder,
   refs: Map<string, number>,
   { labels, times, values, histograms, startTimes }: SeriesColumns,

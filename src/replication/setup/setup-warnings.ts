@@ -22,6 +22,7 @@ export type SetupDependencies = NodeSetup &
 /** `node` is the name of the other node. */
 type NodeDifference = Difference & Readonly<{ node: string }>
 
+/** The check at the start may precede service discovery, so another one follows after this time. */
 const firstDiscoveryMs = 1_000
 const checkEveryMs = 10_000
 /**
@@ -39,7 +40,7 @@ export class SetupWarnings {
   /** The differences that have lasted for `graceMs`. */
   #lasting: readonly NodeDifference[] = []
   #risky: readonly RiskySetting[] = []
-  #list: readonly string[] = []
+  #warnings: readonly string[] = []
 
   constructor(deps: SetupDependencies) {
     this.#deps = deps
@@ -52,8 +53,9 @@ export class SetupWarnings {
     this.#check()
   }
 
+  /** The texts of all current warnings. */
   get list(): readonly string[] {
-    return this.#list
+    return this.#warnings
   }
 
   /** The loopback addresses of receivers to which a live node cannot connect. */
@@ -146,8 +148,8 @@ export class SetupWarnings {
         `The node ${name} cannot connect to the receiver at ${address}. Run that server on its machine too, or use a host name`,
       )
 
-    for (const warning of list) if (!this.#list.includes(warning)) logger.warn({}, warning)
-    this.#list = list
+    for (const warning of list) if (!this.#warnings.includes(warning)) logger.warn({}, warning)
+    this.#warnings = list
   }
 
   /** The flags and jobs whose checksums differ on other live nodes. */

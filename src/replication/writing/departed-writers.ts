@@ -14,6 +14,7 @@ import type { NodeId } from '../../model/ids.ts'
 export type DepartedWritersDependencies = Readonly<{ membership: Membership; log: Pick<Log, 'append'>; clock: Clock }>
 
 const downMsMin = 6 * 3_600_000
+const checkEveryMs = abandonedMs
 
 /** Checks periodically for departed nodes. Returns a function that stops the checks. */
 export function releaseDepartedWriters(deps: DepartedWritersDependencies): () => void {
@@ -32,7 +33,7 @@ export function releaseDepartedWriters(deps: DepartedWritersDependencies): () =>
       }
     }
   }
-  return every(clock, abandonedMs, () => void poll())
+  return every(clock, checkEveryMs, () => void poll())
 }
 
 /**

@@ -5,6 +5,7 @@
 //   received/    records that this node's replicas have received from NATS
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
 import { logOf } from '../../../protocols/bus/cluster-table.ts'
+import type { ShardId } from '../../model/ids.ts'
 import { HiveLog } from '../../replication/writing/hive-log.ts'
 import type { LogStatus } from '../../replication/writing/log-status.ts'
 import { ReceivedRecords } from '../../replication/writing/received-records.ts'
@@ -24,26 +25,15 @@ export type LocalRecords = Readonly<{
 /** The limit for records that wait on disk for the NATS servers. */
 const spoolBytesMax = 16 * 2 ** 30
 
+/** @param replicas lets the spool show its records to queries, and see how far the local replicas have got. */
 export async function openMemberLog(
   deps: MemberStorageDependencies,
   status: LogStatus,
   replicas: Pick<SpoolDependencies, 'show' | 'appliedHere'>,
 ): Promise<LocalRecords> {
   const { log, disk, dataDirectory, logger, membership, clock } = deps
-  // Fetches the state of each shard's log, and creates the logs of a new hive. A failure is only logged below, because
-  // the node also starts without NATS
-  const logChecks = await Promise.allSettled(
-    membership.table.rows.map(async (_, shard) => {
-      await status.refresh(shard)
-      const row = membership.table.rows[shard]!
-
-      // `row.logs` lists the successors of a shard's first log
-      const mayCreateLog = !membership.isPartitioned && isAlone(row, membership.number) && row.logs === undefined
-      if (!mayCreateLog || (await log.isThere(shard))) return
-      // If this node founds a hive with existing data, the log continues after its snapshots
-      await log.restart(shard, newestSnapshotOffset(disk, dataDirectory, shard) + 1)
-    }),
-  )
+  // A failure is only logged, at the end, because the node also starts without NATS
+  const logChecks = await Promise.allSettled(membership.table.rows.map((_, shard) => checkLog(shard, status, deps)))
 
   const spoolLog = await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/kept` })
   const series = new SpooledSeries(await openEmbeddedLog({ disk, directory: `${dataDirectory}/promhive/announced` }))
@@ -74,4 +64,17 @@ export async function openMemberLog(
       'Cannot reach the streams in NATS: this node starts with the samples on its disk',
     )
   return { log: hiveLog, received, spoolRoomBytes: () => Math.max(0, spool.bytesMax - spool.bytes()) }
+}
+
+/** Fetches the state of a shard's log from NATS, and creates the log if the hive is new. */
+async function checkLog(shard: ShardId, status: LogStatus, deps: MemberStorageDependencies): Promise<void> {
+  const { log, disk, dataDirectory, membership } = deps
+  await status.refresh(shard)
+  const row = membership.table.rows[shard]!
+
+  // `row.logs` lists the successors of a shard's first log
+  const mayCreateLog = !membership.isPartitioned && isAlone(row, membership.number) && row.logs === undefined
+  if (!mayCreateLog || (await log.isThere(shard))) return
+  // If this node founds a hive with existing data, the log continues after its snapshots
+  await log.restart(shard, newestSnapshotOffset(disk, dataDirectory, shard) + 1)
 }

@@ -1,6 +1,6 @@
 // Connects the storage of a server or of a hive to the uploads: they read its windows, and its retention waits for
 // them.
-import { restPart } from '../../replication/bucket/hive-shipping.ts'
+import { uploadDelayFraction } from '../../replication/bucket/hive-shipping.ts'
 import type { BlockChecks } from '../../history/service/block-checks.ts'
 import type { ShippedStorage } from '../../history/service/shipping.ts'
 import type { HistoryState } from '../../history/service/state.ts'
@@ -68,7 +68,7 @@ export function connectStorage(deps: ShippedStorageDependencies): ShippedStorage
     },
   }
   const dueUntilMs = (): number =>
-    hive === null ? cutUntilMs : hive.isClockDoubted ? -Infinity : clock.nowMs() - chunkRangeMs * restPart
+    hive === null ? cutUntilMs : hive.isClockDoubted ? -Infinity : clock.nowMs() - chunkRangeMs * uploadDelayFraction
   /** When the samples of idle heads were first seen, by their keys. */
   let uncutSinceMs = new Map<string, number>()
   return {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { HiveShipping, restPart } from '../../../src/replication/bucket/hive-shipping.ts'
+import { HiveShipping, uploadDelayFraction } from '../../../src/replication/bucket/hive-shipping.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { CatalogReader } from '../../../src/history/catalog.ts'
@@ -44,7 +44,7 @@ class Hive {
     }
     const history = new History(options, { bucket, disk, clock, logger: silentLogger })
     const uploads = shippingOf(history, { disk, clock }, rangeMs, () => ({
-      dueUntilMs: () => clock.nowMs() - rangeMs * restPart,
+      dueUntilMs: () => clock.nowMs() - rangeMs * uploadDelayFraction,
       survey: async () => ({
         local: [],
         uncut: [],
