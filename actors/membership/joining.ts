@@ -155,7 +155,7 @@ export async function join(
   }
 
   // The node is a member now, so it saves the table and its identity for the next start
-  localTable.keep()
+  localTable.startSaving()
   writeIdentity(deps.disk, directory, { hive: localTable.table!.hive, called: options.hive, number })
   const name = nodeOf(localTable.table!, number)?.name ?? options.name
   if (name !== options.name)

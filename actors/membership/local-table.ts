@@ -84,7 +84,7 @@ export class LocalTable {
   }
 
   /** Saves the table to disk now and after every change. Called once this node is a member. */
-  keep(): void {
+  startSaving(): void {
     this.#savesToDisk = true
     this.#save()
   }

@@ -217,10 +217,10 @@ export interface Membership {
    */
   promote(shard: ShardId): Promise<void>
   /**
-   * Changes a shard's logs in the table (cluster/placement/later-logs.ts).
+   * Changes a shard's row in the table: its replicas, or its logs (cluster/placement/later-logs.ts).
    * @param step returns null if no change is necessary.
    */
-  changeLogs(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void>
+  changeRow(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void>
   /** Keeps out the releases that cannot read dense blocks, unless a member runs one. Throws UNAVAILABLE. */
   requireDenseFormat(): Promise<void>
   /**

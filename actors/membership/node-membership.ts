@@ -364,19 +364,15 @@ export class NodeMembership implements Membership {
   }
 
   promote(shard: ShardId): Promise<void> {
-    return this.#changeRow(shard, (row) => withPromoted(row, this.number))
+    return this.changeRow(shard, (row) => withPromoted(row, this.number))
   }
 
   demote(shard: ShardId): Promise<void> {
-    return this.#changeRow(shard, (row) => withDemoted(row, this.number))
+    return this.changeRow(shard, (row) => withDemoted(row, this.number))
   }
 
   dropPartial(shard: ShardId): Promise<void> {
-    return this.#changeRow(shard, (row) => withPartialDropped(row, this.number))
-  }
-
-  changeLogs(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void> {
-    return this.#changeRow(shard, step)
+    return this.changeRow(shard, (row) => withPartialDropped(row, this.number))
   }
 
   addShard(step: (table: ClusterTable) => Partial<ClusterTable> | null): Promise<void> {
@@ -456,7 +452,7 @@ export class NodeMembership implements Membership {
     this.#localTable.close()
   }
 
-  #changeRow(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void> {
+  changeRow(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void> {
     return this.#localTable.change((table) => {
       const row = step(table.rows[shard]!)
       return row === null ? null : { rows: table.rows.with(shard, { ...table.rows[shard], ...row }) }

@@ -1,7 +1,8 @@
 // Keeps saved documents on the disks of all nodes of a hive. NATS carries the messages but stores nothing, so losing
 // the data of NATS loses no document.
 //
-//   a save:  lock on each live node, in the order of their numbers ─▶ pull their versions ─▶ compare and write ─▶ let them pull ─▶ unlock
+//   a save:  lock each live node, in the order of their numbers ─▶ pull their versions ─▶ compare and write
+//            ─▶ make them pull the new version ─▶ unlock
 //   a poll:  compare digests with each live node ─▶ pull the versions that this node lacks
 //
 // Two saves wait for each other if they lock a common node; the second one then sees the first. If they share no node,
@@ -65,10 +66,19 @@ export class DocumentReplication implements Sharing {
   #isStopped = false
 
   constructor(deps: ReplicationDependencies) {
-    const { folder, membership, bus } = (this.#deps = deps)
+    const { folder, membership } = deps
+    this.#deps = deps
     this.folder = folder
+    this.#unsubscribers = [...this.#serveRequests(), membership.onChange(() => this.#pollWithin(pollSoonMs))]
+    folder.repair()
+    this.#pollWithin(0)
+  }
+
+  /** Responds to the other nodes. Returns the functions that unsubscribe. */
+  #serveRequests(): (() => void)[] {
+    const { folder, membership, bus } = this.#deps
     const own = this.#subjectsOf(membership.number)
-    this.#unsubscribers = [
+    return [
       // The request has a hash of all the caller's digests. If this node has the same, the list is not needed
       serveBytes(bus, own.digests, (all) => encodeJsonBytes(all === digestOf(this.#digests()) ? [] : this.#digests())),
       serveBytes(bus, own.versions, (uid) => encodeJsonBytes(folder.history.versions(uid))),
@@ -83,10 +93,7 @@ export class DocumentReplication implements Sharing {
         await this.#pull(uid, from)
         return encodeJsonBytes(null)
       }),
-      membership.onChange(() => this.#pollWithin(pollSoonMs)),
     ]
-    folder.repair()
-    this.#pollWithin(0)
   }
 
   stop(): void {
@@ -105,8 +112,12 @@ export class DocumentReplication implements Sharing {
     this.#checkMember(membership.number)
     const nodes = this.#liveNodes()
     try {
+      // Nodes that do not respond are left out of the save, and get the new version by a later poll
       const others: NodeId[] = []
-      for (const node of nodes) if ((await this.#lock(node, lock)) && node !== membership.number) others.push(node)
+      for (const node of nodes) {
+        const isLocked = await this.#lock(node, lock)
+        if (isLocked && node !== membership.number) others.push(node)
+      }
       if (others.length === 0 && this.#members().length > 1)
         throw new PromhiveError(
           'UNAVAILABLE',
@@ -116,6 +127,7 @@ export class DocumentReplication implements Sharing {
       await Promise.all(others.map((node) => this.#pull(uid, node)))
       const result = await change()
 
+      // The save succeeds if at least one other node has pulled the new version
       const acks = await Promise.allSettled(
         others.map((node) =>
           this.#request(this.#subjectsOf(node).pull, { uid, from: membership.number }, pullDeadlineMs),
@@ -134,7 +146,7 @@ export class DocumentReplication implements Sharing {
     }
   }
 
-  /** Waits for the lock of a node. False if the node does not respond. */
+  /** Waits for the lock of a node. False if the node does not respond. Throws if another save keeps the lock. */
   async #lock(node: NodeId, lock: DocumentLock): Promise<boolean> {
     const { clock, membership } = this.#deps
     const untilMs = clock.monotonicMs() + lockWaitMs
@@ -161,7 +173,8 @@ export class DocumentReplication implements Sharing {
     for (const [uid, { holder, untilMs }] of this.#locks)
       if (untilMs < nowMs || !this.#liveNodes().includes(holder)) this.#locks.delete(uid)
 
-    if ((this.#locks.get(lock.uid)?.token ?? lock.token) !== lock.token) return false
+    const held = this.#locks.get(lock.uid)
+    if (held !== undefined && held.token !== lock.token) return false
     this.#locks.set(lock.uid, { ...lock, untilMs: nowMs + leaseMs })
     return true
   }
@@ -173,10 +186,9 @@ export class DocumentReplication implements Sharing {
   /** Fetches the versions and texts of a document that this node lacks, and merges them into its history. */
   async #pull(uid: string, node: NodeId): Promise<void> {
     const { history } = this.folder
-    const versions = history.lacking(
-      uid,
-      versionsShape(decodeJsonBytes(await this.#request(this.#subjectsOf(node).versions, uid)), 'versions'),
-    )
+    const response = await this.#request(this.#subjectsOf(node).versions, uid)
+    const versions = history.lacking(uid, versionsShape(decodeJsonBytes(response), 'versions'))
+
     const texts = new Map<string, Uint8Array>()
     for (const { hash } of versions) {
       // A deletion has no text, and the hash ''

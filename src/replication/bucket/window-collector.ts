@@ -20,7 +20,7 @@ import { operations, type ResponseOf } from '../../storage/shared/operations.ts'
 export type WindowCollectorDependencies = Readonly<{
   membership: Pick<Membership, 'number' | 'table' | 'isAlive' | 'diskOf'>
   peers: Pick<Peers, 'request'>
-  fetcher: Pick<ReplicaFetcher, 'fetchGiven'>
+  fetcher: Pick<ReplicaFetcher, 'fetchTransfer'>
   /** Serves this node's own shards without HTTP. */
   own: Pick<PeerResponder, 'window' | 'take' | 'respond'>
   disk: Disk
@@ -54,7 +54,7 @@ export async function collectWindow(
     } else {
       const transfer = await peers.request(node, request, transferDeadlineMs)
       try {
-        await fetcher.fetchGiven(node, transfer, target)
+        await fetcher.fetchTransfer(node, transfer, target)
       } finally {
         await peers.request(node, { kind: 'release', copy: transfer.copy }, requestDeadlineMs).catch(() => {})
       }

@@ -87,7 +87,7 @@ export function broughtBlocksReceiver(
       const directory = `${dataDirectory}/promhive/incoming/${broughtTransferId}-${from}`
       // Names are blocks/‹ULID›/…. Skip the blocks that this node already has
       const files = offered.filter(({ name }) => !disk.exists(`${dataDirectory}/${name.split('/')[1]}`))
-      await fetcher.fetchGiven(from, { copy: broughtTransferId, files }, directory)
+      await fetcher.fetchTransfer(from, { copy: broughtTransferId, files }, directory)
       fetcher.placeBlocks(directory)
       disk.remove(directory)
     })

@@ -66,7 +66,7 @@ type Share = {
   /** Whether the node must fetch the end of each log from NATS, and catch up with it, before it responds. */
   isLookedUp: boolean
   /** Whether, for some shard, the node was preferred to a leader that could have responded. */
-  isOptional?: boolean
+  bypassesLeader?: boolean
   /** Losses that the query tolerates. A replica refuses the request if it has another loss in the query's range. */
   accepted?: Loss[]
   /** If set, the node catches up to this read index, and need not ask NATS. */
@@ -207,8 +207,8 @@ export class HiveHolders implements SeriesHolders {
     }
 
     // Decide whether even the first attempt needs a poll.
-    if (this.#own.quietMs > partitionedMs && !this.#isWithoutLogs) await this.#probe()
-    const needsView = this.#isWithoutLogs || (gaps !== undefined && (await this.#needsViewForSpooled()))
+    if (this.#own.quietMs > partitionedMs && !this.#isNatsUnusable) await this.#probe()
+    const needsView = this.#isNatsUnusable || (gaps !== undefined && (await this.#needsViewForSpooled()))
 
     // Clients are warned of records in the spool of a node that is down. Rules do without these records.
     const warnsOfUnsent = gaps?.isOfRule === false && !this.#unsentSpools.isEmpty
@@ -285,7 +285,7 @@ export class HiveHolders implements SeriesHolders {
 
   /** Records a failed request for the next attempt. Rethrows an error that another replica would not avoid. */
   #noteFailure(
-    { node, isOptional = false }: Share,
+    { node, bypassesLeader = false }: Share,
     reason: unknown,
     { failures, losses }: QueryProgress,
     signal: Cancellation | undefined,
@@ -298,25 +298,25 @@ export class HiveHolders implements SeriesHolders {
     // Older releases fail with STORAGE_CORRUPT instead of reporting a loss.
     if (!['UNAVAILABLE', 'STORAGE_CORRUPT'].includes(reason.code)) throw reason
 
-    if (isOptional) this.#leadersOnlyUntilMs = this.#clock.monotonicMs() + absentPeerMs
+    if (bypassesLeader) this.#leadersOnlyUntilMs = this.#clock.monotonicMs() + absentPeerMs
 
     // `node` in the error's detail means that the request itself failed (peers.ts), rather than a replica refusing it.
     const isUnreached = 'node' in reason.detail
     // A node that was preferred to the leader and only refused may still answer for the shards that it leads.
-    if (!isOptional || isUnreached) failures.set(node, reason.message)
+    if (!bypassesLeader || isUnreached) failures.set(node, reason.message)
     if (isUnreached) this.#poller.noteUnreached(node)
   }
 
   /** Sends the requests of one attempt, and notes which nodes are slow. */
   async #sendAll<A>(shares: readonly Share[], send: (share: Share) => Promise<A>): Promise<PromiseSettledResult<A>[]> {
     const startMs = this.#clock.monotonicMs()
-    const parts: { node: NodeId; shards: number; ms: number }[] = []
+    const timings: { node: NodeId; shards: number; ms: number }[] = []
     const timed = async (share: Share): Promise<A> => {
       const response = await send(share)
-      parts.push({ node: share.node, shards: share.shards.length, ms: this.#clock.monotonicMs() - startMs })
+      timings.push({ node: share.node, shards: share.shards.length, ms: this.#clock.monotonicMs() - startMs })
       return response
     }
-    return Promise.allSettled(shares.map(timed)).finally(() => this.#responseTimes.note(parts))
+    return Promise.allSettled(shares.map(timed)).finally(() => this.#responseTimes.note(timings))
   }
 
   /** Whether a split is pending, so that another node may already have a table with more shards. */
@@ -418,7 +418,7 @@ export class HiveHolders implements SeriesHolders {
 
   /** Polls the nodes for their views. The query then tries all nodes again, unless they are known to be down. */
   async #pollFor(query: QueryProgress, gaps: Gaps | undefined): Promise<void> {
-    const options = { acceptsGaps: gaps !== undefined, isWithoutLogs: this.#isWithoutLogs }
+    const options = { acceptsGaps: gaps !== undefined, isWithoutLogs: this.#isNatsUnusable }
     query.view = await this.#poller.poll(query.pending, options)
 
     query.failures.clear()
@@ -436,7 +436,7 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /** Whether this node cannot use NATS now. */
-  get #isWithoutLogs(): boolean {
+  get #isNatsUnusable(): boolean {
     return this.#membership.isPartitioned || this.#own.areLogsDown
   }
 
@@ -475,7 +475,7 @@ export class HiveHolders implements SeriesHolders {
       if (accepted === null) continue
       if (accepted.length > 0) share.accepted = [...(share.accepted ?? []), ...accepted]
       share.shards.push(shard)
-      if (node !== safest) share.isOptional = true
+      if (node !== safest) share.bypassesLeader = true
 
       // Decide how the replica catches up. A settled leader need not. Nor is NATS asked again after a poll that accepts
       // gaps: the poll has just asked, and a missing response is reported as a gap.

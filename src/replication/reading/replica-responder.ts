@@ -156,7 +156,8 @@ export class ReplicaResponder implements OwnReplicas {
 
     // A loss is a time range in which a replica may lack samples. Unless the caller has accepted the loss, the read
     // fails, so that the caller can try another replica.
-    // The caller expects gaps in a replica that is not in-sync, and an upload must not wait for samples that are gone
+    // Losses from missed records (gaps) are also accepted in two cases: the caller expects them in a partial replica,
+    // and an upload (`writeWindow`) must not wait for samples that are gone.
     const acceptsGaps = about.isPartial === true || operation.name === operations.writeWindow.name
     const isAccepted = (loss: Loss): boolean =>
       (acceptsGaps && isGap(loss)) || accepted.some(({ shard, id }) => shard === loss.shard && id === loss.id)
@@ -357,7 +358,8 @@ export class ReplicaResponder implements OwnReplicas {
     // Another node may have led the shard until its heartbeats stopped claiming that, or unnoticed during the
     // partition.
     const sinceOtherLeaderMs = Math.min(sincePartitionMs, membership.unclaimedMs(shard))
-    return hiveLog.status.confirmed.completeMs(shard) < clock.monotonicMs() - sinceOtherLeaderMs + settledMs
+    const otherAcksUntilMs = clock.monotonicMs() - sinceOtherLeaderMs + settledMs
+    return hiveLog.status.confirmed.completeMs(shard) < otherAcksUntilMs
   }
 
   /**

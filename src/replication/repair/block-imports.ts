@@ -4,7 +4,7 @@
 //
 // A foreign block has series of all shards, for example from Prometheus or a backup. A loss is a time range in which a
 // replica lacks samples; for an import, its `id` is the block's key, which all copies of the block share. If the
-// imports would exceed the retention's size limit, they wait for room: for more nodes, or for an operator's consent.
+// imports would exceed the retention's size limit, they wait for room (import-room.ts).
 //
 // Nodes exchange their `ImportState`: the foreign blocks that they have, the keys that their replicas have imported or
 // still need, and the deletions that apply to those blocks.
@@ -21,20 +21,14 @@ import { lostMs, requestDeadlineMs } from '../../../actors/membership/timers.ts'
 import { operations } from '../../storage/shared/operations.ts'
 import { repairOperations } from '../../storage/shared/repair-operations.ts'
 import { foreignBlocksWorker } from '../../storage/shared/worker-protocol.ts'
-import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { PendingSize } from '../../../protocols/bus/heartbeat.ts'
 import { toleranceMs } from '../../../actors/membership/clock-check.ts'
+import { ImportRoom } from './import-room.ts'
 import { MeasuredSizes, type MeasuredSizesDependencies } from './measured-sizes.ts'
 
 export type BlockImportsDependencies = MeasuredSizesDependencies & Readonly<{ peers: Pick<Peers, 'request'> }>
 
 export type Holder = Readonly<{ node: NodeId; block: ForeignBlock }>
-
-/**
- * What an import adds to a replica. `measured` by the block's node; `estimated` as the shard's even share of the block;
- * or, while the node is still measuring, an upper `bound`: the size of the whole block.
- */
-type AddedSize = Readonly<{ kind: 'measured' | 'estimated' | 'bound'; bytes: number }>
 
 /**
  * How long replicas remember an import after its block is gone, so that a late announcement does not restart the
@@ -43,21 +37,7 @@ type AddedSize = Readonly<{ kind: 'measured' | 'estimated' | 'bound'; bytes: num
 const rememberMs = 4 * requestDeadlineMs
 /** How long a node with replicas skips its polls if no import is in progress. A new foreign block ends the pause. */
 const idleMs = 60_000
-/** How long imports that would displace older samples wait for the next node to join. */
-const growingMs = 15 * 60_000
-/**
- * The share of the size limit that may be full after measured imports. The rest lets the head grow until more nodes
- * have joined: a node that keeps a day of samples gains 1 % in `growingMs`.
- */
-const limitShare = 0.99
-/** Shards differ in size, so an estimate needs more room. */
-const estimateShare = 0.9
-/**
- * Imports above this multiple of the room come from a larger hive. It exceeds 1 because the backup of a full hive is a
- * little larger than its limit: its heads have become blocks with an index.
- */
-const excessShare = 1.05
-const nothing = { blocks: [], deletions: [] }
+const noAnnouncements = { blocks: [], deletions: [] }
 
 export class BlockImports {
   readonly #deps: BlockImportsDependencies
@@ -69,19 +49,7 @@ export class BlockImports {
   #goneSinceMs = new Map<string, number>()
   /** The end of the pause (`idleMs`); −Infinity forces the next exchange. */
   #idleUntilMs = -Infinity
-  /** The number of nodes in the table, and when it last rose. */
-  #grown = { nodes: 0, atMs: -Infinity }
-  /** See `waitMs`. */
-  #waitMs = 0
-  /** Whether a warning about the present wait has been logged. */
-  #hasWarned = false
-  /** The keys of the blocks that an operator wants imported although they do not fit. */
-  readonly #forcedKeys = new Set<string>()
-  /**
-   * The last decision that the imports fit: the limit at that time, and in `parts` a key for each replica and each
-   * pending import that it covers.
-   */
-  #fitting = { limitBytes: 0, parts: new Set<string>() }
+  readonly #room: ImportRoom
   readonly #sizes: MeasuredSizes
   /** By shard: why its last attempt to import or repair has lacked disk space. replica-repair.ts keeps it current. */
   readonly diskWaits = new Map<ShardId, string>()
@@ -90,6 +58,12 @@ export class BlockImports {
   constructor(deps: BlockImportsDependencies, directory: string) {
     this.#deps = deps
     this.#sizes = new MeasuredSizes(deps, directory)
+    this.#room = new ImportRoom({
+      ...deps,
+      isOn: () => this.isOn,
+      pending: () => this.#pending,
+      blockOf: (key) => this.holders(key)[0]!.block,
+    })
   }
 
   /** False while a member runs an older release, whose replicas read foreign blocks instead of importing them. */
@@ -121,35 +95,14 @@ export class BlockImports {
     return membership.sinceHeartbeatMs(node) <= lostMs && blocks.length > 0
   }
 
-  /**
-   * Whether replica-repair.ts must put off the imports, until their sizes are measured or more nodes have joined. The
-   * first nodes of a restored hive have more shards than they will keep, and if they imported all these shards now,
-   * retention by size would delete history that fits in the end.
-   */
-  async awaitsRoom(): Promise<boolean> {
-    const { logger } = this.#deps
-    const waitMs = await this.#roomWaitMs()
-    if (waitMs === 'measuring') return true
-
-    if (!this.isOn || waitMs <= 0) this.#hasWarned = false
-    // While replicas move, the room is not known yet
-    else if (!this.#hasWarned && !this.#areReplicasMoving) {
-      this.#hasWarned = true
-      logger.warn(
-        {},
-        'Foreign blocks may not fit: their import waits for more nodes or a higher retention size. See promhive cluster status',
-      )
-    }
-
-    if (waitMs < 0 && this.#waitMs > 0)
-      logger.warn({}, 'No node has joined: foreign blocks are imported, and retention deletes the oldest')
-    this.#waitMs = this.isOn ? Math.max(0, waitMs) : 0
-    return waitMs > 0
+  /** Whether replica-repair.ts must put off the imports, because they may not fit. */
+  awaitsRoom(): Promise<boolean> {
+    return this.#room.mustWait()
   }
 
   /** How much longer imports wait for room; 0 if they do not, and Infinity if only an operator can end the wait. */
   get waitMs(): number {
-    return this.#waitMs
+    return this.#room.waitMs
   }
 
   /** Why an import or a repair waits for disk space; null if none does. */
@@ -163,86 +116,18 @@ export class BlockImports {
   /** Ends the wait for room, on an operator's order. Returns whether imports were waiting. */
   async stopWaiting(): Promise<boolean> {
     if (!this.isOn || !(await this.awaitsRoom())) return false
-    for (const { id } of this.#deps.workers.losses.all) this.#forcedKeys.add(id)
+    for (const { id } of this.#deps.workers.losses.all) this.#room.forcedKeys.add(id)
     return true
-  }
-
-  /**
-   * The remaining time to wait for room:
-   * - 0 if the imports fit, or there is no limit;
-   * - `measuring` if that depends on sizes that are not known yet;
-   * - Infinity if the imports alone exceed the room, so that they must come from a larger hive;
-   * - otherwise the rest of `growingMs` since the last node joined, negative once it has passed. This wait must end,
-   * because a hive whose history is limited by size is always nearly full.
-   */
-  async #roomWaitMs(): Promise<number | 'measuring'> {
-    const { membership, workers, clock } = this.#deps
-    const limitBytes = this.#deps.limitBytes()
-    const pending = this.#pending.filter(({ id }) => !this.#forcedKeys.has(id))
-    if (pending.length === 0 || limitBytes === 0) {
-      this.#fitting.parts.clear()
-      return 0
-    }
-
-    const held = [...membership.table.rows.keys()].filter((shard) => workers.holds(shard))
-    const parts = new Set([...held.map(String), ...pending.map(({ shard, id }) => `${shard} ${id}`)])
-    // The decision stands until all imports have ended, because in between the samples that two blocks share would
-    // count as both stored and pending.
-    if (limitBytes >= this.#fitting.limitBytes && parts.isSubsetOf(this.#fitting.parts)) return 0
-
-    const added = pending.map((loss) => this.#addedBy(loss))
-    const addedBytes = added.reduce((sum, { bytes }) => sum + bytes, 0)
-    const sizes = (await workers.requestAll(operations.replicaSizes, null)).flat()
-    const { rows, nodes, copies } = membership.table
-    const ownBytes = sizes.reduce((sum, [, size]) => sum + size, 0)
-
-    // Before the import, replicas look empty to the planner, which may give this node more of them: its even share, or
-    // at worst all shards while replicas move. If the node has 2 of 4 expected replicas, these 2 get half the limit.
-    const expectedShare = this.#areReplicasMoving
-      ? 1
-      : Math.min(1, copies / nodes.filter(({ state }) => state === 'member').length)
-    const expectedReplicas = expectedShare * rows.length
-    const roomBytes = limitBytes / Math.max(1, expectedReplicas / sizes.length)
-    const usableShare = added.every(({ kind }) => kind === 'measured') ? limitShare : estimateShare
-    if (ownBytes + addedBytes <= usableShare * roomBytes) {
-      this.#fitting = { limitBytes, parts }
-      return 0
-    }
-
-    if (added.some(({ kind }) => kind === 'bound')) return 'measuring'
-    return addedBytes > excessShare * roomBytes ? Infinity : this.#grown.atMs + growingMs - clock.monotonicMs()
-  }
-
-  /** Whether a replica is being built (`learning`), or is about to be removed (`verified`). */
-  get #areReplicasMoving(): boolean {
-    return this.#deps.membership.table.rows.some(
-      ({ learning, verified }) => learning.length > 0 || verified !== undefined,
-    )
   }
 
   /** What this node's replicas have yet to import, as far as that is known. For disk-room.ts. */
   pendingSizes(): PendingSize[] {
-    if (this.#deps.limitBytes() === 0) return []
-    const sizes = new Map<ShardId, number>()
-    for (const loss of this.#pending) {
-      const { kind, bytes } = this.#addedBy(loss)
-      if (kind !== 'bound') sizes.set(loss.shard, (sizes.get(loss.shard) ?? 0) + Math.ceil(bytes))
-    }
-    return [...sizes]
+    return this.#room.pendingSizes()
   }
 
   /** The imports whose blocks a live node has. */
   get #pending(): Loss[] {
     return this.#deps.workers.losses.all.filter(({ id, isImport }) => isImport && this.holders(id).length > 0)
-  }
-
-  #addedBy({ id, shard }: Loss): AddedSize {
-    const { length: shards } = this.#deps.membership.table.rows
-    const { bytes, sizes } = this.holders(id)[0]!.block
-    // Undefined: the block's node does not measure sizes. Null, or another number of shards: it is still measuring.
-    if (sizes === undefined) return { kind: 'estimated', bytes: bytes / modulusOf(shard, shards) }
-    if (sizes?.shards !== shards) return { kind: 'bound', bytes }
-    return { kind: 'measured', bytes: sizes.bytes.find(([its]) => its === shard)?.[1] ?? 0 }
   }
 
   /**
@@ -269,7 +154,7 @@ export class BlockImports {
 
   /** Returns the states of the nodes that respond, including this one. */
   async #exchangeWithLive(deletions: readonly BatchDeletion[]): Promise<ImportState[]> {
-    const own = await this.#update({ blocks: [], deletions })
+    const own = await this.#updateWorkers({ blocks: [], deletions })
     const live = this.#others.filter((node) => this.isOn && this.#deps.membership.isAlive(node))
     return [own, ...(await this.#exchangeWith(live, { ...own, deletions }))]
   }
@@ -295,7 +180,7 @@ export class BlockImports {
   /** Takes note of another node's state, and returns this node's. */
   exchange(from: NodeId, state: ImportState): Promise<ImportState> {
     this.#note(from, state)
-    return this.#update(state)
+    return this.#updateWorkers(state)
   }
 
   #note(node: NodeId, state: ImportState): void {
@@ -311,8 +196,7 @@ export class BlockImports {
   /** Exchanges states with all members, forgets blocks that are gone, and removes this node's fully imported blocks. */
   async poll(): Promise<void> {
     const { membership, workers, clock } = this.#deps
-    const { length: nodes } = membership.table.nodes
-    if (nodes > this.#grown.nodes) this.#grown = { nodes, atMs: clock.monotonicMs() }
+    this.#room.noteJoins()
 
     const pending = workers.losses.all.filter(({ isImport }) => isImport).map(({ id }) => id)
     const hasReplicas = membership.table.rows.some((_, shard) => workers.holds(shard))
@@ -320,10 +204,11 @@ export class BlockImports {
     // A drain waits until the node is known to have no blocks, so do not pause then
     if (membership.table.nodes.some(({ number, state }) => state === 'draining' && this.mayHaveBlocks(number)))
       this.#idleUntilMs = -Infinity
-    if (!this.isOn || (hasReplicas && pending.length === 0 && clock.monotonicMs() < this.#idleUntilMs)) return
+    const isPaused = hasReplicas && pending.length === 0 && clock.monotonicMs() < this.#idleUntilMs
+    if (!this.isOn || isPaused) return
 
     const isExchangeForced = this.#idleUntilMs === -Infinity
-    const state = await this.#update(nothing)
+    const state = await this.#updateWorkers(noAnnouncements)
     void this.#sizes.measure(state.blocks)
     const keys = new Set(keysOf(state))
     this.#idleUntilMs = keys.size === 0 ? clock.monotonicMs() + idleMs : -Infinity
@@ -369,8 +254,8 @@ export class BlockImports {
     const nowMs = this.#deps.clock.monotonicMs()
     this.#goneSinceMs = new Map(gone.map((key) => [key, this.#goneSinceMs.get(key) ?? nowMs]))
     const old = gone.filter((key) => nowMs - this.#goneSinceMs.get(key)! > rememberMs)
-    for (const key of gone) this.#forcedKeys.delete(key)
-    if (old.length > 0) await this.#update(nothing, old)
+    for (const key of gone) this.#room.forcedKeys.delete(key)
+    if (old.length > 0) await this.#updateWorkers(noAnnouncements, old)
   }
 
   async #drop(blocks: readonly ForeignBlock[]): Promise<void> {
@@ -385,7 +270,7 @@ export class BlockImports {
   /**
    * Passes announced blocks, deletions and the keys to forget to the storage workers. Returns this node's new state.
    */
-  async #update(
+  async #updateWorkers(
     { blocks, deletions }: Pick<ImportState, 'blocks' | 'deletions'>,
     gone: readonly string[] = [],
   ): Promise<ImportState> {

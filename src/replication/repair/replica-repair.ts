@@ -6,6 +6,9 @@
 // A scrub checks all checksums. A loss is a time range in which a replica may lack samples: through damage, through
 // missed records (a gap), or because it has yet to import them from a foreign block, which has series of all shards.
 // `movesOf` counts how often a replica was replaced, so a change shows that earlier findings no longer apply.
+//
+// Before the planner removes a replica, it asks the others for a verification, by an empty list `verified` in the
+// shard's row. Each node adds itself to the list once its replica has passed these steps.
 import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ExtractResponse } from '../../../protocols/bus/peer-message.ts'
 import type { ExtractRequest, ForeignBlock, Loss, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
@@ -33,7 +36,7 @@ export type ReplicaRepairDependencies = BlockImportsDependencies &
   Readonly<{
     imports: BlockImports
     replicas: Pick<ShardReplicas, 'isInUse' | 'isMoving' | 'movesOf'>
-    fetcher: Pick<ReplicaFetcher, 'fetchGiven'>
+    fetcher: Pick<ReplicaFetcher, 'fetchTransfer'>
     responder: Pick<PeerResponder, 'extract' | 'take'>
     disk: Disk
     dataDirectory: string
@@ -120,6 +123,7 @@ export class ReplicaRepair {
     return (this.#progress[shard] ??= new Progress())
   }
 
+  /** Until imports are on, a loss needs no repair if queries read its samples from a local foreign block. */
   #lossesOf(shard: ShardId): Loss[] {
     return this.#deps.workers.losses.all.filter(
       (loss) => loss.shard === shard && (this.imports.isOn || loss.isCovered !== true),
@@ -140,7 +144,7 @@ export class ReplicaRepair {
   }
 
   readonly #poll = (): void => {
-    const { membership, replicas, clock } = this.#deps
+    const { membership, clock } = this.#deps
     if (membership.fence !== null) return
     void this.#pollImports()
     if (membership.isPartitioned) return
@@ -150,21 +154,27 @@ export class ReplicaRepair {
       if (verified === undefined) progress.isScrubbed = false
       if (progress.isBusy || !this.#isInSync(shard)) return
 
-      const losses = this.#lossesOf(shard).map(({ id }) => `${id} ${this.imports.holders(id).length}`)
-      const isVerificationDue = verified?.includes(membership.number) === false
-      const inputs = JSON.stringify([
-        losses,
-        isVerificationDue,
-        losses.length > 0 && membership.table.revision,
-        replicas.movesOf(shard),
-        this.#othersOf(shard).sort((a, b) => a - b),
-      ])
+      const inputs = this.#inputsOf(shard, verified)
       if (inputs === progress.inputs && clock.monotonicMs() < progress.dueMs) return
 
       if (inputs !== progress.inputs) progress.attempts = 0
       progress.inputs = inputs
       void this.#attempt(shard, progress)
     })
+  }
+
+  /** Describes all that could change the outcome of an attempt, as a string that is easy to compare. */
+  #inputsOf(shard: ShardId, verified: TableRow['verified']): string {
+    const { membership, replicas } = this.#deps
+    const losses = this.#lossesOf(shard).map(({ id }) => `${id} ${this.imports.holders(id).length}`)
+    const isVerificationDue = verified?.includes(membership.number) === false
+    return JSON.stringify([
+      losses,
+      isVerificationDue,
+      losses.length > 0 && membership.table.revision,
+      replicas.movesOf(shard),
+      this.#othersOf(shard).sort((a, b) => a - b),
+    ])
   }
 
   async #pollImports(): Promise<void> {
@@ -209,6 +219,7 @@ export class ReplicaRepair {
       progress.isScrubbed = isVerificationDue
     }
 
+    // Withdraw an earlier verification first, because the repair may take long or fail
     if (!(await this.#isComplete(shard))) await this.#markVerified(shard, false)
     await this.#repair(shard)
     for (const node of this.#othersOf(shard)) await this.#compare(shard, node)
@@ -217,7 +228,10 @@ export class ReplicaRepair {
     await this.#markVerified(shard, isVerified)
   }
 
-  /** An import that waits for room must not keep shards from moving. Its samples are safe in the foreign block. */
+  /**
+   * Whether no loss prevents the verification. A gap does not, because its samples may be gone for good. Nor does an
+   * import that waits for room: its samples are safe in the foreign block, and moving shards may make that room.
+   */
   async #isComplete(shard: ShardId): Promise<boolean> {
     const { imports } = this
     const awaitsRoom = (await imports.awaitsRoom()) || imports.diskWaits.has(shard)
@@ -249,7 +263,7 @@ export class ReplicaRepair {
       if (verified === undefined || verified.includes(number) === isVerified) return null
       return { ...row, verified: isVerified ? [...verified, number] : verified.filter((node) => node !== number) }
     }
-    if (!this.#isStopped && step(membership.table.rows[shard]!) !== null) await membership.changeLogs(shard, step)
+    if (!this.#isStopped && step(membership.table.rows[shard]!) !== null) await membership.changeRow(shard, step)
   }
 
   /** Tries all sources for all losses, and then throws the last error. A lack of disk space is only reported. */
@@ -358,12 +372,13 @@ export class ReplicaRepair {
     })
 
     const bytes = extract.files.reduce((sum, file) => sum + file.bytes, 0)
+    // The entry remains only if `checkRoom` throws
     refusedBytes.set(id, bytes)
     this.#downloadingBytes += bytes
     try {
       checkRoom(disk, dataDirectory, this.#downloadingBytes)
       refusedBytes.delete(id)
-      await fetcher.fetchGiven(node, extract, directory)
+      await fetcher.fetchTransfer(node, extract, directory)
       return extract
     } finally {
       this.#downloadingBytes -= bytes

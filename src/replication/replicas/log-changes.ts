@@ -180,7 +180,8 @@ export class LogChanges {
     const row = membership.table.rows[shard]!
     const first = logOf(row)
     const base = row.logs?.at(-1)?.base
-    if (endsAtBase(row, replica) && (await this.#mayBegin(shard, row))) return this.#begin(shard, first, isOver)
+    if (endsAtBase(row, replica) && (await this.#mayBegin(shard, row))) return this.#switchTo(shard, first, isOver)
+    // While this node is partitioned, it cannot tell whether the log is lost
     if (polls === 0) return 'undecided'
 
     const others = await requestReports(this.#deps, shard, row)
@@ -205,7 +206,7 @@ export class LogChanges {
     const isSaved = await save(shard)
     if (!isSaved && waitedMs < 2 * takeOverMs) return 'undecided'
 
-    const gone = await this.#gone(shard, row, replica.offset, others, isIntact ? (base ?? 0) : 0)
+    const gone = await this.#goneRecords(shard, row, replica.offset, others, isIntact ? (base ?? 0) : 0)
     const nodes = owingNodes(row, membership.number, replica.offset, others)
     const owed = nodes.length > 0 ? { nodes, toMs: Math.round(clock.nowMs()) } : undefined
 
@@ -217,7 +218,7 @@ export class LogChanges {
       gone,
       owed,
     }
-    await membership.changeLogs(shard, (newest) => {
+    await membership.changeRow(shard, (newest) => {
       if (isOver()) return null
       return isRebased ? withBase(newest, membership.number, next) : withNewLog(newest, membership.number, first, next)
     })
@@ -230,7 +231,7 @@ export class LogChanges {
     // next poll.
     const changed = membership.table.rows[shard]!
     const mayBegin = !isOver() && endsAtBase(changed, replica) && (await this.#mayBegin(shard, changed))
-    return mayBegin ? this.#begin(shard, logOf(changed), isOver) : 'undecided'
+    return mayBegin ? this.#switchTo(shard, logOf(changed), isOver) : 'undecided'
   }
 
   /** Whether the shard should continue from this node's replica now, instead of waiting for a better one. */
@@ -256,7 +257,7 @@ export class LogChanges {
   }
 
   /** Switches the replica to the new log that begins at `first`. */
-  async #begin(shard: ShardId, first: Offset, isOver: () => boolean): Promise<ReplicaPosition | null> {
+  async #switchTo(shard: ShardId, first: Offset, isOver: () => boolean): Promise<ReplicaPosition | null> {
     const { clock, log, begins, joined } = this.#deps
     await log.restart(shard, first)
     if (isOver()) return null
@@ -271,7 +272,7 @@ export class LogChanges {
    * @param base 0 for a new log. If an existing log gets a new base, its previous base: the records from `offset` up to
    * there are lost.
    */
-  async #gone(
+  async #goneRecords(
     shard: ShardId,
     row: TableRow,
     offset: Offset,
@@ -316,11 +317,11 @@ export class LogChanges {
    * Whether the log exists and every given replica can continue in it: the log neither ends before the replica nor is
    * trimmed past it.
    */
-  async #isIntact(shard: ShardId, log: Offset, positions: readonly ReplicaPosition[]): Promise<boolean> {
+  async #isIntact(shard: ShardId, logStart: Offset, positions: readonly ReplicaPosition[]): Promise<boolean> {
     const { first, end } = await this.#deps.log.refresh(shard)
-    const offsets = positions.flatMap((one) => (one.log === log ? [one.offset] : []))
+    const offsets = positions.flatMap((one) => (one.log === logStart ? [one.offset] : []))
     return (
-      end >= Math.max(log - 1, largest(offsets)) &&
+      end >= Math.max(logStart - 1, largest(offsets)) &&
       offsets.every((offset) => first <= offset + 1) &&
       (await this.#deps.log.isThere(shard))
     )

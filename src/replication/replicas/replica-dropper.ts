@@ -34,7 +34,7 @@ export class ReplicaDropper {
 
     if (await this.#mayFillGap(shard, removal.inSync)) {
       // Rejoin the shard as a learner, which keeps its samples. The others fetch them before a replica is removed.
-      await membership.changeLogs(shard, (row) => withLearner(row, membership.number))
+      await membership.changeRow(shard, (row) => withLearner(row, membership.number))
       return
     }
 

@@ -108,7 +108,7 @@ export class ReplicaFetcher {
       // Of the foreign blocks that are here already, only the deletions are needed.
       const tombstones = foreign.flatMap(([, own]) => own).filter((file) => !isIdentifiedBySize(file))
       disk.remove(`${directory}/deletions`)
-      await this.fetchGiven(from, { copy: transferId, files: tombstones }, `${directory}/deletions`)
+      await this.fetchTransfer(from, { copy: transferId, files: tombstones }, `${directory}/deletions`)
       await mergeTombstones(this.#deps, `${directory}/deletions`)
       claimBlocks(disk, `${directory}/blocks`, this.#deps.hive)
 
@@ -200,12 +200,18 @@ export class ReplicaFetcher {
       const span = spanOf(readMeta(disk, path))
       if (!losses.some((loss) => loss.isImport !== true && overlaps(loss, span))) continue
 
-      const target = isUsable ? `${directory}/blocks/${name}` : `${dataDirectory}/outdated-${name}`
-      // The source's block of this name is intact.
-      if (isUsable && disk.exists(target) && !losses.some(({ block }) => block === name)) continue
-      disk.remove(target)
-      if (isUsable) kept.push(name)
-      else disk.rename(path, target)
+      if (!isUsable) {
+        const aside = `${dataDirectory}/outdated-${name}`
+        disk.remove(aside)
+        disk.rename(path, aside)
+        continue
+      }
+
+      const staged = `${directory}/blocks/${name}`
+      const isIntactAtSource = disk.exists(staged) && !losses.some(({ block }) => block === name)
+      if (isIntactAtSource) continue
+      disk.remove(staged)
+      kept.push(name)
     }
     return kept
   }
@@ -236,7 +242,7 @@ export class ReplicaFetcher {
    * Downloads the files of a transfer into `directory`, and leaves them there. The caller requests and releases the
    * transfer.
    */
-  async fetchGiven(from: NodeId, { copy: transferId, files }: FileTransfer, directory: string): Promise<void> {
+  async fetchTransfer(from: NodeId, { copy: transferId, files }: FileTransfer, directory: string): Promise<void> {
     for (const file of files) await this.#fetchFile(directory, transferId, file, from, { fetched: 0 })
   }
 

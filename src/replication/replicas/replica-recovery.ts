@@ -44,7 +44,7 @@ export type ReplicaRecoveryDependencies = Pick<
     records: () => Readonly<{ log: HiveLog; received: ReceivedRecords }> | null
     workers: () => StorageWorkers | null
     parts: () => Readonly<{ replicas: ShardReplicas; splitter: ShardSplitter }> | null
-    remoteWrite: () => Pick<HiveRemoteWrite, 'begins'> | null
+    remoteWrite: () => Pick<HiveRemoteWrite, 'onNewLog'> | null
   }>
 
 export class ReplicaRecovery implements OtherReplicas {
@@ -180,6 +180,6 @@ export class ReplicaRecovery implements OtherReplicas {
       const workers = this.#deps.workers()
       if (workers !== null) await this.#downtimeGaps.record(shard, workers)
     }
-    await remoteWrite()?.begins(shard, first)
+    await remoteWrite()?.onNewLog(shard, first)
   }
 }

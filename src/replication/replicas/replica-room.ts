@@ -87,7 +87,7 @@ export class ReplicaRoom {
     // planner from balancing replicas, and lower the series limits, because `shardHeadBytes` divides a node's memory
     // among all replicas that it has or learns. If the table cannot be changed now, the next refusal tries again.
     if (this.#withdrawn(membership.table.rows[shard]!, inSyncMin) !== null)
-      await membership.changeLogs(shard, (row) => this.#withdrawn(row, inSyncMin)).catch(() => {})
+      await membership.changeRow(shard, (row) => this.#withdrawn(row, inSyncMin)).catch(() => {})
 
     await clock.sleep(slowRetryMs)
     this.#waiting.delete(shard)

@@ -189,7 +189,10 @@ export class ReplicaWork {
       replica.isOutdated = false
       replica.isHandedOver = false
     }
-    const fetched = await fetcher.make(shard, source, dropOldReplica, !isPartial || hasGaps)
+
+    // If a partial replica has not recorded its gaps, any of its blocks may lack samples
+    const reusesBlocks = !isPartial || hasGaps
+    const fetched = await fetcher.make(shard, source, dropOldReplica, reusesBlocks)
     try {
       await workers.hold(shard)
     } finally {
@@ -249,9 +252,9 @@ export class ReplicaWork {
 
       // The table may count these records as lost.
       const returned = { offset: position.offset, newestMs: toMs, isTorn: isTorn(shard, position.offset) }
-      await membership.changeLogs(shard, (row) => withReturned(row, position.log, returned))
+      await membership.changeRow(shard, (row) => withReturned(row, position.log, returned))
       if (diverged !== null)
-        await membership.changeLogs(shard, (row) =>
+        await membership.changeRow(shard, (row) =>
           withReturned(row, diverged.log, { ...returned, offset: diverged.to }),
         )
 
@@ -259,7 +262,8 @@ export class ReplicaWork {
       logger.info({ shard, samples, from }, 'Samples that only this node had were sent to the other replicas')
     }
 
-    await membership.changeLogs(shard, (row) => withBrought(row, membership.number))
+    // Take this node off the list of those that owe samples
+    await membership.changeRow(shard, (row) => withBrought(row, membership.number))
     replica.isHandedOver = true
 
     const { learning, partial = [] } = this.#row(shard)

@@ -208,6 +208,7 @@ export class ShardReplicas {
     const replica = this.#of(shard)
     const held = this.#held(shard)
     const role = this.#roleIn(row, held)
+    // `verified` is set while the planner waits to remove one of the shard's replicas
     if (role === 'ready') replica.isRemovalPlanned = row.verified !== undefined
     // In a large hive, a node has nothing to do with most shards.
     if (role === 'none' && held === 'nothing') return
@@ -230,7 +231,7 @@ export class ShardReplicas {
     if (hasNewWork) this.#enter(shard, replica.life.state as Work)
   }
 
-  /** Covers what no change of the table announces. */
+  /** Runs periodically, for work that becomes due without a change of the table. */
   readonly #checkIdle = (): void => {
     const { membership, workers } = this.#deps
     if (membership.isPartitioned) return
@@ -248,7 +249,7 @@ export class ShardReplicas {
     const { table, number } = membership
     for (const [shard, row] of table.rows.entries())
       if (isMarkedLost(row, number) && !this.#stopped)
-        await membership.changeLogs(shard, (newest) => withoutLostMark(newest, number)).catch(() => {})
+        await membership.changeRow(shard, (newest) => withoutLostMark(newest, number)).catch(() => {})
   }
 
   /** Whether to delete a replica that the table does not list. */
@@ -279,7 +280,8 @@ export class ShardReplicas {
     if (!workers.holds(shard)) return workers.awaitsSplit(shard)
     const listed = modulusOf(shard, membership.table.rows.length)
     const modulus = workers.modulusOf(shard)
-    return modulus === null || (modulus > listed && workers.holds(shard + listed))
+    const child = shard + listed
+    return modulus === null || (modulus > listed && workers.holds(child))
   }
 
   /** Starts the work of a state. After a failure, waits `slowRetryMs` before checking the table again. */
@@ -318,7 +320,7 @@ export class ShardReplicas {
     const { membership, hiveLog, clock } = this.#deps
     const hasResent = (row: TableRow): boolean => hiveLog.writer(shard).hasResent(logOf(row))
     const reported = hasResent(membership.table.rows[shard]!)
-      ? membership.changeLogs(shard, (row) => (hasResent(row) ? withBrought(row, membership.number) : null))
+      ? membership.changeRow(shard, (row) => (hasResent(row) ? withBrought(row, membership.number) : null))
       : clock.sleep(retryMs)
     reported
       .catch(() => clock.sleep(slowRetryMs))

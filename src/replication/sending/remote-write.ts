@@ -4,6 +4,9 @@
 //
 // Remote write 1.0 sends metric metadata in requests of its own, which belong to no shard. For such requests, each node
 // runs one more RemoteWrite, which has no log and sends only the metadata of the node's own targets.
+//
+// A base maps series refs to labels at one offset of a log. A sender needs one to start reading there, so each node
+// stores bases on its disk (`#file`) while it has endpoints.
 import { messageOf } from '../../base/errors.ts'
 import type { RemoteWriteOptions } from '../../config/remote-config.ts'
 import type { Labels } from '../../model/labels.ts'
@@ -32,23 +35,25 @@ export type HiveRemoteWriteDependencies = Omit<
     allMetadata: () => Promise<readonly SentMetadata[]>
   }>
 
+/** The least time between two requests for the metadata of all nodes. */
 const metadataGapMs = 1_000
 
 export class HiveRemoteWrite {
   readonly #deps: HiveRemoteWriteDependencies
   readonly #metrics: RemoteWriteMetrics
   readonly #file: PositionsFile
+  /** How far the senders of all shards have got, so that they keep pace with each other. */
   readonly #marks: UnsentMarks
   /** Sends the metadata of this node's targets, and no samples. */
-  readonly #own: RemoteWrite
+  readonly #metadataSender: RemoteWrite
   #senders: ShardSender[] = []
-  /** Null while there are no endpoints. */
+  /** The configuration for senders that `#poll` adds; null while the senders are stopped. */
   #config: SenderConfig | null = null
   /** Fetches the metadata of all nodes. The shards' senders share one request, instead of each querying every node. */
   readonly #allMetadata: () => Promise<readonly SentMetadata[]>
   /**
-   * Whether the configuration is known to have no endpoints. False before the first `apply`, so that `begins` already
-   * stores bases.
+   * Whether the configuration is known to have no endpoints. False before the first `apply`, so that `onNewLog`
+   * already stores bases.
    */
   #hasNoEndpoints = false
   #stopPolling: readonly (() => void)[] = []
@@ -61,7 +66,7 @@ export class HiveRemoteWrite {
     this.#file = new PositionsFile(disk, dataDirectory, logger)
     this.#marks = new UnsentMarks(clock, deps.membership, deps.sent)
     const noShard = (): Promise<never> => Promise.reject(new Error('BUG: there is no shard'))
-    this.#own = new RemoteWrite({
+    this.#metadataSender = new RemoteWrite({
       ...deps.remoteWrite,
       metrics: this.#metrics,
       log: noLog,
@@ -80,20 +85,27 @@ export class HiveRemoteWrite {
     const { table } = membership
     // The metadata sender goes first, so that unusable credentials reject the configuration before any shard's sender
     // has changed.
-    await this.#own.apply(options, externalLabels)
+    await this.#metadataSender.apply(options, externalLabels)
+
     const config = { options: options.map((one) => shareOf(one, table.rows.length)), externalLabels }
+    // A poll during the wait below may add a sender, which must get the new configuration too
     if (this.#config !== null) this.#config = config
     await Promise.all(this.#senders.map((sender) => sender.apply(config)))
     this.#hasNoEndpoints = options.length === 0
-    if (options.length === 0) {
-      // Running senders have reported their backlogs. After a restart no sender is running, and only bases show that
-      // this node used to send.
-      if (this.#senders.length === 0)
-        for (const shard of table.rows.keys()) if (this.#file.bases(shard).length > 0) void this.#reportRemoved(shard)
-      await this.#end()
-      hiveLog.setRemoteWrite(false)
-      this.#file.clear()
-    } else if (this.#senders.length === 0) await this.#begin(config)
+
+    const hasSenders = this.#senders.length > 0
+    if (options.length > 0) {
+      if (!hasSenders) await this.#startSenders(config)
+      return
+    }
+
+    // All endpoints are removed. Running senders have just reported their unsent samples. After a restart no sender is
+    // running, and only stored bases show that this node used to send.
+    if (!hasSenders)
+      for (const shard of table.rows.keys()) if (this.#file.bases(shard).length > 0) void this.#reportRemoved(shard)
+    await this.#stopSenders()
+    hiveLog.setRemoteWrite(false)
+    this.#file.clear()
   }
 
   /** Reports the unsent samples of a shard, unless another node still sends them. Never rejects. */
@@ -101,11 +113,11 @@ export class HiveRemoteWrite {
     const { membership, sent, log, remoteWrite } = this.#deps
     try {
       const stored = await readSent(sent(shard))
-      if (
-        stored === null ||
-        (stored.owner !== 0 && stored.owner !== membership.number && membership.isAlive(stored.owner))
-      )
-        return
+      if (stored === null) return
+      const { owner } = stored
+      const isSentByOther = owner !== 0 && owner !== membership.number && membership.isAlive(owner)
+      if (isSentByOther) return
+
       await log.refresh(shard)
       for (const [key, progress] of stored.endpoints)
         reportRemoved(key, progress, [log.end(shard)], this.#metrics, remoteWrite.logger, shard)
@@ -122,7 +134,7 @@ export class HiveRemoteWrite {
    * each log has at that poll, so without the wait the endpoint could miss samples that are appended right after
    * `apply`.
    */
-  async #begin(config: SenderConfig): Promise<void> {
+  async #startSenders(config: SenderConfig): Promise<void> {
     const { hiveLog, membership, remoteWrite } = this.#deps
     hiveLog.setRemoteWrite(true)
     this.#config = config
@@ -172,13 +184,13 @@ export class HiveRemoteWrite {
    * Called when a local replica switches to a new log that starts at `first`. Stores a base there, so that sending can
    * start at `first`.
    */
-  async begins(shard: ShardId, first: Offset): Promise<void> {
+  async onNewLog(shard: ShardId, first: Offset): Promise<void> {
     if (this.#hasNoEndpoints) return
     const base = await this.#deps.workers.requestOwner(shard, operations.announced, { shard })
     await this.#file.writeBase(shard, { ...base, offset: first - 1 }, this.#deps.remoteWrite.clock.nowMs())
   }
 
-  async #end(): Promise<void> {
+  async #stopSenders(): Promise<void> {
     for (const stop of this.#stopPolling) stop()
     const senders = this.#senders
     this.#senders = []
@@ -187,7 +199,7 @@ export class HiveRemoteWrite {
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.#end(), this.#own.stop()])
+    await Promise.all([this.#stopSenders(), this.#metadataSender.stop()])
   }
 }
 
@@ -205,6 +217,7 @@ function shareOf(options: RemoteWriteOptions, shards: number): RemoteWriteOption
   }
 }
 
+// The metadata sender reads no log, and stores no positions
 const nothing = async function* (): AsyncGenerator<never> {}
 const noLog: RetainedLog = {
   endsAtOpen: [],

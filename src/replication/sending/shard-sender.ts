@@ -73,7 +73,7 @@ type State =
   | Readonly<{ kind: 'standingBy'; updatedMs: number; log?: Offset | undefined }>
   /**
    * This node leads the shard, but another live node is still recorded as the sender, or has not responded to
-   * `#recall`. After a timeout, this node takes over anyway.
+   * `#collectProgress`. After a timeout, this node takes over anyway.
    */
   | Readonly<{ kind: 'waiting'; sinceMs: number }>
   | Readonly<{ kind: 'sending'; remoteWrite: RemoteWrite; positions: SentPositions; log: SentLog }>
@@ -104,7 +104,12 @@ export function nextStep({
   isLeader,
   isPartitioned,
 }: SenderView): 'stay' | 'takeOver' | 'handOver' | 'standBy' | 'forget' {
-  if (isSending) return isLost || (!isPartitioned && !(isHeld && isLeader)) ? 'handOver' : 'stay'
+  if (isSending) {
+    if (isLost) return 'handOver'
+    if (isPartitioned) return 'stay'
+    return isHeld && isLeader ? 'stay' : 'handOver'
+  }
+
   if (!isHeld) return 'forget'
   if (isPartitioned) return 'stay'
   return isLeader ? 'takeOver' : 'standBy'
@@ -190,7 +195,8 @@ export class ShardSender {
     if (this.#isStopped) return
 
     // A replica that is still opening has applied nothing yet, and does not count.
-    const isHeld = workers.holds(shard) && !this.#isJoining() && (workers.appliedTo(shard) > 0 || log.end(shard) === 0)
+    const isHeld =
+      workers.holds(shard) && !this.#followsParentLog() && (workers.appliedTo(shard) > 0 || log.end(shard) === 0)
     const state = this.#state
     const isSending = state.kind === 'sending'
     const isLeader = leaderOf(membership, shard) === membership.number
@@ -227,7 +233,7 @@ export class ShardSender {
    * Whether the shard is the child of a split, and the local replica has not yet switched from the parent's log to the
    * child's own.
    */
-  #isJoining(): boolean {
+  #followsParentLog(): boolean {
     const { shard, membership, workers } = this.#deps
     const split = membership.table.rows[shard]!.logs?.at(-1)
     return split?.splitMs !== undefined && workers.appliedTo(shard) < split.first - 1
@@ -255,16 +261,16 @@ export class ShardSender {
     const begin = logOf(membership.table.rows[shard]!)
 
     // NATS may have lost the progress together with the log, so request it from the other nodes.
-    const recalled = stored === null && begin > 1 ? await this.#recall() : null
+    const collected = stored === null && begin > 1 ? await this.#collectProgress() : null
     // This node's unsaved progress is newer, unless another sender has written since.
     const isUnsavedNewer = stored !== null && stored.version === this.#unsaved?.version
-    const known = isUnsavedNewer ? this.#unsaved : (stored ?? recalled?.sent ?? (await this.#initial()))
+    const known = isUnsavedNewer ? this.#unsaved : (stored ?? collected?.sent ?? (await this.#initialProgress()))
     const sent = known === null ? null : sentInLog(known, begin)
 
     // Wait for a node that is still sending, or that may remember more.
     const owner = stored === null ? 0 : sent!.owner
     const isSentByOther = owner !== 0 && owner !== membership.number && membership.isAlive(owner)
-    if (isSentByOther || recalled?.haveAllResponded === false) {
+    if (isSentByOther || collected?.haveAllResponded === false) {
       const sinceMs = this.#state.kind === 'waiting' ? this.#state.sinceMs : clock.monotonicMs()
       this.#state = { kind: 'waiting', sinceMs }
       if (clock.monotonicMs() - sinceMs < (isSentByOther ? takeOverMs : absentPeerMs)) return
@@ -275,6 +281,7 @@ export class ShardSender {
     // A log that ends before the replica's last record has been lost by NATS. Wait until a new log replaces it.
     if (log.end(shard) < workers.appliedTo(shard)) return
 
+    // A failed attempt must not make new endpoints skip the records that have arrived since
     const beginRetried = this.#beginAfterFailure(begin)
     this.#firstAttempt ??= { begin, end: log.end(shard) }
     await this.#bases.ensureBefore(beginNew === undefined ? neededBy(sent, begin) : begin, owner)
@@ -381,7 +388,7 @@ export class ShardSender {
    * The initial progress of a shard that a split has created. Null for other shards, and once its first log is trimmed
    * or replaced.
    */
-  async #initial(): Promise<Taken | null> {
+  async #initialProgress(): Promise<Taken | null> {
     const { shard, membership, log } = this.#deps
     const row = membership.table.rows[shard]!
     const first = splitLogOf(row)?.first
@@ -391,7 +398,7 @@ export class ShardSender {
   /**
    * Collects the progress that this node and all other live nodes remember, and returns the most advanced.
    */
-  async #recall(): Promise<Readonly<{ sent: Taken | null; haveAllResponded: boolean }>> {
+  async #collectProgress(): Promise<Readonly<{ sent: Taken | null; haveAllResponded: boolean }>> {
     const { shard, membership, request } = this.#deps
     const others = membership.table.nodes.filter(
       ({ number }) => number !== membership.number && membership.isAlive(number),

@@ -108,8 +108,8 @@ export async function* storedRecords(
 
   // Repeat the announcements of the real writers, because records in the new log use their refs. These records have the
   // same offset as the record yielded above, which the reader has already passed, so the reader takes their refs but
-  // sends no samples from them. The reader drops a record unless its sequence exceeds the previous one, so the sequences
-  // are fractions that rise to the writer's last one.
+  // sends no samples from them. The reader drops a record unless its sequence exceeds the previous one, so the
+  // sequences are fractions that rise to the writer's last one.
   for (const { publisher: other, sequence: until, records } of base(begin)?.publishers ?? [])
     for (const [i, bytes] of records.entries())
       yield { offset: begin - 1, publisher: other, sequence: until - 1 + (i + 1) / records.length, bytes }

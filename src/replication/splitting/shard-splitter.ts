@@ -157,7 +157,7 @@ export class ShardSplitter {
     }
     const row = membership.table.rows[shard]
     // If NATS is unavailable, the next failed attempt to split calls this again.
-    if (row !== undefined && demoted(row) !== null) await membership.changeLogs(shard, demoted).catch(() => {})
+    if (row !== undefined && demoted(row) !== null) await membership.changeRow(shard, demoted).catch(() => {})
   }
 
   async #appendMarker(shard: ShardId, modulus: number): Promise<void> {

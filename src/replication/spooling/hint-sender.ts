@@ -214,8 +214,8 @@ export class HintSender {
   }
 
   /**
-   * Sends a node one request with records that it does not have yet. Returns whether another request should follow at
-   * once.
+   * Sends a node one request with records that it lacks. Returns whether another request should follow at once.
+   *
    * A spooled record may use series that were announced in earlier records, which went through the log. The first
    * request assumes that the replica has those, to save a round trip. If it refuses, the next one adds announcements.
    * @param skipped collects the shards of which the node has no replica, so that their records do not fill the

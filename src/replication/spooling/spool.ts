@@ -65,7 +65,7 @@ type ShardPosition = {
    * The highest offset of the shared log that has been acked. An ack may arrive before its record is in `awaitingAck`.
    */
   acked: Offset
-  /** Incremented by `again`, so that sends and timers that began earlier can tell that sending has started over. */
+  /** Incremented by `resend`, so that sends and timers that began earlier can tell that sending has started over. */
   generation: number
   /**
    * The id of the last record for which `keep` or `keepCopy` has succeeded. After a start, the id of the last record on
@@ -283,7 +283,7 @@ export class Spool {
   }
 
   /**
-   * Treats the acked records that are still in the spool as unapplied, so that a following `again` resends them too.
+   * Treats the acked records that are still in the spool as unapplied, so that a following `resend` resends them too.
    * Called when a log is lost, because the replicas may have crashed before they wrote these records to disk.
    */
   unapply(shard: ShardId): void {
@@ -295,7 +295,7 @@ export class Spool {
    * Resends all records that no replica has applied. Called when a shard's log has been replaced, or this process has
    * been superseded.
    */
-  again(shard: ShardId): void {
+  resend(shard: ShardId): void {
     const position = this.#positionOf(shard)
     position.sent = position.applied
     position.awaitingAck = []
@@ -345,7 +345,7 @@ export class Spool {
 
       for await (const record of log.read(shard, position.sent + 1)) {
         const sharedOffset = await this.#sendUntilAccepted(shard, record, isCurrent)
-        // After a call of `again`, the outer loop starts over with the first unapplied record.
+        // After a call of `resend`, the outer loop starts over with the first unapplied record.
         if (sharedOffset === null || !isCurrent()) {
           pace.reset()
           break

@@ -29,6 +29,7 @@ export type ReceivedRecordsDependencies = Readonly<{
 const writeSoonMs = 20
 const magic = 0x52524850
 const version = 1
+const fileHeadBytes = 8
 const partHeadBytes = 8
 const entryHeadBytes = 32
 /** A new file begins at this size. Only whole files are removed, so smaller files free their space sooner. */
@@ -185,7 +186,7 @@ export class ReceivedRecords {
     const file = disk.open(path, 'create')
     this.#files.push(written)
 
-    const head = new ByteWriter(8)
+    const head = new ByteWriter(fileHeadBytes)
     head.u32(magic)
     head.u32(version)
     try {
@@ -280,9 +281,9 @@ function emptyPart(): ByteWriter {
 /** The entries of a whole file, up to the first incomplete write. */
 function* entriesOf(file: Uint8Array): Generator<Entry, void, undefined> {
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength)
-  if (file.length < 8 || view.getUint32(0, true) !== magic || view.getUint32(4, true) !== version) return
+  if (file.length < fileHeadBytes || view.getUint32(0, true) !== magic || view.getUint32(4, true) !== version) return
 
-  for (let at = 8; at + partHeadBytes <= file.length;) {
+  for (let at = fileHeadBytes; at + partHeadBytes <= file.length;) {
     const from = at + partHeadBytes
     const end = from + view.getUint32(at, true)
     if (end === from || end > file.length || crc32(file.subarray(from, end)) !== view.getUint32(at + 4, true)) return

@@ -89,24 +89,27 @@ export class RecordAcks {
     this.#clock = clock
     this.#bus = bus
     this.#membership = membership
-    this.#unsubscribe = subscribe(
-      bus,
-      subjects.acks(membership.number),
-      ({ epoch = 0, offsets, refusals, partial = [], moduli }) => {
-        if (!this.#isCurrent(epoch)) return
-        const refused = new Map(refusals)
-        const ofPartial = new Set(partial)
-        for (let i = 0; i < offsets.length; i += 2)
-          this.#onApplied(offsets[i]!, offsets[i + 1]!, refused.get(i) ?? null, ofPartial.has(i), moduli?.[i / 2] ?? 1)
-      },
-    )
+    this.#unsubscribe = subscribe(bus, subjects.acks(membership.number), (batch) => this.#receive(batch))
+  }
+
+  /** Handles another node's acks of this node's records. `#addToBatch` describes the layout. */
+  #receive({ epoch = 0, offsets, refusals, partial = [], moduli }: AckBatch): void {
+    if (!this.#checkEpoch(epoch)) return
+
+    const refused = new Map(refusals)
+    const ofPartial = new Set(partial)
+    for (let i = 0; i < offsets.length; i += 2) {
+      const shard = offsets[i]!
+      const offset = offsets[i + 1]!
+      this.#onApplied(shard, offset, refused.get(i) ?? null, ofPartial.has(i), moduli?.[i / 2] ?? 1)
+    }
   }
 
   /**
    * Notes an epoch of this node that a replica has seen, which may fence this process. Returns false if the process is
    * fenced.
    */
-  #isCurrent(epoch: number): boolean {
+  #checkEpoch(epoch: number): boolean {
     this.#membership.noteEpoch(epoch)
     return this.#membership.fence === null
   }
@@ -158,7 +161,8 @@ export class RecordAcks {
 
     // Without heartbeats, this node cannot know whether it is the leader. After a reconnect, they arrive within a
     // second.
-    if (this.#whilePartitioned.push(ack) === 1)
+    this.#whilePartitioned.push(ack)
+    if (this.#whilePartitioned.length === 1)
       this.#clock.after(heartbeatDueMs, () =>
         this.#whilePartitioned.splice(0).forEach((one) => this.#whenUnclaimed(one)),
       )
@@ -175,6 +179,7 @@ export class RecordAcks {
     this.#releaseLater(shard)
   }
 
+  /** Delivers the held acks once no old leader claims the shard, and each at the latest after `claimedMsMax`. */
   #releaseLater(shard: ShardId): void {
     this.#clock.after(busyPollMs, () => {
       const held = this.#held.get(shard)!
@@ -221,7 +226,7 @@ export class RecordAcks {
     const writer = Math.floor(publisher / publisherEpochs)
     const epoch = supersededBy(refusals) || publisher % publisherEpochs
     if (writer === number) {
-      if (this.#isCurrent(epoch)) this.#onApplied(shard, offset, refusals, isPartial, modulus)
+      if (this.#checkEpoch(epoch)) this.#onApplied(shard, offset, refusals, isPartial, modulus)
     } else if (writer !== 0) {
       this.#addToBatch(writer, epoch, ack)
     }

@@ -236,7 +236,7 @@ export class ShardWriter {
     this.#generation++
     this.announceAgain()
     this.#written = 0
-    this.#deps.spool.again(this.#shard)
+    this.#deps.spool.resend(this.#shard)
     this.#unacked.lose(recent)
     this.#recent.addDue(this.#unacked.all.map(({ record }) => record))
     return this.spoolUnacked()

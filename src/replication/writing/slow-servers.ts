@@ -107,7 +107,8 @@ export class SlowServers {
 
   async #endWindow(): Promise<void> {
     const before = this.#suspect
-    const suspect = (this.#suspect = await this.#findSuspect())
+    const suspect = await this.#findSuspect()
+    this.#suspect = suspect
     if (this.#isStopped) return
 
     if (suspect !== null && suspect.server === before?.server)
@@ -131,7 +132,7 @@ export class SlowServers {
     const leaders = this.#leaders
     if (slow.length > 0 && !slow.some((shard) => leaders.has(shard))) await this.#lookUp(slow, true)
 
-    // An outdated leader would hide its successor if that became slow too, and then no lookup could correct it
+    // Slow streams may get a new leader. Look it up in the next window, because it will not respond once it is slow too
     for (const shard of slow) if (leaders.has(shard)) this.#unconfirmed.add(shard)
 
     // There is a suspect only if one server leads all slow streams, and leads no quick one

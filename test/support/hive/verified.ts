@@ -10,7 +10,7 @@ export function verifyOnRequest(node, clock) {
     isBusy = true
     for (const shard of node.table.rows.keys()) {
       const row = node.table.rows[shard]
-      if (row.ready.includes(node.number) && step(row) !== null) await node.changeLogs(shard, step).catch(() => {})
+      if (row.ready.includes(node.number) && step(row) !== null) await node.changeRow(shard, step).catch(() => {})
     }
     isBusy = false
   }

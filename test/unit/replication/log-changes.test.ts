@@ -22,7 +22,7 @@ it.each([
     table: { rows: [row], nodes: [], revision: 1 },
     isPartitioned: false,
     isAlive: () => false,
-    changeLogs: async (_shard, step) => void (changed = step(changed) ?? changed),
+    changeRow: async (_shard, step) => void (changed = step(changed) ?? changed),
   }
   const log = { refresh: async () => ({ first: 1, end: 0 }), isThere: async () => false }
   const logger = { debug: () => {}, warn: () => {} }
@@ -111,7 +111,7 @@ async function recover(row, views = {}, given = {}) {
       return clock.monotonicMs() < partitionedMs
     },
     isAlive: (node) => node === 2 || node in views,
-    changeLogs: (_, step) =>
+    changeRow: (_, step) =>
       slowly('table', () => (table.rows[shard] = given.winner ?? step(table.rows[shard]) ?? table.rows[shard])),
     addShard: (step) => slowly('table', () => Object.assign(table, step(table))),
   }

@@ -61,7 +61,7 @@ function node(row, replica?, given = {}) {
     promote: () => step('promote', () => changeRow(({ ready }) => ({ ready: [...ready, 2], learning: [] }))),
     demote: () => step('demote', () => changeRow(demoted)),
     dropPartial: () => step('yield', () => changeRow(() => ({ partial: [] }))),
-    changeLogs: (_, change) => step('table', () => changeRow(change)),
+    changeRow: (_, change) => step('table', () => changeRow(change)),
   }
   const open = (log = table.rows[0].logs?.at(-1).first ?? 1) =>
     (world.held[0] = { log, offset: world.end, ...world.opened })

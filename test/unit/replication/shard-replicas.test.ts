@@ -31,7 +31,7 @@ function node(rows, held, changes = {}) {
     promote: change('promote', { ready: [1, 2] }),
     demote: change('demote', { learning: [1] }),
     dropPartial: change('give way', {}),
-    changeLogs: async () => {},
+    changeRow: async () => {},
   }
   const workers = {
     losses: new KnownLosses(),

@@ -109,7 +109,7 @@ it.each([
   spool.applied(0, 101)
   world.accepted = []
   if (isLost) spool.unapply(0)
-  spool.again(0)
+  spool.resend(0)
   await clock.advance(2 * recentMs)
   expect([world.accepted, await unapplied(), log.first(0)]).toEqual([resent, resent, 1])
   spool.applied(0, 101)
@@ -123,7 +123,7 @@ it.each([false, true])(
     for (const sequence of [1, 2]) await keep(sequence)
     await clock.advance(100)
     world.isDown = isDown
-    spool.again(0)
+    spool.resend(0)
     await clock.advance(100)
     world.isDown = false
     await clock.advance(1_000)
@@ -148,7 +148,7 @@ it('does not send the backup of a record that NATS has, unless an earlier record
 it('sends a backup if the log is replaced while it is written', async () => {
   const { clock, world, spool, keep } = await spooler()
   const kept = keep(1, 50)
-  spool.again(0)
+  spool.resend(0)
   await kept
   await clock.advance(100)
   expect(world.accepted).toEqual([1])

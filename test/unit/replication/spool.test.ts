@@ -120,7 +120,7 @@ it.each([
   await clock.advance(afterMs)
   expect(sent.splice(0)).toEqual([1])
   spool.unapply(0)
-  spool.again(0)
+  spool.resend(0)
   await clock.advance(2 * recentMs)
   expect(sent).toEqual(expected)
   // A record that was sent again stays until the new log's replicas have applied it

@@ -1,0 +1,179 @@
+// Decides whether this node's pending imports (block-imports.ts) fit within the retention's size limit, and how long
+// they wait if not. The first nodes of a restored hive have more shards than they will keep. If they imported all these
+// shards at once, retention by size would delete history that fits once the other nodes have joined.
+import type { PendingSize } from '../../../protocols/bus/heartbeat.ts'
+import type { ForeignBlock, Loss } from '../../../protocols/bus/repair-messages.ts'
+import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
+import type { ShardId } from '../../model/ids.ts'
+import { operations } from '../../storage/shared/operations.ts'
+import type { MeasuredSizesDependencies } from './measured-sizes.ts'
+
+type ImportRoomDependencies = MeasuredSizesDependencies &
+  Readonly<{
+    /** Whether all members run a release that imports blocks. */
+    isOn: () => boolean
+    /** The imports whose blocks a live node has. Each is a loss of one replica, with the block's key as its `id`. */
+    pending: () => readonly Loss[]
+    blockOf: (key: string) => ForeignBlock
+  }>
+
+/**
+ * What an import adds to a replica. `measured` by the block's node; `estimated` as the shard's even share of the block;
+ * or, while the node is still measuring, an upper `bound`: the size of the whole block.
+ */
+type AddedSize = Readonly<{ kind: 'measured' | 'estimated' | 'bound'; bytes: number }>
+
+/** How long imports that would displace older samples wait for the next node to join. */
+const growingMs = 15 * 60_000
+/**
+ * The share of the size limit that may be full after measured imports. The rest lets the head grow until more nodes
+ * have joined: a node that keeps a day of samples gains 1 % in `growingMs`.
+ */
+const limitShare = 0.99
+/** Shards differ in size, so an estimate needs more room. */
+const estimateShare = 0.9
+/**
+ * Imports above this multiple of the room come from a larger hive. It exceeds 1 because the backup of a full hive is a
+ * little larger than its limit: its heads have become blocks with an index.
+ */
+const excessShare = 1.05
+
+export class ImportRoom {
+  /** The keys of the blocks that an operator wants imported although they do not fit. */
+  readonly forcedKeys = new Set<string>()
+  readonly #deps: ImportRoomDependencies
+  /** The number of nodes in the table, and when it last rose. */
+  #grown = { nodes: 0, atMs: -Infinity }
+  #waitMs = 0
+  /** Whether a warning about the present wait has been logged. */
+  #hasWarned = false
+  /**
+   * The last decision that the imports fit: the limit at that time, and in `parts` a key for each replica and each
+   * pending import that it covers.
+   */
+  #fitting = { limitBytes: 0, parts: new Set<string>() }
+
+  constructor(deps: ImportRoomDependencies) {
+    this.#deps = deps
+  }
+
+  /** The rest of the wait, as of the last call of `mustWait`. */
+  get waitMs(): number {
+    return this.#waitMs
+  }
+
+  /** To be called regularly. Each new node restarts the wait of `growingMs`. */
+  noteJoins(): void {
+    const { membership, clock } = this.#deps
+    const { length: nodes } = membership.table.nodes
+    if (nodes > this.#grown.nodes) this.#grown = { nodes, atMs: clock.monotonicMs() }
+  }
+
+  /** Whether the imports must wait until their sizes are measured, or more nodes have joined. */
+  async mustWait(): Promise<boolean> {
+    const waitMs = await this.#remainingMs()
+    if (waitMs === 'measuring') return true
+
+    this.#logWait(waitMs)
+    this.#waitMs = this.#deps.isOn() ? Math.max(0, waitMs) : 0
+    return waitMs > 0
+  }
+
+  /** By shard: the bytes of the pending imports, except for those that are still being measured. */
+  pendingSizes(): PendingSize[] {
+    if (this.#deps.limitBytes() === 0) return []
+    const sizes = new Map<ShardId, number>()
+    for (const loss of this.#deps.pending()) {
+      const { kind, bytes } = this.#addedBy(loss)
+      if (kind !== 'bound') sizes.set(loss.shard, (sizes.get(loss.shard) ?? 0) + Math.ceil(bytes))
+    }
+    return [...sizes]
+  }
+
+  /** Warns once when a wait begins, and once if it runs out. */
+  #logWait(waitMs: number): void {
+    const { isOn, logger } = this.#deps
+    const isWaiting = isOn() && waitMs > 0
+    if (!isWaiting) this.#hasWarned = false
+
+    // While replicas move, the room is not known yet
+    if (isWaiting && !this.#hasWarned && !this.#areReplicasMoving) {
+      this.#hasWarned = true
+      logger.warn(
+        {},
+        'Foreign blocks may not fit: their import waits for more nodes or a higher retention size. See promhive cluster status',
+      )
+    }
+
+    const hasRunOut = waitMs < 0 && this.#waitMs > 0
+    if (hasRunOut) logger.warn({}, 'No node has joined: foreign blocks are imported, and retention deletes the oldest')
+  }
+
+  /**
+   * The remaining time to wait for room:
+   * - 0 if the imports fit, or there is no limit;
+   * - `measuring` if that depends on sizes that are not known yet;
+   * - Infinity if the imports alone exceed the room, so that they must come from a larger hive;
+   * - otherwise the rest of `growingMs` since the last node joined, negative once it has passed. This wait must end,
+   * because a hive whose history is limited by size is always nearly full.
+   */
+  async #remainingMs(): Promise<number | 'measuring'> {
+    const { membership, workers, clock } = this.#deps
+    const limitBytes = this.#deps.limitBytes()
+    const pending = this.#deps.pending().filter(({ id }) => !this.forcedKeys.has(id))
+    if (pending.length === 0 || limitBytes === 0) {
+      this.#fitting.parts.clear()
+      return 0
+    }
+
+    const held = [...membership.table.rows.keys()].filter((shard) => workers.holds(shard))
+    const parts = new Set([...held.map(String), ...pending.map(({ shard, id }) => `${shard} ${id}`)])
+    // The decision stands until all imports have ended, because in between the samples that two blocks share would
+    // count as both stored and pending.
+    if (limitBytes >= this.#fitting.limitBytes && parts.isSubsetOf(this.#fitting.parts)) return 0
+
+    const added = pending.map((loss) => this.#addedBy(loss))
+    const addedBytes = added.reduce((sum, { bytes }) => sum + bytes, 0)
+    const sizes = (await workers.requestAll(operations.replicaSizes, null)).flat()
+    const ownBytes = sizes.reduce((sum, [, size]) => sum + size, 0)
+
+    const roomBytes = this.#roomBytes(limitBytes, sizes.length)
+    const usableShare = added.every(({ kind }) => kind === 'measured') ? limitShare : estimateShare
+    if (ownBytes + addedBytes <= usableShare * roomBytes) {
+      this.#fitting = { limitBytes, parts }
+      return 0
+    }
+
+    if (added.some(({ kind }) => kind === 'bound')) return 'measuring'
+    return addedBytes > excessShare * roomBytes ? Infinity : this.#grown.atMs + growingMs - clock.monotonicMs()
+  }
+
+  /**
+   * The part of the size limit that this node's present replicas may fill. Before the import, replicas look empty to
+   * the planner, which may give this node more of them: its even share, or at worst all shards while replicas move. If
+   * the node has 2 of 4 expected replicas, these 2 get half the limit.
+   */
+  #roomBytes(limitBytes: number, replicas: number): number {
+    const { rows, nodes, copies } = this.#deps.membership.table
+    const members = nodes.filter(({ state }) => state === 'member').length
+    const expectedShare = this.#areReplicasMoving ? 1 : Math.min(1, copies / members)
+    const expectedReplicas = expectedShare * rows.length
+    return limitBytes / Math.max(1, expectedReplicas / replicas)
+  }
+
+  /** Whether a replica is being built (`learning`), or is about to be removed (`verified`). */
+  get #areReplicasMoving(): boolean {
+    return this.#deps.membership.table.rows.some(
+      ({ learning, verified }) => learning.length > 0 || verified !== undefined,
+    )
+  }
+
+  #addedBy({ id, shard }: Loss): AddedSize {
+    const { length: shards } = this.#deps.membership.table.rows
+    const { bytes, sizes } = this.#deps.blockOf(id)
+    // Undefined: the block's node does not measure sizes. Null, or another number of shards: it is still measuring.
+    if (sizes === undefined) return { kind: 'estimated', bytes: bytes / modulusOf(shard, shards) }
+    if (sizes?.shards !== shards) return { kind: 'bound', bytes }
+    return { kind: 'measured', bytes: sizes.bytes.find(([its]) => its === shard)?.[1] ?? 0 }
+  }
+}
