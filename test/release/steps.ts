@@ -109,6 +109,7 @@ export const stepsOf = (commit: string): readonly Step[] => [
   },
   simulation('simulation-1', seedOf(commit)),
   simulation('simulation-2', seedOf(commit) + 100),
+  { name: 'simulation-joined', command: `RUNS=50 SEED=${seedOf(commit)} ${vitest('sim/hive-generations')}`, peers: [] },
   besidePrometheus3('twin-queries', `TWIN_SERIES_MAX=6000 ${twin('twin', seedOf(commit))}`, [nats, lastRelease]),
   besidePrometheus3('twin-ingestion', twin('ingestion', seedOf(commit)), [pushgateway, nats]),
   {
