@@ -11,7 +11,7 @@ import { Shard } from '../../../src/storage/worker/shard.ts'
 import { segmentVersion } from '../../../cluster/embedded/log-format.ts'
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
 import { encodeRecord } from '../../../cluster/nats/record.ts'
-import { encodeTable } from '../../../protocols/bus/cluster-table.ts'
+import { denseTableFormat, encodeTable } from '../../../protocols/bus/cluster-table.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { ByteWriter, utf8Text } from '../../../src/base/bytes.ts'
 import { silentLogger as logger } from '../../../src/base/logger.ts'
@@ -22,6 +22,7 @@ import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { openLayout, writeLayout } from '../../../src/data-directory/layout.ts'
 import {
+  denseLayout,
   layoutVersion,
   neededVersion,
   placesVersion,
@@ -146,6 +147,8 @@ export async function storedFormats() {
       'record on NATS': digest(encodeRecord(record, 1, 1)),
       'remote write positions on NATS': digest(encodeSent({ owner: 1, endpoints })),
       'meta.json': digest(encodeMeta(meta)),
+      'meta.json of a dense block': digest(encodeMeta({ ...meta, format: 'dense' })),
+      'versions with dense blocks': digest(`${denseLayout.version} ${denseTableFormat}`),
       ...Object.fromEntries(Object.entries(await storedRecords()).map(([name, bytes]) => [name, digest(bytes)])),
       ...Object.fromEntries(
         filesBelow('/data/promhive').map((path) => [path.slice('/data/'.length), digest(contentOf(path))]),
