@@ -89,8 +89,8 @@ export function workerRequests(
  */
 function saveForOthers(state: WorkerState, isTrial: boolean): HandedOver | string {
   const { shards, hinted, cuts, deletions, queried } = state
-  // Hinted records are in no snapshot, and queries would lack them until the log is back
-  if (!hinted.isEmpty) return 'samples are waiting for the log'
+  // Hinted records are in no snapshot, and queries would lack those in memory until the log is back
+  if (!hinted.areSaved) return 'samples are waiting for the log'
   if (shards.keys().some((id) => cuts.isCutting(id))) return 'a block is being cut'
   if (!deletions.areWritten) return 'a deletion is not stored yet'
   if (!isTrial && !shards.values().every(state.snapshot)) return 'a snapshot cannot be written'
@@ -400,6 +400,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       blocks.reload()
       state.scrub.recheck()
       for (const shard of shards.keys()) deletions.retry(shard)
+      for (const shard of shards.values()) state.hinted.maintain(shard, state.manifests.of(shard.id).expiredMs)
       compaction.start()
 
       const response: MaintainResponse = {

@@ -129,6 +129,36 @@ async function longOutage() {
   return { disk, clock, main, hinted, records, expected, send }
 }
 
+it('the hints of a dead writer move to the disk, and end with the retention despite later outages', async () => {
+  const { disk, clock, main, hinted, expected } = await longOutage()
+  const maintainFor = async (minutes) => {
+    for (let minute = 0; minute < minutes; minute++) {
+      hinted.maintain(main, -Infinity)
+      await clock.advance(60_000)
+    }
+  }
+  await maintainFor(5)
+  expect(hinted.areSaved).toBe(false)
+
+  const later = { publisher: 2 ** 32, sequence: 1, bytes: recordOf([clock.nowMs()], 1) }
+  expected.set('m', [`${clock.nowMs()}=1`])
+  hinted.apply(main, later)
+  await maintainFor(32)
+  expect(hinted.areSaved).toBe(true)
+
+  hinted.close()
+  const next = hintsOf(disk, clock, main)
+  // Retention has passed only the hints of the dead writer
+  next.maintain(main, 300_000)
+  expect(read(main, next.parts(null))).toEqual(expected)
+
+  applyFromLog(main, later)
+  next.maintain(main, -Infinity)
+  expect(read(main, next.parts(null))).toEqual(expected)
+  next.maintain(main, 300_000)
+  expect([next.parts(null), disk.list(directory)]).toEqual([[], []])
+})
+
 describe('in a long outage', () => {
   it('only the latest samples and series stay in memory, and queries see all', async () => {
     const { main, hinted, expected } = await longOutage()
@@ -163,7 +193,7 @@ describe('in a long outage', () => {
     const query = hinted.openParts(null, [])
     for (const record of records) applyFromLog(main, record)
     hinted.applied(main)
-    expect(hinted.isEmpty).toBe(true)
+    expect(hinted.parts(null)).toEqual([])
     expect(read(before, query.parts)).toEqual(expected)
     query.close()
     expect(disk.list(directory)).toEqual([])

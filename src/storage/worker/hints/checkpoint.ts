@@ -17,6 +17,8 @@ export type Checkpoint = Readonly<{
   blocks: readonly Readonly<{ folder: string; ulid: string }>[]
   /** For each writer, a record with its open series and its last sequence in these blocks (temporary-head.ts). */
   announcements: readonly HintedRecord[]
+  /** For each writer, the wall time at which its last hint arrived. Releases up to 0.7 write none. */
+  arrivals?: readonly (readonly [publisher: number, atMs: number])[]
 }>
 
 /** Another format must have another name, so that each release discards what it cannot read. */

@@ -3,7 +3,8 @@
 // delivered them all.
 //
 // Writers keep these records, and send them again when a replica lacks them (hint-sender.ts). So hints that are damaged
-// or outdated are simply discarded.
+// or outdated are simply discarded. The log never delivers the hints of a writer that has died for good. They may be
+// the only copy of its last samples, so they move to the disk, and stay until retention has passed them.
 //
 // `main` is always the regular shard, which follows the log. Its hints are in temporary heads and blocks beside it
 // (shard-hints.ts). The newest of these heads, `open`, takes the records. A parameter `shards` has a 1 for each shard
@@ -39,8 +40,9 @@ export class HintedRecords {
     this.#deps = deps
   }
 
-  get isEmpty(): boolean {
-    return this.#shards.size === 0
+  /** Whether no hint is only in memory. */
+  get areSaved(): boolean {
+    return this.#shards.values().every(({ isSaved }) => isSaved)
   }
 
   /** Takes over the hints that an earlier process has left. Must be called before the shard applies a record. */
@@ -70,13 +72,19 @@ export class HintedRecords {
     if (!this.has(main, record)) this.#getOrCreate(main).apply(record)
   }
 
-  /** Discards a shard's hints once the log has delivered them all. */
-  applied(main: Shard): void {
+  /** Discards a shard's hints once the log has delivered all that have arrived after `expiredMs`. */
+  applied(main: Shard, expiredMs = -Infinity): void {
     const hints = this.#shards.get(main.id)
     if (hints === undefined) return
     for (const [publisher, { lastSequence }] of hints.open.shard.publishers)
-      if (!main.hasPassed(publisher, lastSequence)) return
+      if (!main.hasPassed(publisher, lastSequence) && hints.lastArrivalMs(publisher) >= expiredMs) return
     this.forget(main.id)
+  }
+
+  /** @param expiredMs the end of the shard's newest block that retention has removed. */
+  maintain(main: Shard, expiredMs: number): void {
+    this.applied(main, expiredMs)
+    this.#shards.get(main.id)?.saveIfIdle()
   }
 
   /** The hints may also have samples that the log has already delivered, and a deletion must hide those. */

@@ -7,6 +7,7 @@
 // have it. The checkpoint is a file that lets a restarted process keep the blocks. It lists them, and has the
 // announcements (the labels of series) that later records refer to.
 import { messageOf } from '../../../base/errors.ts'
+import { largest } from '../../../base/extremes.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Steps } from '../../../base/steps.ts'
 import type { Clock, Timer } from '../../../ports/clock.ts'
@@ -50,6 +51,8 @@ type BlockLayer = Layer & Readonly<{ block: BlockReader }>
 
 /** Smaller than the segments of the main head, because most outages are short. */
 const segmentBytesDefault = 128 << 10
+/** After this time without a new hint, the remaining ones are probably those of a dead writer. */
+const idleMs = 30 * 60_000
 
 export const hintsDirectory = (dataDirectory: string, shard: number): string =>
   `${shardDirectory(dataDirectory, shard)}/hints`
@@ -65,6 +68,10 @@ export class ShardHints {
   readonly #blocks: BlockLayer[] = []
   /** Starts writing the newest frozen head. */
   #timer: Timer | null = null
+  /** By publisher: the wall time at which its last hint arrived. */
+  #arrivals = new Map<number, number>()
+  /** The monotonic time at which the open head got its last record; null while it has none. */
+  #appliedMs: number | null = null
 
   constructor(main: Shard, deps: ShardHintsDependencies) {
     this.#main = main
@@ -94,6 +101,15 @@ export class ShardHints {
     return this.#heads.length + this.#blocks.length === 1
   }
 
+  /** Whether all hints are in blocks, which another worker or process can load. */
+  get isSaved(): boolean {
+    return this.#heads.length === 1 && this.#appliedMs === null
+  }
+
+  lastArrivalMs(publisher: number): number {
+    return this.#arrivals.get(publisher) ?? largest(this.blocks.map(({ meta }) => meta.maxTime))
+  }
+
   /** Opens the blocks of an earlier process, and removes its other files. Throws as the disk does. */
   load(): void {
     const { disk, setup, openBlock } = this.#deps
@@ -103,6 +119,7 @@ export class ShardHints {
       for (const { folder, ulid } of checkpoint.blocks)
         this.#blocks.push({ folder, users: 1, block: openBlock(`${this.directory}/${folder}/${ulid}`) })
       this.open.continueFrom(checkpoint.announcements, null)
+      this.#arrivals = new Map(checkpoint.arrivals)
     }
 
     const kept = new Set([checkpointName, ...this.#blocks.map(({ folder }) => folder)])
@@ -110,10 +127,22 @@ export class ShardHints {
   }
 
   apply(record: HintedRecord): void {
+    const { clock } = this.#deps
+    this.open.apply(record)
+    this.#arrivals.set(record.publisher, clock.nowMs())
+    this.#appliedMs = clock.monotonicMs()
+    if (this.open.isFull) this.#freeze()
+  }
+
+  /** Moves the hints to a block once no more arrive. */
+  saveIfIdle(): void {
+    if (this.#appliedMs !== null && this.#deps.clock.monotonicMs() - this.#appliedMs >= idleMs) this.#freeze()
+  }
+
+  #freeze(): void {
     const { jobs, clock } = this.#deps
     const { open } = this
-    open.apply(record)
-    if (!open.isFull) return
+    this.#appliedMs = null
 
     // A backlog fills heads faster than a background job writes them, so earlier frozen heads are written now
     this.#startWriting()
@@ -122,7 +151,7 @@ export class ShardHints {
     this.#addHead()
     this.open.continueFrom(open.announcements(), open)
     // Queries must not see an append that has reached only some shards, and only a head can hide such samples. So the
-    // full head is written after the longest time for which samples are hidden
+    // frozen head is written after the longest time for which samples are hidden
     this.#timer = clock.after(hiveHiddenMsMax, () => this.#startWriting())
   }
 
@@ -210,6 +239,7 @@ export class ShardHints {
       modulus: this.#main.modulus,
       blocks,
       announcements,
+      arrivals: [...this.#arrivals],
     })
   }
 
