@@ -4,6 +4,7 @@
 // Heartbeats carry a checksum of each node's targets. A node's inventory is fetched only if its checksum has differed
 // from this node's for two rounds, and then at most once per round, however quickly the targets change.
 import { sendRequest } from '../../cluster/messaging.ts'
+import type { Affinity } from '../../cluster/placement/local-targets.ts'
 import type { Inventory, MissingTargets } from '../../cluster/placement/node-facts.ts'
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import type { Bus } from '../../cluster/ports.ts'
@@ -20,18 +21,22 @@ export const compareEveryMs = 10_000
  */
 const confirmationsMin = 3
 /**
- * If a local target's own node scrapes its URL with other labels, a change is probably being rolled out. That may take
- * half an hour before the target counts as missing there, and so as down.
+ * If a local target's own node scrapes its URL with other labels, a change is probably being rolled out, so the target
+ * counts as missing there only later. The old labels then get `up` 0, and new ones are taken for this machine's own.
  */
-const relabelledConfirmationsMin = 1_800_000 / compareEveryMs
+const relabelledConfirmationsMin: Readonly<Record<Affinity, number>> = {
+  bound: 1_800_000 / compareEveryMs,
+  preferred: 300_000 / compareEveryMs,
+  none: confirmationsMin,
+}
 
 /** `checksum` is undefined for a release up to 0.7. */
 export type ComparedNode = Readonly<{
   number: NodeId
   checksum: number | undefined
   isConfiguredAlike: boolean
-  /** Whether a local target is bound to the machine of this node. */
-  isHomeOf: (target: WorkItem) => boolean
+  /** How firmly a local target belongs to the machine of this node. */
+  affinityOf: (target: WorkItem) => Affinity
 }>
 
 export class TargetComparison {
@@ -100,8 +105,9 @@ class Difference {
     this.#confirmations = new Map(lacking.map(({ keyHash }) => [keyHash, (this.#confirmations.get(keyHash) ?? 0) + 1]))
 
     const isConfirmed = (target: WorkItem): boolean => {
-      const isRelabelled = target.local !== undefined && names.has(target.nameHash!) && node.isHomeOf(target)
-      return this.#confirmations.get(target.keyHash)! >= (isRelabelled ? relabelledConfirmationsMin : confirmationsMin)
+      const isRelabelled = target.local !== undefined && names.has(target.nameHash!)
+      const needed = isRelabelled ? relabelledConfirmationsMin[node.affinityOf(target)] : confirmationsMin
+      return this.#confirmations.get(target.keyHash)! >= needed
     }
     const confirmed = lacking.filter(isConfirmed)
     const missing = new Set(confirmed.map(({ keyHash }) => keyHash))

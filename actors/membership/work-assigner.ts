@@ -14,7 +14,7 @@ import { candidatesOf, type NodeFacts } from '../../cluster/placement/node-facts
 import type { SlotWeights } from '../../cluster/placement/plan-work.ts'
 import { costsBySlot, SlotCosts } from '../../cluster/placement/slot-costs.ts'
 import { withFullKey, type WorkItem } from '../../cluster/placement/work-item.ts'
-import { isBoundTo, isNamedAfter, withLocalInstances } from '../../cluster/placement/local-targets.ts'
+import { affinityOf, isNamedAfter, recordsAfter } from '../../cluster/placement/local-targets.ts'
 import { isPinned, ownerOf, soleTargets, type Assignment } from '../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import type { Heartbeat, SentHeartbeat, WorkCosts } from '../../protocols/bus/heartbeat.ts'
@@ -203,7 +203,7 @@ export class WorkAssigner {
         number: node.number,
         checksum: this.#liveness.latestOf(node.number)?.targets,
         isConfiguredAlike: this.nodes.configurationOf(node.number) === this.nodes.appliedChecksum,
-        isHomeOf: (target: WorkItem) => isBoundTo(assignment, target, node),
+        affinityOf: (target: WorkItem) => affinityOf(assignment, target, node),
       }))
     void this.#comparison.compare(targets, others)
   }
@@ -211,15 +211,20 @@ export class WorkAssigner {
   /** Binds the local targets that this node scrapes to its machine. If that fails, the next round tries again. */
   #recordLocalTargets(targets: readonly WorkItem[]): void {
     const { number, table } = this.#node
+    if (!this.nodes.candidates.includes(number)) return
+
     const assignment = this.#assignment()
-    const scraped = targets.filter((target) => {
-      if (!isPinned(assignment, target) || table.nodes.some((node) => isNamedAfter(target, node))) return false
+    const unnamed = targets.filter(
+      (target) => isPinned(assignment, target) && !table.nodes.some((node) => isNamedAfter(target, node)),
+    )
+    const scraped = unnamed.filter((target) => {
       const { node, reason } = ownerOf(assignment, target)
       return node === number && reason === 'own-machine'
     })
 
     const step = (newest: ClusterTable): Partial<ClusterTable> | null => {
-      const localInstances = withLocalInstances(newest.localInstances ?? [], number, scraped)
+      const hive = { nodes: assignment.nodes, localInstances: newest.localInstances }
+      const localInstances = recordsAfter(hive, number, unnamed, scraped)
       return localInstances && { localInstances }
     }
     if (step(table) !== null) this.#deps.localTable.change(step, heartbeatEveryMs).catch(() => {})

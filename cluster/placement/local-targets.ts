@@ -2,11 +2,12 @@
 // two machines must not meet in one series. The first of these rules that applies gives the target's home node:
 //
 //   1. the node that its label `instance` names, as in instance="second:9100"
-//   2. the node that the table records for this `instance`, because it scraped it first
-//   3. the oldest member that has the target
+//   2. the node that the table records for the target's labels, because it scraped these series first
+//   3. the node that the table records for its `instance`, if that is a member and has the target
+//   4. the oldest member that has the target
 //
-// Without the record, a target would change machines whenever a node is drained, or gets a new configuration before
-// another. It is kept by `instance` and not by target, so that a renamed job or a new label stays on its machine too.
+// Without rule 2, series would change machines whenever a node is drained, or gets a new configuration before another.
+// Rule 3 keeps a renamed job or a new label on its machine, but leaves another machine's own job to that machine.
 import type { LocalInstance } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import { lacks, preferring, type NodeFacts } from './node-facts.ts'
@@ -23,25 +24,39 @@ export function nodesOnMachineOf(hive: Hive, target: WorkItem): readonly NodeFac
   const namesakes = hive.nodes.filter((node) => isNamedAfter(target, node))
   if (namesakes.length > 0) return namesakes
 
-  const home = recordedHomeOf(hive, target) ?? oldestWith(hive.nodes, target)
-  return hive.nodes.filter(({ name, host }) => name === home.name || host === home.host)
+  const home = recordedNode(hive, target.labelsHash) ?? homeOfNew(hive, target)
+  return hive.nodes.filter((node) => isOnMachineOf(home, node))
 }
 
-/** Whether a node is the target's home by rule 1 or 2, and so remains that even while it lacks the target. */
-export function isBoundTo(hive: Hive, target: WorkItem, node: NodeFacts): boolean {
-  return isNamedAfter(target, node) || recordedHomeOf(hive, target)?.name === node.name
+function isOnMachineOf(home: NodeFacts, node: NodeFacts): boolean {
+  // A replacement that joins from another address before the drain gets its number appended to the name
+  const isReplacement = home.absence === 'left' && node.name === `${home.name}-${node.number}`
+  return node.name === home.name || node.host === home.host || isReplacement
 }
 
-function recordedHomeOf({ nodes, localInstances = [] }: Hive, target: WorkItem): NodeFacts | undefined {
-  const hash = instanceHashOf(target)
+function homeOfNew(hive: Hive, target: WorkItem): NodeFacts {
+  const members = preferring(hive.nodes, ({ absence }) => absence !== 'left')
+  // A node whose discovery fails may have the target without knowing it
+  const holders = preferring(members, (node) => !lacks(node, target) || node.failingJobs.includes(target.job))
+  const usual = recordedNode(hive, instanceHashOf(target))
+  return preferring(holders, (node) => usual !== undefined && isOnMachineOf(usual, node))[0]!
+}
+
+/** `bound`: the node is the home by rule 1 or 2, even while it lacks the target. `preferred`: by rule 3. */
+export type Affinity = 'bound' | 'preferred' | 'none'
+
+export function affinityOf(hive: Hive, target: WorkItem, node: NodeFacts): Affinity {
+  if (isNamedAfter(target, node)) return 'bound'
+
+  const bound = recordedNode(hive, target.labelsHash)
+  const home = bound ?? recordedNode(hive, instanceHashOf(target))
+  if (home === undefined || !isOnMachineOf(home, node)) return 'none'
+  return home === bound ? 'bound' : 'preferred'
+}
+
+function recordedNode({ nodes, localInstances = [] }: Hive, hash: number | undefined): NodeFacts | undefined {
   const record = localInstances.find((one) => one.hash === hash)
   return nodes.find(({ number }) => number === record?.node)
-}
-
-function oldestWith(nodes: readonly NodeFacts[], target: WorkItem): NodeFacts {
-  const members = preferring(nodes, ({ absence }) => absence !== 'left')
-  // A node whose discovery fails may have the target without knowing it
-  return preferring(members, (node) => !lacks(node, target) || node.failingJobs.includes(target.job))[0]!
 }
 
 /** With external NATS, the default name of a node has a port, which `instance` need not repeat. */
@@ -55,15 +70,44 @@ export function instanceHostOf({ instance }: WorkItem): string | undefined {
 }
 
 /**
- * Records a node for those of its targets that have no record yet. Returns null if there is nothing to add, or no room.
+ * The records after a node has added its own; null if nothing changes.
+ * @param known the node's local targets that are not named after a node.
+ * @param scraped those of them that it scrapes.
+ */
+export function recordsAfter(
+  hive: Hive,
+  node: NodeId,
+  known: readonly WorkItem[],
+  scraped: readonly WorkItem[],
+): readonly LocalInstance[] | null {
+  // If a renamed job has reached another node long before this one, it was taken for that machine's own job. It
+  // returns, because nothing would watch this machine otherwise.
+  const watched = new Set(scraped.map(instanceHashOf))
+  const returning = known
+    .filter((target) => !watched.has(instanceHashOf(target)))
+    .filter((target) => recordedNode(hive, instanceHashOf(target))?.number === node)
+    .filter((target) => !nodesOnMachineOf(hive, target).some(({ number }) => number === node))
+    .map(({ labelsHash }) => labelsHash!)
+
+  // A machine's own job must not take the `instance` from a job that all nodes have, which an older node cannot record
+  const members = hive.nodes.filter(({ absence }) => absence !== 'left')
+  const shared = scraped.filter((target) => members.every((one) => one.isOlder !== true && !lacks(one, target)))
+
+  const records = (hive.localInstances ?? []).filter(({ hash }) => !returning.includes(hash))
+  const labelsHashes = scraped.map(({ labelsHash }) => labelsHash!)
+  return withRecords(records, node, [...returning, ...labelsHashes, ...shared.map(instanceHashOf)])
+}
+
+/**
+ * Records a node for those hashes that have no record yet. Returns null if there is nothing to add, or no room.
  * Records outlast their targets, which other nodes may still have. They are dropped only to make room.
  */
-export function withLocalInstances(
+export function withRecords(
   records: readonly LocalInstance[],
   node: NodeId,
-  targets: readonly WorkItem[],
+  hashes: readonly number[],
 ): readonly LocalInstance[] | null {
-  const scraped = new Set(targets.map(instanceHashOf))
+  const scraped = new Set(hashes)
   const recorded = new Set(records.map(({ hash }) => hash))
   const added = [...scraped].filter((hash) => !recorded.has(hash)).map((hash) => ({ hash, node }))
 

@@ -21,6 +21,8 @@ export type WorkItem = Readonly<{
   isExclusive: boolean
   /** Of a loopback or local target: its label `instance`, which may name a node. */
   instance?: string
+  /** Of a local target: the hash of its labels, which identify its series. */
+  labelsHash?: number
   /** Set for a local target, which is another program on each machine. */
   local?: 'loopback' | 'socket'
 }>
@@ -41,8 +43,8 @@ export function targetItem(
   if ((!isLoopback && unixSocket === '') || isProbeUrl(url)) return item
 
   const instance = labelValue(labels, 'instance')
-  if (!isLoopback) return { ...item, instance, local: 'socket' }
-  return isSameEverywhere ? { ...item, instance } : { ...item, instance, local: 'loopback' }
+  if (isLoopback && isSameEverywhere) return { ...item, instance }
+  return { ...item, instance, labelsHash: hashOf(labels.join('\xff')), local: isLoopback ? 'loopback' : 'socket' }
 }
 
 /** The item as releases up to 0.3 place it. */

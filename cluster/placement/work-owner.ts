@@ -20,7 +20,7 @@ export type Assignment = Readonly<{
   slots: readonly NodeId[]
   /** All nodes in the order of the table, including those that have left. */
   nodes: readonly NodeFacts[]
-  /** The table's node for each `instance` of local targets. */
+  /** The table's records of the machines of local targets. */
   localInstances?: readonly LocalInstance[] | undefined
   /** Whether a candidate runs a release that places targets by their full keys. All nodes must then do so. */
   usesFullKeys?: boolean

@@ -35,7 +35,7 @@ async function hiveOf(discovered, flags = []) {
   for (const target of [local, ...apps])
     world.network.serve(target, ({ from }) => {
       requests.push({ target, from })
-      return response('text/plain', 'works 1\n')
+      return response('text/plain', `works 1\nmachine{name="${from}"} 1\n`)
     })
 
   const wait = (seconds) => world.clock.advance(seconds * 1000)
@@ -144,6 +144,30 @@ it.each(['a', 'b'])('a loopback target stays up on its machine if %s gets a new 
   labels[node] = { team: 'new' }
   await wait(80)
   expect([await valueOf('min(up)'), clientsOf(local)]).toEqual([1, ['a']])
+})
+
+it.each([
+  { name: 'another path', own: { job: 'own', __metrics_path__: '/own' }, seconds: 70 },
+  { name: 'only other labels', own: { job: 'own' }, seconds: 340 },
+])('the second machine scrapes its own target with the same instance and $name', async ({ own, seconds }) => {
+  const { wait, labels, valueOf } = await hiveOf({ a: [local], b: [local] })
+  labels.b = own
+  await wait(seconds)
+  expect(await valueOf('min(min_over_time(up[10m]))')).toBe(1)
+  expect(await valueOf('count(machine{job="j", name="a"} or machine{job="own", name="b"})')).toBe(2)
+
+  // It turns out to be a slow rollout, after which the first machine must still be watched
+  labels.a = own
+  await wait(50)
+  expect(await valueOf('last_over_time(machine{job="own", name="a"}[15s])')).toBe(1)
+  expect(await valueOf('last_over_time(machine{name="b"}[15s])')).toBeUndefined()
+})
+
+it('the second machine does not scrape another path into the series of the first', async () => {
+  const { wait, labels, clientsOf } = await hiveOf({ a: [local], b: [local] })
+  labels.b = { __metrics_path__: '/new' }
+  await wait(80)
+  expect(clientsOf(local)).toEqual(['a'])
 })
 
 it('a node counts the targets that only it knows, until it is drained', async () => {

@@ -1,6 +1,6 @@
 // `ownerOf` over all combinations of facts. Node 1 has the slot, and is the machine of the local target.
 import { expect, it } from 'vitest'
-import { localInstancesMax, withLocalInstances } from '../../../cluster/placement/local-targets.ts'
+import { localInstancesMax, recordsAfter, withRecords } from '../../../cluster/placement/local-targets.ts'
 import { targetItem } from '../../../cluster/placement/work-item.ts'
 import { ownerOf } from '../../../cluster/placement/work-owner.ts'
 
@@ -9,7 +9,7 @@ const localAt = (instance) => itemAt('localhost', { labels: ['instance', instanc
 const remote = itemAt('app')
 const local = itemAt('localhost')
 const missingTargets = new Set([remote.keyHash, local.keyHash])
-const localInstances = withLocalInstances([], 1, [local])
+const localInstances = withRecords([], 1, [local.labelsHash])
 
 const conditions = [
   [{}, { absence: 'down' }, { absence: 'wrong-clock', isOverdue: true }, { isFull: true, isOverdue: true }],
@@ -109,6 +109,7 @@ it.each([
     reason: 'unscraped',
   },
   { name: 'a replacement of its name', second: { name: 'n0' }, item: local, reason: 'own-machine' },
+  { name: 'a replacement that joined earlier', second: { name: 'n0-2' }, item: local, reason: 'own-machine' },
   { name: 'a node on its machine', second: { host: 'h0' }, item: local, reason: 'own-machine' },
   {
     name: 'the node in `instance`',
@@ -129,13 +130,29 @@ it.each([
   expect(decide(nodes, item)).toMatchObject({ node: 2, reason })
 })
 
-it('a node never replaces the record of another, and drops its former ones only for room', () => {
-  const many = Array.from({ length: localInstancesMax }, (_, port) => localAt(`localhost:${port}`))
-  expect(withLocalInstances(localInstances, 2, [local])).toBeNull()
-  expect(withLocalInstances(localInstances, 1, [many[0]])).toHaveLength(2)
+it('a namesake does not stand in for a node that is only down', () => {
+  const nodes = [{ absence: 'down', isOverdue: true }, { name: 'n0-2' }].map(nodeWith)
+  expect(decide(nodes, local).reason).toBe('unscraped')
+})
 
-  const full = withLocalInstances(localInstances, 2, many)
+const [own, common] = ['own', 'common'].map((job) => itemAt('localhost', { labels: ['instance', 'i', 'job', job] }))
+it.each([
+  { name: 'is older', first: { isOlder: true }, owner: 1 },
+  { name: 'lacks that job', first: { missingTargets: new Set([own.keyHash]) }, owner: 1 },
+  { name: 'has that job too', first: {}, owner: 2 },
+])('if node 2 scrapes an instance while node 1 $name, another job of it goes to node $owner', ({ first, owner }) => {
+  const records = recordsAfter({ nodes: [first, {}].map(nodeWith) }, 2, [own, common], [own])
+  const nodes = [{}, {}].map(nodeWith)
+  expect(ownerOf({ slots: [1], nodes, localInstances: records, pinsLocalTargets: true }, common).node).toBe(owner)
+})
+
+it('a node never replaces the record of another, and drops its former ones only for room', () => {
+  const many = Array.from({ length: localInstancesMax }, (_, port) => port)
+  expect(withRecords(localInstances, 2, [local.labelsHash])).toBeNull()
+  expect(withRecords(localInstances, 1, [many[0]])).toHaveLength(2)
+
+  const full = withRecords(localInstances, 2, many)
   expect(full).toHaveLength(localInstancesMax)
-  expect(withLocalInstances(full, 2, many)).toBeNull()
-  expect(withLocalInstances(full, 2, many.slice(-1)).map(({ node }) => node)).toEqual([1, 2])
+  expect(withRecords(full, 2, many)).toBeNull()
+  expect(withRecords(full, 2, many.slice(-1)).map(({ node }) => node)).toEqual([1, 2])
 })
