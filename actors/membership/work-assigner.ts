@@ -6,7 +6,14 @@
 //   inventories.ts         each node's items, while configurations differ  │
 //   target-comparison.ts   the targets that other nodes lack              ─┘
 //
-// An item is a target or a rule group. Items are hashed into slots, which the table assigns to nodes.
+// An item is a target or a rule group. Items are hashed into slots, which the table assigns to nodes. A local target,
+// such as localhost:9100, is pinned to its machine instead.
+//
+// During an upgrade, all nodes must choose the same owners, so newer nodes adapt to older ones (older-nodes.ts):
+//
+//   release 0.1   shares work only with nodes that send its checksum   `sharesByChecksum`, `checksumForOlder`
+//   up to 0.3     selects a target's slot by its full key              `usesFullKeys`
+//   up to 0.7     neither compares nor pins targets                    `isOlder`
 import type { ClusterNode, ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import { machineOf } from '../../src/model/net/url.ts'
@@ -104,8 +111,9 @@ export class WorkAssigner {
     if (hasRestarted && this.#deps.clock.nowMs() - lastSignMs < lostMs)
       this.assign({ node: number, stoppedMs: lastSignMs - unwrittenMs })
 
-    // After a reload, a node of release 0.1 does all work until the others send its new checksum. `yieldsToOlder`
-    // records that in `work`. This node then sends the checksum, and takes its share back with the usual handover.
+    // After a reload, a node of release 0.1 does all work until the others send its new checksum. In that case,
+    // `yieldsToOlder` gives up all of this node's work, and returns true. This node then sends the checksum, and takes
+    // its share back with the usual handover.
     if (!yieldsToOlder(heartbeat, previousChecksum, this.work, this.#node.table.work)) return
     this.#deps.sendHeartbeat()
     this.assign()
@@ -167,8 +175,8 @@ export class WorkAssigner {
   }
 
   /**
-   * The slots of rule groups that have just moved. Each move pauses a group, so a group that kept moving would never be
-   * evaluated.
+   * The slots that the planner must not move now, because their rule groups have just moved. Each move pauses a group,
+   * so a group that kept moving would never be evaluated. This is unrelated to pinned targets.
    */
   get pinnedSlots(): ReadonlySet<number> {
     const moved = this.work.movedSlots
@@ -246,6 +254,8 @@ export class WorkAssigner {
     const nodes = this.#node.table.nodes.map((node) => this.#factsOf(node))
     const { work: slots, localInstances, nats } = this.#node.table
     const isOnOneMachine = nodes.every(({ host }) => host === nodes[0]!.host)
+
+    // `nats` is set if the hive runs NATS itself. There, even older nodes keep loopback targets on one machine
     const prefersMachines = nats !== undefined && nodes.some(({ host }) => host !== 'localhost')
     // With external NATS, older nodes place local targets by their slots, and all nodes must then do so
     const mayPin = prefersMachines || !candidatesOf(nodes).some(({ isOlder }) => isOlder)

@@ -11,6 +11,7 @@ type Placement = Readonly<{ holders: readonly NodeFacts[]; key: number }>
 
 export function placementOf(candidates: readonly NodeFacts[], item: Item, usesFullKeys: boolean): Placement {
   const { nameHash, keyHash } = item
+  // Every node has an item without a name, and a node without an inventory is assumed to have every item
   const named = candidates.filter(
     ({ inventory }) => nameHash === null || inventory === null || inventory.names.has(nameHash),
   )

@@ -4,6 +4,12 @@
 // A local target, such as localhost:9100, is pinned to one machine instead (local-targets.ts). If no node there can
 // scrape it, another node records that it is down.
 //
+//   a local target, if `pinsLocalTargets`             ─▶ ownerOfPinned            only on its own machine
+//   any other loopback target, if `prefersMachines`   ─▶ ownerPreferringMachine   the node that it names, or the first
+//   all other items                                   ─▶ ownerBySlot
+//
+// A loopback target is not local if it gives the same samples on every machine. A target on a Unix socket is local.
+//
 // Candidates are the nodes that take work, and holders are the candidates whose configurations have the item. An older
 // node runs a release up to 0.7. It decides by fewer facts, so the others must not expect it to act on the rest.
 import type { LocalInstance } from '../../protocols/bus/cluster-table.ts'
@@ -58,13 +64,13 @@ function ownerOfPinned(assignment: Assignment, item: WorkItem): Ownership {
   const candidates = candidatesOf(assignment.nodes)
   const onMachine = nodesOnMachineOf(assignment, item)
   const scraper = onMachine.find((node) => candidates.includes(node) && !lacks(node, item))
-  // An older node may leave the target to another one, which must then scrape it
+  // An older node does not pin targets. All nodes must then follow its rules, or each could leave the target to another
   if (scraper?.isOlder === true) return ownerOfMovable(assignment, item)
   if (scraper !== undefined) return { node: scraper.number, reason: 'own-machine' }
 
   const home = preferring(onMachine, ({ absence }) => absence !== 'left')[0]!
   const unscraped = { reason: 'unscraped', insteadOf: home.number, obstacle: obstacleOf(home, item)! } as const
-  // Nothing is written during a restart, so that alerts stay as they are
+  // Until the node is overdue, it may only be restarting. Nobody records `up` 0 then, so that alerts stay as they are
   if (home.isOverdue !== true && !lacks(home, item)) return { ...unscraped, node: 0 }
 
   const { holders } = placementOf(candidates, item, false)
@@ -73,6 +79,7 @@ function ownerOfPinned(assignment: Assignment, item: WorkItem): Ownership {
 }
 
 function ownerOfMovable(assignment: Assignment, item: WorkItem): Ownership {
+  // Only targets on loopback or on a Unix socket have an `instance` here
   const isLoopback = item.instance !== undefined && item.local !== 'socket'
   return isLoopback && assignment.prefersMachines === true
     ? ownerPreferringMachine(assignment, item)
@@ -81,7 +88,8 @@ function ownerOfMovable(assignment: Assignment, item: WorkItem): Ownership {
 
 function ownerBySlot({ slots, nodes, usesFullKeys = false }: Assignment, given: WorkItem): Ownership {
   const item = usesFullKeys ? withFullKey(given) : given
-  // A shortcut for the usual case, because every node decides this for every target of the hive
+  // A shortcut for the usual case, because every node decides this for every target of the hive: the node of the slot
+  // is able, and there are no inventories, which nodes exchange only while their configurations differ.
   const usual = nodes.find(({ number }) => number === slots[item.keyHash % slots.length])
   if (
     usual !== undefined &&
@@ -147,6 +155,7 @@ function ownerPreferringMachine(assignment: Assignment, item: WorkItem): Ownersh
   if (nodes.some(isNamesake)) return { node: candidates.find(isNamesake)?.number ?? 0, reason: 'own-machine' }
 
   const first = nodes[0]!
+  // A node without an inventory is assumed to have the same configuration
   const hasItem = first.inventory?.keys.has(item.keyHash) !== false && !lacks(first, item)
   const isAble = candidates.includes(first) && hasItem && !first.failingJobs.includes(item.job)
   return isAble ? { node: first.number, reason: 'own-machine' } : ownerBySlot(assignment, item)
