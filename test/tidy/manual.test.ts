@@ -43,6 +43,8 @@ it('notices and the trial link to sections that exist', () => {
 })
 
 it.each([
+  ['bucket-labels', 'changing-external-labels'],
+  ['bucket-labels', 'restores-and-copies'],
   ['nats-subjects', 'nats-subjects'],
   ['nats-subjects', 'permissions'],
   ['internals/notification-sizes', 'sizes-of-notifications'],

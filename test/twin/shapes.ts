@@ -305,8 +305,8 @@ class WithBucket extends Shape {
   override async upload(newestMs: number): Promise<void> {
     const [node] = this.nodes
     if (this.#bucket === null) mkdirSync((this.#bucket = join(node.home.path, 'bucket')))
-    // The claim of a killed original expires within four minutes (bucket-labels.md), and each restart would begin that
-    // wait again
+    // The claim of a killed original expires within four minutes (bucket-maintenance.md), and each restart would begin
+    // that wait again
     if (this.#isReplacement)
       await until('it replaces its original', () => node.log.includes('replaces an earlier one'), 250_000, 500)
     const wantedMs = Math.floor((newestMs - 3.5 * hour) / (2 * hour)) * 2 * hour

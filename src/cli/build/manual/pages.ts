@@ -19,6 +19,7 @@ export type Collected = Readonly<{
 
 /** Former pages, each with the page that now has its headings. Their addresses show that page. */
 export const mergedPages: ReadonlyMap<string, string> = new Map([
+  ['bucket-labels', 'bucket-maintenance'],
   ['nats-subjects', 'nats'],
   ['internals/notification-sizes', 'receivers'],
 ])
