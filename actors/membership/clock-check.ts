@@ -16,6 +16,7 @@ import type { ClockReading } from '../../protocols/bus/heartbeat.ts'
  * them late.
  */
 const heartbeatsKept = 30
+/** With fewer heartbeats, their delay could be mistaken for a skew. */
 const skewHeartbeatsMin = 5
 /** Clocks that are closer than this agree. */
 export const toleranceMs = 10_000
@@ -43,7 +44,9 @@ export class ClockCheck {
    * make their clocks look slow.
    */
   #delayMs = 0
+  /** This node's own lead at its last heartbeat. */
   #lastLeadMs: number
+  /** Since when this node's clock has neither jumped nor been in doubt. The longer time wins a tie. */
   #trustedSinceMs: number
   #doubtedUntilMs = -Infinity
 

@@ -1,5 +1,8 @@
 // While the nodes of a hive have different configurations, each polls the others for their inventories: the targets and
 // rule groups that they have. While all have the same configuration, only target-comparison.ts asks for them.
+//
+// An inventory travels as a listing: for each target or rule group, the hash of its name and then the hash of its key
+// (cluster/placement/work-item.ts). A request has the checksum of the last listing, which is not sent again.
 import type { NodeId } from '../../src/model/ids.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -11,6 +14,7 @@ import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import { inventoryOfOlder } from './older-nodes.ts'
 import { viewDeadlineMs } from './timers.ts'
 
+/** `checksum` is that of the listing; null for a node of release 0.1, which sends no listings. */
 type Known = Readonly<{ checksum: number | null; inventory: Inventory }>
 
 export class Inventories {
@@ -19,11 +23,11 @@ export class Inventories {
   readonly #items: () => readonly WorkItem[]
   readonly #onChange: () => void
   readonly #known = new Map<NodeId, Known>()
-  readonly #polling = new Set<NodeId>()
-  #nodes: readonly NodeId[] = []
+  readonly #awaitedNodes = new Set<NodeId>()
+  #polledNodes: readonly NodeId[] = []
   /**
    * The snapshot of this node's inventory that other nodes get. This node uses the same snapshot, so that all nodes
-   * agree.
+   * agree. Null unless this node is among the polled ones.
    */
   #listing: InventoryListing | null = null
   readonly stop: () => void
@@ -47,30 +51,32 @@ export class Inventories {
 
   /**
    * Refreshes the inventories of these nodes, and forgets all others.
-   * @param isOlder whether a node's version has no inventories.
+   * @param sendsNoListing true for nodes of release 0.1, whose inventories are built from their status pages.
    */
-  poll(nodes: readonly NodeId[], isOlder: (node: NodeId) => boolean): void {
-    this.#nodes = nodes
+  poll(nodes: readonly NodeId[], sendsNoListing: (node: NodeId) => boolean): void {
+    this.#polledNodes = nodes
     for (const node of this.#known.keys()) if (!nodes.includes(node)) this.#known.delete(node)
+
     this.#listing = nodes.includes(this.#own) ? listingOf(this.#items()) : null
     if (this.#listing !== null && this.#listing.checksum !== this.#known.get(this.#own)?.checksum)
       this.#known.set(this.#own, knownOf(this.#listing))
+
     for (const node of nodes)
-      if (node !== this.#own && !this.#polling.has(node)) void this.#refresh(node, isOlder(node))
+      if (node !== this.#own && !this.#awaitedNodes.has(node)) void this.#refresh(node, sendsNoListing(node))
   }
 
-  async #refresh(node: NodeId, isOlder: boolean): Promise<void> {
-    this.#polling.add(node)
+  async #refresh(node: NodeId, sendsNoListing: boolean): Promise<void> {
+    this.#awaitedNodes.add(node)
     try {
-      const known = await (isOlder ? inventoryOfOlder(this.#bus, node, this.of(node)) : this.#request(node))
-      if (known === null || !this.#nodes.includes(node)) return
+      const known = await (sendsNoListing ? inventoryOfOlder(this.#bus, node, this.of(node)) : this.#request(node))
+      if (known === null || !this.#polledNodes.includes(node)) return
       this.#known.set(node, known)
       this.#onChange()
     } catch (thrown) {
       // The last inventory stays in use until the next poll
       if (!(thrown instanceof PromhiveError)) throw thrown
     } finally {
-      this.#polling.delete(node)
+      this.#awaitedNodes.delete(node)
     }
   }
 
@@ -98,9 +104,11 @@ function knownOf(listing: InventoryListing): Known {
 export function inventoryOf({ hashes }: InventoryListing): Inventory {
   const names = new Map<number, number[]>()
   for (let i = 0; i < hashes.length; i += 2) {
-    const keys = names.get(hashes[i]!)
-    if (keys === undefined) names.set(hashes[i]!, [hashes[i + 1]!])
-    else keys.push(hashes[i + 1]!)
+    const nameHash = hashes[i]!
+    const keyHash = hashes[i + 1]!
+    const keys = names.get(nameHash)
+    if (keys === undefined) names.set(nameHash, [keyHash])
+    else keys.push(keyHash)
   }
   return { names, keys: new Set(hashes.filter((_, i) => i % 2 === 1)) }
 }

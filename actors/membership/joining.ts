@@ -93,13 +93,11 @@ export async function join(
   const wasDrained = showsDrain(localTable.table)
 
   // A returning member can start without NATS, from the table on its disk, so it does not wait.
+  const canStartWithoutNats = identity !== null && localTable.table !== null
+  const natsWaitMs = canStartWithoutNats ? 0 : (options.natsWaitMs ?? joinDeadlineMs)
   let tableInNats: ClusterTable | null
   try {
-    tableInNats = await untilAvailable(
-      deps,
-      () => localTable.refresh(),
-      identity !== null && localTable.table !== null ? 0 : (options.natsWaitMs ?? joinDeadlineMs),
-    )
+    tableInNats = await untilAvailable(deps, () => localTable.refresh(), natsWaitMs)
   } catch (thrown) {
     const isNatsDown = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
     if (identity === null || localTable.table === null || !isNatsDown) throw thrown
@@ -110,19 +108,7 @@ export async function join(
     return { number: identity.number, localTable, wasDrained }
   }
 
-  // NATS may hold the table of another hive of the same name. Normally the younger hive then joins the older one. That
-  // is impossible in two cases:
-  // - `own === other`: this node has lost its saved table, so `refresh` has adopted the other hive's.
-  // - The hives have the same scope, which means that they use the same streams.
-  const other = localTable.foreign ?? tableInNats
-  const own = localTable.table
-  const isOtherHive = identity !== null && other !== null && other.hive !== identity.hive
-  if (isOtherHive && (own === other || scopeOf(own!) === scopeOf(other)))
-    throw new PromhiveError(
-      'CONFIG_INVALID',
-      `cannot join hive ${options.hive}: ${directory} belongs to another one of this name: use the servers it was on, or another data directory. ` +
-        'If a new node has founded that hive, see "A new node on empty servers" in docs/runbook.md',
-    )
+  if (identity !== null) checkOtherHive(options, identity, localTable, tableInNats)
 
   // The hive may have moved to other NATS servers. A member starts as during an outage, and lost-table.ts then searches
   // for the hive.
@@ -130,7 +116,7 @@ export async function join(
     return { number: identity.number, localTable, wasDrained }
 
   // A missing table must not lead to a second hive, if one is known to exist or a member responds
-  if (tableInNats === null && (options.mayFound === false || (await isAnybodyHere(deps)))) {
+  if (tableInNats === null && (options.mayFound === false || (await isAnyMemberConnected(deps)))) {
     deps.logger.warn({}, 'NATS has lost the table of the hive: this node waits until an existing member restores it')
     tableInNats = await untilAvailable(
       deps,
@@ -140,18 +126,18 @@ export async function join(
     )
   }
   if (tableInNats === null) {
-    // Found the hive. If another node is faster, the refresh fetches that node's table.
+    // This node founds the hive. If another node is faster, the refresh fetches that node's table.
     const first = firstTable(options, deps)
-    await untilAvailable(deps, () => localTable.found(first), joinDeadlineMs)
+    await untilAvailable(deps, () => localTable.create(first), joinDeadlineMs)
     await untilAvailable(deps, () => localTable.refresh(), joinDeadlineMs)
   }
 
   let number = await writeOwnEntry(localTable, options, identity)
-  if (number === null) {
+  if (number === 'must-set-data-aside') {
     deps.logger.info({ hive: options.hive }, 'This node has existing samples, which it adds to the hive')
     await options.setDataAside!()
     makeDurableDirectory(deps.disk, directory)
-    number = (await writeOwnEntry(localTable, { ...options, setDataAside: null }, identity))!
+    number = (await writeOwnEntry(localTable, { ...options, setDataAside: null }, identity)) as NodeId
   }
 
   // The node is a member now, so it saves the table and its identity for the next start
@@ -161,6 +147,31 @@ export async function join(
   if (name !== options.name)
     deps.logger.warn({ node: name, wanted: options.name }, 'Another node of the hive has this name')
   return { number, localTable, wasDrained: wasDrained || showsDrain(tableInNats) }
+}
+
+/**
+ * NATS may hold the table of another hive of the same name. Normally, the younger of the two hives joins the older one
+ * later. Throws CONFIG_INVALID in the two cases in which that is impossible.
+ */
+function checkOtherHive(
+  options: MembershipOptions,
+  identity: Identity,
+  localTable: LocalTable,
+  tableInNats: ClusterTable | null,
+): void {
+  const { directory } = options
+  const other = localTable.foreign ?? tableInNats
+  if (other === null || other.hive === identity.hive) return
+
+  // Without a saved table of its own, this node has just adopted the other hive's
+  const hasLostOwnTable = localTable.table === other
+  const usesSameStreams = scopeOf(localTable.table!) === scopeOf(other)
+  if (hasLostOwnTable || usesSameStreams)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `cannot join hive ${options.hive}: ${directory} belongs to another one of this name: use the servers it was on, or another data directory. ` +
+        'If a new node has founded that hive, see "A new node on empty servers" in docs/runbook.md',
+    )
 }
 
 /** A table without nodes, whose shards and work are unassigned until `writeOwnEntry` adds the founder. */
@@ -190,19 +201,19 @@ export function headBytesOf({ headBytes = Infinity }: MembershipOptions): number
   return headBytes === Infinity ? 0 : headBytes
 }
 
-export function reachedBy({ address, reachedBy: now }: MembershipOptions): ReachedBy {
-  return now?.() ?? { address, certificate: '' }
+export function reachedBy({ address, reachedBy: current }: MembershipOptions): ReachedBy {
+  return current?.() ?? { address, certificate: '' }
 }
 
 /**
  * Adds this node to the table, or updates its entry. The founding node gets a replica of every shard and all the work.
- * @returns the node's number; null if the hive already has other nodes, and this one must first move its data aside.
+ * @returns the node's number. A new node with samples of its own is not added to a hive that already has nodes.
  */
 async function writeOwnEntry(
   localTable: LocalTable,
   options: MembershipOptions,
   identity: Identity | null,
-): Promise<number | null> {
+): Promise<NodeId | 'must-set-data-aside'> {
   const { name, zone } = options
   const { address, certificate } = reachedBy(options)
   let number = identity?.number ?? 0
@@ -248,7 +259,7 @@ async function writeOwnEntry(
       }),
     }
   }, joinDeadlineMs)
-  return mustSetDataAside ? null : number
+  return mustSetDataAside ? 'must-set-data-aside' : number
 }
 
 /** Throws if the hive cannot take one more member. Nodes that have left stay in the table, but do not count. */
@@ -263,7 +274,7 @@ export function checkRoom(table: ClusterTable, name: string, code: 'CONFIG_INVAL
 /**
  * Whether any member of the hive is connected to these NATS servers. If none is, NATS fails the request immediately.
  */
-async function isAnybodyHere({ bus }: MembershipDependencies): Promise<boolean> {
+async function isAnyMemberConnected({ bus }: MembershipDependencies): Promise<boolean> {
   try {
     await sendRequest(bus, subjects.anyMember, null, replyMs)
     return true
@@ -285,7 +296,8 @@ async function untilAvailable<T>(
   deadlineMs: number,
 ): Promise<T> {
   const endMs = clock.monotonicMs() + deadlineMs
-  for (let logged = ''; ;) {
+  let logged = ''
+  for (;;) {
     try {
       return await work()
     } catch (thrown) {

@@ -18,18 +18,18 @@ export class Liveness {
   /** For each shard, when another node last claimed to be its leader. */
   readonly #claimedMs: number[] = []
   /** Since when this node has been partitioned; null while it is connected. */
-  #partitionedMs: number | null = null
+  #partitionedSinceMs: number | null = null
   /**
    * When this node started or last reconnected. Heartbeats that it missed before then do not count against their
    * senders.
    */
-  #listeningMs: number
+  #listeningSinceMs: number
   readonly clocks: ClockCheck
 
   constructor(clock: Clock, own: NodeId) {
     this.#clock = clock
     this.#own = own
-    this.startMs = this.#listeningMs = clock.monotonicMs()
+    this.startMs = this.#listeningSinceMs = clock.monotonicMs()
     this.clocks = new ClockCheck(clock, own)
   }
 
@@ -37,26 +37,30 @@ export class Liveness {
     const nowMs = this.#clock.monotonicMs()
     this.clocks.hear(heartbeat)
     if (heartbeat.number === this.#own && this.isPartitioned) {
-      this.#listeningMs = nowMs
-      this.#partitionedMs = null
+      this.#listeningSinceMs = nowMs
+      this.#partitionedSinceMs = null
     }
+
     const before = this.#heard.get(heartbeat.number)
     const sinceMs = before !== undefined && nowMs - before.atMs <= partitionedMs ? before.sinceMs : nowMs
     this.#heard.set(heartbeat.number, { heartbeat, atMs: nowMs, sinceMs })
-    if (heartbeat.number !== this.#own) for (const shard of heartbeat.firsts) this.#claimedMs[shard] = nowMs
+
+    const ledShards = heartbeat.firsts
+    if (heartbeat.number !== this.#own) for (const shard of ledShards) this.#claimedMs[shard] = nowMs
   }
 
+  /** The first call that notices a partition stores its start, at which `sinceHeartbeatMs` is frozen. */
   get isPartitioned(): boolean {
-    if (this.#partitionedMs !== null) return true
+    if (this.#partitionedSinceMs !== null) return true
     const heardMs = this.#heard.get(this.#own)?.atMs ?? this.startMs
-    if (this.#clock.monotonicMs() - Math.max(heardMs, this.#listeningMs) <= partitionedMs) return false
-    this.#partitionedMs = heardMs
+    if (this.#clock.monotonicMs() - Math.max(heardMs, this.#listeningSinceMs) <= partitionedMs) return false
+    this.#partitionedSinceMs = heardMs
     return true
   }
 
   /** For how long this node has been receiving its own heartbeats; 0 while it is partitioned. */
   get connectedForMs(): number {
-    return this.isPartitioned ? 0 : this.#clock.monotonicMs() - this.#listeningMs
+    return this.isPartitioned ? 0 : this.#clock.monotonicMs() - this.#listeningSinceMs
   }
 
   /** For how long a node's heartbeats have come without a gap of some seconds; 0 during a gap. */
@@ -81,11 +85,12 @@ export class Liveness {
    */
   ledShardsOf(node: NodeId): readonly number[] | undefined {
     const heard = this.#heard.get(node)
-    return heard === undefined || heard.atMs < this.#listeningMs ? undefined : heard.heartbeat.firsts
+    return heard === undefined || heard.atMs < this.#listeningSinceMs ? undefined : heard.heartbeat.firsts
   }
 
   /**
    * Wall time, by this node's clock, at which a node was last known to work; its heartbeat may have arrived much later.
+   * A node that is shutting down still sends heartbeats, whose `idleMs` says how long ago it ended its work.
    */
   lastSignMs(node: NodeId): number {
     const heartbeat = this.#heard.get(node)?.heartbeat
@@ -103,7 +108,7 @@ export class Liveness {
    */
   sinceHeartbeatMs(node: NodeId): number {
     if (node === this.#own) return 0
-    const untilMs = this.isPartitioned ? this.#partitionedMs! : this.#clock.monotonicMs()
-    return Math.max(0, untilMs - Math.max(this.#heard.get(node)?.atMs ?? -Infinity, this.#listeningMs))
+    const untilMs = this.isPartitioned ? this.#partitionedSinceMs! : this.#clock.monotonicMs()
+    return Math.max(0, untilMs - Math.max(this.#heard.get(node)?.atMs ?? -Infinity, this.#listeningSinceMs))
   }
 }

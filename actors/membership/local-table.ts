@@ -53,19 +53,13 @@ export class LocalTable {
   #table: ClusterTable | null
   /** The version of the value last seen in NATS, which the next compare-and-set expects; 0 if there was no value. */
   #version = 0
-  /**
-   * The table last seen in NATS: null if there was none, undefined if the value is unreadable or NATS has not responded
-   * yet.
-   */
-  #tableInNats: ClusterTable | null | undefined
+  /** The table last seen in NATS. It is `unknown` if the value is unreadable, or NATS has not responded yet. */
+  #tableInNats: ClusterTable | 'absent' | 'unknown' = 'unknown'
   /** The value that was decoded last. */
   #decoded: Readonly<{ bytes: Uint8Array; table: ClusterTable }> | null = null
   #unwatch: (() => void) | null = null
-  /**
-   * Whether the table is saved to disk. Only members save it, so that a data directory refused by one hive can still
-   * join another.
-   */
-  #savesToDisk: boolean
+  /** Only members save the table to disk, so that a data directory refused by one hive can still join another. */
+  #isMember: boolean
   /** When the last slow save ended. */
   #slowSaveMs = -Infinity
   /** When NATS last responded to a read. */
@@ -78,14 +72,14 @@ export class LocalTable {
   /** @param isMember whether this node has been in the hive before. */
   constructor(deps: LocalTableDependencies, isMember: boolean) {
     this.#deps = deps
-    this.#savesToDisk = isMember
+    this.#isMember = isMember
     this.#answeredMs = deps.clock.monotonicMs()
     this.#table = isMember ? readSavedTable(deps) : null
   }
 
   /** Saves the table to disk now and after every change. Called once this node is a member. */
   startSaving(): void {
-    this.#savesToDisk = true
+    this.#isMember = true
     this.#save()
   }
 
@@ -107,15 +101,16 @@ export class LocalTable {
   get isMissing(): boolean {
     const own = this.#table
     const inNats = this.#tableInNats
-    if (own === null || inNats === undefined) return false
-    if (inNats === null || inNats.hive !== own.hive) return true
+    if (own === null || inNats === 'unknown') return false
+    if (inNats === 'absent' || inNats.hive !== own.hive) return true
     return isRestoredSince(inNats, own)
   }
 
   /** The table of another hive of the same name, if NATS has such a table in place of this hive's. */
   get foreign(): ClusterTable | null {
-    const inNats = this.#tableInNats ?? null
-    return inNats !== null && inNats.hive !== this.#table?.hive ? inNats : null
+    const inNats = this.#tableInNats
+    if (inNats === 'absent' || inNats === 'unknown') return null
+    return inNats.hive !== this.#table?.hive ? inNats : null
   }
 
   /** For how long NATS has been responding since its last outage; 0 during an outage. */
@@ -150,9 +145,11 @@ export class LocalTable {
 
     this.#version = value?.version ?? 0
     // If decoding throws, the table must count as unknown rather than missing.
-    this.#tableInNats = undefined
-    this.#tableInNats = value === null ? null : this.#decode(value.value)
-    if (this.#tableInNats !== null) this.#adopt(this.#tableInNats)
+    this.#tableInNats = 'unknown'
+    this.#tableInNats = value === null ? 'absent' : this.#decode(value.value)
+    if (this.#tableInNats === 'absent') return null
+
+    this.#adopt(this.#tableInNats)
     return this.isMissing ? null : this.#tableInNats
   }
 
@@ -160,7 +157,7 @@ export class LocalTable {
    * Writes the first table of a hive, or restores one that NATS has lost. Returns false if another node was faster.
    * Throws UNAVAILABLE if the outcome is unknown.
    */
-  async found(table: ClusterTable): Promise<boolean> {
+  async create(table: ClusterTable): Promise<boolean> {
     const replaced = this.isMissing ? this.foreign : null
     assert(replaced === null || isOlder(table, replaced), 'a hive would replace the table of an older hive')
     assertTable(table)
@@ -190,7 +187,7 @@ export class LocalTable {
     for (;;) {
       this.#checkFence()
       try {
-        if (this.#tableInNats === undefined) await this.refresh()
+        if (this.#tableInNats === 'unknown') await this.refresh()
         // Only lost-table.ts may restore the table, because it first checks that the hive has not moved to other NATS
         // servers.
         if (this.isMissing)
@@ -212,7 +209,7 @@ export class LocalTable {
         }
         await this.refresh()
       } catch (thrown) {
-        // Most callers ignore a failure, and try again later.
+        // A bug is reported here, because most callers ignore a failure and try again later.
         if (isFailedAssertion(thrown)) this.#deps.invariants.report(thrown)
 
         // Retrying is safe even if the write may have succeeded: `step` sees in the newest table whether its change was
@@ -232,7 +229,7 @@ export class LocalTable {
 
   #onWatchedValue({ version, value }: TableValue): void {
     this.#version = version
-    this.#tableInNats = undefined
+    this.#tableInNats = 'unknown'
     try {
       this.#tableInNats = this.#decode(value)
       this.#adopt(this.#tableInNats)
@@ -255,12 +252,7 @@ export class LocalTable {
   #adopt(given: ClusterTable): void {
     // A split cannot be undone, so shards that the given table lacks are kept
     const table = this.#table === null ? given : withShardsOf(given, this.#table)
-    // A member stays with its hive. A node that is still joining takes whichever hive NATS has now.
-    const isStale =
-      table.hive === this.#table?.hive
-        ? table.revision <= this.#table.revision
-        : this.#table !== null && this.#savesToDisk
-    if (isStale || !this.#isValid(table)) return
+    if (!this.#replacesCurrent(table) || !this.#validate(table)) return
 
     // Saving blocks the main thread, so on a slow disk this node would look dead, which changes the table again.
     // Changes of leaders and work need not be saved: after a restart, the node learns of them as if it had been down
@@ -268,12 +260,21 @@ export class LocalTable {
     const isSlow = this.#deps.isDiskSlow() || this.#deps.clock.monotonicMs() - this.#slowSaveMs < afterSlowSaveMs
     const maySkip = this.#table !== null && isSlow && changesOnlyRoles(this.#table, table)
     this.#table = table
-    if (this.#savesToDisk && !maySkip) this.#save()
+    if (this.#isMember && !maySkip) this.#save()
     for (const handler of this.#handlers) handler(table)
   }
 
-  /** A node keeps its previous table in place of an invalid one. Without a previous table, it cannot start. */
-  #isValid(table: ClusterTable): boolean {
+  #replacesCurrent(table: ClusterTable): boolean {
+    const current = this.#table
+    if (current === null) return true
+    if (table.hive === current.hive) return table.revision > current.revision
+
+    // A member stays with its hive. A node that is still joining takes whichever hive NATS has now.
+    return !this.#isMember
+  }
+
+  /** Reports an invalid table, and returns false. Throws if the node has no previous table to continue with. */
+  #validate(table: ClusterTable): boolean {
     try {
       assertTable(table)
       return true
@@ -299,7 +300,7 @@ export class LocalTable {
   }
 }
 
-/** Only a restore makes so large a gap. Half the jump is enough, because the old table may have changed since. */
+/** A restore adds `revisionsAhead`. Half of that is proof enough, because the old table may have changed since. */
 function isRestoredSince(old: ClusterTable, table: ClusterTable): boolean {
   return table.revision - old.revision > revisionsAhead / 2
 }

@@ -36,15 +36,15 @@ export class LostTable {
   #heartbeats = 0
   #isPolling = false
   #hasWarned = false
-  /** The last time at which the table was found, or the hive seemed to be on other servers. */
-  #elsewhereMs: number
+  /** When these NATS servers last had the table, or the hive last seemed to be on other servers. */
+  #tableSeenMs: number
 
   constructor(own: NodeId, localTable: LocalTable, { clock, logger }: Readonly<{ clock: Clock; logger: Logger }>) {
     this.#own = own
     this.#localTable = localTable
     this.#clock = clock
     this.#logger = logger
-    this.#elsewhereMs = clock.monotonicMs()
+    this.#tableSeenMs = clock.monotonicMs()
   }
 
   hear(node: NodeId): void {
@@ -57,9 +57,19 @@ export class LostTable {
     return [...this.#heard].flatMap(([node, atMs]) => (atMs > sinceMs ? [node] : [])).sort((a, b) => a - b)
   }
 
-  /** To be called with every heartbeat. Rejects only because of a bug. */
+  /**
+   * To be called with every heartbeat. Rejects only because of a bug.
+   * @param findOthers null until this node can send requests to the others. The table is not restored before then.
+   */
   async poll(findOthers: FindOthers | null): Promise<void> {
-    if (this.#isPolling || (!this.#localTable.isMissing && ++this.#heartbeats % heartbeatsPerTableRead !== 0)) return
+    if (this.#isPolling) return
+
+    // While NATS has the table, an occasional read is enough to notice its loss
+    if (!this.#localTable.isMissing) {
+      this.#heartbeats++
+      if (this.#heartbeats % heartbeatsPerTableRead !== 0) return
+    }
+
     this.#isPolling = true
     try {
       await this.#poll(findOthers)
@@ -74,12 +84,14 @@ export class LostTable {
   async #poll(findOthers: FindOthers | null): Promise<void> {
     const localTable = this.#localTable
     const own = localTable.table!
-    const found = await localTable.refresh()
-    if (found !== null) {
-      this.#elsewhereMs = this.#clock.monotonicMs()
+    const inNats = await localTable.refresh()
+    if (inNats !== null) {
+      this.#tableSeenMs = this.#clock.monotonicMs()
       this.#hasWarned = false
-      // NATS has lost the latest changes. An empty change writes this node's newer table back.
-      if (found.revision < own.revision || found.rows.length < own.rows.length) await localTable.change(() => ({}), 0)
+
+      const lacksLatestChanges = inNats.revision < own.revision || inNats.rows.length < own.rows.length
+      // An empty change writes this node's newer table back. It has no time for retries, which later polls make.
+      if (lacksLatestChanges) await localTable.change(() => ({}), 0)
       return
     }
 
@@ -97,12 +109,13 @@ export class LostTable {
     // If the members are spread over several NATS clusters without a table, only the largest group restores it.
     const isOutranked = groups.some((group) => !group.includes(this.#own) && outranks(group, here))
     if (connectedToNats > 0 || isOutranked) {
-      this.#elsewhereMs = nowMs
+      this.#tableSeenMs = nowMs
       return
     }
 
-    const waitsForUnresponsive = unresponsive.length > 0 && nowMs - this.#elsewhereMs < unresponsiveMsMax
-    if (here.includes(this.#own) && !waitsForUnresponsive) await this.#restore()
+    const waitsForUnresponsive = unresponsive.length > 0 && nowMs - this.#tableSeenMs < unresponsiveMsMax
+    const hearsOwnHeartbeats = here.includes(this.#own)
+    if (hearsOwnHeartbeats && !waitsForUnresponsive) await this.#restore()
   }
 
   async #restore(): Promise<void> {
@@ -114,7 +127,7 @@ export class LostTable {
     const table = localTable.table!
     if (localTable.foreign !== null && !isOlder(table, localTable.foreign)) return
 
-    if (await localTable.found({ ...table, revision: table.revision + revisionsAhead }))
+    if (await localTable.create({ ...table, revision: table.revision + revisionsAhead }))
       this.#logger.warn({ hive: table.hive }, 'NATS has lost the table of the hive: restoring it from this node')
   }
 }

@@ -1,4 +1,5 @@
 // Presents a node's membership to the protocol by which a hive runs its own NATS servers (cluster/generations/).
+// cluster/generations/ports.ts documents each method of `StoredMember` and `HiveMember`.
 import type { HiveMember, StoredMember } from '../../cluster/generations/ports.ts'
 import { usedBytes } from '../../cluster/placement/disk-space.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -50,6 +51,7 @@ export function hiveMember({ membership, storage, isHiveSettled }: MemberParts):
     isPlanner: () => isPlanner(membership),
     isPartitioned: () => membership.isPartitioned,
     hasWorkingNats: () => !membership.isApart,
+    // `here` lists members only while NATS lacks the table
     awaitsTable: () => membership.here !== undefined,
     isHiveSettled,
     plansReplicaMoves: (table) => plannedRows(membership, table) !== table.rows,
@@ -68,6 +70,7 @@ export function hiveMember({ membership, storage, isHiveSettled }: MemberParts):
       }),
     drain: (nodes) => membership.drain(nodes),
     forceDrain(nodes, nats) {
+      // NATS may have been lost with these nodes, so only this node's copy of the table changes
       const { table } = membership
       membership.learn({ ...table, ...withDraining(table, nodes), nats, revision: table.revision + takeoverRevisions })
     },

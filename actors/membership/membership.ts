@@ -18,7 +18,10 @@ import type { NodeId, ShardId } from '../../src/model/ids.ts'
 import type { StorageFacts } from './storage-facts.ts'
 import type { InvariantMonitor } from './invariant-monitor.ts'
 
-/** What a node does when one of its targets is due. Only local targets of other machines are not scraped. */
+/**
+ * What a node does when one of its targets is due. If an address such as localhost:9100 means another node's machine,
+ * no request is sent: the node writes `up` 0 (`record-down`), or nothing (`skip`).
+ */
 export type ScrapeDuty = 'scrape' | 'record-down' | 'skip'
 
 /** Says which targets and rule groups this node is responsible for. */
@@ -72,9 +75,9 @@ export function leaderOf(membership: Pick<Membership, 'number' | 'table' | 'isAl
  * down.
  */
 export function acknowledgerOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: ShardId): NodeId {
-  const isThere = (node: NodeId): boolean => node === membership.number || membership.isAlive(node)
+  const isAlive = (node: NodeId): boolean => node === membership.number || membership.isAlive(node)
   const leader = leaderOf(membership, shard)
-  return isThere(leader) ? leader : (membership.table.rows[shard]?.partial?.find(isThere) ?? leader)
+  return isAlive(leader) ? leader : (membership.table.rows[shard]?.partial?.find(isAlive) ?? leader)
 }
 
 /** Whether this node is the live member with the lowest number, which does the tasks that only one node should do. */
@@ -115,9 +118,9 @@ export function plannedRows(
   table = membership.table,
   isStarting?: (node: NodeId) => boolean,
 ): readonly TableRow[] {
-  const isThere = (node: NodeId): boolean => !isLost(membership, node)
+  const isNotLost = (node: NodeId): boolean => !isLost(membership, node)
   const isSlow = (node: NodeId): boolean => membership.slowPartOf(node) !== undefined
-  return planShards(table, isThere, diskSpaceOf(membership, table), isSlow, isStarting)
+  return planShards(table, isNotLost, diskSpaceOf(membership, table), isSlow, isStarting)
 }
 
 export function diskSpaceOf(membership: Pick<Membership, 'table' | 'diskOf'>, table = membership.table): DiskSpace {

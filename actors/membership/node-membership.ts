@@ -148,8 +148,8 @@ export class NodeMembership implements Membership {
       localTable,
       slotHolders: () => this.#assigner.nodes.slotHolders,
       weights: () => this.#assigner.weights,
-      pinned: () => this.#assigner.pinnedSlots,
-      isNeeded: (node) => this.#storage.holdsDrain(node),
+      recentlyMovedSlots: () => this.#assigner.pinnedSlots,
+      holdsDrain: (node) => this.#storage.holdsDrain(node),
     })
 
     this.#cleanups = [
@@ -167,6 +167,7 @@ export class NodeMembership implements Membership {
   /** Throws as `join` does. */
   static async open(options: MembershipOptions, deps: MembershipDependencies): Promise<NodeMembership> {
     const invariants = new InvariantMonitor(deps.clock, deps.logger)
+    // `join` already saves tables, before there is a membership that measures the disk
     let membership: NodeMembership | null = null
     const isDiskSlow = (): boolean => membership !== null && membership.#slow.isDiskSlow
     membership = new NodeMembership(await join(options, { ...deps, isDiskSlow, invariants }), options, deps, invariants)
@@ -215,7 +216,9 @@ export class NodeMembership implements Membership {
     const stored = readEpoch(disk, this.#directory)
     // An earlier process may still run in two cases. The table has a newer epoch than the disk, so that process used
     // another disk. Or the disk shows no clean end, so it may be a copy of the disk of a node that is still running.
-    if (inTable > stored || (stored > 0 && !hasEnded)) this.#predecessorUntilMs = this.#liveness.startMs + partitionedMs
+    const mayHavePredecessor = inTable > stored || (stored > 0 && !hasEnded)
+    // Even a predecessor that is cut off from NATS stops leading after `partitionedMs`
+    if (mayHavePredecessor) this.#predecessorUntilMs = this.#liveness.startMs + partitionedMs
 
     const epoch = Math.max(stored, inTable, newest, Math.floor(clock.nowMs() / 1000)) + 1
     writeEpoch(disk, this.#directory, epoch)
@@ -230,7 +233,7 @@ export class NodeMembership implements Membership {
 
   noteEpoch(epoch: number): void {
     // Before `incarnate`, this process has no epoch, and cannot be superseded
-    if (epoch > (this.#incarnation?.epoch ?? Infinity)) this.#supersede(epoch)
+    if (this.#incarnation !== null && epoch > this.#incarnation.epoch) this.#supersede(epoch)
   }
 
   #supersede(epoch: number): void {
@@ -245,7 +248,9 @@ export class NodeMembership implements Membership {
   }
 
   #fence(kind: Fence, why: string): void {
-    if (!this.#lifeCycle.send({ type: kind })) return
+    const hasChangedState = this.#lifeCycle.send({ type: kind })
+    if (!hasChangedState) return
+
     this.fence = { kind, why }
     this.#localTable.fence(why)
     this.#deps.logger.error({ node: this.number }, `This process takes no more writes: ${why}`)
@@ -286,6 +291,7 @@ export class NodeMembership implements Membership {
     return smallest(currentNodes(this.table).map(({ number }) => this.#liveness.steadyMs(number)))
   }
 
+  /** While NATS lacks the table: the members that are connected to the same NATS servers. */
   get here(): readonly number[] | undefined {
     return this.#localTable.isMissing ? this.#lostTable.here : undefined
   }
@@ -307,6 +313,7 @@ export class NodeMembership implements Membership {
     return this.isAlive(node) ? this.#liveness.latestOf(node)?.scrapes : undefined
   }
 
+  /** The number of targets that no other member knows; undefined while this node takes no work. */
   get soleTargetCount(): number | undefined {
     return this.#assigner.soleTargetCount
   }
@@ -525,9 +532,11 @@ export class NodeMembership implements Membership {
     const { number, epoch } = heartbeat
     if (number === this.number) this.noteEpoch(epoch ?? 0)
     // Ignore heartbeats of a superseded process: they do not show that the node's current process is alive.
-    if ((epoch ?? Infinity) < (nodeOf(this.table, number)?.incarnation?.epoch ?? 0)) return
+    const newestEpoch = nodeOf(this.table, number)?.incarnation?.epoch ?? 0
+    if (epoch !== undefined && epoch < newestEpoch) return
 
     this.fullNodes.hear(number, heartbeat.isFull === true)
+    // The assigner also passes the heartbeat to `#liveness`
     this.#assigner.hear(heartbeat)
     this.#slow.hear(heartbeat)
 

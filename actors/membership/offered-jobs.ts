@@ -1,5 +1,6 @@
-// The jobs that a working node offers to the others, because they can do them better. The node stays a candidate, and
-// so keeps the items that no other node has. Heartbeats carry these jobs in the field `unseen`.
+// Tracks the scrape jobs that a working node offers to the other nodes, because they can do them better. The node still
+// takes work, and so keeps the targets and rule groups that no other node has. Heartbeats carry the offered jobs in the
+// field `unseen`.
 import type { NodeId } from '../../src/model/ids.ts'
 import type { BackloggedNodes } from './backlogged-nodes.ts'
 import type { Liveness } from './liveness.ts'
@@ -37,6 +38,7 @@ export class OfferedJobs {
     return [...new Set([...failing, ...possibleElsewhere])]
   }
 
+  /** The jobs that a node offers. */
   of(number: NodeId): readonly string[] {
     const { node, liveness } = this.#deps
     const announced = liveness.latestOf(number)?.unseen ?? []

@@ -44,7 +44,7 @@ export class OwnEntry {
     const entry = nodeOf(table, number)
     if (entry === undefined || fence !== null) return null
 
-    // An older release drops `reads`, `headBytes` and `incarnation` whenever it changes the table.
+    // These three must be checked again and again, because an older release drops them when it changes the table.
     const reads = recordFormats.newest
     const headBytes = this.#headBytes
     const incarnation = this.#deps.incarnation() ?? entry.incarnation

@@ -24,9 +24,9 @@ export type PlannerDependencies = Pick<MembershipDependencies, 'clock'> &
     slotHolders: () => readonly NodeId[]
     weights: () => SlotWeights
     /** The slots that must not move for the sake of balance. */
-    pinned: () => ReadonlySet<number>
-    /** See `StorageFacts.holdsDrain`. */
-    isNeeded: (node: NodeId) => boolean
+    recentlyMovedSlots: () => ReadonlySet<number>
+    /** Whether a draining node must stay a member although it has no replicas and no work. */
+    holdsDrain: (node: NodeId) => boolean
   }>
 
 /**
@@ -37,7 +37,7 @@ const balanceEveryMs = 30_000
  * Planning pauses for this long after a NATS outage: a node that was isolated together with its NATS server kept
  * receiving its own heartbeats, and considers all other nodes lost until their heartbeats arrive again.
  */
-const listenMs = 2 * heartbeatEveryMs
+const pauseAfterOutageMs = 2 * heartbeatEveryMs
 
 export class Planner {
   readonly #deps: PlannerDependencies
@@ -57,14 +57,14 @@ export class Planner {
     const { table } = membership
     const inputs = this.#describeInputs()
     if (this.#settled?.inputs === inputs && clock.monotonicMs() < this.#settled.untilMs) return
-    if (this.#next(table) === null) {
+    if (this.#nextChange(table) === null) {
       this.#settled = { inputs, untilMs: clock.monotonicMs() + balanceEveryMs }
       return
     }
 
     this.#isPlanning = true
     try {
-      await localTable.change((newest) => (this.#mayPlan ? this.#next(newest) : null), heartbeatEveryMs)
+      await localTable.change((newest) => (this.#mayPlan ? this.#nextChange(newest) : null), heartbeatEveryMs)
     } catch (thrown) {
       const isUnavailable = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
       if (!isUnavailable) throw thrown
@@ -75,19 +75,19 @@ export class Planner {
 
   /** What a plan depends on, as a string that is easy to compare. */
   #describeInputs(): string {
-    const { membership, slotHolders, pinned, isNeeded } = this.#deps
+    const { membership, slotHolders, recentlyMovedSlots, holdsDrain } = this.#deps
     const { table } = membership
     const space = diskSpaceOf(membership)
 
     const liveness = table.nodes.map(
-      ({ number }) => `${membership.isAlive(number)} ${this.#isThere(number)} ${space.isFull(number)}`,
+      ({ number }) => `${membership.isAlive(number)} ${this.#isNotLost(number)} ${space.isFull(number)}`,
     )
     const slow = table.nodes.map(({ number }) => membership.slowPartOf(number))
     const starting = table.nodes.map(({ number }) => this.#isStarting(number))
-    const heldDrains = table.nodes.filter(({ number, state }) => state === 'draining' && isNeeded(number))
+    const heldDrains = table.nodes.filter(({ number, state }) => state === 'draining' && holdsDrain(number))
     return [
       table.revision,
-      pinned().size,
+      recentlyMovedSlots().size,
       heldDrains.length,
       ...liveness,
       ...slow,
@@ -98,29 +98,32 @@ export class Planner {
 
   get #mayPlan(): boolean {
     const { membership, localTable } = this.#deps
-    return !membership.isPartitioned && membership.isAdmitted && localTable.answeringMs >= listenMs
+    return !membership.isPartitioned && membership.isAdmitted && localTable.answeringMs >= pauseAfterOutageMs
   }
 
-  readonly #isThere = (node: NodeId): boolean => !isLost(this.#deps.membership, node)
+  readonly #isNotLost = (node: NodeId): boolean => !isLost(this.#deps.membership, node)
 
-  /** Whether a node has had a storage, and has yet to report it. Releases before 0.3 never do. */
+  /** Whether a node is opening its storage, so that its heartbeats do not say yet which replicas are on its disk. */
   readonly #isStarting = (node: NodeId): boolean => {
     const { membership } = this.#deps
-    const { incarnation, reads = 1 } = nodeOf(membership.table, node) ?? {}
-    return incarnation !== undefined && reads >= recordFormats.repairs && membership.diskOf(node) === undefined
+    const { incarnation, reads: recordFormat = 1 } = nodeOf(membership.table, node) ?? {}
+    const hasHadStorage = incarnation !== undefined
+    // Releases before 0.3 never report their disks. The table shows a release only by the record format that it reads.
+    const willReportDisk = recordFormat >= recordFormats.repairs
+    return hasHadStorage && willReportDisk && membership.diskOf(node) === undefined
   }
 
   /** The next change of the table that improves the distribution of shards and work; null if none is needed. */
-  #next(table: ClusterTable): Partial<ClusterTable> | null {
-    const { slotHolders, weights, pinned, isNeeded } = this.#deps
+  #nextChange(table: ClusterTable): Partial<ClusterTable> | null {
+    const { slotHolders, weights, recentlyMovedSlots, holdsDrain } = this.#deps
     const rows = this.#nextRows(table)
-    const work = planWork(table, (node) => slotHolders().includes(node), weights(), { pinned: pinned() })
+    const work = planWork(table, (node) => slotHolders().includes(node), weights(), { pinned: recentlyMovedSlots() })
 
+    const hasReplicasOrWork = (node: NodeId): boolean => isEstablished({ ...table, rows, work }, node)
     const isDrained = ({ number, state }: ClusterNode): boolean =>
-      state === 'draining' &&
-      !isEstablished({ ...table, rows, work }, number) &&
-      !isNeeded(number) &&
-      !runsNats(table.nats, number)
+      state === 'draining' && !hasReplicasOrWork(number) && !holdsDrain(number) && !runsNats(table.nats, number)
+
+    // The planning functions return the same arrays if nothing changes
     if (rows === table.rows && work === table.work && !table.nodes.some(isDrained)) return null
     return { rows, work, nodes: table.nodes.map((node) => (isDrained(node) ? { ...node, state: 'left' } : node)) }
   }
@@ -133,9 +136,9 @@ export class Planner {
     const hasFiles = (node: NodeId, shard: ShardId): boolean => space.hasFiles(node, shard)
 
     try {
-      const planned = markLost(plannedRows(membership, table, this.#isStarting), isAlive, this.#isThere)
-      const rows = planPartial(table, planned, isAlive, this.#isThere, hasFiles, this.#isStarting)
-      assertPlan(table, rows, this.#isThere)
+      const planned = markLost(plannedRows(membership, table, this.#isStarting), isAlive, this.#isNotLost)
+      const rows = planPartial(table, planned, isAlive, this.#isNotLost, hasFiles, this.#isStarting)
+      assertPlan(table, rows, this.#isNotLost)
       return rows
     } catch (thrown) {
       membership.invariants.report(thrown)

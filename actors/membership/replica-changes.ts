@@ -15,7 +15,7 @@ export function withDemoted({ ready, learning, ...row }: TableRow, node: NodeId)
   return { ...row, ready: ready.filter((other) => other !== node), learning: [...learning, node] }
 }
 
-/** Lists a node that the row does not list as a learner. */
+/** Adds a node as a learner, unless it already is a learner or in-sync. */
 export function withLearner(row: TableRow, node: NodeId): TableRow | null {
   if (row.ready.includes(node) || row.learning.includes(node)) return null
   return { ...row, learning: [...row.learning, node] }

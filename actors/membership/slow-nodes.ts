@@ -44,9 +44,9 @@ export class SlowNodes {
   #slowChecks = 0
   /** What this node has declared to be slow; undefined if nothing is. */
   #ownSlowPart: SlowPart | undefined
-  #recoveryMs: number = recoveryMs.first
+  #recoveryWaitMs: number = recoveryMs.first
   /** When this node last recovered. While it is slow, the earliest time at which it may recover. */
-  #recoveredMs = -Infinity
+  #slowUntilMs = -Infinity
   /** The nodes that are treated as slow, which may be fewer than have declared it. */
   #slowParts: ReadonlyMap<NodeId, SlowPart> = new Map()
 
@@ -58,7 +58,7 @@ export class SlowNodes {
     this.#roundTrips = new RoundTrips(node.number, clock)
   }
 
-  /** See `Membership.slowPartOf`. */
+  /** What is slow about a node; undefined unless the node is treated as slow. */
   partOf(node: NodeId): SlowPart | undefined {
     return this.#slowParts.get(node)
   }
@@ -73,7 +73,7 @@ export class SlowNodes {
     if (latency !== undefined) this.#roundTrips.hear(number, latency)
   }
 
-  /** Makes this part of the next heartbeat. */
+  /** Makes the field `latency` of the next heartbeat. */
   report(): LatencyReport {
     const peers = this.#members.filter((node) => node !== this.#node.number && this.#node.isAlive(node))
     return {
@@ -91,27 +91,37 @@ export class SlowNodes {
     const members = this.#members
     const alive = members.filter((node) => this.#node.isAlive(node))
     const majority = Math.floor(members.length / 2) + 1
-    const reports = alive.map((node) => this.#reports.get(node))
+    this.#updateOwnState(this.#findOwnSlowPart(alive, majority))
+    this.#slowParts = this.#chooseSlowNodes(alive, majority)
+  }
 
+  /** The part in which a majority is much quicker than this node at the moment. */
+  #findOwnSlowPart(alive: readonly NodeId[], majority: number): SlowPart | undefined {
     const own = this.report()
     const slow = measures.find(({ key, leastMs }) => {
       const ownMs = own[key] ?? 0
-      return (
-        ownMs > leastMs &&
-        reports.filter((report) => slowFactor * (report?.[key] ?? Infinity) < ownMs).length >= majority
-      )
+      const timesMs = alive.flatMap((node) => this.#reports.get(node)?.[key] ?? [])
+      const muchQuicker = timesMs.filter((timeMs) => slowFactor * timeMs < ownMs)
+      return ownMs > leastMs && muchQuicker.length >= majority
     })
-    this.#updateOwnState(slow?.part)
+    return slow?.part
+  }
 
-    const declared = alive.flatMap((node, i) =>
-      reports[i]?.slow === undefined ? [] : [[node, reports[i].slow] as const],
-    )
+  /** Of the nodes that have declared themselves slow, those that the hive can do without. */
+  #chooseSlowNodes(alive: readonly NodeId[], majority: number): ReadonlyMap<NodeId, SlowPart> {
+    // A node without a report may be a planner of an older release, which would move nothing.
+    if (alive.some((node) => this.#reports.get(node) === undefined)) return new Map()
+
+    const declared = alive.flatMap((node) => {
+      const part = this.#reports.get(node)!.slow
+      return part === undefined ? [] : [[node, part] as const]
+    })
     // A node that only waits for its recovery must not take the place of one that is slow now.
     declared.sort(([a], [b]) => Number(this.#isSlowNow(b)) - Number(this.#isSlowNow(a)))
+
     // A majority must remain to do the work, so dead nodes count against the limit.
     const slowNodesMax = Math.max(0, alive.length - majority)
-    // A node without a report may be a planner of an older release, which would move nothing.
-    this.#slowParts = new Map(reports.includes(undefined) ? [] : declared.slice(0, slowNodesMax))
+    return new Map(declared.slice(0, slowNodesMax))
   }
 
   #isSlowNow(node: NodeId): boolean {
@@ -128,16 +138,16 @@ export class SlowNodes {
     this.#slowChecks = part === undefined ? 0 : this.#slowChecks + 1
     if (this.#slowChecks >= slowChecksMin) {
       if (this.#ownSlowPart === undefined) {
-        const isRelapse = nowMs - this.#recoveredMs < recoveryMs.max
-        this.#recoveryMs = isRelapse ? nextWaitMs(this.#recoveryMs, recoveryMs.max) : recoveryMs.first
+        const isRelapse = nowMs - this.#slowUntilMs < recoveryMs.max
+        this.#recoveryWaitMs = isRelapse ? nextWaitMs(this.#recoveryWaitMs, recoveryMs.max) : recoveryMs.first
         this.#logger.warn(
-          { part, recovery_ms: this.#recoveryMs },
+          { part, recovery_ms: this.#recoveryWaitMs },
           'This node is much slower than the others, and leaves its targets and rules to them. Check its disk, network and CPU',
         )
       }
       this.#ownSlowPart = part
-      this.#recoveredMs = nowMs + this.#recoveryMs
-    } else if (this.#ownSlowPart !== undefined && part === undefined && nowMs >= this.#recoveredMs) {
+      this.#slowUntilMs = nowMs + this.#recoveryWaitMs
+    } else if (this.#ownSlowPart !== undefined && part === undefined && nowMs >= this.#slowUntilMs) {
       this.#ownSlowPart = undefined
       this.#logger.info({}, 'This node is no longer slow, and takes work again')
     }

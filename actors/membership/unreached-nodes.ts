@@ -58,18 +58,20 @@ export class UnreachedNodes {
     this.#isPolling = true
     const startMs = this.#clock.monotonicMs()
     const { connectedToNats, unresponsive } = await findOthers().finally(() => (this.#isPolling = false))
-    // heartbeats may have come meanwhile
+    // The partition may have ended during the requests
     if (!membership.isPartitioned) return
 
     const nodes = currentNodes(membership.table)
     const hasAllShards = membership.table.rows.every(({ ready }, shard) =>
       [...ready, ...nodesWithFiles(membership, shard)].some((node) => !unresponsive.includes(node)),
     )
-    const mayTakeOver = connectedToNats === 0 && (hasAllShards || 2 * unresponsive.length <= nodes.length)
+    const isAtLeastHalf = 2 * unresponsive.length <= nodes.length
+    const mayTakeOver = connectedToNats === 0 && (hasAllShards || isAtLeastHalf)
     this.isIsolated = connectedToNats === 0 && !mayTakeOver
 
     for (const { number, name } of nodes) {
       const failingSinceMs = this.#failingSinceMs.get(number)
+      // Members that are connected to NATS take over the work of dead nodes, so no failure counts here then
       if (connectedToNats > 0 || !unresponsive.includes(number)) this.hear(number)
       else if (failingSinceMs === undefined) this.#failingSinceMs.set(number, startMs)
       else if (mayTakeOver && this.#clock.monotonicMs() - failingSinceMs > unresponsiveMs) this.#markDown(number, name)

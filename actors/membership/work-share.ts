@@ -41,7 +41,8 @@ type PastAssignment = {
   readonly endMs: number
   readonly endWallMs: number
   /**
-   * By candidate: the wall time at which that node stopped working; Infinity if it worked until the assignment ended.
+   * For each node that took work under the assignment: the wall time at which it stopped working; Infinity if it worked
+   * until the assignment ended.
    */
   readonly stoppedMs: ReadonlyMap<NodeId, number>
   /**
@@ -75,7 +76,8 @@ export class OwnWork implements WorkShare {
     // A rule group waits for the end of the handover, unless its previous owner had already stopped working
     const mayRunElsewhere = ({ assignment, stoppedMs }: PastAssignment): boolean => {
       const owner = this.#ownerOf(assignment, item)
-      return owner !== this.#node && stoppedMs.get(owner) === Infinity
+      const wasStillWorking = stoppedMs.get(owner) === Infinity
+      return owner !== this.#node && wasStillWorking
     }
     return isOwner && !recent.some(mayRunElsewhere)
   }
@@ -106,10 +108,14 @@ export class OwnWork implements WorkShare {
   /** Why an item has its owner, in words; undefined if the table simply assigns it. */
   ownerReason(item: WorkItem): string | undefined {
     if (item.job === ownMetricsJob) return undefined
-    return ownerText(this.#current, ownerOf(this.#current, item), item.job !== '')
+    const isTarget = item.job !== ''
+    return ownerText(this.#current, ownerOf(this.#current, item), isTarget)
   }
 
-  /** What this node does when one of the targets that it runs is due. */
+  /**
+   * What this node does when one of the targets that it runs is due. A pinned target, such as localhost:9100, may be
+   * scraped only from one machine. While no node there can do so, its owner records it as down.
+   */
   dutyFor(item: WorkItem): ScrapeDuty {
     if (item.job === ownMetricsJob || !isPinned(this.#current, item)) return 'scrape'
 
@@ -119,7 +125,7 @@ export class OwnWork implements WorkShare {
     return reason === 'unscraped' ? 'record-down' : 'scrape'
   }
 
-  /** No other node can scrape this process from within, even if it runs on the same machine. */
+  /** Each node owns the job for its own metrics, which it reads from within its process. */
   #ownerOf(assignment: Assignment, item: WorkItem): NodeId {
     return item.job === ownMetricsJob ? this.#node : ownerOf(assignment, item).node
   }

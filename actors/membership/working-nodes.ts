@@ -56,6 +56,7 @@ export class WorkingNodes {
     return this.#node.table.nodes.map((node) => this.conditionOf(node))
   }
 
+  /** A node is overdue once it has taken no work for longer than a restart lasts. */
   conditionOf(node: ClusterNode): NodeCondition {
     const { number } = node
     const nowMs = this.#deps.clock.monotonicMs()
@@ -97,6 +98,7 @@ export class WorkingNodes {
     if (checksum === undefined) return this.#node.isPartitioned ? 'unheard' : undefined
     if (checksum !== '') return undefined
 
+    // The empty checksum only says that the node takes no work, but not why
     if (this.#deps.full.has(number)) return 'full'
     return this.#deps.liveness.clocks.isWrong(number) ? 'wrong-clock' : 'not-ready'
   }
@@ -120,17 +122,22 @@ export class WorkingNodes {
     return backlogged.has(node.number) ? 'backlogged' : undefined
   }
 
-  /** The wall time from which a node that has just stopped working may have left gaps; Infinity for other nodes. */
+  /**
+   * For a node that has just stopped working: the wall time from which its scrapes and evaluations may be missing, so
+   * that the next owner makes up for them. Infinity for other nodes.
+   */
   stoppedMs(node: NodeId): number {
     const idleMs = Math.max(this.#deps.liveness.idleMs(node), this.#deps.unreached.idleMs(node))
-    // The node is either still working, or has been gone for too long to make up for its gaps
-    if (idleMs <= 2 * heartbeatEveryMs || idleMs >= lostMs) return Infinity
+    const isStillWorking = idleMs <= 2 * heartbeatEveryMs
+    const isTooLateToMakeUp = idleMs >= lostMs
+    if (isStillWorking || isTooLateToMakeUp) return Infinity
 
     const nowMs = this.#deps.clock.nowMs()
-    // If this process was suspended, heartbeats arrived late, and the other node stopped earlier than their arrival
-    // suggests.
-    const lastSignMs = this.#deps.liveness.lastSignMs(node)
-    const recentSignMs = nowMs - lastSignMs < lostMs ? lastSignMs : Infinity
-    return Math.min(nowMs - idleMs, recentSignMs) - unwrittenMs
+    const byArrivalMs = nowMs - idleMs
+    // If this process was suspended, the last heartbeat arrived late, and its send time is the better estimate
+    const bySendTimeMs = this.#deps.liveness.lastSignMs(node)
+    const isSendTimeRecent = nowMs - bySendTimeMs < lostMs
+    const stoppedMs = isSendTimeRecent ? Math.min(byArrivalMs, bySendTimeMs) : byArrivalMs
+    return stoppedMs - unwrittenMs
   }
 }

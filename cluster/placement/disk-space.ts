@@ -21,8 +21,11 @@ export function listsShard(report: DiskReport | undefined, shard: ShardId): bool
 export function capacityBytes(report: DiskReport): number {
   const { limitBytes, freeBytes, reservedBytes = 0 } = report
   const used = usedBytes(report)
-  const besideReserve = used + Math.max(0, freeBytes - reservedBytes)
-  return Math.floor(Math.min(limitBytes || Infinity, usableShare * (used + freeBytes), besideReserve))
+  const byRetention = limitBytes || Infinity
+  const byDiskSize = usableShare * (used + freeBytes)
+  // The reserve is kept free for new samples
+  const byReserve = used + Math.max(0, freeBytes - reservedBytes)
+  return Math.floor(Math.min(byRetention, byDiskSize, byReserve))
 }
 
 /**
@@ -34,8 +37,9 @@ export class DiskSpace {
   readonly #reports = new Map<NodeId, Readonly<{ report: DiskReport; sizes: ReadonlyMap<ShardId, number> }>>()
   /** By shard: the size of its largest in-sync replica. */
   readonly #sizes = new Map<ShardId, number>()
-  /** For shards with pending imports: their sizes afterwards. */
+  /** For shards that have yet to import foreign blocks: their sizes after these pending imports. */
   readonly #finalSizes = new Map<ShardId, number>()
+  /** The size that is assumed for a shard of which no node has reported an in-sync replica. */
   readonly #averageBytes: number = 0
 
   constructor(table: ClusterTable, reportOf: (node: NodeId) => DiskReport | undefined = () => undefined) {
@@ -89,8 +93,10 @@ export class DiskSpace {
     const report = this.#reports.get(node)?.report
     if (report === undefined) return true
 
+    // `splitBytes` is what a split adds to a replica, because both halves of a block repeat parts of its index
     const splitBytesByShard = new Map(report.replicas.map(([shard, , splitBytes]) => [shard, splitBytes]))
     let bytes = usedBytes(report)
+    // Each split adds the shard with the next number. Its ancestor had its series at the time of the report.
     for (let added = report.shards; added <= child; added++) {
       const ancestor = shardOfHash(added, report.shards)
       bytes += splitBytesByShard.get(ancestor) ?? 0

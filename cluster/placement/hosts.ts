@@ -26,20 +26,20 @@ export class Hosts {
   readonly #zones: ReadonlyMap<NodeId, string>
   readonly #space: DiskSpace
 
-  /** @param isThere false for lost nodes, whose replicas are being replaced. */
-  constructor({ nodes, rows }: ClusterTable, isThere: (node: NodeId) => boolean, space: DiskSpace) {
-    this.all = nodes.filter(({ number, state }) => state === 'member' && isThere(number)).map(({ number }) => number)
+  /** @param isNotLost false for lost nodes, whose replicas are being replaced. */
+  constructor({ nodes, rows }: ClusterTable, isNotLost: (node: NodeId) => boolean, space: DiskSpace) {
+    this.all = nodes.filter(({ number, state }) => state === 'member' && isNotLost(number)).map(({ number }) => number)
     this.#loads = new Map(this.all.map((node) => [node, { replicas: 0, learning: 0, bytes: 0, finalBytes: 0 }]))
     this.#zones = new Map(nodes.map(({ number, zone }) => [number, zone]))
     this.#space = space
 
     rows.forEach(({ ready, learning }, shard) => {
-      for (const node of ready) this.#add(shard, node, 1, 0)
-      for (const node of learning) this.#add(shard, node, 1, 1)
+      for (const node of ready) this.#add(shard, node, { replicas: 1, learning: 0 })
+      for (const node of learning) this.#add(shard, node, { replicas: 1, learning: 1 })
     })
   }
 
-  #add(shard: ShardId, node: NodeId, replicas: number, learning: number): void {
+  #add(shard: ShardId, node: NodeId, { replicas, learning }: Pick<Load, 'replicas' | 'learning'>): void {
     const load = this.#loads.get(node)
     if (load === undefined) return
     load.replicas += replicas
@@ -93,6 +93,7 @@ export class Hosts {
     )
 
     const inZone = (node: NodeId): number => Number(taken.has(this.zoneOf(node)))
+    // All nodes below the low watermark rank equally
     const fill = (node: NodeId): number => Math.max(watermarks.low, this.fillOf(node, shard))
     const mustDownload = (node: NodeId): number => Number(!this.hasFiles(node, shard))
     return free.sort(
@@ -111,19 +112,21 @@ export class Hosts {
    */
   mostDispensable(ready: readonly NodeId[]): NodeId {
     const inZone = (node: NodeId): number => ready.filter((other) => this.zoneOf(other) === this.zoneOf(node)).length
+    // All nodes below the high watermark rank equally
     const fill = (node: NodeId): number => Math.max(watermarks.high, this.fillOf(node))
     return ready.toSorted(
       (a, b) => inZone(b) - inZone(a) || fill(b) - fill(a) || this.replicasOf(b) - this.replicasOf(a) || b - a,
     )[0]!
   }
 
-  /** Returns the row with one more learner. */
+  /** Adds a replica to a node's load, and returns the row with that node as a learner. */
   learn(shard: ShardId, row: TableRow, node: NodeId): TableRow {
-    this.#add(shard, node, 1, 1)
+    this.#add(shard, node, { replicas: 1, learning: 1 })
     return { ...row, learning: [...row.learning, node] }
   }
 
+  /** Subtracts an in-sync replica from a node's load. */
   remove(shard: ShardId, node: NodeId): void {
-    this.#add(shard, node, -1, 0)
+    this.#add(shard, node, { replicas: -1, learning: 0 })
   }
 }

@@ -67,6 +67,7 @@ export function divergenceOf(
   { logs = [] }: TableRow,
   node: NodeId,
 ): Readonly<{ log: Offset; from: number; to: number }> | null {
+  // The entry that lists the node follows the log that its records belong to. The original log, 1, has no entry.
   const at = logs.findIndex(({ stray: diverged }) => diverged?.nodes.includes(node) === true)
   return at < 0 ? null : { log: logs[at - 1]?.first ?? 1, from: logs[at]!.base, to: logs[at]!.stray!.base }
 }
@@ -87,7 +88,7 @@ function recordsUntil(row: TableRow, offset: Offset): number {
 }
 
 /** Describes the replica from which a new log continues. */
-export type NewLogBehind = Readonly<{
+export type BaseReplica = Readonly<{
   /** Offset of the last record in the replica that the new log continues. */
   offset: Offset
   /** Time of the newest sample in that replica; -Infinity: it has none. */
@@ -102,7 +103,7 @@ export type NewLogBehind = Readonly<{
 /** The records that are lost if a new log continues from the given replica; undefined if no loss is known. */
 export function goneBehind(
   row: TableRow,
-  { offset, newestMs, applied, isTorn, nowMs }: NewLogBehind,
+  { offset, newestMs, applied, isTorn, nowMs }: BaseReplica,
 ): GoneRecords | undefined {
   const records = Math.max(0, recordsUntil(row, Math.max(offset, largest(applied))) - recordsUntil(row, offset))
   // A torn replica lacks an unknown number of records, so even a count of 0 is recorded as a loss
@@ -118,7 +119,7 @@ export function goneBehind(
 export function withReturned(
   row: TableRow,
   log: Offset,
-  { offset, newestMs, isTorn }: Pick<NewLogBehind, 'offset' | 'newestMs' | 'isTorn'>,
+  { offset, newestMs, isTorn }: Pick<BaseReplica, 'offset' | 'newestMs' | 'isTorn'>,
 ): TableRow | null {
   const { logs = [] } = row
   // The loss is recorded in the entry of the following log. The first log, which begins at 1, has no entry.
@@ -165,11 +166,11 @@ export function owedUntilMs(
   shard: ShardId,
 ): number {
   const { rows, nodes } = hive.table
-  const isThere = (node: NodeId): boolean =>
+  const isAwaited = (node: NodeId): boolean =>
     nodes.some((one) => one.number === node && (!hasLeft(one) || hive.isAlive(node)))
 
   const { logs = [] } = rows[shard]!
-  const endsMs = logs.map(({ owed }) => (owed?.nodes.some(isThere) === true ? owed.toMs : -Infinity))
+  const endsMs = logs.map(({ owed }) => (owed?.nodes.some(isAwaited) === true ? owed.toMs : -Infinity))
   return largest(endsMs)
 }
 

@@ -17,9 +17,13 @@ export function markLost(
   const marked = rows.map((row) => {
     const { ready, learning, verified, lost = [] } = row
     // A learner, or the check before a removal (`verified`), means that the lost replica is being replaced
-    const continues = ready.some(isAlive) && learning.length === 0 && verified === undefined
-    const next = ready.filter((node) => lost.includes(node) || (continues && !isThere(node)))
-    return next.length === lost.length && next.every((node) => lost.includes(node)) ? row : withLost(row, next)
+    const isBeingReplaced = learning.length > 0 || verified !== undefined
+    // Without a live in-sync replica, the lost one is not behind any other
+    const needsMarks = ready.some(isAlive) && !isBeingReplaced
+
+    const next = ready.filter((node) => lost.includes(node) || (needsMarks && !isThere(node)))
+    const isUnchanged = next.length === lost.length && next.every((node) => lost.includes(node))
+    return isUnchanged ? row : withLost(row, next)
   })
   return marked.some((row, shard) => row !== rows[shard]) ? marked : rows
 }

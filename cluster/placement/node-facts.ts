@@ -1,5 +1,6 @@
-// The facts about a node from which work-owner.ts decides who does what. Each node collects them for all nodes
-// (actors/membership/work-assigner.ts).
+// The facts about a node from which work-owner.ts decides who does what. Each node, as the deciding node, collects them
+// for all nodes (actors/membership/work-assigner.ts). An item is a target or a rule group. Its key selects its slot,
+// and its name identifies it even if its labels differ between nodes (work-item.ts).
 import type { NodeId } from '../../src/model/ids.ts'
 import type { WorkItem } from './work-item.ts'
 
@@ -20,6 +21,7 @@ export type Inventory = Readonly<{
  * - `down`: it is unresponsive, or shutting down.
  * - `unheard`: no heartbeat has come from it, because the deciding node has started without NATS.
  * - `not-ready`: it is starting, or is fenced.
+ * - `wrong-clock`: its clock disagrees with those of the other nodes.
  * - `full`: it can store no samples.
  */
 export type Absence = 'left' | 'down' | 'unheard' | 'not-ready' | 'wrong-clock' | 'full'
@@ -67,6 +69,7 @@ export function mayHoldSlots({ absence, isSlow }: NodeCondition): boolean {
   return absence !== 'left' && absence !== 'down' && isSlow !== true
 }
 
+/** Whether a comparison of targets has shown that a node does not know this one. */
 export function lacks({ missingTargets }: NodeFacts, { keyHash }: WorkItem): boolean {
   return missingTargets?.has(keyHash) === true
 }

@@ -1,5 +1,5 @@
-// Chooses the nodes that run NATS, in a hive that manages it: one of up to two members, and three of more. Two servers
-// would be worse than one, because both would be needed.
+// Chooses the nodes that run NATS, in a hive that manages it: one server for up to two members, and otherwise
+// three. Two servers would be worse than one, because both would be needed. Each choice of servers is a generation.
 import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
 import { runsNats, type Generation } from '../../protocols/bus/nats-generation.ts'
 import type { NodeId } from '../../src/model/ids.ts'

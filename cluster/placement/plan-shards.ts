@@ -66,6 +66,7 @@ type Step = Readonly<{
  */
 function planRow(step: Step, shard: ShardId, before: TableRow): Readonly<{ row: TableRow; isSettled: boolean }> {
   const { table, hosts, wanted, isThere } = step
+  // Learners on draining or lost nodes are dropped. A row without changes must remain the same object.
   let row = before.learning.every(hosts.has) ? before : { ...before, learning: before.learning.filter(hosts.has) }
 
   // If all in-sync replicas are down, a learner has no source to copy from, and would only keep its node from building
@@ -128,13 +129,15 @@ function withoutSpare(
   spare: readonly NodeId[],
   isThere: (node: NodeId) => boolean,
 ): TableRow {
-  const { verified, ...plain } = row
-  if (spare.length === 0) return verified === undefined ? row : plain
+  const { verified, ...withoutCheck } = row
+  const isCheckRequested = verified !== undefined
+  if (spare.length === 0) return isCheckRequested ? withoutCheck : row
+
   const ready = row.ready.filter((node) => !spare.includes(node))
   // `repairingNodes` leaves out older releases, which cannot do the check
-  if (repairingNodes(table, ready.filter(isThere)).every((node) => verified?.includes(node) === true))
-    return { ...plain, ready }
-  return verified === undefined ? { ...row, verified: [] } : row
+  const checkers = repairingNodes(table, ready.filter(isThere))
+  if (checkers.every((node) => verified?.includes(node) === true)) return { ...withoutCheck, ready }
+  return isCheckRequested ? row : { ...row, verified: [] }
 }
 
 /**

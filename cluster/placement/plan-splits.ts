@@ -25,6 +25,7 @@ export function withWantedShards(table: ClusterTable, to: number): Partial<Clust
     throw new PromhiveError('BAD_REQUEST', `cannot reshard: ${why}`, { shards: to })
   }
   const { rows } = table
+  // The negation also refuses NaN
   if (!(to <= hiveShardsMax) || to !== powerOfTwoAbove(to))
     refuse(`the number of shards must be a power of two up to ${hiveShardsMax}`)
   if (to < rows.length) refuse(`the hive has ${rows.length} shards, and shards cannot be merged`)

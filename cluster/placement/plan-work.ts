@@ -57,7 +57,7 @@ export function workShares({ work }: ClusterTable, weights: readonly number[]): 
  * Reassigns the slots of nodes that are down or draining. Then balances the rule groups, the targets, and the number of
  * slots, which decides where new work lands. Each step leaves the slots of the earlier ones alone, so targets that come
  * and go never move a rule group.
- * @param mayHoldSlots see node-facts.ts.
+ * @param mayHoldSlots false for nodes that are down or slow.
  * @param uneven the fraction by which a node's load may differ from the average.
  * @param pinned slots that do not move for the sake of balance.
  * @returns the owner of each slot; the same array if there is nothing to do.
@@ -77,7 +77,8 @@ export function planWork(
   const work = table.work.map((node, slot) => (nodes.includes(node) ? node : standIn(slot, nodes)))
 
   let free = [...work.keys()].filter((slot) => !pinned.has(slot))
-  for (const weights of [groups, targets, work.map(() => 1)]) {
+  const onePerSlot = work.map(() => 1)
+  for (const weights of [groups, targets, onePerSlot]) {
     const movable = free.filter((slot) => weights[slot]! > 0)
     balance(work, nodes, { weights, movable, uneven })
     free = free.filter((slot) => weights[slot] === 0)
