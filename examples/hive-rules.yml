@@ -127,8 +127,8 @@ groups:
 
       - alert: HiveTargetsLost
         expr: >-
-          max by (member) (last_over_time(promhive_cluster_sole_targets[1h])) > 0
-          unless on (member) promhive_cluster_sole_targets
+          max by (member, number) (last_over_time(promhive_cluster_sole_targets[1h])) > 0
+          unless on (number) promhive_cluster_sole_targets
         for: 2m
         labels:
           severity: critical

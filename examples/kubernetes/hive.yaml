@@ -3524,8 +3524,8 @@ data:
           description: Only {{ $labels.member }} had discovered {{ $value }} targets.
           summary: Nobody scrapes some targets, because the only node that knew them no
             longer works.
-        expr: max by (member) (last_over_time(promhive_cluster_sole_targets{job="promhive"}[1h]))
-          > 0 unless on (member) promhive_cluster_sole_targets{job="promhive"}
+        expr: max by (member, number) (last_over_time(promhive_cluster_sole_targets{job="promhive"}[1h]))
+          > 0 unless on (number) promhive_cluster_sole_targets{job="promhive"}
         for: 5m
         labels:
           severity: critical

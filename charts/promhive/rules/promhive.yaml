@@ -174,8 +174,8 @@ groups:
           description: 'promhive_cluster_idle_node has the reason for {{ $labels.member }}.'
       - alert: PromhiveTargetsLost
         expr: >-
-          max by (member) (last_over_time(promhive_cluster_sole_targets{job="promhive"}[1h])) > 0
-          unless on (member) promhive_cluster_sole_targets{job="promhive"}
+          max by (member, number) (last_over_time(promhive_cluster_sole_targets{job="promhive"}[1h])) > 0
+          unless on (number) promhive_cluster_sole_targets{job="promhive"}
         for: 5m
         labels: { severity: critical }
         annotations:

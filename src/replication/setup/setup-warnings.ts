@@ -102,8 +102,11 @@ export class SetupWarnings {
         name: 'promhive_cluster_sole_targets',
         help: 'Targets that no other member knows, except those named after this node. Absent while this node takes no work.',
         kind: 'gauge',
+        // The label `number` stays the same when the node is renamed
         samples:
-          soleTargetCount === undefined ? [] : [{ suffix: '', labels: ['member', member], value: soleTargetCount }],
+          soleTargetCount === undefined
+            ? []
+            : [{ suffix: '', labels: ['member', member, 'number', String(number)], value: soleTargetCount }],
       },
     ]
   }
