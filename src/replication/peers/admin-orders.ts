@@ -1,5 +1,5 @@
-// Sends an admin command, such as a snapshot, to the other nodes of the hive, which each run it on their own data. The
-// caller runs the command on this node.
+// Sends an admin order, such as to take a snapshot, to the other nodes of the hive, which each run it on their own
+// data. The caller runs the order on this node.
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import type { AdminOrder } from '../../../protocols/bus/peer-message.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -28,31 +28,32 @@ export async function orderOthers<Order extends AdminOrder>(
   own: Promise<unknown> = Promise.resolve(),
 ): Promise<Map<string, PeerResponse<Order> | Error>> {
   const tableBefore = membership.table
+  const includesDownNodes = order.kind === 'cleanTombstones' || order.kind === 'verify'
+  const toleratesFailures = order.kind === 'startBackup' || order.kind === 'verify'
   const recipients = currentNodes(tableBefore).filter(({ number, name }) =>
-    only === undefined
-      ? ['cleanTombstones', 'verify'].includes(order.kind) || membership.isAlive(number)
-      : name === only,
+    only === undefined ? includesDownNodes || membership.isAlive(number) : name === only,
   )
+  /** By node: the message of its tolerated failure. */
   const failures = new Map<number, string>()
 
   const checkAllShardsCovered = (): void => {
     if (order.kind !== 'snapshot' && order.kind !== 'startBackup') return
     if (order.kind === 'startBackup' && order.isIncomplete === true && !failures.has(membership.number)) return
-    // One node must have the shard both before and after the command. Nodes take their snapshots at different times, so
-    // a shard that moves may reach its new node after that node's snapshot, and leave the old node before the old
-    // node's.
+
+    // The same node must have the shard both before and after the order. Nodes take their snapshots at different times,
+    // so a shard that moves meanwhile may be in the snapshot of neither its old nor its new node.
     const coversShard = (node: number, shard: number): boolean =>
       !failures.has(node) &&
       recipients.some(({ number }) => number === node) &&
       membership.table.rows[shard]!.ready.includes(node)
     // If a split has created the shard meanwhile, its series were in the replicas of the shard that it came from.
-    const readyBefore = (shard: number): readonly number[] =>
+    const inSyncBefore = (shard: number): readonly number[] =>
       tableBefore.rows[shardOfHash(shard, tableBefore.rows.length)]!.ready
-    const shard = membership.table.rows.findIndex((_, i) => !readyBefore(i).some((node) => coversShard(node, i)))
+    const shard = membership.table.rows.findIndex((_, i) => !inSyncBefore(i).some((node) => coversShard(node, i)))
     if (shard < 0) return
 
     const why =
-      readyBefore(shard)
+      inSyncBefore(shard)
         .flatMap((node) => failures.get(node) ?? [])
         .join('; ') || `no live node has shard ${shard}, or it has just moved`
     throw new PromhiveError('UNAVAILABLE', `cannot create a complete snapshot: ${why}`, { shard })
@@ -60,7 +61,7 @@ export async function orderOthers<Order extends AdminOrder>(
 
   const outcomeOf = <Response>(node: number, work: Promise<Response>): Promise<Response | Error> =>
     work.catch((thrown: unknown) => {
-      if (order.kind !== 'startBackup' && order.kind !== 'verify') throw thrown
+      if (!toleratesFailures) throw thrown
       failures.set(node, messageOf(thrown))
       return thrown as Error
     })

@@ -1,5 +1,6 @@
 // Replaces heartbeats while this node is partitioned from NATS, or NATS has lost the hive's table: asks the other
-// members by HTTP whether they are alive and connected to NATS.
+// members by HTTP whether they are alive and connected to NATS. Each member responds with its view: what it knows
+// about NATS and the table.
 import type { OtherMembers } from '../../../actors/membership/lost-table.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { viewDeadlineMs } from '../../../actors/membership/timers.ts'
@@ -23,6 +24,7 @@ export async function findOthers(membership: Membership, peers: Peers): Promise<
   return {
     connectedToNats: views.filter(({ isCutOff }) => !isCutOff).length,
     unresponsive: others.filter((_, i) => outcomes[i]!.status === 'rejected'),
+    // A member whose NATS servers lack the table lists, in `here`, the members whose heartbeats it receives.
     groups: views.flatMap(({ here }) => (here === undefined ? [] : [here])),
   }
 }

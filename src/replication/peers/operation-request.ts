@@ -3,6 +3,10 @@ import type { OperationRequest, ReadOptions } from '../../../protocols/bus/peer-
 import type { RespondedBy } from '../../../protocols/bus/peer-responses.ts'
 import type { Operation } from '../../storage/shared/operations.ts'
 
+/**
+ * `RespondedBy` exists only for the compiler: `Peers.request` infers the type of the response from it.
+ * @param question the argument of the operation.
+ */
 export function operationRequest<Q, A>(operation: Operation<Q, A>, question: NoInfer<Q>, options: ReadOptions) {
   const { isLastAttempt, isPartial, accepted, ...others } = options
   const request: OperationRequest = {
@@ -10,6 +14,7 @@ export function operationRequest<Q, A>(operation: Operation<Q, A>, question: NoI
     operation: operation.name,
     question,
     ...others,
+    // Released nodes know the option by this name.
     isPatient: isLastAttempt,
     ...(isPartial !== undefined && { isPartial }),
     ...(accepted !== undefined && { accepted }),

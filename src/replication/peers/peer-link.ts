@@ -56,6 +56,7 @@ export class PeerLink {
     const stopWatching = this.#watch(lost)
     try {
       const response = await pending
+      // A failed request stays unconfirmed until a ping succeeds, because its connection may still be in the queue.
       this.#unconfirmed.delete(pending)
       return response
     } finally {
@@ -71,7 +72,8 @@ export class PeerLink {
       const result = await this.#ping()
       if (isStopped) return
       // An uptime below the age of the pending request means a restart
-      if (result.kind === 'failure' || result.uptimeMs < result.sentMs - startMs) lost()
+      const hasRestarted = result.kind === 'response' && result.uptimeMs < result.sentMs - startMs
+      if (result.kind === 'failure' || hasRestarted) lost()
       else timer = this.#clock.after(pingEveryMs, () => void check())
     }
     let timer = this.#clock.after(pingEveryMs, () => void check())

@@ -83,11 +83,18 @@ export type PeerResponderDependencies = Readonly<{
 /** The other kinds are handled elsewhere; gossip, for example, must work before the storage is open. */
 type StorageRequest = Exclude<PeerRequest, { kind: 'gossip' | 'rules' | 'incidents' }>
 
-/**
- * An open transfer. `names`: the files that may be read. `usedMs`: when it was created or last read; Infinity if it
- * never expires.
- */
-type OpenTransfer = { readonly directory: string; readonly names: ReadonlySet<string>; usedMs: number }
+type OpenTransfer = {
+  readonly directory: string
+  /** The files that may be read. */
+  readonly names: ReadonlySet<string>
+  /** Whether the transfer is removed when nobody has read it for `abandonedMs`. */
+  readonly expires: boolean
+  /** When the transfer was created or last read. */
+  usedMs: number
+}
+
+/** Read options that make a replica catch up with the end of its log first. */
+const caughtUp = { isLookedUp: true, isLastAttempt: false }
 
 /** Operations that other nodes may request. */
 export const peerOperations = new Map<string, Operation<unknown, unknown>>(
@@ -135,8 +142,8 @@ export class PeerResponder {
     deps.disk.remove(this.#root)
     // Remove abandoned transfers, because their hard links would keep deleted blocks on the disk.
     this.stop = every(deps.clock, abandonedMs, () => {
-      for (const [transferId, { usedMs }] of this.#transfers)
-        if (deps.clock.monotonicMs() - usedMs > abandonedMs) this.#release(transferId)
+      for (const [transferId, { expires, usedMs }] of this.#transfers)
+        if (expires && deps.clock.monotonicMs() - usedMs > abandonedMs) this.#release(transferId)
     })
   }
 
@@ -145,19 +152,20 @@ export class PeerResponder {
    * the directory.
    */
   give(transferId: string, directory: string, files: readonly CopiedFile[]): void {
-    this.#transfers.set(transferId, { directory, names: new Set(files.map(({ name }) => name)), usedMs: Infinity })
+    const names = new Set(files.map(({ name }) => name))
+    this.#transfers.set(transferId, { directory, names, expires: false, usedMs: this.#deps.clock.monotonicMs() })
   }
 
   get #root(): string {
     return `${this.#deps.dataDirectory}/promhive/outgoing`
   }
 
-  /** @param gone fires when the response has been sent, or the requesting node has disconnected. */
-  respond<Request extends StorageRequest>(request: Request, gone: Cancellation): Promise<PeerResponse<Request>>
-  async respond(request: StorageRequest, gone: Cancellation): Promise<PeerResponse<StorageRequest>> {
+  /** @param finished fires when the response has been sent, or the requesting node has disconnected. */
+  respond<Request extends StorageRequest>(request: Request, finished: Cancellation): Promise<PeerResponse<Request>>
+  async respond(request: StorageRequest, finished: Cancellation): Promise<PeerResponse<StorageRequest>> {
     switch (request.kind) {
       case 'ask':
-        return this.#runOperation(request, gone)
+        return this.#runOperation(request, finished)
       case 'early':
         return addHints(this.#deps.workers, request)
       case 'cleanTombstones':
@@ -225,7 +233,7 @@ export class PeerResponder {
     const options = { ...request, isLastAttempt: request.isPatient }
 
     return workers.queryMemory.run(demand, async (reservation) => {
-      // After `handOver`, the workers' memory no longer counts, because the responses are reserved again below
+      // `handOver` releases the workers' memory once they have responded. Their responses are reserved below.
       const responses = await reservation.handOver(() =>
         own.request(operation, questionOf(request), options, reservation),
       )
@@ -273,8 +281,8 @@ export class PeerResponder {
     if (shards.length === 0) return Promise.resolve({ copy: '', files: [] })
 
     return this.#newTransfer(async (directory) => {
-      const about = { shards, total, offsets: shards.map(() => 0), isLookedUp: true, isLastAttempt: false }
-      await own.request(operations.writeWindow, { directory, startMs, endMs }, about)
+      const options = { shards, total, offsets: shards.map(() => 0), ...caughtUp }
+      await own.request(operations.writeWindow, { directory, startMs, endMs }, options)
       return transferredFiles(disk, directory)
     })
   }
@@ -285,9 +293,9 @@ export class PeerResponder {
    */
   async extract({ shard, total, offset, span, key }: ExtractRequest): Promise<ExtractResponse> {
     const { own, workers, disk, membership } = this.#deps
-    const caughtUp = { isLookedUp: true, isLastAttempt: false }
     let lacking: readonly TimeSpan[] = []
     const transfer = await this.#newTransfer(async (directory) => {
+      // The block may use the dense format only if the releases of all members can read that format.
       const mayBeDense = allRead(membership.table, recordFormats.denseBlocks)
       const extraction = { shard, modulus: modulusOf(shard, total), span, directory, mayBeDense }
       if (key === undefined) {
@@ -333,6 +341,7 @@ export class PeerResponder {
     this.#transfers.set(transferId, {
       directory,
       names: new Set(files.map(({ name }) => name)),
+      expires: true,
       usedMs: clock.monotonicMs(),
     })
     return { copy: transferId, files }
@@ -343,7 +352,7 @@ export class PeerResponder {
     const transfer = this.#transfers.get(transferId)
     if (transfer === undefined || !transfer.names.has(name))
       throw new PromhiveError('NOT_FOUND', `the transfer has no file ${name}`, { copy: transferId })
-    transfer.usedMs = Math.max(transfer.usedMs, clock.monotonicMs())
+    transfer.usedMs = clock.monotonicMs()
 
     const file = disk.open(`${transfer.directory}/${name}`, 'read')
     try {

@@ -27,6 +27,8 @@ import { PeerLink, pingEveryMs } from './peer-link.ts'
 
 /** Protects the requesting node's memory from huge query results. */
 const responseBytesMax = 1 << 30
+/** Bytes of memory for each byte of a response; see `expansionOf`. */
+const expansion = { usual: 3, withSeriesObjects: 8 }
 const ping = { kind: 'ping' } as const
 
 export class Peers {
@@ -46,15 +48,16 @@ export class Peers {
     this.#membership = membership
   }
 
+  /** Accepts only the node's certificate from the table. If the table lists none, there is nothing to verify. */
   #client({ certificate }: ClusterNode): HttpClient {
     let client = this.#clients.get(certificate)
     if (client === undefined) {
       const files = { ca: '', caFile: '', cert: '', certFile: '', key: '', keyFile: '' }
-      const checked =
+      const verification =
         certificate === undefined
           ? { insecureSkipVerify: true }
           : { insecureSkipVerify: false, knownCertificate: certificate }
-      const tls = { ...files, serverName: '', minVersion: '', maxVersion: '', ...checked } as const
+      const tls = { ...files, serverName: '', minVersion: '', maxVersion: '', ...verification } as const
       this.#clients.set(certificate, (client = this.#http.client({ followRedirects: false, enableHttp2: false, tls })))
     }
     return client
@@ -76,19 +79,23 @@ export class Peers {
     const stop = new Cancel()
     const cancel = (): void => stop.cancel()
     signal?.addEventListener('abort', cancel, { once: true })
+    // A node that already has no heartbeats may still respond by HTTP, so only a change cancels the request.
     const wasAlive = membership.isAlive(node)
     const unwatch = membership.onChange(() => {
       if (wasAlive && !membership.isAlive(node)) cancel()
     })
 
-    // The response counts against the memory of its query, and the peer ranks the query as this node does.
+    // If the request is part of a query, the response counts against that query's memory.
     const reservation = reservationOf(signal)
-    const into = reservation === null ? undefined : new ReservedBody(reservation, expansionOf(request))
+    const reservedBody = reservation === null ? undefined : new ReservedBody(reservation, expansionOf(request))
+
+    // A storage operation (`ask`) carries its query's rank, so that all nodes give memory to queries in the same order.
     const rank = reservation?.rank
     const query = rank && { isOfRule: rank.priority === priorities.rule, arrivedMs: rank.arrivedMs }
-    const sent = request.kind === 'ask' && query !== undefined ? { ...request, query } : request
+    const message = request.kind === 'ask' && query !== undefined ? { ...request, query } : request
 
-    const send = (remainingMs: number): Promise<HttpResponse> => this.#send(peer, sent, remainingMs, stop, into)
+    const send = (remainingMs: number): Promise<HttpResponse> =>
+      this.#send(peer, message, remainingMs, stop, reservedBody)
     let response: HttpResponse
     try {
       response = await this.#link(node).request(send, { timeoutMs, signal: stop, lost: cancel })
@@ -100,7 +107,8 @@ export class Peers {
       unwatch()
     }
 
-    into?.checkComplete()
+    reservedBody?.checkComplete()
+    // `currentResponse` converts the responses of older releases.
     if (response.status === 200) return currentResponse(node, request, decodePeerMessage(response.body))
     if (response.status === 500) {
       const failure = decodeFailure(response.body)
@@ -161,10 +169,11 @@ export class Peers {
  * object for each series instead of columns.
  */
 function expansionOf(request: PeerRequest): number {
-  if (request.kind !== 'ask') return 3
+  if (request.kind !== 'ask') return expansion.usual
   const { latest, samples, chunks, runLeaves } = operations
   const isRaw =
     request.operation === runLeaves.name &&
     (request.question as LeavesRequest).leaves.some(({ work }) => work.kind === 'raw')
-  return isRaw || [latest, samples, chunks].some(({ name }) => name === request.operation) ? 8 : 3
+  const hasSeriesObjects = isRaw || [latest, samples, chunks].some(({ name }) => name === request.operation)
+  return hasSeriesObjects ? expansion.withSeriesObjects : expansion.usual
 }

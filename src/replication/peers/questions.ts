@@ -13,6 +13,7 @@ export function viewRequest(shards: readonly ShardId[], revision: number): Extra
 
 /** Asks a node which of these records its replicas lack. The response lists the shards of the missing records. */
 export function missingRecordsRequest(records: readonly SpooledId[]): HintRequest {
-  // A replica refuses hints unless it has the records in `after`, even if the request has no hints.
+  // `early` normally delivers hinted records, which a replica refuses unless it has the records in `after`. With
+  // nothing to deliver, only that check remains.
   return { kind: 'early', records: [], after: records }
 }

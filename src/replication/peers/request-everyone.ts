@@ -77,16 +77,17 @@ function targetsOfAll(lists: Lists<ActiveTarget>): ActiveTarget[] {
  * `moving`. Only the newest report of each such target counts.
  */
 function countsOfAll(lists: Lists<TargetCount>): TargetCount[] {
-  const { true: sums = [], false: single = [] } = Object.groupBy(lists.flat(), ({ moving }) => String(!moving))
-  return sums.concat(
-    newest(
-      single,
-      ({ moving }) => moving!.key,
-      ({ moving }) => moving!.lastScrapeMs,
-    ),
+  const counts = lists.flat()
+  const sums = counts.filter(({ moving }) => !moving)
+  const movingTargets = newest(
+    counts.filter(({ moving }) => moving),
+    ({ moving }) => moving!.key,
+    ({ moving }) => moving!.lastScrapeMs,
   )
+  return sums.concat(movingTargets)
 }
 
+/** Several nodes may report the same rule group: the most recent evaluation is used. */
 function groupsOfAll(lists: Lists<RuleGroupStatus>): RuleGroupStatus[] {
   return newest(
     lists.flatMap(keyed),
@@ -111,6 +112,7 @@ function keyed(groups: readonly RuleGroupStatus[]): { key: string; group: RuleGr
   })
 }
 
+/** Keeps the newest item for each key. */
 function newest<T>(items: readonly T[], keyOf: (item: T) => string, timeOf: (item: T) => number): T[] {
   const found = new Map<string, T>()
   for (const item of items) {
@@ -138,8 +140,8 @@ function* piecesOf(items: readonly unknown[]): Iterable<unknown[]> {
 }
 
 /**
- * Answers the requests of other nodes, and returns a function that asks all nodes if a request concerns their common
- * work. If a live node does not answer, this is logged, and its part is missing.
+ * Answers the requests of other nodes, and returns a function that asks all nodes for the `hiveChannels`, and only this
+ * node for other channels. If a live node does not answer, this is logged, and its part is missing.
  */
 export function requestEveryone({
   bus,
@@ -186,14 +188,10 @@ export function requestEveryone({
       for (const member of members) if (!others.includes(member)) onMissing?.(member.name, false)
 
       const own = request(shared.channel, payload)
-      return shared.merge(
-        await Promise.all([
-          own,
-          ...others.map(({ number, name }) =>
-            requestOther(number, shared.channel, payload, () => onMissing?.(name, true)),
-          ),
-        ]),
-      ) as A
+      const ofOthers = others.map(({ number, name }) =>
+        requestOther(number, shared.channel, payload, () => onMissing?.(name, true)),
+      )
+      return shared.merge(await Promise.all([own, ...ofOthers])) as A
     },
     close() {
       for (const end of unsubscribers) end()

@@ -24,8 +24,8 @@ const busDeadlineMs = 500
 const httpDeadlineMs = 2_500
 /** A client waits no longer for HTTP than for NATS. */
 const clientWaitMs = busDeadlineMs
-/** How long a rule waits for a node whose last request has timed out. */
-const retryWaitMs = 250
+/** A wait that does a rule no harm. Rules wait only this long for a node that is unlikely to respond. */
+const shortWaitMs = 250
 /**
  * For how long NATS is not used for a node after a failure, and for how long clients skip a node that has kept one
  * waiting.
@@ -52,16 +52,20 @@ export class AppendReports {
   }
 
   /**
-   * Returns null if the node does not respond in time. The rules of a group run one after another, so their waits would
-   * add up. They share a late report instead, which hides nothing that was finished when their evaluation began.
+   * Returns null if the node does not respond in time.
+   *
+   * The rules of a group run one after another, so their waits would add up. A report that took longer than
+   * `shortWaitMs` is therefore reused for the same `timeMs`, the timestamp of the evaluation. This is safe: the report
+   * hides no append that was finished when the evaluation began.
    */
   async forRule(timeMs: number): Promise<AppendReport | null> {
     const { clock } = this.#deps
     const startMs = clock.monotonicMs()
     const quick = this.#lateReports.get(timeMs) ?? (await this.#byBus())
     if (quick !== null) return quick
-    const report = await this.#byHttp(retryWaitMs)
-    if (report !== null && clock.monotonicMs() - startMs > retryWaitMs) {
+
+    const report = await this.#byHttp({ unresponsiveWaitMs: shortWaitMs })
+    if (report !== null && clock.monotonicMs() - startMs > shortWaitMs) {
       this.#lateReports.set(timeMs, report)
       clock.after(reuseMs, () => this.#lateReports.delete(timeMs))
     }
@@ -72,18 +76,22 @@ export class AppendReports {
   async forClient(): Promise<AppendReport | null> {
     const { membership, clock } = this.#deps
     if (clock.monotonicMs() < this.#clientsSkipUntilMs || membership.slowPartOf(this.#node) !== undefined) return null
-    const report = await (this.#isOnBus ? this.#byBus() : this.#within(clientWaitMs, this.#byHttp(0)))
+
+    const pending = this.#mayUseBus
+      ? this.#byBus()
+      : this.#within(clientWaitMs, this.#byHttp({ unresponsiveWaitMs: 0 }))
+    const report = await pending
     if (report === null) this.#clientsSkipUntilMs = clock.monotonicMs() + skipMs
     return report
   }
 
-  get #isOnBus(): boolean {
+  get #mayUseBus(): boolean {
     const { membership, clock } = this.#deps
     return !membership.isPartitioned && membership.isAlive(this.#node) && clock.monotonicMs() >= this.#skipBusUntilMs
   }
 
   async #byBus(): Promise<AppendReport | null> {
-    if (!this.#isOnBus) return null
+    if (!this.#mayUseBus) return null
     try {
       const report = await sendRequest(this.#deps.bus, subjects.appends(this.#node), null, busDeadlineMs)
       this.#state = 'responsive'
@@ -98,23 +106,27 @@ export class AppendReports {
    * An unresponsive node gets one request at a time. The caller waits only `unresponsiveWaitMs` for it, but the request
    * continues, so that a late response still marks the node as responsive.
    */
-  async #byHttp(unresponsiveWaitMs: number): Promise<HiddenAppends | null> {
-    // A node without heartbeats may still be working behind a partition, but is more likely dead
-    if (this.#state === 'responsive')
-      return this.#deps.membership.isTakenOver(this.#node)
-        ? this.#within(retryWaitMs, this.#request())
-        : this.#request()
-    if (this.#state === 'retrying') return null
-    this.#state = 'retrying'
-    return this.#within(unresponsiveWaitMs, this.#request())
+  async #byHttp({ unresponsiveWaitMs }: Readonly<{ unresponsiveWaitMs: number }>): Promise<HiddenAppends | null> {
+    switch (this.#state) {
+      case 'responsive': {
+        // A node whose work others have taken over may still be running behind a partition, but is more likely dead.
+        const isLikelyDead = this.#deps.membership.isTakenOver(this.#node)
+        return isLikelyDead ? this.#within(shortWaitMs, this.#sendHttpRequest()) : this.#sendHttpRequest()
+      }
+      case 'unresponsive':
+        this.#state = 'retrying'
+        return this.#within(unresponsiveWaitMs, this.#sendHttpRequest())
+      case 'retrying':
+        return null
+    }
   }
 
-  async #request(): Promise<HiddenAppends | null> {
+  async #sendHttpRequest(): Promise<HiddenAppends | null> {
     const { clock, requestByHttp } = this.#deps
     const startMs = clock.monotonicMs()
     const report = await requestByHttp(this.#node, httpDeadlineMs).catch(() => null)
     // A quick failure, such as a refused connection, has delayed nobody, so the next query may try again.
-    this.#state = report === null && clock.monotonicMs() - startMs > retryWaitMs ? 'unresponsive' : 'responsive'
+    this.#state = report === null && clock.monotonicMs() - startMs > shortWaitMs ? 'unresponsive' : 'responsive'
     return report
   }
 

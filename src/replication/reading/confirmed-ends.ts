@@ -4,37 +4,41 @@
 // not for another.
 import type { Offset, ShardId } from '../../model/ids.ts'
 
-/**
- * The state of one replica: it has the records up to the offset `received`, and is complete up to the monotonic time
- * `completeMs`. `end` and `atMs` are the oldest confirmation whose offset it has not reached yet; `end` is Infinity if
- * there is none.
- */
-type Progress = { received: number; completeMs: number; end: Offset; atMs: number }
+/** The state of one replica. */
+type Progress = {
+  /** The replica has the records up to this offset. */
+  received: Offset
+  /** The replica is complete up to this monotonic time. */
+  completeMs: number
+  /** The oldest confirmation that the replica has yet to reach. Newer ones are ignored, or it might never reach one. */
+  pending: Readonly<{ end: Offset; atMs: number }> | null
+}
 
 export class ConfirmedEnds {
   readonly #shards: Progress[] = []
   /** By shard: the first end that NATS has confirmed to this process. */
-  readonly #firsts: number[] = []
+  readonly #firstEnds: number[] = []
 
   #of(shard: ShardId): Progress {
-    return (this.#shards[shard] ??= { received: 0, completeMs: -Infinity, end: Infinity, atMs: -Infinity })
+    return (this.#shards[shard] ??= { received: 0, completeMs: -Infinity, pending: null })
   }
 
   /** Notes that the log had no record after `end` at the monotonic time `atMs`. */
   confirm(shard: ShardId, end: Offset, atMs: number): void {
-    this.#firsts[shard] ??= end
+    this.#firstEnds[shard] ??= end
     const progress = this.#of(shard)
     if (end <= progress.received) progress.completeMs = Math.max(progress.completeMs, atMs)
-    else if (progress.end === Infinity) Object.assign(progress, { end, atMs })
+    else progress.pending ??= { end, atMs }
   }
 
   /** Notes that the replica has received all records up to `offset`. */
   receive(shard: ShardId, offset: Offset): void {
     const progress = this.#of(shard)
     progress.received = offset
-    if (offset < progress.end) return
-    progress.completeMs = Math.max(progress.completeMs, progress.atMs)
-    progress.end = Infinity
+    if (progress.pending === null || offset < progress.pending.end) return
+
+    progress.completeMs = Math.max(progress.completeMs, progress.pending.atMs)
+    progress.pending = null
   }
 
   /** The monotonic time before which the replica has all records; -Infinity until a confirmed end is reached. */
@@ -47,6 +51,6 @@ export class ConfirmedEnds {
    * an earlier run of this node wrote to the log or acknowledged has a higher offset.
    */
   firstEnd(shard: ShardId): number | undefined {
-    return this.#firsts[shard]
+    return this.#firstEnds[shard]
   }
 }

@@ -140,10 +140,12 @@ export class HiveHolders implements SeriesHolders {
     return this.#peers.request(node, { kind: 'appends' }, timeoutMs)
   }
 
+  /** Whether this node has so many spooled records that replicas may lack some. */
   hasBacklog(): boolean {
     return this.#own.hasBacklog
   }
 
+  /** Notes that another node may have such a backlog. */
   noteBacklog(forMs?: number): void {
     this.#poller.noteBacklog(forMs)
   }
@@ -164,14 +166,14 @@ export class HiveHolders implements SeriesHolders {
     if (this.#own.quietMs > partitionedMs) await this.#probe()
 
     const shards = [...membership.table.rows.keys()]
-    const hasAllSamples = (): boolean =>
-      membership.fence === null && shards.every((shard) => owedUntilMs(membership, shard) === -Infinity)
-    if (!this.#mayReadFollowers || this.#isSplitting || !this.#leaders.isValidIndex(index, shards) || !hasAllSamples())
-      return null
+    const isNothingOwed = (shard: ShardId): boolean => owedUntilMs(membership, shard) === -Infinity
+    const hasAllSamples = (): boolean => membership.fence === null && shards.every(isNothingOwed)
+    const mayReadHere = this.#mayReadFollowers && !this.#isSplitting && this.#leaders.isValidIndex(index, shards)
+    if (!mayReadHere || !hasAllSamples()) return null
 
-    const about = { shards, total: totalOf(membership.table), offsets: index.offsets, isIndexed: true }
+    const options = { shards, total: totalOf(membership.table), offsets: index.offsets, isIndexed: true }
     try {
-      const read = await this.#own.prepare({ ...about, isLookedUp: false, isLastAttempt: false }, isolation)
+      const read = await this.#own.prepare({ ...options, isLookedUp: false, isLastAttempt: false }, isolation)
       const verify = async (): Promise<void> => {
         await read.verify()
         if (!hasAllSamples()) throw new PromhiveError('UNAVAILABLE', 'other nodes may have samples that this one lacks')
@@ -210,15 +212,16 @@ export class HiveHolders implements SeriesHolders {
     if (this.#own.quietMs > partitionedMs && !this.#isNatsUnusable) await this.#probe()
     const needsView = this.#isNatsUnusable || (gaps !== undefined && (await this.#needsViewForSpooled()))
 
-    // Clients are warned of records in the spool of a node that is down. Rules do without these records.
+    // Clients are warned if local replicas lack records in the spool of a node that is down. Rules do without them.
     const warnsOfUnsent = gaps?.isOfRule === false && !this.#unsentSpools.isEmpty
     const lackingUnsent = warnsOfUnsent ? await this.#unsentSpools.lackingShards() : []
 
     // Each round is one attempt. Shards whose request fails become pending again.
     while (query.pending.length > 0) {
       query.followSplits()
-      query.pending = this.#withoutOwed(query.pending, gaps)
+      query.pending = this.#noteOwedSamples(query.pending, gaps)
 
+      // Poll the nodes: before the last attempt, if NATS cannot be relied on, or to learn of a split from their tables.
       const mustBeginLastAttempt = !query.hasBegunLastAttempt && query.failures.size > 0 && query.isOutOfReplicas
       if (mustBeginLastAttempt) await this.#beginLastAttempt(query, gaps)
       else if (query.view === null && needsView) await this.#pollFor(query, gaps)
@@ -242,8 +245,13 @@ export class HiveHolders implements SeriesHolders {
         if (outcome.status === 'rejected') {
           this.#noteFailure(share, outcome.reason, query, signal)
           appendAll(query.pending, share.shards)
-        } else if (this.#withoutOwed(share.shards, gaps).length < share.shards.length) {
-          // NATS has lost a log during the request, so a shard must be skipped. The response mixes all its shards.
+          continue
+        }
+
+        const stillReadable = this.#noteOwedSamples(share.shards, gaps)
+        if (stillReadable.length < share.shards.length) {
+          // NATS has lost a log during the request, so a shard must be skipped. Its series cannot be removed from the
+          // response, so the other shards are requested again.
           appendAll(query.pending, share.shards)
         } else {
           this.#noteResponse(share, query, gaps, lackingUnsent)
@@ -341,7 +349,7 @@ export class HiveHolders implements SeriesHolders {
    * Adds a gap for each shard with owed samples in the query's range, and returns the shards that may still be read.
    * Rules do without owed samples, because the node that has them may be dead for days.
    */
-  #withoutOwed(shards: ShardId[], gaps: Gaps | undefined): ShardId[] {
+  #noteOwedSamples(shards: ShardId[], gaps: Gaps | undefined): ShardId[] {
     if (gaps === undefined || gaps.isOfRule) return shards
 
     const owed = shards.filter((shard) => owedUntilMs(this.#membership, shard) > gaps.startMs)
@@ -389,8 +397,8 @@ export class HiveHolders implements SeriesHolders {
       const stuckAt = view?.stuckAt(shard, node)
       return stuckAt ?? Math.max(this.#own.written(shard), view?.endOf(shard) ?? 0, index?.offsets[shard] ?? 0)
     })
-    const { total } = partial ?? { total: totalOf(this.#membership.table) }
-    const about = {
+    const total = partial === undefined ? totalOf(this.#membership.table) : partial.total
+    const options = {
       shards,
       ...(total !== undefined && { total }),
       offsets,
@@ -402,8 +410,8 @@ export class HiveHolders implements SeriesHolders {
       ...(accepted !== undefined && { accepted }),
     }
 
-    if (node === this.#membership.number) return this.#own.request(operation, request, about, signal)
-    const whole = operationRequest(operation, request, about)
+    if (node === this.#membership.number) return this.#own.request(operation, request, options, signal)
+    const whole = operationRequest(operation, request, options)
     // If all releases in the hive understand it, send only the part of the isolation that concerns these shards
     const mayNarrow = allRead(this.#membership.table, recordFormats.shardIsolation)
     return this.#peers.request(node, mayNarrow ? narrowIsolation(whole) : whole, longDeadlineMs, signal)
@@ -431,7 +439,7 @@ export class HiveHolders implements SeriesHolders {
    * again, or read a replica without noticing that it lacks spooled records.
    */
   async #needsViewForSpooled(): Promise<boolean> {
-    this.#hasFailedWhileSpooling &&= this.#own.isSpooling
+    if (!this.#own.isSpooling) this.#hasFailedWhileSpooling = false
     return this.#hasFailedWhileSpooling || (this.#poller.mayLackSpooled && (await this.#poller.lacksSpooled()))
   }
 
@@ -448,29 +456,30 @@ export class HiveHolders implements SeriesHolders {
   ): Readonly<{ shares: Share[]; withoutReplica: ShardId[] }> {
     const { pending, failures, losses, view } = query
     // Only an undisturbed first attempt may prefer a quicker follower to the leader.
-    const hasChoice = view === null && failures.size === 0 && this.#mayReadFollowers
-    const isIndexed = hasChoice && this.#leaders.isValidIndex(index, pending)
+    const mayBypassLeader = view === null && failures.size === 0 && this.#mayReadFollowers
+    const isIndexed = mayBypassLeader && this.#leaders.isValidIndex(index, pending)
 
-    const defaults = new Map<ShardId, NodeId>()
-    const candidates = new Map<ShardId, readonly NodeId[]>()
+    const safestNodes = new Map<ShardId, NodeId>()
+    const quickestNodes = new Map<ShardId, readonly NodeId[]>()
     for (const shard of pending) {
       const ranking = this.#rank(shard, query)
       if (ranking === null) continue
-      defaults.set(shard, ranking.safest)
-      if (hasChoice) candidates.set(shard, ranking.quickest)
+      safestNodes.set(shard, ranking.safest)
+      if (mayBypassLeader) quickestNodes.set(shard, ranking.quickest)
     }
 
     // Rules ask few nodes. Clients stay with the leaders, because more nodes finish a large query sooner.
     const wantsFewNodes = isIndexed && reservationOf(signal)?.rank.priority === priorities.rule
-    const fewest = wantsFewNodes ? onFewestNodes(candidates, this.#membership.number) : null
+    const fewest = wantsFewNodes ? onFewestNodes(quickestNodes, this.#membership.number) : null
 
     const shares = new Map<NodeId, Share>()
-    for (const [shard, safest] of defaults) {
-      const node = fewest?.get(shard) ?? candidates.get(shard)?.[0] ?? safest
+    for (const [shard, safest] of safestNodes) {
+      // Take the first choice that exists: for few requests, for speed, or for completeness.
+      const node = fewest?.get(shard) ?? quickestNodes.get(shard)?.[0] ?? safest
       const share: Share = shares.get(node) ?? { node, shards: [], isLookedUp: false }
       shares.set(node, share)
 
-      // The losses of this replica become gaps. Null: the query must leave out the shard
+      // `accept` reports the replica's losses as gaps. It returns null if the query must leave out the shard instead.
       const accepted = losses.accept(shard, node)
       if (accepted === null) continue
       if (accepted.length > 0) share.accepted = [...(share.accepted ?? []), ...accepted]
@@ -483,7 +492,7 @@ export class HiveHolders implements SeriesHolders {
       if (isIndexed) share.index = index
       else share.isLookedUp = true
     }
-    return { shares: [...shares.values()], withoutReplica: pending.filter((shard) => !defaults.has(shard)) }
+    return { shares: [...shares.values()], withoutReplica: pending.filter((shard) => !safestNodes.has(shard)) }
   }
 
   #unreadableError(shard: ShardId, failures: ReadonlyMap<number, string>): PromhiveError {

@@ -65,7 +65,7 @@ export class HiveView {
     return views.keys().some((node) => lacksSpooled.get(node)!.length > 0)
   }
 
-  /** The highest offset that a query may already have seen. */
+  /** The highest end of the log that any node has reported. An earlier query may have seen the records up to there. */
   endOf(shard: ShardId): Offset {
     const at = this.#indexOfShard.get(shard)!
     return Math.max(0, largest(this.#poll.views.values().map(({ ends }) => ends[at]!)))
@@ -78,9 +78,11 @@ export class HiveView {
    */
   stuckAt(shard: ShardId, node: NodeId): Offset | undefined {
     const isLogDown = this.#poll.isWithoutLogs && this.#nodesWith('isSure', shard).length === 0
-    if (!this.acceptsGaps || !(isLogDown || this.#nodesWith('isLost', shard).includes(node))) return undefined
+    const cannotCatchUp = isLogDown || this.#nodesWith('isLost', shard).includes(node)
+    if (!this.acceptsGaps || !cannotCatchUp) return undefined
+
     const offset = this.#offsetOf(shard, node)
-    return offset < this.endOf(shard) ? offset : undefined
+    return offset !== undefined && offset < this.endOf(shard) ? offset : undefined
   }
 
   /** The facts by which a query ranks a replica. */
@@ -99,8 +101,12 @@ export class HiveView {
 
   /** Adds to `gaps` the samples that may be missing after the shard was read from this node. */
   noteGaps(gaps: Gaps, shard: ShardId, node: NodeId): void {
-    if (this.#lacksSpooled(shard, node) && !(gaps.isOfRule && this.#isBacklogUnreadable(shard)))
-      gaps.lacksSpooled(shard)
+    if (this.#lacksSpooled(shard, node)) {
+      const ignoresBacklog = gaps.isOfRule && this.#isBacklogUnreadable(shard)
+      if (!ignoresBacklog) gaps.lacksSpooled(shard)
+    }
+
+    // The responding nodes do all the work, so rules evaluate on what these nodes have
     if (gaps.isOfRule && this.#poll.isTakenOver) return
 
     // Another replica may have more records of a lost log, even a replica that the table no longer lists
@@ -109,7 +115,7 @@ export class HiveView {
     if (this.#nodesWith('isSure', shard).length > 0) return
     // The newest samples may be missing: from an unknown time after crashes, or else since the replica was complete
     if (this.#isForgotten(shard)) gaps.lacksNewest(shard)
-    else if (this.#isOutdated(shard) || this.stuckAt(shard, node) !== undefined)
+    else if (this.#mayHaveUnknownRecords(shard) || this.stuckAt(shard, node) !== undefined)
       gaps.lacksSince(shard, this.#completeMs(shard, node))
   }
 
@@ -136,16 +142,17 @@ export class HiveView {
   /** Even a replica that lacks only one record may keep a query waiting, if it gets its log from a slow server. */
   #hasReachedEnd(shard: ShardId, node: NodeId): boolean {
     const offset = this.#offsetOf(shard, node)
-    return Number.isFinite(offset) && offset >= this.endOf(shard)
+    return offset !== undefined && offset >= this.endOf(shard)
   }
 
   #isFarBehind(shard: ShardId, node: NodeId): boolean {
-    return this.endOf(shard) - this.#offsetOf(shard, node) > farBehindRecords
+    const offset = this.#offsetOf(shard, node)
+    return offset !== undefined && this.endOf(shard) - offset > farBehindRecords
   }
 
-  /** Infinity if the node has not reported the position of its replica. */
-  #offsetOf(shard: ShardId, node: NodeId): Offset {
-    return this.#poll.views.get(node)?.places[this.#indexOfShard.get(shard)!]?.offset ?? Infinity
+  /** Undefined if the node has not reported the position of its replica. */
+  #offsetOf(shard: ShardId, node: NodeId): Offset | undefined {
+    return this.#poll.views.get(node)?.places[this.#indexOfShard.get(shard)!]?.offset
   }
 
   #lacksSpooled(shard: ShardId, node: NodeId): boolean {
@@ -168,7 +175,7 @@ export class HiveView {
    * Whether the shard may have records of which no responding node knows: an unreached member may have written some, or
    * a removed replica may have received some after the remaining replicas were last complete.
    */
-  #isOutdated(shard: ShardId): boolean {
+  #mayHaveUnknownRecords(shard: ShardId): boolean {
     const { ready, droppedMs } = this.#poll.shards.get(shard)!
     return this.#poll.unreached.length > 0 || ready.every((node) => this.#completeMs(shard, node) < droppedMs)
   }

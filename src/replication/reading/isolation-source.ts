@@ -18,11 +18,13 @@ import type { SeriesHolders } from '../../storage/shared/operations.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
 import { AppendReports } from './append-reports.ts'
 
+/** `holders` reads the hive's replicas (hive-holders.ts). Only a lone node lacks its optional methods. */
 type Hive = Readonly<{ bus: Bus; membership: Membership; holders: SeriesHolders; metrics: MetricsRegistry }>
 
 /**
  * Returns a function that a query calls when it begins, and that never rejects. Only rules pass a timestamp to it. Also
  * serves this node's list to the other nodes, until the bus is closed.
+ * @param own lists this node's unfinished appends.
  * @param hive null for a lone node.
  */
 export function isolationSource(
@@ -58,9 +60,11 @@ export function isolationSource(
     if (!allRead(table, recordFormats.isolation)) return { isolation: [] }
 
     const startMs = clock.monotonicMs()
+    // A node's report is null if the node was not asked, or has not responded in time.
     const requests = table.nodes.map(async ({ number, state }) => {
-      if (number === membership.number || (state === 'left' && !membership.isAlive(number)))
-        return [number, null] as const
+      const isGone = state === 'left' && !membership.isAlive(number)
+      if (number === membership.number || isGone) return [number, null] as const
+
       const peer = (peers[number] ??= new AppendReports(number, deps))
       return [number, await (isRule ? peer.forRule(ruleTimeMs) : peer.forClient())] as const
     })
@@ -76,18 +80,21 @@ export function isolationSource(
       if (lacksReport) missed.inc()
     }
 
-    // Only rules wait for records without an ack (unacked-wait.ts)
-    const isolation = [...reports.values()]
-      .filter((one) => one !== null)
-      .map(({ progress: _progress, hasBacklog: _hasBacklog, unacked, ...hidden }) => ({
-        ...hidden,
-        ...(isRule && unacked && { unacked }),
-      }))
+    const isolation = [...reports.values()].filter((one) => one !== null).map((one) => hiddenAppendsOf(one, isRule))
     return { isolation, index: readIndex(table, reports) }
   }
 }
 
-/** Returns undefined unless all members have reported their progress, and agree on the table. */
+/** The part of a report that replicas need. Only rules wait for the records in `unacked` (unacked-wait.ts). */
+function hiddenAppendsOf(report: AppendReport, isRule: boolean): HiddenAppends {
+  const { progress: _progress, hasBacklog: _hasBacklog, unacked, ...hidden } = report
+  return isRule && unacked ? { ...hidden, unacked } : hidden
+}
+
+/**
+ * For each shard, the highest offset that any node knows, and the node that reports to lead it. Undefined unless all
+ * members have reported their progress, and agree on the table.
+ */
 function readIndex(
   { revision, nodes, rows }: Membership['table'],
   reports: ReadonlyMap<number, AppendReport | null>,

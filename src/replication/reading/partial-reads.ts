@@ -1,11 +1,12 @@
-// A query's last resort for the shards whose in-sync replicas are all down. It reads, and records the gaps of:
+// A query's last resort for the shards whose in-sync replicas are all down. It tries two kinds of replicas in turn:
 //
 //   a partial replica   The table lists it, and it follows the log, but has skipped the records that the log had lost.
 //   a stale replica     Any other replica on a disk, such as that of a node that was still catching up after a long
 //                       absence. It needs neither NATS nor a change of the table, and gets new samples as hints.
 //
-// Clients get a warning. Rules soon evaluate on a replica with history as if it were complete, like the server of an HA
-// pair after a downtime. Otherwise no sum or rate would page while its range overlaps the gap.
+// What such a replica lacks is added to the query's `gaps`, so clients get a warning. Rules ignore the missed records
+// after a warm-up, provided that the replica has the samples from before them, like the server of an HA pair after a
+// downtime. Otherwise no sum or rate would page while its range overlaps the missed time.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -28,21 +29,26 @@ type PartialRead<A> = Readonly<{
   signal: Cancellation | undefined
   /** Runs the query's operation on a node's replicas. */
   read: (node: NodeId, shards: ShardId[], kind: ReplicaKind) => Promise<A[]>
+  /**
+   * Asks which of a node's replicas have skipped records: until what time samples may be missing, and whether the
+   * replica has the samples from before the skipped records.
+   */
   lacking: (node: NodeId, shards: ShardId[], kind: ReplicaKind) => Promise<ResponseOf<Operations['lacking']>>
 }>
 
-/** How long rules distrust a replica after its gap, so that most targets have been scraped into it. */
+/** How long a replica must have received new samples before rules trust it. By then most targets have been scraped. */
 const warmUpMs = 20_000
 
 export class PartialReads {
   readonly #deps: PartialReadsDependencies
   /** By node: the monotonic time at which a query first found it gone. */
-  readonly #goneMs = new Map<NodeId, number>()
+  readonly #goneSinceMs = new Map<NodeId, number>()
 
   constructor(deps: PartialReadsDependencies) {
     this.#deps = deps
     deps.membership.onChange(() => {
-      for (const node of this.#goneMs.keys()) if (!deps.membership.isTakenOver(node)) this.#goneMs.delete(node)
+      for (const node of this.#goneSinceMs.keys())
+        if (!deps.membership.isTakenOver(node)) this.#goneSinceMs.delete(node)
     })
   }
 
@@ -69,6 +75,7 @@ export class PartialReads {
     return responses.flat()
   }
 
+  /** The node from which to read this kind of replica; undefined if no such node responds. */
   #nodeFor(shard: ShardId, kind: ReplicaKind): NodeId | undefined {
     const { membership, isGone } = this.#deps
     const { ready, partial = [] } = membership.table.rows[shard]!
@@ -76,7 +83,7 @@ export class PartialReads {
       node === membership.number || (membership.isAlive(node) && !isGone(node))
     if (kind === 'partial') return partial.find(responds)
 
-    // The other nodes with in-sync replicas have just failed this query
+    // Leave out other nodes with in-sync replicas (`ready`), because they have just failed this query.
     const nodes = nodesWithFiles(membership, shard).filter(
       (node) => responds(node) && (node === membership.number || !ready.includes(node)),
     )
@@ -85,52 +92,71 @@ export class PartialReads {
 
   async #readNode<A>(node: NodeId, shards: ShardId[], kind: ReplicaKind, query: PartialRead<A>): Promise<A[]> {
     const { gaps } = query
-    const mayLackAny = new Set(
-      kind === 'stale' ? shards.filter((shard) => !(this.#getsAllWrites(shard, node) && gaps.isOfRule)) : [],
-    )
 
-    // A query that needs its whole range skips the replicas that lack a part of it
-    const before = gaps.needsWholeRange ? await this.#gapEnds(node, shards, kind, query) : new Map<ShardId, number>()
-    const hasWholeRange = (shard: ShardId): boolean =>
-      !mayLackAny.has(shard) && (before.get(shard) ?? -Infinity) <= gaps.startMs
-    const used = gaps.needsWholeRange ? shards.filter(hasWholeRange) : shards
-    const found = used.length === 0 ? [] : await query.read(node, used, kind)
-
-    // A replica that was read leaves a gap before its first samples, and a skipped one over the whole range
-    const after = await this.#gapEnds(node, shards, kind, query)
-    for (const shard of shards) {
-      if (!used.includes(shard)) gaps.lacksAll(shard)
-      else if (mayLackAny.has(shard)) gaps.lacksMissed(shard)
-      else gaps.lacksBefore(shard, after.get(shard) ?? -Infinity)
+    // A stale replica may lack samples of any time. Only rules trust it, and only once it gets all new samples.
+    const untrusted = new Set<ShardId>()
+    if (kind === 'stale') {
+      for (const shard of shards) {
+        const otherHolders = this.#otherHolders(shard, node)
+        this.#trackGone(otherHolders)
+        const isTrusted = gaps.isOfRule && this.#areGoneForWarmUp(otherHolders)
+        if (!isTrusted) untrusted.add(shard)
+      }
     }
-    return found
+
+    // A query that needs its whole range skips the replicas that lack a part of it.
+    let readable = shards
+    if (gaps.needsWholeRange) {
+      const completeFromMs = await this.#requestCompleteFrom(node, shards, kind, query)
+      const hasWholeRange = (shard: ShardId): boolean => (completeFromMs.get(shard) ?? -Infinity) <= gaps.startMs
+      readable = shards.filter((shard) => !untrusted.has(shard) && hasWholeRange(shard))
+    }
+    const responses = readable.length === 0 ? [] : await query.read(node, readable, kind)
+
+    // Ask after the read, because a replica may have skipped more records meanwhile.
+    const completeFromMs = await this.#requestCompleteFrom(node, shards, kind, query)
+    for (const shard of shards) {
+      if (!readable.includes(shard)) gaps.lacksAll(shard)
+      else if (untrusted.has(shard)) gaps.lacksMissed(shard)
+      else gaps.lacksBefore(shard, completeFromMs.get(shard) ?? -Infinity)
+    }
+    return responses
   }
 
   /** By shard: the time before which the node's replica lacks samples, unless the query may ignore that. */
-  async #gapEnds(
+  async #requestCompleteFrom(
     node: NodeId,
     shards: ShardId[],
     kind: ReplicaKind,
     { gaps, lacking }: PartialRead<unknown>,
   ): Promise<ReadonlyMap<ShardId, number>> {
     const ends = new Map<ShardId, number>()
-    for (const [shard, untilMs, hasHistory = false] of await lacking(node, shards, kind)) {
+    for (const [shard, untilMs, hasOlderSamples = false] of await lacking(node, shards, kind)) {
+      // `#readNode` checks the warm-up of a stale replica.
       const isWarm = kind === 'stale' || this.#deps.clock.nowMs() - untilMs >= warmUpMs
-      if (!(gaps.isOfRule && hasHistory && isWarm)) ends.set(shard, untilMs)
+      const mayIgnore = gaps.isOfRule && hasOlderSamples && isWarm
+      if (!mayIgnore) ends.set(shard, untilMs)
     }
     return ends
   }
 
-  /** Whether no other node has acked the shard's records for a while, so that writers send them to `node` as hints. */
-  #getsAllWrites(shard: ShardId, node: NodeId): boolean {
-    const { membership, clock, isGone } = this.#deps
-    const { ready, partial = [] } = membership.table.rows[shard]!
-    const others = [...ready, ...partial].filter((other) => other !== node)
-    const nowMs = clock.monotonicMs()
-    for (const other of others) {
-      if (!isGone(other)) this.#goneMs.delete(other)
-      else if (!this.#goneMs.has(other)) this.#goneMs.set(other, nowMs)
+  /** The other nodes that could ack the shard's records. While all are gone, `node` gets new records as hints. */
+  #otherHolders(shard: ShardId, node: NodeId): NodeId[] {
+    const { ready, partial = [] } = this.#deps.membership.table.rows[shard]!
+    return [...ready, ...partial].filter((other) => other !== node)
+  }
+
+  #trackGone(nodes: readonly NodeId[]): void {
+    const { clock, isGone } = this.#deps
+    for (const node of nodes) {
+      if (!isGone(node)) this.#goneSinceMs.delete(node)
+      else if (!this.#goneSinceMs.has(node)) this.#goneSinceMs.set(node, clock.monotonicMs())
     }
-    return others.length > 0 && others.every((other) => nowMs - (this.#goneMs.get(other) ?? nowMs) >= warmUpMs)
+  }
+
+  #areGoneForWarmUp(nodes: readonly NodeId[]): boolean {
+    const nowMs = this.#deps.clock.monotonicMs()
+    const goneForMs = (node: NodeId): number => nowMs - (this.#goneSinceMs.get(node) ?? nowMs)
+    return nodes.length > 0 && nodes.every((node) => goneForMs(node) >= warmUpMs)
   }
 }

@@ -22,8 +22,10 @@ export class QueryProgress {
   readonly losses: QueryLosses
   /** The result of the latest poll of the nodes; null if the query has needed none. */
   view: HiveView | null = null
+  /** When a shard is out of replicas, the query polls the nodes and tries them all once more: its last attempt. */
   hasBegunLastAttempt = false
   readonly #membership: Membership
+  /** Collects what the result lacks, and needs the number of shards. Undefined if the query must be complete. */
   readonly #gaps: Gaps | undefined
   readonly #read = new Set<ShardId>()
   #shardCount: number

@@ -96,6 +96,7 @@ function narrow(replicas: readonly ReplicaFacts[], preferences: readonly Prefere
  */
 export function onFewestNodes(candidates: ReadonlyMap<ShardId, readonly NodeId[]>, own: NodeId): Map<ShardId, NodeId> {
   // Of equally good peers, each node picks the next by number after itself, so that not all nodes pick the same peer.
+  // `>>> 0` wraps negative differences around, so lower numbers come last.
   const distance = (node: NodeId): number => (node - own) >>> 0
   const chosen = new Map<ShardId, NodeId>()
   let remaining = [...candidates].filter(([, nodes]) => nodes.length > 0)

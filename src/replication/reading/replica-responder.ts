@@ -32,12 +32,10 @@ import { missingRecordsRequest } from '../peers/questions.ts'
 
 /** This node's own replicas, and its knowledge of the logs. */
 export interface OwnReplicas {
-  /**
-   * Runs a storage operation on the local replicas of `about.shards`. Throws UNAVAILABLE if one of them cannot respond.
-   */
-  request<Q, A>(operation: Operation<Q, A>, request: Q, about: ReadOptions, signal?: Cancellation): Promise<A[]>
+  /** Runs a storage operation on the local replicas of some shards. Throws UNAVAILABLE if one cannot respond. */
+  request<Q, A>(operation: Operation<Q, A>, request: Q, options: ReadOptions, signal?: Cancellation): Promise<A[]>
   /** Waits as `request` does, for a read that the caller sends to the storage workers itself. */
-  prepare(about: ReadOptions, isolation: Isolation): Promise<LocalRead>
+  prepare(options: ReadOptions, isolation: Isolation): Promise<LocalRead>
   /** Offset of the last record this node has written to a shard. */
   written(shard: ShardId): Offset
   /**
@@ -110,6 +108,7 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   probe(): Promise<void> {
+    // The log of any shard will do. `refresh` itself records whether NATS has responded.
     return this.#deps.hiveLog.status.refresh(0).then(
       () => {},
       () => {},
@@ -146,19 +145,24 @@ export class ReplicaResponder implements OwnReplicas {
     return { revision: table.revision, offsets, led }
   }
 
-  async request<Q, A>(operation: Operation<Q, A>, request: Q, about: ReadOptions, signal?: Cancellation): Promise<A[]> {
+  async request<Q, A>(
+    operation: Operation<Q, A>,
+    request: Q,
+    options: ReadOptions,
+    signal?: Cancellation,
+  ): Promise<A[]> {
     const { workers } = this.#deps
-    const { shards, accepted = [] } = about
+    const { shards, accepted = [] } = options
     const read =
-      about.isStale === true
-        ? this.#prepareStale(about)
-        : await this.prepare(about, isolationOf(operation, request) ?? [])
+      options.isStale === true
+        ? this.#prepareStale(options)
+        : await this.prepare(options, isolationOf(operation, request) ?? [])
 
     // A loss is a time range in which a replica may lack samples. Unless the caller has accepted the loss, the read
     // fails, so that the caller can try another replica.
     // Losses from missed records (gaps) are also accepted in two cases: the caller expects them in a partial replica,
     // and an upload (`writeWindow`) must not wait for samples that are gone.
-    const acceptsGaps = about.isPartial === true || operation.name === operations.writeWindow.name
+    const acceptsGaps = options.isPartial === true || operation.name === operations.writeWindow.name
     const isAccepted = (loss: Loss): boolean =>
       (acceptsGaps && isGap(loss)) || accepted.some(({ shard, id }) => shard === loss.shard && id === loss.id)
     const isRefused = (loss: Loss): boolean => shards.includes(loss.shard) && !isAccepted(loss)
@@ -197,20 +201,21 @@ export class ReplicaResponder implements OwnReplicas {
     // Received records are normally held back to be applied in a batch. Pass them to the workers now
     workers.sendDeferred(shards)
 
-    // The offset that each replica must reach. `isLookedUp`: the caller demands the end of the log. `isIndexed`:
-    // `offsets` already cover all acked records.
+    // The offset that each replica must reach.
     const needed = await Promise.all(
       shards.map(async (shard, i) => {
         this.#checkReadable(shard, isPartial, isLastAttempt)
 
-        const end = log.end(shard)
-        const isBehind = !isLastAttempt && end - received[i]! > behindMax
-        const needsEnd = isLookedUp || (!isLastAttempt && !isIndexed && this.#mayLackAckedRecords(shard))
-        return Math.max(
-          offsets[i]!,
-          needsEnd && !isPartitioned ? await this.#endOf(shard, isLastAttempt) : 0,
-          isBehind ? end : 0,
-        )
+        const knownEnd = log.end(shard)
+        const isBehind = !isLastAttempt && knownEnd - received[i]! > behindMax
+        const offset = isBehind ? Math.max(offsets[i]!, knownEnd) : offsets[i]!
+
+        // Fetch the end from NATS if the caller demands it (`isLookedUp`), or if acked records may lie beyond `offset`.
+        // The caller's offsets are enough if they come from a read index, or from the poll before its last attempt.
+        const trustsOffsets = isIndexed || isLastAttempt
+        const needsEnd = isLookedUp || (!trustsOffsets && this.#mayLackAckedRecords(shard))
+        if (!needsEnd || isPartitioned) return offset
+        return Math.max(offset, await this.#endOf(shard, isLastAttempt))
       }),
     )
     await this.#untilApplied(shards, needed, waitMs)
@@ -231,6 +236,7 @@ export class ReplicaResponder implements OwnReplicas {
         (shard) => workers.modulusOf(shard) !== modulusOf(shard, total ?? firstShardsOf(membership.table)),
       )
       if (split !== undefined) {
+        // Let the split finish first, so that the caller's next attempt finds the child in the table.
         await this.#waitWhile(isSplitting, waitMs)
         throw new PromhiveError('UNAVAILABLE', `shard ${split} has split in the meantime`, { shard: split })
       }
@@ -334,9 +340,9 @@ export class ReplicaResponder implements OwnReplicas {
       // NATS reports a lost log as short or empty, and this node may have no replica that would notice the loss. So
       // trust the end only if the log exists, and reaches its start in the table (`logOf`) and all offsets known here.
       const row = table.rows[shard]
-      const isIntact =
-        end >= Math.max(knownHere.end, row === undefined ? 0 : logOf(row) - 1) &&
-        (end > 0 || (await log.isThere(shard)))
+      const endOfEmptyLog = row === undefined ? 0 : logOf(row) - 1
+      const isLongEnough = end >= Math.max(knownHere.end, endOfEmptyLog)
+      const isIntact = isLongEnough && (end > 0 || (await log.isThere(shard)))
       return isIntact && workers.isFollowing(shard) ? { end, isSure: true } : knownHere
     }
 
@@ -352,8 +358,9 @@ export class ReplicaResponder implements OwnReplicas {
    */
   #mayLackAckedRecords(shard: ShardId): boolean {
     const { membership, hiveLog, clock } = this.#deps
-    // A partition interrupts both the responses of NATS (`sureMs` ago) and the peers' heartbeats (`steadyMs` ago), so
-    // the longer time counts. Responses alone also pause if there are few writes, and heartbeats if a peer is down.
+    // NATS has responded without a pause for `sureMs`, and the peers' heartbeats have arrived for `steadyMs`. A
+    // partition interrupts both, so the longer time counts. Either alone also pauses for harmless reasons: responses if
+    // there are few writes, and heartbeats if a peer is down.
     const sincePartitionMs = Math.max(hiveLog.status.sureMs, membership.steadyMs)
     // Another node may have led the shard until its heartbeats stopped claiming that, or unnoticed during the
     // partition.

@@ -21,9 +21,9 @@ export class ResponseTimes {
 
   /** Records how long each node took for its part of one read. */
   note(parts: readonly Readonly<{ node: NodeId; shards: number; ms: number }>[]): void {
-    const shardMs = parts.reduce((least, { shards, ms }) => Math.min(least, ms / shards), Infinity)
+    const quickestMsPerShard = parts.reduce((least, { shards, ms }) => Math.min(least, ms / shards), Infinity)
     for (const { node, shards, ms } of parts)
-      if (ms > slowFactor * shardMs * shards + slowMs)
+      if (ms > slowFactor * quickestMsPerShard * shards + slowMs)
         this.#slowUntilMs.set(node, this.#clock.monotonicMs() + avoidedMs)
   }
 

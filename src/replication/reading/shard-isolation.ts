@@ -10,6 +10,7 @@ import type { Isolation } from '../../storage/shared/isolation.ts'
 import { operations } from '../../storage/shared/operations.ts'
 import type { LeavesRequest } from '../../storage/shared/query-protocol.ts'
 
+/** Only the operation that runs the leaves of a query has an isolation. */
 export function isolationOf(operation: Readonly<{ name: string }>, request: unknown): Isolation | undefined {
   return operation.name === operations.runLeaves.name ? (request as LeavesRequest).isolation : undefined
 }
@@ -17,13 +18,13 @@ export function isolationOf(operation: Readonly<{ name: string }>, request: unkn
 /** Replaces the isolation in a request's question by `shardIsolation`. */
 export function narrowIsolation<Request extends OperationRequest>(request: Request): Request {
   const { operation: name, question, shards } = request
-  const isRead = ([shard]: readonly number[]): boolean => shards.includes(shard!)
+  const isOfReadShard = ([shard]: readonly number[]): boolean => shards.includes(shard!)
   const shardIsolation = isolationOf({ name }, question)?.map(({ publisher, sequences, unfinished, unacked }) => ({
     publisher,
     // Nothing is hidden in a shard that the publisher does not know yet
     sequences: shards.map((shard) => sequences[shard] ?? Infinity),
-    unfinished: unfinished.filter(isRead),
-    ...(unacked && { unacked: unacked.filter(isRead) }),
+    unfinished: unfinished.filter(isOfReadShard),
+    ...(unacked && { unacked: unacked.filter(isOfReadShard) }),
   }))
   return shardIsolation
     ? { ...request, question: { ...(question as LeavesRequest), isolation: [] }, shardIsolation }

@@ -32,7 +32,7 @@ export class UnackedWait {
 
   async wait(isolation: Isolation, shards: readonly ShardId[]): Promise<void> {
     const waits = isolation.flatMap(({ publisher, unacked = [] }) => {
-      // An isolation has the appender's sequences, but replicas know those of the log.
+      // An isolation numbers records as the appender does. Replicas know them by their sequences in the log.
       const records = unacked.flatMap(([shard, sequence]) =>
         shards.includes(shard) ? { shard, publisher, sequence: logSequenceOf(sequence) } : [],
       )

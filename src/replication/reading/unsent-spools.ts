@@ -1,5 +1,8 @@
-// Remembers what the other nodes have spooled while this node was down together with NATS. If such a node stops before
-// it has sent its spool, as in a series of reboots, neither the log nor a poll shows that samples are missing here.
+// Lets queries warn of samples that exist only in the spool of a node that is down.
+//
+// If this node and NATS were down together, the other nodes have spooled records that this node has not seen. One of
+// them may stop before it has sent its spool, as in a series of reboots. Then nobody can tell that samples are missing.
+// So from its start, this node asks the others for their newest spooled records, and remembers the responses.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { pollEveryMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
@@ -33,7 +36,7 @@ export class UnsentSpools {
     return this.#newest.size === 0
   }
 
-  /** The shards whose local replica has not received these records. */
+  /** The shards whose local replica lacks one of the remembered records. */
   lackingShards(): Promise<ShardId[]> {
     return this.#deps.own.lacks([...this.#newest.values()].flat())
   }
@@ -50,6 +53,7 @@ export class UnsentSpools {
       const request = viewRequest([...rows.keys()], revision)
       const view = await peers.request(node, request, viewDeadlineMs).catch(() => null)
 
+      // `kept` lists the node's newest spooled records. While the node is down, its last response stays valid.
       const newest = view?.kept ?? this.#newest.get(node) ?? []
       if (newest.length === 0) break
       this.#newest.set(node, newest)

@@ -9,10 +9,10 @@
 //
 // A node that does not respond is asked less and less:
 //
-//   it has failed                                    queries                  polls
-//   a query                                          avoid it (`isReached`)   include it, with a short timeout
-//   a poll too                                       avoid it                 include it every few seconds
-//   a poll, and others do its work (`isGone`)        leave it out             only ping it in the background
+//   the node has failed                         later queries   later polls
+//   a query (`isReached` is false)              avoid it        include it, with a short timeout
+//   a poll too                                  avoid it        include it every few seconds
+//   a poll, and others do its work (`isGone`)   leave it out    only ping it in the background
 import type { Membership } from '../../../actors/membership/membership.ts'
 import {
   absentPeerMs,
@@ -33,7 +33,7 @@ import { missingRecordsRequest, viewRequest } from '../peers/questions.ts'
 export type ViewPollerDependencies = Readonly<{ membership: Membership; own: OwnReplicas; peers: Peers; clock: Clock }>
 
 export class ViewPoller {
-  /** Until when replicas may lack spooled records. A poll that finds them on all responding replicas ends this. */
+  /** Until when replicas may lack spooled records. Infinity: until a poll finds that no responding replica does. */
   #mayLackUntilMs = -Infinity
   readonly #deps: ViewPollerDependencies
   /** By shard. Updated on every change of the table, to record when a replica is removed. */
@@ -46,7 +46,7 @@ export class ViewPoller {
 
   constructor(deps: ViewPollerDependencies) {
     this.#deps = deps
-    const followTable = (): void => deps.membership.table.rows.forEach((_, shard) => this.#replicasOf(shard))
+    const followTable = (): void => deps.membership.table.rows.forEach((_, shard) => this.#trackReplicas(shard))
     deps.membership.onChange(followTable)
     followTable()
   }
@@ -75,7 +75,7 @@ export class ViewPoller {
     return this.#deps.clock.monotonicMs() < this.#mayLackUntilMs || this.#deps.own.hasBacklog
   }
 
-  /** Finds out whether a replica that responds lacks spooled records. */
+  /** Polls the nodes for whether a responding replica lacks spooled records, and updates `mayLackSpooled`. */
   async lacksSpooled(): Promise<boolean> {
     const view = await this.poll([...this.#deps.membership.table.rows.keys()])
     this.#mayLackUntilMs = view.lacksSpooled ? Infinity : -Infinity
@@ -97,7 +97,7 @@ export class ViewPoller {
     for (const node of polled) if (this.isGone(node)) void this.#ping(node)
 
     const views = new Map<NodeId, PeerView>()
-    const collect = async (node: NodeId): Promise<void> => void views.set(node, await this.#viewOf(node, shards))
+    const collect = async (node: NodeId): Promise<void> => void views.set(node, await this.#requestView(node, shards))
     await Promise.allSettled(polled.filter((node) => this.#isWorthPolling(node)).map(collect))
 
     // `kept` lists a node's newest spooled records.
@@ -113,7 +113,7 @@ export class ViewPoller {
     // The poll may have brought a newer table with more nodes.
     const unreached = [...new Set([...polled, ...members()])].filter((node) => !views.has(node))
     return new HiveView({
-      shards: new Map(shards.map((shard) => [shard, this.#replicasOf(shard)])),
+      shards: new Map(shards.map((shard) => [shard, this.#trackReplicas(shard)])),
       views,
       lacksSpooled,
       unreached,
@@ -127,10 +127,12 @@ export class ViewPoller {
     const { membership, clock } = this.#deps
     if (node === membership.number) return true
     if (this.isGone(node)) return false
-    return this.isReached(node) || clock.monotonicMs() - (this.#pollFailedMs.get(node) ?? -Infinity) > pollAbsentPeerMs
+
+    const sinceFailedPollMs = clock.monotonicMs() - (this.#pollFailedMs.get(node) ?? -Infinity)
+    return this.isReached(node) || sinceFailedPollMs > pollAbsentPeerMs
   }
 
-  async #viewOf(node: NodeId, shards: readonly ShardId[]): Promise<PeerView> {
+  async #requestView(node: NodeId, shards: readonly ShardId[]): Promise<PeerView> {
     const { membership, own, peers, clock } = this.#deps
     const { revision } = membership.table
     if (node === membership.number) return own.view(shards, revision)
@@ -150,7 +152,7 @@ export class ViewPoller {
   async #ping(node: NodeId): Promise<void> {
     if (this.#pinging.has(node)) return
     this.#pinging.add(node)
-    await Promise.allSettled([this.#viewOf(node, [])])
+    await Promise.allSettled([this.#requestView(node, [])])
     this.#pinging.delete(node)
   }
 
@@ -176,11 +178,13 @@ export class ViewPoller {
   }
 
   /** The shard's in-sync replicas. Records the time if one has been removed since the last call. */
-  #replicasOf(shard: ShardId): InSyncReplicas {
+  #trackReplicas(shard: ShardId): InSyncReplicas {
     const { membership, clock } = this.#deps
     const { ready } = membership.table.rows[shard]!
     const known = this.#replicas[shard] ?? { ready, droppedMs: -Infinity }
-    const droppedMs = known.ready.every((node) => ready.includes(node)) ? known.droppedMs : clock.nowMs()
-    return (this.#replicas[shard] = { ready, droppedMs })
+    const hasDropped = known.ready.some((node) => !ready.includes(node))
+    const replicas = { ready, droppedMs: hasDropped ? clock.nowMs() : known.droppedMs }
+    this.#replicas[shard] = replicas
+    return replicas
   }
 }
