@@ -6,7 +6,7 @@
 // runs one more RemoteWrite, which has no log and sends only the metadata of the node's own targets.
 //
 // A base maps series refs to labels at one offset of a log. A sender needs one to start reading there, so each node
-// stores bases on its disk (`#file`) while it has endpoints.
+// stores bases on its disk (`#basesFile`) while it has endpoints.
 import { messageOf } from '../../base/errors.ts'
 import type { RemoteWriteOptions } from '../../config/remote-config.ts'
 import type { Labels } from '../../model/labels.ts'
@@ -18,7 +18,7 @@ import { RemoteWriteMetrics } from '../../remote-write/metrics.ts'
 import { PositionsFile, type PositionStore } from '../../remote-write/positions-file.ts'
 import { reportRemoved } from '../../remote-write/removed-sections.ts'
 import { operations } from '../../storage/shared/operations.ts'
-import { encodeSent, readSent } from './sent-positions.ts'
+import { encodeSent, noOwner, readSent } from './sent-positions.ts'
 import { ShardSender, type SenderConfig, type ShardSenderDependencies } from './shard-sender.ts'
 import { UnsentMarks } from './unsent-marks.ts'
 import { sharedRequest } from '../reading/shared-request.ts'
@@ -41,7 +41,7 @@ const metadataGapMs = 1_000
 export class HiveRemoteWrite {
   readonly #deps: HiveRemoteWriteDependencies
   readonly #metrics: RemoteWriteMetrics
-  readonly #file: PositionsFile
+  readonly #basesFile: PositionsFile
   /** How far the senders of all shards have got, so that they keep pace with each other. */
   readonly #marks: UnsentMarks
   /** Sends the metadata of this node's targets, and no samples. */
@@ -63,7 +63,7 @@ export class HiveRemoteWrite {
     const { disk, dataDirectory, clock, logger, metrics } = deps.remoteWrite
     this.#allMetadata = sharedRequest(clock, metadataGapMs, deps.allMetadata)
     this.#metrics = metrics instanceof RemoteWriteMetrics ? metrics : new RemoteWriteMetrics(metrics)
-    this.#file = new PositionsFile(disk, dataDirectory, logger)
+    this.#basesFile = new PositionsFile(disk, dataDirectory, logger)
     this.#marks = new UnsentMarks(clock, deps.membership, deps.sent)
     const noShard = (): Promise<never> => Promise.reject(new Error('BUG: there is no shard'))
     this.#metadataSender = new RemoteWrite({
@@ -99,13 +99,14 @@ export class HiveRemoteWrite {
       return
     }
 
-    // All endpoints are removed. Running senders have just reported their unsent samples. After a restart no sender is
-    // running, and only stored bases show that this node used to send.
+    // All endpoints are removed, so the operator must learn of samples that were never sent. Running senders have just
+    // reported theirs. After a restart no sender is running, and only stored bases show that this node used to send.
     if (!hasSenders)
-      for (const shard of table.rows.keys()) if (this.#file.bases(shard).length > 0) void this.#reportRemoved(shard)
+      for (const shard of table.rows.keys())
+        if (this.#basesFile.bases(shard).length > 0) void this.#reportRemoved(shard)
     await this.#stopSenders()
     hiveLog.setRemoteWrite(false)
-    this.#file.clear()
+    this.#basesFile.clear()
   }
 
   /** Reports the unsent samples of a shard, unless another node still sends them. Never rejects. */
@@ -115,7 +116,7 @@ export class HiveRemoteWrite {
       const stored = await readSent(sent(shard))
       if (stored === null) return
       const { owner } = stored
-      const isSentByOther = owner !== 0 && owner !== membership.number && membership.isAlive(owner)
+      const isSentByOther = owner !== noOwner && owner !== membership.number && membership.isAlive(owner)
       if (isSentByOther) return
 
       await log.refresh(shard)
@@ -155,7 +156,7 @@ export class HiveRemoteWrite {
         shards,
         value: sent(shard),
         marks: this.#marks,
-        file: this.#file,
+        file: this.#basesFile,
         remoteWrite: common,
       }
       this.#senders.push(new ShardSender(deps, this.#config))
@@ -167,8 +168,8 @@ export class HiveRemoteWrite {
    * Serves another node the newest base (mapping from series refs to labels) below an offset; null if there is none.
    */
   baseOf(shard: ShardId, before: Offset): Base | null {
-    const offset = this.#file.bases(shard).findLast((one) => one < before)
-    return offset === undefined ? null : this.#file.readBase(shard, offset)
+    const offset = this.#basesFile.bases(shard).findLast((one) => one < before)
+    return offset === undefined ? null : this.#basesFile.readBase(shard, offset)
   }
 
   /**
@@ -187,7 +188,7 @@ export class HiveRemoteWrite {
   async onNewLog(shard: ShardId, first: Offset): Promise<void> {
     if (this.#hasNoEndpoints) return
     const base = await this.#deps.workers.requestOwner(shard, operations.announced, { shard })
-    await this.#file.writeBase(shard, { ...base, offset: first - 1 }, this.#deps.remoteWrite.clock.nowMs())
+    await this.#basesFile.writeBase(shard, { ...base, offset: first - 1 }, this.#deps.remoteWrite.clock.nowMs())
   }
 
   async #stopSenders(): Promise<void> {

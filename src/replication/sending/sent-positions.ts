@@ -1,7 +1,10 @@
 // Stores the remote-write progress of one shard as a value in NATS, so that another node can take over the sending. The
-// value names the sending node, and has two positions in the log for each write shard of each endpoint: all samples
-// before `done` are handled, and those from there to `sending` are in the HTTP request that is in flight. `unsent` lets
-// the other shards keep pace (unsent-marks.ts).
+// value names the sending node, its owner, and has these fields for each endpoint:
+//
+//   key, section     identify the endpoint's section of `remote_write`: by its name, and by its URL and settings
+//   done, sending    a position in the log for each write shard. All samples before `done` are handled, and those from
+//                    there to `sending` are in the HTTP request that is in flight
+//   unsent, sentMs   the times of the oldest unsent and the newest sent samples, by which other shards keep pace
 //
 // The sender stores the positions by compare-and-set before each request, and stops when it finds that another node has
 // overwritten them. So only one node makes new requests. If the sender fails, its successor builds the same request
@@ -28,10 +31,14 @@ const idleWriteMs = 30_000
 const triesMax = 3
 
 type Endpoints = ReadonlyMap<string, Progress>
-/** `owner` is the sending node; 0 after a clean handover, with no request in flight. Release 0.1 writes no `epoch`. */
+
+/** The owner after a clean handover, with no request in flight. No node of a hive has this number. */
+export const noOwner = 0
+
+/** A shard's progress. `epoch` is that of the owner's incarnation; release 0.1 does not write it. */
 export type Sent = Readonly<{ owner: NodeId; epoch?: number | undefined; endpoints: Endpoints }>
 /** The value as it was read from NATS, with the version that the next compare-and-set must name. */
-export type Taken = Sent & Readonly<{ version: number }>
+export type VersionedSent = Sent & Readonly<{ version: number }>
 
 const rows = list(list(integer))
 const markShape = withDefault<Mark | undefined>(object({ sampleMs: integer, writtenMs: integer }), undefined)
@@ -62,49 +69,51 @@ export function encodeSent({ owner, epoch, endpoints }: Sent): Uint8Array {
   return utf8Bytes(JSON.stringify({ owner, epoch, endpoints: all }))
 }
 
-export async function readSent(value: VersionedValue): Promise<Taken | null> {
+export async function readSent(value: VersionedValue): Promise<VersionedSent | null> {
   const found = await value.read()
   return found === null ? null : { ...decodeSent(found.value), version: found.version }
 }
 
 export function decodeSent(bytes: Uint8Array): Sent {
   const { owner, epoch, endpoints } = shape(JSON.parse(utf8Text(bytes)), '')
-  const columns = (all: readonly (readonly number[])[]): Float64Array[] => all.map((row) => Float64Array.from(row))
+  const toPositions = (all: readonly (readonly number[])[]): Float64Array[] => all.map((row) => Float64Array.from(row))
   const byKey = endpoints.map(
-    ({ key, done, sending, ...rest }) => [key, { ...rest, done: columns(done), sending: columns(sending) }] as const,
+    ({ key, done, sending, ...rest }) =>
+      [key, { ...rest, done: toPositions(done), sending: toPositions(sending) }] as const,
   )
   return { owner, epoch, endpoints: new Map(byKey) }
 }
 
+export const offsetOf = (position: Float64Array): Offset => position[0]!
+
 /** The first record that some endpoint still needs; Infinity without endpoints. */
 export function neededOf({ endpoints }: Sent): number {
-  return Math.min(
-    Infinity,
-    smallest(Array.from(endpoints.values(), ({ done }) => smallest(done.map((row) => row[0]!)))),
-  )
+  return smallest(Array.from(endpoints.values(), ({ done }) => smallest(done.map(offsetOf))))
 }
 
 /**
- * Another shard's progress for an endpoint. While a new name is rolled out, its sender may know the endpoint by another
- * key.
+ * Finds an endpoint in another shard's progress. While a new name is rolled out, that shard's sender may know the
+ * endpoint by another key. All endpoints with the same URL then match.
  */
 export function progressTo({ endpoints }: Sent, key: string, section: Section | undefined): Progress[] {
-  const hasKey = endpoints.has(key)
+  const exact = endpoints.get(key)
+  if (exact !== undefined) return [exact]
+
   return [...endpoints]
-    .filter(([other, one]) => (hasKey ? other === key : urlOf(other, one) === section?.url))
-    .map(([, one]) => one)
+    .filter(([otherKey, progress]) => urlOf(otherKey, progress) === section?.url)
+    .map(([, progress]) => progress)
 }
 
-function isSending({ done, sending }: EndpointPositions): boolean {
+function hasRequestInFlight({ done, sending }: EndpointPositions): boolean {
   return done.some((row, i) => isBefore(row, sending[i] ?? row))
 }
 
 /**
  * Forgets in-flight requests whose records were in a lost log. `begin` is the first offset of the log that replaced it.
  */
-export function sentInLog(sent: Taken, begin: Offset): Taken {
+export function withoutLostRequests(sent: VersionedSent, begin: Offset): VersionedSent {
   const all = Array.from(sent.endpoints, ([key, progress]) => {
-    const isLost = progress.done.some((row) => row[0]! < begin)
+    const isLost = progress.done.some((position) => offsetOf(position) < begin)
     return [key, isLost ? { ...progress, sending: progress.done } : progress] as const
   })
   return { ...sent, endpoints: new Map(all) }
@@ -153,7 +162,7 @@ export class SentPositions implements PositionStore {
   }
 
   /** Makes this node the sender. Returns null if another node won the race. */
-  static async take(deps: SentPositionsDependencies, before: Taken | null): Promise<SentPositions | null> {
+  static async take(deps: SentPositionsDependencies, before: VersionedSent | null): Promise<SentPositions | null> {
     const endpoints = before?.endpoints ?? new Map<string, Progress>()
     const version = await deps.value.write(
       encodeSent({ owner: deps.node, epoch: deps.epoch, endpoints }),
@@ -163,7 +172,7 @@ export class SentPositions implements PositionStore {
   }
 
   /** The current positions, with the version of the value in NATS. */
-  get taken(): Taken {
+  get taken(): VersionedSent {
     return { owner: this.#owner, endpoints: this.#endpoints, version: this.#version }
   }
 
@@ -172,22 +181,23 @@ export class SentPositions implements PositionStore {
   }
 
   /**
-   * Updates the progress between requests, and returns the progress that NATS has. `isEnding`: sending stops, so store
-   * it now.
+   * Updates the progress between requests, and returns the progress that NATS has. Stores it only if other
+   * senders need the change, if sending stops, or after `idleWriteMs`.
    */
-  async write(endpoints: Endpoints, isEnding: boolean): Promise<Endpoints> {
+  async write(endpoints: Endpoints, isStopping: boolean): Promise<Endpoints> {
     this.#endpoints = new Map(endpoints)
-    const isNew = endpoints.size !== this.#stored.size || [...endpoints.keys()].some((key) => !this.#stored.has(key))
+    const haveKeysChanged =
+      endpoints.size !== this.#stored.size || [...endpoints.keys()].some((key) => !this.#stored.has(key))
     // The end of a request is stored at once, because the child of a split sends nothing until the stored positions
     // show that its parent has sent the older samples.
-    const hasEnded = [...this.#stored].some(
-      ([key, stored]) => isSending(stored) && !isSending(endpoints.get(key) ?? stored),
+    const hasRequestEnded = [...this.#stored].some(
+      ([key, stored]) => hasRequestInFlight(stored) && !hasRequestInFlight(endpoints.get(key) ?? stored),
     )
     // Other shards' senders may be waiting for this shard's progress.
-    const hasMoved = [...this.#stored].some(([key, { unsent }]) => !isSameMark(unsent, endpoints.get(key)?.unsent))
+    const hasMarkMoved = [...this.#stored].some(([key, { unsent }]) => !isSameMark(unsent, endpoints.get(key)?.unsent))
     const isOverdue = this.#deps.clock.monotonicMs() - this.#storedMs > idleWriteMs
 
-    if (isNew || hasEnded || hasMoved || isEnding || isOverdue) await this.#store()
+    if (haveKeysChanged || hasRequestEnded || hasMarkMoved || isStopping || isOverdue) await this.#store()
     return this.#stored
   }
 
@@ -206,7 +216,7 @@ export class SentPositions implements PositionStore {
 
   /** Lets another node take over at once. The caller must have finished its requests. */
   async release(): Promise<void> {
-    this.#owner = 0
+    this.#owner = noOwner
     await this.#store()
   }
 
@@ -254,7 +264,8 @@ export class SentPositions implements PositionStore {
         // A version conflict is a takeover if the value names another node or a newer incarnation of this one.
         // Otherwise the response to an earlier write was lost, or NATS has lost the value, and the write is repeated.
         const found = await readSent(value)
-        if (found !== null && (found.owner !== node || (found.epoch ?? 0) > epoch)) {
+        const isTakenOver = found !== null && (found.owner !== node || (found.epoch ?? 0) > epoch)
+        if (isTakenOver) {
           this.isLost = true
           onLost()
         } else this.#version = found?.version ?? 0
@@ -263,9 +274,12 @@ export class SentPositions implements PositionStore {
       }
     }
 
+    // Callers retry until the sender is stopped, and must not spin meanwhile.
     if (this.isLost) await clock.sleep(retryMs)
     return false
   }
+
+  // Remote write sees this shard as the only one, and passes 0 as `_shard`. The bases are stored under its real number.
 
   bases(): number[] {
     return this.#deps.file.bases(this.#deps.shard)

@@ -2,6 +2,9 @@
 //
 // Records name their series by refs, whose labels earlier records have announced. Reading can therefore only start at a
 // base: a snapshot of the mapping from refs to labels at one offset. Bases are files, identified by that offset.
+//
+// `Sent` is the sending node's progress: how far each endpoint has got in the log. A shard's first log starts at offset
+// 1. If NATS loses a log, its replacement starts at a much higher offset.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { requestDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
@@ -14,7 +17,7 @@ import type { PositionsFile } from '../../remote-write/positions-file.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { operations } from '../../storage/shared/operations.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
-import { neededOf, type Sent } from './sent-positions.ts'
+import { neededOf, noOwner, type Sent } from './sent-positions.ts'
 
 export type ShardBasesDependencies = Readonly<{
   shard: ShardId
@@ -45,20 +48,22 @@ export class ShardBases {
   /** Keeps a base from before the first record that the sending node still needs, and the log from there on. */
   async keepUpWith(progress: Sent | null): Promise<void> {
     const { shard, membership, file, hiveLog, workers, remoteWrite } = this.#deps
-    const begin = logOf(membership.table.rows[shard]!)
+    const logStart = logOf(membership.table.rows[shard]!)
     // In a log that has replaced a lost one, the sender may not have stored its progress yet, and may need all records.
-    const mayNeedWholeLog = progress === null && begin > 1
-    await this.ensureBefore(mayNeedWholeLog ? begin : neededBy(progress, begin), progress?.owner)
+    const mayNeedWholeLog = progress === null && logStart > 1
+    await this.ensureBefore(mayNeedWholeLog ? logStart : neededBy(progress, logStart), progress?.owner)
 
     const bases = file.bases(shard)
     const newest = bases.at(-1)
     if (newest === undefined) return
     const isOld = remoteWrite.clock.nowMs() - file.baseTakenMs(shard, newest) > newBaseAgeMs
-    if (isOld && workers.appliedTo(shard) > newest) await this.#takeBase()
+    if (isOld && workers.appliedTo(shard) > newest) await this.#storeCurrent()
 
     // Of the bases that the sender has passed, only the newest is of use.
-    const needed = progress === null ? 0 : neededBy(progress, begin)
+    const needed = progress === null ? 0 : neededBy(progress, logStart)
     while (bases.length > 1 && bases[1]! < needed) file.removeBase(shard, bases.shift()!)
+
+    // Thin out the rest, but keep the oldest and the newest.
     if (bases.length > basesMax) for (let i = 1; i < bases.length - 1; i += 2) file.removeBase(shard, bases[i]!)
     hiveLog.keepFrom(shard, bases[0]! + 1)
   }
@@ -66,22 +71,28 @@ export class ShardBases {
   /**
    * Ensures that this node has a base from before the record `needed`. If all its own bases are newer, fetches one from
    * another node.
+   * @param needed Infinity if any base will do.
+   * @param owner the node that sends or last sent the shard, which is asked first.
    */
-  async ensureBefore(needed: Offset, owner = 0): Promise<void> {
+  async ensureBefore(needed: Offset, owner = noOwner): Promise<void> {
     const { shard, file, hiveLog, log, membership, request, remoteWrite } = this.#deps
     // A base is useless once the log lacks the records that follow it.
     for (const offset of file.bases(shard)) if (offset + 1 < log.first(shard)) file.removeBase(shard, offset)
-    if (file.bases(shard).length === 0) await this.#takeBase()
+    if (file.bases(shard).length === 0) await this.#storeCurrent()
 
     const oldest = file.bases(shard)[0]
-    if (needed === Infinity || (oldest !== undefined && oldest < needed)) return
+    const hasEarlierBase = oldest !== undefined && oldest < needed
+    if (needed === Infinity || hasEarlierBase) return
 
     const { nodes, rows } = membership.table
     const { ready } = rows[shard]!
-    // `owner` is the node that sends or last sent the shard; 0 if none.
-    for (const node of new Set([owner, ...ready, ...nodes.map(({ number }) => number)])) {
-      // Try replicas even if they look dead, because their heartbeats may not have arrived yet.
-      if (node === 0 || node === membership.number || !(ready.includes(node) || membership.isAlive(node))) continue
+    const candidates = new Set([owner, ...ready, ...nodes.map(({ number }) => number)])
+    for (const node of candidates) {
+      if (node === noOwner || node === membership.number) continue
+      // Try in-sync replicas even if they look dead, because their heartbeats may not have arrived yet.
+      const mayRespond = ready.includes(node) || membership.isAlive(node)
+      if (!mayRespond) continue
+
       try {
         const base = await request(node, { kind: 'base', shard, before: needed }, requestDeadlineMs)
         if (base === null) continue
@@ -102,7 +113,7 @@ export class ShardBases {
     return workers.requestOwner(shard, operations.announced, { shard })
   }
 
-  async #takeBase(): Promise<void> {
+  async #storeCurrent(): Promise<void> {
     const { shard, file, remoteWrite } = this.#deps
     const base = await this.current()
     try {
@@ -117,9 +128,9 @@ export class ShardBases {
 }
 
 /**
- * The first offset that remote write needs of the current log, which starts at `begin`; Infinity if there is no
+ * The first offset that remote write needs of the current log, which starts at `logStart`; Infinity if there is no
  * progress. Earlier offsets belong to lost logs, whose samples are read from storage instead.
  */
-export function neededBy(sent: Sent | null, begin: Offset): number {
-  return sent === null ? Infinity : Math.max(begin, neededOf(sent))
+export function neededBy(sent: Sent | null, logStart: Offset): number {
+  return sent === null ? Infinity : Math.max(logStart, neededOf(sent))
 }

@@ -4,6 +4,9 @@
 // refs to labels at one offset; later records cannot be decoded without a base.
 //
 //   standing by ──is leader, and no other node sends──▶ sending ──no longer leader, or taken over──▶ hands over ──▶ standing by
+//
+// A shard's first log starts at offset 1. A later log, which replaces one that NATS has lost or belongs to the child of
+// a split, starts at a much higher offset. So the first offset, `logStart`, also identifies a log.
 import { Serial } from '../../base/serial.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { RemoteWriteOptions } from '../../config/remote-config.ts'
@@ -28,11 +31,12 @@ import {
   decodeSent,
   encodeSent,
   neededOf,
+  noOwner,
   readSent,
-  sentInLog,
+  withoutLostRequests,
   SentPositions,
   type Sent,
-  type Taken,
+  type VersionedSent,
 } from './sent-positions.ts'
 import {
   abandonedMs,
@@ -65,8 +69,9 @@ export type ShardSenderDependencies = Readonly<{
 
 export type SenderConfig = Readonly<{ options: readonly RemoteWriteOptions[]; externalLabels: Labels }>
 
+/** The sender writes a new base after about this much of the log. */
 const newBaseBytes = 16 << 20
-const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
+const allSeries = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
 
 type State =
   /** Ready to take over. The bases were last updated at `updatedMs`, when the replica followed `log`. */
@@ -79,6 +84,9 @@ type State =
   | Readonly<{ kind: 'sending'; remoteWrite: RemoteWrite; positions: SentPositions; log: SentLog }>
   /** This node has no replica of the shard. */
   | Readonly<{ kind: 'withoutReplica'; sinceMs: number }>
+
+/** Makes the next poll that stands by update the bases at once. */
+const newlyStandingBy: State = { kind: 'standingBy', updatedMs: -Infinity }
 
 /** The facts from which `nextStep` decides. */
 export type SenderView = Readonly<{
@@ -120,15 +128,13 @@ export class ShardSender {
   readonly #splits: SplitSending
   readonly #bases: ShardBases
   #config: SenderConfig
-  #state: State = { kind: 'standingBy', updatedMs: -Infinity }
+  #state: State = newlyStandingBy
   /** The progress as last read from NATS or disk, or as this node left it when it stopped sending. */
   #lastKnown: Sent | null = null
   /** Progress that this node made but could not store in NATS. */
-  #unsaved: Taken | null = null
-  /**
-   * The end of the log at the first of the attempts to take over that have failed in a row. `begin` identifies the log.
-   */
-  #firstAttempt: Readonly<{ begin: Offset; end: Offset }> | null = null
+  #unsaved: VersionedSent | null = null
+  /** While attempts to take over keep failing: the log, and where it ended at the first attempt. */
+  #firstAttempt: Readonly<{ logStart: Offset; end: Offset }> | null = null
   /** Serializes state changes. */
   readonly #changes = new Serial()
   #isPolling = false
@@ -141,8 +147,8 @@ export class ShardSender {
     this.#config = config
     const { shard, file, remoteWrite } = deps
     try {
-      const ended = file.readSent(shard)
-      this.#lastKnown = ended === null ? null : decodeSent(ended)
+      const saved = file.readSent(shard)
+      this.#lastKnown = saved === null ? null : decodeSent(saved)
     } catch (thrown) {
       remoteWrite.logger.error({ shard, err: messageOf(thrown) }, 'cannot read the progress of remote write')
     }
@@ -209,7 +215,7 @@ export class ShardSender {
       case 'stay':
         // This node is partitioned and cannot see whether the previous sender is still active, so that time must not
         // count as waiting.
-        if (state.kind === 'waiting') this.#state = { kind: 'standingBy', updatedMs: -Infinity }
+        if (state.kind === 'waiting') this.#state = newlyStandingBy
         return
       case 'handOver':
         return this.#handOver()
@@ -245,8 +251,10 @@ export class ShardSender {
    */
   #forgetLater(nowMs: number): void {
     const { shard, file } = this.#deps
-    if (this.#state.kind === 'withoutReplica' && nowMs - this.#state.sinceMs < abandonedMs) return
-    if (this.#state.kind === 'withoutReplica') for (const offset of file.bases(shard)) file.removeBase(shard, offset)
+    if (this.#state.kind === 'withoutReplica') {
+      if (nowMs - this.#state.sinceMs < abandonedMs) return
+      for (const offset of file.bases(shard)) file.removeBase(shard, offset)
+    }
     this.#state = { kind: 'withoutReplica', sinceMs: nowMs }
   }
 
@@ -258,34 +266,38 @@ export class ShardSender {
     const { shard, membership, workers, log, value, file, remoteWrite } = this.#deps
     const { clock, logger } = remoteWrite
     const stored = await readSent(value)
-    const begin = logOf(membership.table.rows[shard]!)
+    const logStart = logOf(membership.table.rows[shard]!)
+    const isLaterLog = logStart > 1
 
-    // NATS may have lost the progress together with the log, so request it from the other nodes.
-    const collected = stored === null && begin > 1 ? await this.#collectProgress() : null
+    // 1. Find the latest progress. NATS may have lost it together with a log, and then the nodes are asked.
+    const collected = stored === null && isLaterLog ? await this.#collectProgress() : null
     // This node's unsaved progress is newer, unless another sender has written since.
     const isUnsavedNewer = stored !== null && stored.version === this.#unsaved?.version
     const known = isUnsavedNewer ? this.#unsaved : (stored ?? collected?.sent ?? (await this.#initialProgress()))
-    const sent = known === null ? null : sentInLog(known, begin)
+    const sent = known === null ? null : withoutLostRequests(known, logStart)
 
-    // Wait for a node that is still sending, or that may remember more.
-    const owner = stored === null ? 0 : sent!.owner
-    const isSentByOther = owner !== 0 && owner !== membership.number && membership.isAlive(owner)
+    // 2. Wait for a node that is still sending, or that has not responded and may remember later progress.
+    const owner = stored === null ? noOwner : sent!.owner
+    const isSentByOther = owner !== noOwner && owner !== membership.number && membership.isAlive(owner)
     if (isSentByOther || collected?.haveAllResponded === false) {
       const sinceMs = this.#state.kind === 'waiting' ? this.#state.sinceMs : clock.monotonicMs()
       this.#state = { kind: 'waiting', sinceMs }
       if (clock.monotonicMs() - sinceMs < (isSentByOther ? takeOverMs : absentPeerMs)) return
     }
 
-    const beginNew = sent === null && begin > 1 ? this.#beginInLostLog(begin) : undefined
+    // 3. Decide where endpoints without a position start, and get a base from which the log can be read.
+    const startInLostLog = sent === null && isLaterLog ? this.#startInLostLog(logStart) : undefined
     await log.refresh(shard)
     // A log that ends before the replica's last record has been lost by NATS. Wait until a new log replaces it.
     if (log.end(shard) < workers.appliedTo(shard)) return
 
     // A failed attempt must not make new endpoints skip the records that have arrived since
-    const beginRetried = this.#beginAfterFailure(begin)
-    this.#firstAttempt ??= { begin, end: log.end(shard) }
-    await this.#bases.ensureBefore(beginNew === undefined ? neededBy(sent, begin) : begin, owner)
+    const startOfFirstAttempt = this.#startOfFirstAttempt(logStart)
+    this.#firstAttempt ??= { logStart, end: log.end(shard) }
+    const firstNeeded = startInLostLog === undefined ? neededBy(sent, logStart) : logStart
+    await this.#bases.ensureBefore(firstNeeded, owner)
 
+    // 4. Become the owner of the progress by compare-and-set, and start.
     const allows = (key: string, section: Section | undefined): Promise<boolean> => this.#splits.allows(key, section)
     const onLost = (): void => void this.poll()
     const positions = await SentPositions.take(
@@ -295,12 +307,12 @@ export class ShardSender {
     if (positions === null) return
 
     this.#unsaved = null
-    await this.#startSending(positions, beginNew ?? beginRetried)
+    await this.#startSending(positions, startInLostLog ?? startOfFirstAttempt)
     this.#firstAttempt = null
     logger.debug({ shard, before: owner }, 'This node sends a shard by remote write')
   }
 
-  /** @param beginNew where endpoints without a position begin. By default, they get only new records. */
+  /** @param beginNew where endpoints without a position start. By default, they get only new records. */
   async #startSending(positions: SentPositions, beginNew: Offset | undefined): Promise<void> {
     const { shard, shards, membership, workers, log, hiveLog, file, remoteWrite } = this.#deps
     const stored: StoredRecordsDependencies = {
@@ -317,6 +329,7 @@ export class ShardSender {
       log,
       hiveLog,
       stored,
+      // In the table, a log's `base` is the offset of the previous log from which it continues.
       lostEnd: () => membership.table.rows[shard]!.logs?.at(-1)?.base ?? 0,
       replicaEnd: () => workers.positionOf(shard)?.offset ?? 0,
       beginNew,
@@ -348,7 +361,7 @@ export class ShardSender {
    */
   async #storedSamples(startMs: number, endMs: number): Promise<SeriesColumns[]> {
     const { shard, membership, workers } = this.#deps
-    const range = { matchers: everything, startMs, endMs, samplesMax: Infinity }
+    const range = { matchers: allSeries, startMs, endMs, samplesMax: Infinity }
     const own = await workers.requestAbout([shard], operations.samples, range)
     // In a split, the replica drops the child's series before the table lists the child. In between, neither shard's
     // read would return those series.
@@ -358,47 +371,53 @@ export class ShardSender {
   }
 
   /**
-   * Where sending starts if no node knows the progress and the current log, which starts at `begin`, has replaced a
-   * lost log. If a recent split created the shard and its first log is lost, returns the start of the lost log.
-   * Otherwise returns the record after the oldest base, provided that this node has a base for the start of the current
-   * log. Without such a base, returns undefined: only new records are sent.
+   * Where sending starts if NATS has lost a log, and no node knows the progress. Undefined means that only new records
+   * are sent.
    */
-  #beginInLostLog(begin: Offset): Offset | undefined {
+  #startInLostLog(logStart: Offset): Offset | undefined {
     const { shard, membership, file, remoteWrite } = this.#deps
     const split = splitLogOf(membership.table.rows[shard]!)
-    if (split !== undefined && split.first < begin && remoteWrite.clock.nowMs() - split.splitMs! < newBaseAgeMs)
-      return split.first
 
+    // The child of a recent split may have sent nothing yet, so all of its lost first log is sent.
+    const hasLostFirstLog = split !== undefined && split.first < logStart
+    if (hasLostFirstLog && remoteWrite.clock.nowMs() - split.splitMs! < newBaseAgeMs) return split.first
+
+    // Otherwise go back as far as the bases allow, provided that the current log can be decoded from its start.
     const bases = file.bases(shard)
-    return bases.includes(begin - 1) ? bases[0]! + 1 : undefined
+    const hasBaseAtLogStart = bases.includes(logStart - 1)
+    return hasBaseAtLogStart ? bases[0]! + 1 : undefined
   }
 
   /**
    * Where a new endpoint would have begun if the first attempt had succeeded. Undefined if that record can no longer be
    * sent.
    */
-  #beginAfterFailure(begin: Offset): Offset | undefined {
+  #startOfFirstAttempt(logStart: Offset): Offset | undefined {
     const { shard, log, file } = this.#deps
-    if (this.#firstAttempt?.begin !== begin) return undefined
+    if (this.#firstAttempt?.logStart !== logStart) return undefined
     const { end } = this.#firstAttempt
-    return log.first(shard) <= end + 1 && file.bases(shard).some((base) => base <= end) ? end + 1 : undefined
+    const isReadable = log.first(shard) <= end + 1 && file.bases(shard).some((base) => base <= end)
+    return isReadable ? end + 1 : undefined
   }
 
   /**
    * The initial progress of a shard that a split has created. Null for other shards, and once its first log is trimmed
    * or replaced.
    */
-  async #initialProgress(): Promise<Taken | null> {
+  async #initialProgress(): Promise<VersionedSent | null> {
     const { shard, membership, log } = this.#deps
     const row = membership.table.rows[shard]!
     const first = splitLogOf(row)?.first
-    return first === logOf(row) && (await log.refresh(shard)).first <= first ? this.#splits.initial(first) : null
+    if (first !== logOf(row)) return null
+
+    const isTrimmed = (await log.refresh(shard)).first > first
+    return isTrimmed ? null : this.#splits.initial(first)
   }
 
   /**
    * Collects the progress that this node and all other live nodes remember, and returns the most advanced.
    */
-  async #collectProgress(): Promise<Readonly<{ sent: Taken | null; haveAllResponded: boolean }>> {
+  async #collectProgress(): Promise<Readonly<{ sent: VersionedSent | null; haveAllResponded: boolean }>> {
     const { shard, membership, request } = this.#deps
     const others = membership.table.nodes.filter(
       ({ number }) => number !== membership.number && membership.isAlive(number),
@@ -428,13 +447,14 @@ export class ShardSender {
     const { membership, remoteWrite } = this.#deps
     const mustStopNow = positions.isLost || membership.isPartitioned
     await sender.stop(mustStopNow ? 0 : Math.min(finishTaskMs, remoteWrite.flushDeadlineMs))
+    // Remove the sender's metrics, because another node reports them from now on.
     sender.leave()
     log.close()
 
     if (mustStopNow) this.#unsaved = positions.taken
     else await positions.release()
     this.#lastKnown = positions.taken
-    this.#state = { kind: 'standingBy', updatedMs: -Infinity }
+    this.#state = newlyStandingBy
   }
 
   async #standBy(): Promise<void> {

@@ -19,7 +19,7 @@ import type { Section } from '../../remote-write/sections.ts'
 import { longDeadlineMs } from '../../../actors/membership/timers.ts'
 import { operations, type SamplesRequest, type SeriesColumns } from '../../storage/shared/operations.ts'
 import type { Peers } from '../peers/peers.ts'
-import { progressTo, readSent, type Taken } from './sent-positions.ts'
+import { noOwner, offsetOf, progressTo, readSent, type VersionedSent } from './sent-positions.ts'
 
 export type SplitSendingDependencies = Readonly<{
   shard: ShardId
@@ -36,12 +36,24 @@ export type SplitSendingDependencies = Readonly<{
 const overlapMs = 5_000
 
 /** The offset of the first record that an endpoint still needs. */
-const neededBy = ({ done }: EndpointPositions): number => smallest(done.map((row) => row[0]!))
+const neededBy = ({ done }: EndpointPositions): number => smallest(done.map(offsetOf))
+
+/**
+ * The child of `ancestor` with which the series of `shard` split off: `shard` itself, or one of its ancestors. Null if
+ * `shard` does not descend from `ancestor`. A child always has a higher number than its parent.
+ */
+function childLeadingTo(shard: ShardId, ancestor: ShardId): ShardId | null {
+  if (shard <= ancestor) return null
+
+  let child = shard
+  while (parentOf(child) > ancestor) child = parentOf(child)
+  return parentOf(child) === ancestor ? child : null
+}
 
 export class SplitSending {
   readonly #deps: SplitSendingDependencies
   /** The keys of the endpoints to which the ancestors have sent everything from before the split. */
-  readonly #passed = new Set<string>()
+  readonly #allowedKeys = new Set<string>()
 
   constructor(deps: SplitSendingDependencies) {
     this.#deps = deps
@@ -51,14 +63,15 @@ export class SplitSending {
    * The initial progress of a new shard: each of its parent's endpoints starts at `first`. Null if the parent has no
    * stored progress.
    */
-  async initial(first: number): Promise<Taken | null> {
+  async initial(first: number): Promise<VersionedSent | null> {
     const { shard, sent } = this.#deps
     const parent = await readSent(sent(parentOf(shard)))
     if (parent === null) return null
 
+    // A position is an offset and an entry within that record. With `sending` equal to `done`, no request is in flight.
     const start = [Float64Array.of(first, 0)]
     return {
-      owner: 0,
+      owner: noOwner,
       version: 0,
       endpoints: new Map(
         Array.from(parent.endpoints, ([key, { section }]) => [key, { done: start, sending: start, section }]),
@@ -70,7 +83,7 @@ export class SplitSending {
   async allows(key: string, section?: Section): Promise<boolean> {
     const { membership, sent } = this.#deps
     // Walk up from this shard through its ancestors.
-    for (let shard = this.#deps.shard; !this.#passed.has(key); shard = parentOf(shard)) {
+    for (let shard = this.#deps.shard; !this.#allowedKeys.has(key); shard = parentOf(shard)) {
       const split = splitLogOf(membership.table.rows[shard]!)
       if (split === undefined) break
 
@@ -78,12 +91,12 @@ export class SplitSending {
       // `split.base` is the parent's offset at the split. Passing that offset is not enough if the parent's log was
       // lost: rebuilt records have higher offsets (stored-records.ts), even for samples from before the split. So the
       // parent must also have reached its current log.
-      const passed = Math.max(split.base + 1, logOf(membership.table.rows[parentOf(shard)]!))
-      if (parent === null || progressTo(parent, key, section).some((positions) => neededBy(positions) < passed))
+      const mustReach = Math.max(split.base + 1, logOf(membership.table.rows[parentOf(shard)]!))
+      if (parent === null || progressTo(parent, key, section).some((positions) => neededBy(positions) < mustReach))
         return false
     }
 
-    this.#passed.add(key)
+    this.#allowedKeys.add(key)
     return true
   }
 
@@ -95,15 +108,14 @@ export class SplitSending {
     const { shard, membership, request } = this.#deps
     const { rows } = membership.table
     const read = async (other: ShardId): Promise<readonly SeriesColumns[]> => {
-      // `other` may have split off indirectly. Its series left this shard with its ancestor `child`.
-      let child = other
-      while (parentOf(child) > shard) child = parentOf(child)
-      const splitMs = other > shard && parentOf(child) === shard ? splitLogOf(rows[child]!)?.splitMs : undefined
+      const child = childLeadingTo(other, shard)
+      const splitMs = child === null ? undefined : splitLogOf(rows[child]!)?.splitMs
       if (splitMs === undefined || splitMs + overlapMs < range.startMs) return []
 
       const question = { ...range, endMs: Math.min(range.endMs, splitMs + overlapMs) }
-      const about = { shards: [other], total: rows.length, offsets: [0], isLookedUp: false, isLastAttempt: true }
-      const message = operationRequest(operations.samples, question, about)
+      // The replica has had these samples since the split, so it need not catch up, and may respond without NATS.
+      const options = { shards: [other], total: rows.length, offsets: [0], isLookedUp: false, isLastAttempt: true }
+      const message = operationRequest(operations.samples, question, options)
       return (await request(leaderOf(membership, other), message, longDeadlineMs)).flat()
     }
     return (await Promise.all(Array.from(rows.keys(), read))).flat()

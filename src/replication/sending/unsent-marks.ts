@@ -14,8 +14,8 @@ import { sharedRequest } from '../reading/shared-request.ts'
 import { progressTo, readSent, type Sent } from './sent-positions.ts'
 
 /** The least time between two reads of all shards, and the extra time for each shard. */
-const gapMs = 100
-const gapPerShardMs = 5
+const readIntervalMs = 100
+const readIntervalPerShardMs = 5
 
 export class UnsentMarks {
   readonly #readAll: () => Promise<unknown>
@@ -24,12 +24,15 @@ export class UnsentMarks {
 
   constructor(clock: Clock, membership: Pick<Membership, 'table'>, sent: (shard: ShardId) => VersionedValue) {
     const read = async (shard: ShardId): Promise<void> => void this.#known.set(shard, await readSent(sent(shard)))
-    this.#readAll = sharedRequest(clock, gapMs + gapPerShardMs * membership.table.rows.length, () =>
+    this.#readAll = sharedRequest(clock, readIntervalMs + readIntervalPerShardMs * membership.table.rows.length, () =>
       Promise.allSettled(Array.from(membership.table.rows.keys(), read)),
     )
   }
 
-  /** The marks of an endpoint that the sender of shard `own` must keep pace with. Never rejects. */
+  /**
+   * For the endpoint that `key` and `section` identify: the marks of all shards besides `own`, and in `sentMs` the time
+   * of the newest samples that any shard has sent. Never rejects.
+   */
   async besides(own: ShardId, key: string, section: Section): Promise<HiveProgress> {
     await this.#readAll()
     const marks = new Map<ShardId, Mark>()

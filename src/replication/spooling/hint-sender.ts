@@ -59,6 +59,14 @@ type Recipient = {
   isFailureLogged: boolean
 }
 
+/** What the refusals of a node have shown during one delivery. */
+type Refusals = Readonly<{
+  /** The shards whose replica is not open. Their records must not fill the following requests. */
+  withoutReplica: Set<ShardId>
+  /** The shards whose replica may lack earlier records of the log, and thus their announcements. */
+  behindLog: Set<ShardId>
+}>
+
 export class HintSender {
   readonly #deps: HintSenderDependencies
   readonly #recipients = new Map<number, Recipient>()
@@ -76,10 +84,12 @@ export class HintSender {
    */
   async send(shard: ShardId): Promise<void> {
     const { membership, clock } = this.#deps
-    const deliveries = this.#holders(shard).flatMap((node) => {
-      const delivered = this.#deliverTo(node)
-      return membership.isAlive(node) && this.#recipients.get(node)!.state === 'current' ? [delivered] : []
-    })
+    const deliveries: Promise<void>[] = []
+    for (const node of this.#holders(shard)) {
+      const delivery = this.#deliverTo(node)
+      const isWorthWaiting = membership.isAlive(node) && this.#recipients.get(node)!.state === 'current'
+      if (isWorthWaiting) deliveries.push(delivery)
+    }
     this.#pollLater()
 
     const timeout = Promise.withResolvers<void>()
@@ -98,8 +108,8 @@ export class HintSender {
     const { membership } = this.#deps
     const { ready, partial = [] } = membership.table.rows[shard]!
     const listed = [...ready, ...partial]
-    if (!listed.every((node) => membership.isTakenOver(node))) return listed
-    return [...new Set([...listed, ...nodesWithFiles(membership, shard)])]
+    const areAllDown = listed.every((node) => membership.isTakenOver(node))
+    return areAllDown ? [...new Set([...listed, ...nodesWithFiles(membership, shard)])] : listed
   }
 
   /** The shards with spooled records that replicas have yet to apply from the log. */
@@ -165,10 +175,9 @@ export class HintSender {
       try {
         if (recipient.state === 'unresponsive') await this.#probe(node)
 
-        const skipped = new Set<ShardId>()
-        const behind = new Set<ShardId>()
+        const refusals: Refusals = { withoutReplica: new Set(), behindLog: new Set() }
         while (!this.#stopped) {
-          const hasMore = await this.#sendSome(node, recipient.delivered, skipped, behind)
+          const hasMore = await this.#sendSome(node, recipient.delivered, refusals)
           if (!hasMore) break
           recipient.state = 'catchingUp'
         }
@@ -218,25 +227,21 @@ export class HintSender {
    *
    * A spooled record may use series that were announced in earlier records, which went through the log. The first
    * request assumes that the replica has those, to save a round trip. If it refuses, the next one adds announcements.
-   * @param skipped collects the shards of which the node has no replica, so that their records do not fill the
-   * following requests.
-   * @param behind collects the shards that were refused under that assumption.
    */
   async #sendSome(
     node: NodeId,
     delivered: Map<number, Delivered>,
-    skipped: Set<ShardId>,
-    behind: Set<ShardId>,
+    { withoutReplica, behindLog }: Refusals,
   ): Promise<boolean> {
     const { spool, membership, clock } = this.#deps
-    const shards = this.#spooledShardsOf(node).filter((shard) => !skipped.has(shard))
+    const shards = this.#spooledShardsOf(node).filter((shard) => !withoutReplica.has(shard))
     if (shards.length === 0) return false
 
     const records: HintRequest['records'][number][] = []
     const after: SpooledId[] = []
     const lastByShard = new Map<number, Delivered>()
     /** The shards whose replica is assumed to have a preceding record from the log. */
-    const assumed = new Set<ShardId>()
+    const assumedCaughtUp = new Set<ShardId>()
     let bytes = 0
 
     // Fill the request. `after` names the records that the node must already have to accept it
@@ -251,11 +256,11 @@ export class HintSender {
         // The publisher's previous record, if that went through the log instead of the spool
         const previousInLog = skippedBefore(record, lastByShard.get(shard))
         let announcements: HintedRecord[] = []
-        if (previousInLog !== null && behind.has(shard))
+        if (previousInLog !== null && behindLog.has(shard))
           announcements = await this.#missingAnnouncements(node, { shard, ...previousInLog }, record)
         else if (previousInLog !== null) {
           after.push({ shard, ...previousInLog })
-          assumed.add(shard)
+          assumedCaughtUp.add(shard)
         }
 
         for (const hint of [...announcements, record]) {
@@ -275,13 +280,14 @@ export class HintSender {
     const durationMs = clock.monotonicMs() - startMs
     if (isFull && node !== membership.number && durationMs > slowRequestMs) await clock.sleep(durationMs)
 
+    // Note what the node has accepted. A refusal names no reason, so infer it from what the request has demanded
     for (const [shard, last] of lastByShard) if (!refused.includes(shard)) delivered.set(shard, last)
 
     let mustRetry = false
     for (const shard of refused) {
-      if (assumed.has(shard)) {
+      if (assumedCaughtUp.has(shard)) {
         // The replica may lack the preceding record from the log. The next attempt checks that first
-        behind.add(shard)
+        behindLog.add(shard)
         mustRetry = true
       } else if (delivered.has(shard)) {
         // The node has lost hints that it had accepted, so start over
@@ -289,7 +295,7 @@ export class HintSender {
         mustRetry = true
       } else {
         // The node has yet to open its replica, so skip the shard until the next delivery
-        skipped.add(shard)
+        withoutReplica.add(shard)
       }
     }
     return mustRetry || isFull
@@ -311,7 +317,7 @@ export class HintSender {
    */
   async #findResumePoint(node: NodeId, shard: ShardId): Promise<Delivered | undefined> {
     let { first, last } = this.#deps.spool.unappliedRange(shard)
-    let kept: Delivered | undefined
+    let resumePoint: Delivered | undefined
     while (last - first >= backlogRecordsMin) {
       const middle = await this.#recordFrom(shard, Math.floor((first + last) / 2))
       if (middle === undefined) break
@@ -319,11 +325,11 @@ export class HintSender {
       const lacking = await this.#request(node, missingRecordsRequest([middle]))
       if (lacking.length > 0) last = Math.floor((first + last) / 2)
       else {
-        kept = middle
+        resumePoint = middle
         first = middle.offset
       }
     }
-    return kept
+    return resumePoint
   }
 
   /** The first unapplied record from a spool offset on. */

@@ -1,6 +1,8 @@
 // Slows down the sending of one shard's spooled records after an outage. NATS takes a backlog faster than replicas
 // apply it, and a query waits until its replica has applied what was sent, so rules would stop for minutes. Sending
 // therefore pauses regularly until the replicas have caught up, and then leaves them some time for queries.
+//
+// The spool numbers its records by offsets of its own. They differ from those of the shared log, which is in NATS.
 import { busyPollMs, replyMs } from '../../../actors/membership/timers.ts'
 import type { Offset } from '../../model/ids.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -81,7 +83,10 @@ export class SpoolPace {
 
     // This node's replica may be the only one that has all spooled records as hints, so it must keep up to serve
     // queries. If it is already far behind, as after a partition, queries do not read it.
-    const behind = offset - (appliedHere() ?? offset)
-    return behind > 0 && behind <= farBehindRecords && waitedMs < applyMsMax
+    const applied = appliedHere()
+    if (applied === null) return false
+
+    const recordsBehind = offset - applied
+    return recordsBehind > 0 && recordsBehind <= farBehindRecords && waitedMs < applyMsMax
   }
 }

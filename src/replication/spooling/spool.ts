@@ -60,11 +60,11 @@ type ShardPosition = {
    */
   writesInProgress: number
   /** The records between `applied` and `sent`, with their offsets in the shared log. */
-  awaitingAck: { spoolOffset: number; offset: Offset }[]
+  awaitingAck: { spoolOffset: number; sharedOffset: Offset }[]
   /**
    * The highest offset of the shared log that has been acked. An ack may arrive before its record is in `awaitingAck`.
    */
-  acked: Offset
+  ackedSharedOffset: Offset
   /** Incremented by `resend`, so that sends and timers that began earlier can tell that sending has started over. */
   generation: number
   /**
@@ -124,7 +124,7 @@ export class Spool {
         trimmed: before,
         writesInProgress: 0,
         awaitingAck: [],
-        acked: 0,
+        ackedSharedOffset: 0,
         pace: this.#newPace(next),
         generation: 0,
         newest,
@@ -191,14 +191,16 @@ export class Spool {
     markSpooled(record, lateWindowMs)
     const position = this.#positionOf(shard)
     const { generation } = position
-    if (sharedOffset === null) position.writesInProgress++
+    const isInNats = sharedOffset !== null
+    if (!isInNats) position.writesInProgress++
     const outcome = await log.append(shard, record, id)
-    if (sharedOffset === null) position.writesInProgress--
+    if (!isInNats) position.writesInProgress--
     if (outcome.kind !== 'ok') return outcome
 
     // A record that NATS already has need not be sent, if it directly follows the sent records of the same log.
-    if (sharedOffset !== null && position.generation === generation && position.sent === outcome.offset - 1) {
-      this.#accepted(shard, outcome.offset, sharedOffset)
+    const followsSent = position.generation === generation && position.sent === outcome.offset - 1
+    if (isInNats && followsSent) {
+      this.#noteAccepted(shard, outcome.offset, sharedOffset)
     } else {
       this.#warnLater()
       this.#startSending(shard)
@@ -247,22 +249,23 @@ export class Spool {
     return { first: this.#positionOf(shard).applied + 1, last: this.#deps.log.end(shard) }
   }
 
-  /** Notes that NATS has accepted the record at `spoolOffset`, and has given it `offset` in the shared log. */
-  #accepted(shard: ShardId, spoolOffset: number, offset: Offset): void {
+  /** Notes that NATS has accepted the record at `spoolOffset`, and has given it `sharedOffset`. */
+  #noteAccepted(shard: ShardId, spoolOffset: number, sharedOffset: Offset): void {
     const position = this.#positionOf(shard)
     position.sent = spoolOffset
-    position.awaitingAck.push({ spoolOffset, offset })
-    this.applied(shard, position.acked)
+    position.awaitingAck.push({ spoolOffset, sharedOffset })
+    // The record's ack may have arrived before the response of NATS.
+    this.applied(shard, position.ackedSharedOffset)
   }
 
   /** Handles an ack up to `offset` of the shared log, and trims the spool accordingly after `recentMs`. */
   applied(shard: ShardId, offset: Offset): void {
     const position = this.#positionOf(shard)
     const { awaitingAck } = position
-    position.acked = Math.max(position.acked, offset)
-    if (awaitingAck.length === 0 || awaitingAck[0]!.offset > offset) return
+    position.ackedSharedOffset = Math.max(position.ackedSharedOffset, offset)
+    if (awaitingAck.length === 0 || awaitingAck[0]!.sharedOffset > offset) return
 
-    const firstUnacked = awaitingAck.findIndex((one) => one.offset > offset)
+    const firstUnacked = awaitingAck.findIndex((one) => one.sharedOffset > offset)
     const acked = awaitingAck.splice(0, firstUnacked < 0 ? awaitingAck.length : firstUnacked)
     position.applied = acked.at(-1)!.spoolOffset
 
@@ -299,7 +302,7 @@ export class Spool {
     const position = this.#positionOf(shard)
     position.sent = position.applied
     position.awaitingAck = []
-    position.acked = 0
+    position.ackedSharedOffset = 0
     position.generation++
     if (this.#hasUnsent(shard)) this.#startSending(shard)
   }
@@ -350,7 +353,7 @@ export class Spool {
           pace.reset()
           break
         }
-        this.#accepted(shard, record.offset, sharedOffset)
+        this.#noteAccepted(shard, record.offset, sharedOffset)
 
         const isPauseDue = pace.noteSent(log.end(shard) - position.sent)
         if (isPauseDue && this.hasBacklog) await pace.pause(sharedOffset)

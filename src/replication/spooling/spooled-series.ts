@@ -18,7 +18,8 @@ export class SpooledSeries {
   /** By shard and publisher: the series that earlier runs of this node have announced. */
   readonly #earlier: Map<number, OpenSeries>[] = []
   /**
-   * By shard: the entries that are stored or being stored. An outage of days collects too many to await each one again.
+   * By shard: each entry's pending write, or 'stored' afterwards. Finished promises are not kept, because an outage of
+   * days collects too many to await each one again.
    */
   readonly #saved: WeakMap<OpenSeriesEntry, Promise<void> | 'stored'>[] = []
 
@@ -65,7 +66,9 @@ export class SpooledSeries {
     for (const [publisher, series] of this.#earlier[parent] ?? []) {
       this.#earlier[child] ??= new Map()
       this.#earlier[child].set(publisher, series)
-      await this.save(child, publisher, series, false)
+      // The child's spool is about to get the parent's records, so no stored entry may be removed.
+      const isSpoolEmpty = false
+      await this.save(child, publisher, series, isSpoolEmpty)
     }
   }
 
@@ -78,7 +81,8 @@ export class SpooledSeries {
     const log = this.#log
     // If even the first entry is not stored, the process has restarted or `OpenSeries.tidy` has merged the entries. The
     // stored entries are then obsolete, and are removed if no spooled record needs them.
-    if (isSpoolEmpty && entries.length > 0 && this.#saved[shard]?.has(entries[0]!) !== true) {
+    const areStoredObsolete = entries.length > 0 && this.#saved[shard]?.has(entries[0]!) !== true
+    if (isSpoolEmpty && areStoredObsolete) {
       this.#saved[shard] = new WeakMap()
       this.#earlier[shard]?.clear()
       // If this fails, the old entries only take space.

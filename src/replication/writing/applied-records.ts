@@ -31,6 +31,8 @@ export function acknowledge({ membership, acks, received }: Dependencies, record
   const mustWriteFirst = acks.acknowledges(shard) && mayBeOnlyReplica(membership, record)
   const written = mustWriteFirst ? received.writeSoon() : undefined
 
+  // The ack's modulus tells the writer which series it covers. Replica and table learn of a split at different times,
+  // so the larger modulus counts. A shard that has never split sends 1: the ack covers the whole record.
   const modulus = Math.max(record.modulus, modulusOf(shard, table.rows.length))
   const hasSplit = modulus > firstShardsOf(table)
   acks.applied(shard, offset, refusals, publisher, hasSplit ? modulus : 1, written)
@@ -41,10 +43,12 @@ function mayBeOnlyReplica(membership: Membership, { shard, publisher }: AppliedR
   const { ready } = membership.table.rows[shard]!
   const others = ready.filter((node) => node !== membership.number)
 
-  // This node's own record does not show that NATS delivers between nodes. Only a punctual heartbeat does.
+  // Another node's record proves that NATS delivers between nodes. For this node's own record, only a recent heartbeat
+  // from another replica proves that.
   const isOwn = Math.floor(publisher / publisherEpochs) === membership.number
   if (isOwn) return !others.some((node) => membership.sinceHeartbeatMs(node) < heartbeatDueMs)
 
   // A shard with a single replica relies on the copy that the writer, another node, keeps for some seconds.
-  return ready.length > 1 && !others.some((node) => membership.isAlive(node))
+  if (ready.length <= 1) return false
+  return !others.some((node) => membership.isAlive(node))
 }

@@ -78,19 +78,20 @@ async function resendRecords({
   random,
 }: FencedExitDependencies): Promise<void> {
   const aliasNode = aliasNodes + Math.floor(random.next() * aliasNodes)
+  // A publisher id is node × `publisherEpochs` + epoch. The alias keeps the epoch of this process.
   const alias = aliasNode * publisherEpochs + (appender.publisher % publisherEpochs)
   await hiveLog.resendAs(alias)
 
   // If a shard has split, its child needs the resent records too. This process gets no acks, which would reveal a
   // split. So it must read the table again, and may finish only if the table shows no new shard and no pending split.
   const knowsAllShards = async (): Promise<boolean> => {
-    const { shards } = appender
+    const shardsBefore = appender.shards
     try {
       await membership.refresh()
     } catch {
       return false
     }
-    return shards === appender.shards && nextToSplit(membership.table) === null
+    return shardsBefore === appender.shards && nextToSplit(membership.table) === null
   }
 
   await appender.drain()
@@ -127,14 +128,14 @@ async function sealSamples(deps: FencedExitDependencies): Promise<void> {
   }
 
   await appender.drain()
-  let logged = ''
+  let lastLoggedError = ''
   for (;;) {
     try {
       return await seal(deps, write)
     } catch (thrown) {
-      if (messageOf(thrown) !== logged)
+      if (messageOf(thrown) !== lastLoggedError)
         logger.error({ err: messageOf(thrown) }, 'Cannot write the samples of this node as blocks: retrying')
-      logged = messageOf(thrown)
+      lastLoggedError = messageOf(thrown)
       await clock.sleep(retryMs)
     }
   }

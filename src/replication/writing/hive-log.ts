@@ -58,15 +58,19 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   #hasRemoteWrite = true
 
   constructor(deps: HiveLogDependencies) {
-    const { log, status, logStarts, series, clock, logger } = (this.#deps = deps)
+    const { log, status, logStarts, series, clock, logger } = deps
+    this.#deps = deps
+
     const send: Log['append'] = (shard, bytes, { publisher, sequence }) =>
       this.writer(shard).send({ publisher, sequence, bytes })
     const saveSeries = async (parent: ShardId, child: ShardId): Promise<void> => {
       await series.inherit(parent, child)
       await series.save(child, this.#announcer!.publisher, this.#announcer!.openSeries(child), false)
     }
-    const spool = (this.spool = new Spool({ ...deps.spool, shards: logStarts.length, send, clock, logger }))
+    const spool = new Spool({ ...deps.spool, shards: logStarts.length, send, clock, logger })
     const spoolSplit = new SpoolSplit({ spool, saveSeries, clock, logger })
+
+    this.spool = spool
     this.status = status
     this.#writerDeps = {
       log,
@@ -87,7 +91,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     this.#announcer = announcer
   }
 
-  #of(shard: ShardId): ShardState {
+  #stateOf(shard: ShardId): ShardState {
     return (this.#shards[shard] ??= {
       writer: new ShardWriter(shard, this.#writerDeps),
       replicaNeeds: undefined,
@@ -97,7 +101,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   }
 
   writer(shard: ShardId): ShardWriter {
-    return this.#of(shard).writer
+    return this.#stateOf(shard).writer
   }
 
   /** The writers of the shards that this node has seen in the table. */
@@ -120,16 +124,17 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
   /** Whether NATS has accepted all records of all shards. */
   async isFlushed(): Promise<boolean> {
-    return !(await Promise.all(this.#writers.map((writer) => writer.isFlushed()))).includes(false)
+    const flushed = await Promise.all(this.#writers.map((writer) => writer.isFlushed()))
+    return flushed.every((isFlushed) => isFlushed)
   }
 
   /** The id of the newest spooled record in each of these shards that has unapplied records. */
   async newestSpooled(shards: readonly ShardId[]): Promise<SpooledId[]> {
     // Until this node has followed a split, the records of the child are in the spool of its parent.
-    const sourceOf = (shard: ShardId): ShardId =>
+    const isStillInParent = (shard: ShardId): boolean =>
       this.writer(shard).logStart === null || this.#writerDeps.spoolSplit.isPending(shard)
-        ? sourceOf(parentOf(shard))
-        : shard
+    const sourceOf = (shard: ShardId): ShardId => (isStillInParent(shard) ? sourceOf(parentOf(shard)) : shard)
+
     const ids = await Promise.all(shards.map((shard) => this.spool.newest(sourceOf(shard))))
     return ids.flatMap((id, i) => (id === null ? [] : [{ shard: shards[i]!, ...id }]))
   }
@@ -147,7 +152,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     room?: () => Promise<void>,
   ): () => void {
     const { log, status, received } = this.#deps
-    const state = this.#of(shard)
+    const state = this.#stateOf(shard)
     state.replicaNeeds ??= from
     status.confirmed.receive(shard, from - 1)
     const take = (record: LogRecord): void => {
@@ -163,7 +168,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
    * Gives the records that the local replica receives to a second reader, too. Returns a function that unsubscribes.
    */
   listen(shard: ShardId, listener: (record: LogRecord) => void): () => void {
-    const state = this.#of(shard)
+    const state = this.#stateOf(shard)
     state.listener = listener
     return () => {
       if (state.listener === listener) state.listener = null
@@ -182,7 +187,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
   /** Only notes that the local replica needs no earlier records. Other nodes may still need them. */
   trim(shard: ShardId, before: Offset): Promise<void> {
-    this.#of(shard).replicaNeeds = before
+    this.#stateOf(shard).replicaNeeds = before
     return Promise.resolve()
   }
 
@@ -190,7 +195,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
    * Retains a shard's log from `offset` on for remote write. Until this is called, remote write needs the whole log.
    */
   keepFrom(shard: ShardId, offset: Offset): void {
-    this.#of(shard).remoteWriteNeeds = offset
+    this.#stateOf(shard).remoteWriteNeeds = offset
   }
 
   /** Sets whether remote write is configured, in which case the logs are also retained for remote write. */
@@ -201,13 +206,14 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
   /** The first record of a shard that this node still needs; undefined: not known yet. */
   needed(shard: ShardId): Offset | undefined {
-    const { replicaNeeds, remoteWriteNeeds } = this.#of(shard)
-    return replicaNeeds === undefined || !this.#hasRemoteWrite ? replicaNeeds : Math.min(replicaNeeds, remoteWriteNeeds)
+    const { replicaNeeds, remoteWriteNeeds } = this.#stateOf(shard)
+    if (replicaNeeds === undefined) return undefined
+    return this.#hasRemoteWrite ? Math.min(replicaNeeds, remoteWriteNeeds) : replicaNeeds
   }
 
   /** Called when the local replica of a shard has been dropped. */
   forget(shard: ShardId): void {
-    Object.assign(this.#of(shard), { replicaNeeds: undefined, remoteWriteNeeds: 0 })
+    Object.assign(this.#stateOf(shard), { replicaNeeds: undefined, remoteWriteNeeds: 0 })
     this.#deps.received.forget(shard)
   }
 

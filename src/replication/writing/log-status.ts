@@ -1,4 +1,8 @@
 // What this node knows about the logs in NATS: whether NATS responds, and where each log ends.
+//
+// It learns this from two kinds of requests: appends, and lookups of a log's end (`refresh`). They are tracked apart,
+// because a NATS server that has lost its quorum accepts no appends, but answers lookups for a few more seconds.
+// The node is *sure* of the logs while NATS responds and appends do not fail. All times are monotonic.
 import { partitionedMs, unresponsiveMs } from '../../../actors/membership/timers.ts'
 import type { AppendOutcome, SharedLog } from '../../../cluster/ports.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -7,7 +11,7 @@ import type { Clock } from '../../ports/clock.ts'
 import { ConfirmedEnds } from '../reading/confirmed-ends.ts'
 
 /** How long a log counts as full after it has rejected a record. */
-const fullMs = 30_000
+const countsAsFullMs = 30_000
 
 export class LogStatus {
   /** Up to what time each local replica is known to be complete. */
@@ -17,12 +21,12 @@ export class LogStatus {
   readonly #log: Pick<SharedLog, 'refresh'>
   readonly #clock: Clock
   /** When NATS last rejected a record because the log was full. */
-  #fullMs = -Infinity
+  #lastFullMs = -Infinity
   /** When NATS last responded, and when a request last failed. "The log is full" counts as a response. */
-  #respondedMs: number
-  #failedMs = -Infinity
+  #lastResponseMs: number
+  #lastFailureMs = -Infinity
   /** Since when no append has got a response; Infinity while appends get responses. */
-  #failingSinceMs = Infinity
+  #appendsFailSinceMs = Infinity
   /** When the last NATS outage longer than `partitionedMs` ended. */
   #sureSinceMs: number
 
@@ -30,16 +34,15 @@ export class LogStatus {
     this.onAppend = onAppend
     this.#log = log
     this.#clock = clock
-    this.#respondedMs = this.#sureSinceMs = clock.monotonicMs()
+    this.#lastResponseMs = this.#sureSinceMs = clock.monotonicMs()
   }
 
   /**
-   * How long this node has been out of touch with the logs, so that its replicas may lack records of other nodes.
-   * Failed appends count too: for a few seconds, a NATS server without quorum still reports a possibly stale end of the
-   * log, but accepts no records.
+   * The time since NATS last responded, or since appends began to fail if that is longer. This node's replicas may lack
+   * what other nodes have written in that time.
    */
   get unsureMs(): number {
-    return this.#clock.monotonicMs() - Math.min(this.#respondedMs, this.#failingSinceMs)
+    return this.#clock.monotonicMs() - Math.min(this.#lastResponseMs, this.#appendsFailSinceMs)
   }
 
   /** How long NATS has been responding, also to appends, without an outage longer than `partitionedMs`. */
@@ -49,7 +52,7 @@ export class LogStatus {
 
   /** Time since a request to NATS last failed. */
   get sinceFailureMs(): number {
-    return this.#clock.monotonicMs() - this.#failedMs
+    return this.#clock.monotonicMs() - this.#lastFailureMs
   }
 
   /**
@@ -57,19 +60,21 @@ export class LogStatus {
    * relays them.
    */
   get isUnresponsive(): boolean {
-    return this.#failedMs > this.#respondedMs && this.#clock.monotonicMs() - this.#respondedMs > unresponsiveMs
+    return (
+      this.#lastFailureMs > this.#lastResponseMs && this.#clock.monotonicMs() - this.#lastResponseMs > unresponsiveMs
+    )
   }
 
   /**
    * Whether all appends have failed for several seconds. The spool keeps trying, so nobody else needs to wait for NATS.
    */
   get isDown(): boolean {
-    return this.#clock.monotonicMs() - this.#failingSinceMs > partitionedMs
+    return this.#clock.monotonicMs() - this.#appendsFailSinceMs > partitionedMs
   }
 
   /** Whether NATS has recently rejected records because a log was full. */
   get isFull(): boolean {
-    return this.#clock.monotonicMs() - this.#fullMs < fullMs
+    return this.#clock.monotonicMs() - this.#lastFullMs < countsAsFullMs
   }
 
   /** Fetches a log's current start and end. Throws UNAVAILABLE if NATS does not respond. */
@@ -77,13 +82,13 @@ export class LogStatus {
     const startMs = this.#clock.monotonicMs()
     try {
       const ends = await this.#log.refresh(shard)
-      this.#noteResponse(true)
+      this.#noteRequest({ hasResponded: true })
       // A server without quorum may report a stale end, so trust the end only up to the time when appends began to
       // fail.
-      this.confirmed.confirm(shard, ends.end, Math.min(startMs, this.#failingSinceMs))
+      this.confirmed.confirm(shard, ends.end, Math.min(startMs, this.#appendsFailSinceMs))
       return ends
     } catch (thrown) {
-      this.#noteResponse(false)
+      this.#noteRequest({ hasResponded: false })
       throw thrown
     }
   }
@@ -92,7 +97,8 @@ export class LogStatus {
   async endOf(shard: ShardId): Promise<Offset> {
     if (!this.isDown) {
       const { end } = await this.refresh(shard)
-      if (this.#failingSinceMs === Infinity) return end
+      const doAppendsWork = this.#appendsFailSinceMs === Infinity
+      if (doAppendsWork) return end
     }
     throw new PromhiveError(
       'UNAVAILABLE',
@@ -104,15 +110,15 @@ export class LogStatus {
   /** Notes the outcome of an append that began at `startMs`. */
   noteAppend({ kind }: AppendOutcome, startMs: number): void {
     const hasResponded = kind === 'ok' || kind === 'full'
-    this.#noteResponse(hasResponded)
-    this.#failingSinceMs = hasResponded ? Infinity : Math.min(this.#failingSinceMs, startMs)
-    if (kind === 'full') this.#fullMs = this.#clock.monotonicMs()
+    this.#noteRequest({ hasResponded })
+    this.#appendsFailSinceMs = hasResponded ? Infinity : Math.min(this.#appendsFailSinceMs, startMs)
+    if (kind === 'full') this.#lastFullMs = this.#clock.monotonicMs()
   }
 
-  #noteResponse(hasResponded: boolean): void {
+  #noteRequest({ hasResponded }: Readonly<{ hasResponded: boolean }>): void {
     const nowMs = this.#clock.monotonicMs()
     if (this.unsureMs > partitionedMs) this.#sureSinceMs = nowMs
-    if (hasResponded) this.#respondedMs = nowMs
-    else this.#failedMs = nowMs
+    if (hasResponded) this.#lastResponseMs = nowMs
+    else this.#lastFailureMs = nowMs
   }
 }

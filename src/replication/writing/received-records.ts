@@ -44,7 +44,8 @@ const waitingBytesMax = 64 << 20
 type Entry = LogRecord & Readonly<{ shard: ShardId }>
 /** A file on disk. `lastOffsets` has each shard's last record in it, until a snapshot covers that record. */
 type RecordsFile = { readonly path: string; readonly lastOffsets: Map<number, number> }
-type OpenFile = { readonly file: DiskFile; size: number; readonly written: RecordsFile }
+/** The file that is being appended to. `listed` is its entry in `#files`. */
+type OpenFile = { readonly file: DiskFile; size: number; readonly listed: RecordsFile }
 
 export class ReceivedRecords {
   readonly #deps: ReceivedRecordsDependencies
@@ -63,7 +64,7 @@ export class ReceivedRecords {
   /** Whether the last write has failed. Writes are then retried less often, without further warnings. */
   #hasFailed = false
   #writing: Promise<void> = Promise.resolve()
-  #soon: Promise<void> | null = null
+  #pendingWriteSoon: Promise<void> | null = null
   /**
    * Whether the disk had no record files at this start, so that what the replicas received before a crash cannot be
    * restored.
@@ -80,10 +81,11 @@ export class ReceivedRecords {
     makeDurableDirectory(disk, directory)
     for (const name of disk.list(directory).filter((name) => name.endsWith('.records'))) {
       this.#lastFileNumber = Math.max(this.#lastFileNumber, Number.parseInt(name, 10) || 0)
-      const written = { path: `${directory}/${name}`, lastOffsets: this.#lastOffsetsOf(`${directory}/${name}`) }
-      for (const [shard, offset] of written.lastOffsets)
+      const path = `${directory}/${name}`
+      const lastOffsets = this.#lastOffsetsOf(path)
+      for (const [shard, offset] of lastOffsets)
         this.#receivedTo.set(shard, Math.max(offset, this.#receivedTo.get(shard) ?? 0))
-      this.#files.push(written)
+      this.#files.push({ path, lastOffsets })
     }
     this.isNew = this.#files.length === 0
   }
@@ -130,18 +132,18 @@ export class ReceivedRecords {
 
   /** Calls `write` after a short delay, so that many callers can share one write. */
   writeSoon(): Promise<void> {
-    return (this.#soon ??= this.#deps.clock.sleep(writeSoonMs).then(() => {
-      this.#soon = null
+    return (this.#pendingWriteSoon ??= this.#deps.clock.sleep(writeSoonMs).then(() => {
+      this.#pendingWriteSoon = null
       return this.write()
     }))
   }
 
   /** Resolves when the records that `take` has accepted so far are on disk, or the write has failed. */
   write(): Promise<void> {
-    return (this.#writing = this.#writing.then(() => this.#write()))
+    return (this.#writing = this.#writing.then(() => this.#writePart()))
   }
 
-  async #write(): Promise<void> {
+  async #writePart(): Promise<void> {
     const part = this.#next
     if (part.length === partHeadBytes) return
 
@@ -156,7 +158,7 @@ export class ReceivedRecords {
       await this.writeTimer.time(() => open.file.writeSynced([bytes], open.size))
       open.size += part.length
       for (const { shard, offset } of entriesIn(bytes, partHeadBytes))
-        if (offset > (this.#snapshotTo.get(shard) ?? 0)) open.written.lastOffsets.set(shard, offset)
+        if (offset > (this.#snapshotTo.get(shard) ?? 0)) open.listed.lastOffsets.set(shard, offset)
       if (open.size > (this.#deps.fileBytes ?? fileBytesDefault)) this.#closeFile()
       this.#hasFailed = false
       part.length = partHeadBytes
@@ -182,9 +184,9 @@ export class ReceivedRecords {
   async #openFile(): Promise<OpenFile> {
     const { disk, directory } = this.#deps
     const path = `${directory}/${String(++this.#lastFileNumber).padStart(8, '0')}.records`
-    const written = { path, lastOffsets: new Map<number, number>() }
+    const listed = { path, lastOffsets: new Map<number, number>() }
     const file = disk.open(path, 'create')
-    this.#files.push(written)
+    this.#files.push(listed)
 
     const head = new ByteWriter(fileHeadBytes)
     head.u32(magic)
@@ -196,7 +198,7 @@ export class ReceivedRecords {
       file.close()
       throw thrown
     }
-    return { file, size: head.length, written }
+    return { file, size: head.length, listed }
   }
 
   #closeFile(): void {
@@ -207,18 +209,19 @@ export class ReceivedRecords {
   /** Called when a snapshot covers a shard up to `offset`. Removes the files that are no longer needed. */
   saved(shard: ShardId, offset: Offset): void {
     this.#snapshotTo.set(shard, offset)
-    for (const written of this.#files.slice()) {
-      const { lastOffsets } = written
-      if ((lastOffsets.get(shard) ?? Infinity) <= offset) lastOffsets.delete(shard)
+    for (const file of this.#files.slice()) {
+      const { lastOffsets } = file
+      const last = lastOffsets.get(shard)
+      if (last !== undefined && last <= offset) lastOffsets.delete(shard)
       // The newest file may still grow.
-      if (lastOffsets.size === 0 && written !== this.#files.at(-1)) this.#remove(written)
+      if (lastOffsets.size === 0 && file !== this.#files.at(-1)) this.#remove(file)
     }
   }
 
-  #remove(written: RecordsFile): void {
-    this.#files.splice(this.#files.indexOf(written), 1)
+  #remove(file: RecordsFile): void {
+    this.#files.splice(this.#files.indexOf(file), 1)
     try {
-      this.#deps.disk.remove(written.path)
+      this.#deps.disk.remove(file.path)
     } catch (thrown) {
       this.#deps.logger.warn(
         { err: messageOf(thrown) },
@@ -271,7 +274,7 @@ export class ReceivedRecords {
   }
 }
 
-/** A part without entries. `#write` fills in its header. */
+/** A part without entries. `#writePart` fills in its header. */
 function emptyPart(): ByteWriter {
   const part = new ByteWriter(16 << 10)
   part.length = partHeadBytes

@@ -8,7 +8,7 @@
 //   partitioned still serves queries but gets no new records, so its responses would lack acknowledged samples without
 //   a warning.
 //
-// An ack passes three queues, all of which are normally empty:
+// A node *claims* the shards that it leads in its heartbeats. An ack passes three queues, which are normally empty:
 //
 //   applied ─▶ written to disk, if required ─▶ this node has heartbeats ─▶ no old leader claims the shard ─▶ delivered
 //
@@ -33,6 +33,7 @@ import {
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 
 /**
+ * `refusals`: the samples that the replica has rejected; null if none.
  * `isPartial`: the ack is from a partial replica, which may have accepted samples that in-sync replicas reject.
  * `modulus`: tells which series the replica has; 1 if the hive has never split. If the shard was split after the record
  * was written, the ack covers only the series that stayed in the shard (split-writer.ts).
@@ -57,14 +58,16 @@ type Ack = Readonly<{
  * Acks are sent together only up to this size of their rejections, so that the message stays below the limit of NATS.
  */
 const batchBytesMax = 256 << 10
+/** The node number in the publisher id of a server that is in no hive. Nobody waits for its acks. */
+const nodeOutsideHive = 0
 
 export class RecordAcks {
   readonly #bus: Bus
   readonly #membership: Membership
   readonly #clock: Clock
-  readonly #log: Pick<LogStatus, 'sinceFailureMs' | 'sureMs'>
+  readonly #logStatus: Pick<LogStatus, 'sinceFailureMs' | 'sureMs'>
   /** By shard: when this node last sent an ack as its leader. */
-  readonly #leaderMs: number[] = []
+  readonly #lastLedMs: number[] = []
   readonly #unsubscribe: () => void
   /** By writer: the acks for its next message. */
   readonly #batches = new Map<NodeId, AckBatch>()
@@ -85,7 +88,7 @@ export class RecordAcks {
   #onApplied: OnApplied = () => {}
 
   constructor(bus: Bus, membership: Membership, clock: Clock, log: Pick<LogStatus, 'sinceFailureMs' | 'sureMs'>) {
-    this.#log = log
+    this.#logStatus = log
     this.#clock = clock
     this.#bus = bus
     this.#membership = membership
@@ -94,7 +97,9 @@ export class RecordAcks {
 
   /** Handles another node's acks of this node's records. `#addToBatch` describes the layout. */
   #receive({ epoch = 0, offsets, refusals, partial = [], moduli }: AckBatch): void {
-    if (!this.#checkEpoch(epoch)) return
+    // A newer epoch of this node fences this process.
+    this.#membership.noteEpoch(epoch)
+    if (this.#membership.fence !== null) return
 
     const refused = new Map(refusals)
     const ofPartial = new Set(partial)
@@ -103,15 +108,6 @@ export class RecordAcks {
       const offset = offsets[i + 1]!
       this.#onApplied(shard, offset, refused.get(i) ?? null, ofPartial.has(i), moduli?.[i / 2] ?? 1)
     }
-  }
-
-  /**
-   * Notes an epoch of this node that a replica has seen, which may fence this process. Returns false if the process is
-   * fenced.
-   */
-  #checkEpoch(epoch: number): boolean {
-    this.#membership.noteEpoch(epoch)
-    return this.#membership.fence === null
   }
 
   /** Sets the handler for acks of this node's own records. */
@@ -183,8 +179,9 @@ export class RecordAcks {
   #releaseLater(shard: ShardId): void {
     this.#clock.after(busyPollMs, () => {
       const held = this.#held.get(shard)!
-      const untilMs = this.#mustWait(shard) ? this.#clock.monotonicMs() - claimedMsMax : Infinity
-      const due = held.splice(0, held.findLastIndex(({ sinceMs }) => sinceMs <= untilMs) + 1)
+      const overdueUntilMs = this.#clock.monotonicMs() - claimedMsMax
+      const overdueCount = held.findLastIndex(({ sinceMs }) => sinceMs <= overdueUntilMs) + 1
+      const due = held.splice(0, this.#mustWait(shard) ? overdueCount : held.length)
 
       if (held.length > 0) this.#releaseLater(shard)
       else this.#held.delete(shard)
@@ -204,13 +201,16 @@ export class RecordAcks {
   #mayBeClaimed(shard: ShardId): boolean {
     const { table, number } = this.#membership
     if (this.#membership.isClaimed(shard)) return true
-    if (this.#log.sinceFailureMs >= unresponsiveMs) return false
+    const hasNatsJustFailed = this.#logStatus.sinceFailureMs < unresponsiveMs
+    if (!hasNatsJustFailed) return false
 
     const { ready } = table.rows[shard]!
-    if (ready[0] !== number) return true
-    // This node is the preferred leader. A peer took over only if the outage was long, and then that peer still looks
-    // dead from here.
-    return this.#log.sureMs < unresponsiveMs && ready.some((node) => node !== number && !this.#membership.isAlive(node))
+    const isPreferredLeader = ready[0] === number
+    if (!isPreferredLeader) return true
+
+    // A peer has replaced the preferred leader only if the outage was long, and then it still looks dead from here.
+    const wasOutageLong = this.#logStatus.sureMs < unresponsiveMs
+    return wasOutageLong && ready.some((node) => node !== number && !this.#membership.isAlive(node))
   }
 
   #deliver(ack: Ack): void {
@@ -220,20 +220,22 @@ export class RecordAcks {
     // leader.
     if (fence !== null) return
 
-    if (acknowledgerOf(this.#membership, shard) === number) this.#leaderMs[shard] = this.#clock.monotonicMs()
+    if (acknowledgerOf(this.#membership, shard) === number) this.#lastLedMs[shard] = this.#clock.monotonicMs()
     else if (!this.#hasLedRecently(shard)) return
 
     const writer = Math.floor(publisher / publisherEpochs)
+    // If the replica has refused the record because of a newer incarnation, the ack has that incarnation's epoch.
     const epoch = supersededBy(refusals) || publisher % publisherEpochs
     if (writer === number) {
-      if (this.#checkEpoch(epoch)) this.#onApplied(shard, offset, refusals, isPartial, modulus)
-    } else if (writer !== 0) {
+      this.#membership.noteEpoch(epoch)
+      if (this.#membership.fence === null) this.#onApplied(shard, offset, refusals, isPartial, modulus)
+    } else if (writer !== nodeOutsideHive) {
       this.#addToBatch(writer, epoch, ack)
     }
   }
 
   #hasLedRecently(shard: ShardId): boolean {
-    return this.#clock.monotonicMs() - (this.#leaderMs[shard] ?? -Infinity) < ackGraceMs
+    return this.#clock.monotonicMs() - (this.#lastLedMs[shard] ?? -Infinity) < ackGraceMs
   }
 
   /** Acks for the same writer share a message, which is sent in a microtask. */

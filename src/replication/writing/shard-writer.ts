@@ -3,8 +3,10 @@
 //
 //   append ──accepted by NATS──▶ unacked ──ack──▶ recent ──some seconds──▶ discarded
 //      │                            │               │
-//      │ not within a second        │ no ack in two seconds, or the log is lost
-//      ▼                            ▼               │ the log is lost
+//      │ not accepted               │ no ack in     │ the log
+//      │ within a second            │ two seconds,  │ is lost
+//      │                            │ or the log    │
+//      ▼                            │ is lost       │
 //   spooled ◀───────────────────────┴───────────────┘
 //
 // The spool (spool.ts) resends its records through `send`. Records that do not fit into the spool stay unacked, and are
@@ -100,8 +102,8 @@ export class ShardWriter {
    * earlier runs.
    */
   #announcedPublisher: number | null = null
-  /** The appender's sequence of the last record that was sent for an earlier run of this node; Infinity if none was. */
-  #earlierSequence = Infinity
+  /** The appender's sequence of the last record that was sent for an earlier run of this node; null if none was. */
+  #earlierSequence: number | null = null
   #isWatching = false
 
   constructor(shard: ShardId, deps: ShardWriterDependencies) {
@@ -151,14 +153,16 @@ export class ShardWriter {
    */
   get resendsFrom(): number {
     if (!this.#deps.spool.isTrimmed(this.#shard) || this.#isSpooling) return 0
-    return appenderSequenceOf(Math.min(this.#recent.firstSequence, this.#unacked.all[0]?.record.sequence ?? Infinity))
+
+    const firstUnacked = this.#unacked.all[0]?.record.sequence ?? Infinity
+    return appenderSequenceOf(Math.min(this.#recent.firstSequence, firstUnacked))
   }
 
   /** Whether replicas have applied all that this node had to resend to the log that begins at `first`. */
   hasResent(first: Offset): boolean {
-    return (
-      this.#logStart === first && !this.hasHints && this.#unacked.all.every(({ state }) => state.kind === 'accepted')
-    )
+    if (this.#logStart !== first || this.hasHints) return false
+    // A record of the lost log is 'lost' or 'resent' until its ack. Only newer records are 'accepted'.
+    return this.#unacked.all.every(({ state }) => state.kind === 'accepted')
   }
 
   /**
@@ -194,6 +198,7 @@ export class ShardWriter {
 
     // A record that NATS can never take would block all later records in the spool.
     if (bytes.length > log.recordBytesMax) return { kind: 'tooBig', bytesMax: log.recordBytesMax }
+    // Older records must enter the spool first.
     void this.spoolUnacked()
 
     // An attempt above may still reach the log, but so late that shards reject its samples as out of order. Shards
@@ -261,14 +266,16 @@ export class ShardWriter {
    */
   async spoolUnacked(): Promise<void> {
     const records = this.#unacked.beginSpooling()
-    const offsets = records.map(({ state }) => (state.kind === 'lost' ? null : state.offset))
     if (records.length === 0) return
+
+    const offsets = records.map(({ state }) => (state.kind === 'lost' ? null : state.offset))
     const outcomes = await Promise.all(records.map(({ record }, i) => this.#spool(record, offsets[i]!)))
     this.#unacked.endSpooling(records, new Set(records.filter((_, i) => outcomes[i]!.kind === 'ok')))
 
     // Queries wait until their replica reaches `written`. They now get these records as hints, so lower it to the last
     // ack, unless a newer record was written meanwhile.
-    if (this.#written === offsets.at(-1)) this.#written = this.ackedTo
+    const isNewestSpooled = this.#written === offsets.at(-1)
+    if (isNewestSpooled) this.#written = this.ackedTo
     this.#watchUnacked()
   }
 
@@ -310,23 +317,29 @@ export class ShardWriter {
       // Send the due records (see `resend`) that precede `record`, one in each round, and then `record` itself
       const next = this.#recent.dueBefore(record) ?? record
       const outcome = await this.#sendOne(next)
-      if (outcome.kind === 'ok' && generation === this.#generation) {
-        const nowMs = this.#deps.clock.monotonicMs()
-        const sent = { record: next, offset: outcome.offset, sentMs: nowMs }
-        this.#recent.accepted(next)
-        this.#unacked.resent(sent)
-        // Keep a due record as recent, so that it becomes due again if the new log is lost too. Its spooled copy is not
-        // enough, because that may lie behind later records.
-        if (next !== record) this.#recent.add(sent, nowMs)
-      }
+      const isDue = next !== record
+      if (outcome.kind === 'ok' && generation === this.#generation) this.#noteAccepted(next, outcome.offset, isDue)
+      if (!isDue) return outcome
 
-      if (next === record) return outcome
+      // A due record that fails blocks `record`. The caller must not conclude that `record` itself is too big.
       if (outcome.kind === 'tooBig') return { kind: 'unavailable', why: whyTooBig(next.bytes, outcome.bytesMax) }
       if (outcome.kind !== 'ok') return outcome
       if (generation !== this.#generation) return justReplaced
     }
   }
 
+  #noteAccepted(record: HintedRecord, offset: Offset, wasDue: boolean): void {
+    const nowMs = this.#deps.clock.monotonicMs()
+    const sent = { record, offset, sentMs: nowMs }
+    this.#recent.accepted(record)
+    this.#unacked.resent(sent)
+
+    // Keep a due record as recent, so that it becomes due again if the new log is lost too. Its spooled copy is not
+    // enough, because that may lie behind later records.
+    if (wasDue) this.#recent.add(sent, nowMs)
+  }
+
+  /** Appends one record to the log, after the announcements of its publisher if the log may lack them. */
   async #sendOne(record: HintedRecord): Promise<AppendOutcome> {
     const { log, status, clock, announcer, alias } = this.#deps
     const startMs = clock.monotonicMs()
@@ -337,12 +350,14 @@ export class ShardWriter {
       // The record is from an earlier run. A gap in its sequences stands for records that went straight to NATS. These
       // may have announced series, and have been lost with the log.
       const sequence = appenderSequenceOf(record.sequence)
-      if (sequence > this.#earlierSequence + 1) this.announceAgain()
+      const hasSkipped = this.#earlierSequence !== null && sequence > this.#earlierSequence + 1
+      if (hasSkipped) this.announceAgain()
       this.#earlierSequence = sequence
     }
 
-    const failed = this.#announcedPublisher === record.publisher ? null : await this.#announce(record, publisher)
-    const outcome = failed ?? (await log.append(this.#shard, record.bytes, { publisher, sequence: record.sequence }))
+    const isAnnounced = this.#announcedPublisher === record.publisher
+    const failure = isAnnounced ? null : await this.#announce(record, publisher)
+    const outcome = failure ?? (await log.append(this.#shard, record.bytes, { publisher, sequence: record.sequence }))
 
     status.noteAppend(outcome, startMs)
     if (outcome.kind === 'ok' || outcome.kind === 'ambiguous')
@@ -397,7 +412,8 @@ export class ShardWriter {
 
     const isSpoolEmpty = spool.isTrimmed(shard) && !spool.holds(shard)
     const saving = series.save(shard, announcer.publisher, announcer.openSeries(shard), isSpoolEmpty)
-    return (await Promise.all([spool.keep(shard, record.bytes, record, offset), saving]))[0]
+    const [outcome] = await Promise.all([spool.keep(shard, record.bytes, record, offset), saving])
+    return outcome
   }
 
   /** While records are unacked, checks regularly whether the oldest has waited too long. */

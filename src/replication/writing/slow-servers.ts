@@ -41,11 +41,10 @@ const slowFactor = 4
 const soleLeaderSlowMs = 1_000
 /** How long a trial that has not helped prevents the next one, unless appends become quick meanwhile. */
 const failedTrialMs = 3_600_000
-/**
- * After a server was found slow, no other one loses its streams for this long. Also the time within which a trial must
- * help.
- */
+/** After a server was found slow, no other one loses its streams for this long. */
 const nextServerMs = 60_000
+/** A trial has helped if appends become quick within this time. */
+const trialMs = nextServerMs
 /** After any node has asked for new leaders, no node does so for this long. */
 const pauseMs = windowMs
 /** Lets the announcement and the requests to step down go out before this node disconnects from a slow server. */
@@ -82,7 +81,7 @@ export class SlowServers {
   constructor(deps: SlowServersDependencies) {
     this.#deps = deps
     this.#unsubscribers = [
-      subscribe(deps.bus, subjects.slowServer, (server) => this.#remember(server)),
+      subscribe(deps.bus, subjects.slowServer, (server) => this.#markSlow(server)),
       subscribe(deps.bus, subjects.suspectedServer, (server) => this.#noteTrial(server)),
     ]
   }
@@ -124,15 +123,17 @@ export class SlowServers {
     const limitMs = areAllSlow ? soleLeaderSlowMs : Math.max(slowMs, slowFactor * quickestMs)
     const all = [...this.#quickestMs.keys()]
     const slow = all.filter((shard) => this.#quickestMs.get(shard)! > limitMs)
-    const isDue = this.#deps.clock.monotonicMs() - this.#lookedUpMs > lookupEveryMs
+
+    const isLookupDue = this.#deps.clock.monotonicMs() - this.#lookedUpMs > lookupEveryMs
     const mayHaveMoved = all.some((shard) => this.#unconfirmed.has(shard))
-    if (slow.length > 0 || isDue || mayHaveMoved || this.#trial !== null) await this.#lookUp(all)
+    if (slow.length > 0 || isLookupDue || mayHaveMoved || this.#trial !== null) await this.#lookUpLeaders(all)
 
     // If the server was already slow when this node started, no lookup has returned its name. Wait longer for it
     const leaders = this.#leaders
-    if (slow.length > 0 && !slow.some((shard) => leaders.has(shard))) await this.#lookUp(slow, true)
+    const isSlowLeaderUnknown = slow.length > 0 && !slow.some((shard) => leaders.has(shard))
+    if (isSlowLeaderUnknown) await this.#lookUpLeaders(slow, { waitsForSync: true })
 
-    // Slow streams may get a new leader. Look it up in the next window, because it will not respond once it is slow too
+    // Slow streams may get a new leader. Learn its name in the next window, while that server still responds
     for (const shard of slow) if (leaders.has(shard)) this.#unconfirmed.add(shard)
 
     // There is a suspect only if one server leads all slow streams, and leads no quick one
@@ -146,7 +147,7 @@ export class SlowServers {
    * Returns the leader of each shard; null if it is unknown.
    * @param waitsForSync waits long enough for a server with a slow disk.
    */
-  async #lookUp(shards: readonly ShardId[], waitsForSync = false): Promise<(string | null)[]> {
+  async #lookUpLeaders(shards: readonly ShardId[], { waitsForSync = false } = {}): Promise<(string | null)[]> {
     this.#lookedUpMs = this.#deps.clock.monotonicMs()
     const servers = await Promise.all(shards.map((shard) => this.#deps.log.leaderOf(shard, waitsForSync)))
     for (const [i, server] of servers.entries()) {
@@ -164,7 +165,7 @@ export class SlowServers {
     if (sinceMs < (last?.server === server ? pauseMs : failedTrialMs)) return
 
     // Confirm that the suspect still leads. Appends also time out if it is dead, or its successor is just as slow
-    const leaders = await this.#lookUp(shards, true)
+    const leaders = await this.#lookUpLeaders(shards, { waitsForSync: true })
     const led = shards.filter((_, i) => leaders[i] === server)
     // Another node may have begun a trial during the lookup
     if (led.length === 0 || this.#trial !== last || this.#isStopped) return
@@ -188,16 +189,20 @@ export class SlowServers {
     const { server, atMs, isWitnessed } = this.#trial
     this.#trial = null
     const hasMoved = this.#quickestMs.keys().every((shard) => this.#leaders.get(shard) !== server)
-    if (!isWitnessed || !hasMoved || this.#deps.clock.monotonicMs() - atMs > nextServerMs) return
+    if (!isWitnessed || !hasMoved || this.#deps.clock.monotonicMs() - atMs > trialMs) return
 
-    this.#remember(server)
+    this.#markSlow(server)
     this.#announce(subjects.slowServer, server)
   }
 
   async #moveFromSlowServer({ server, shards }: Suspect): Promise<void> {
-    if (this.#deps.clock.monotonicMs() - this.#found.atMs < (server === this.server ? pauseMs : nextServerMs)) return
+    const sinceFoundMs = this.#deps.clock.monotonicMs() - this.#found.atMs
+    const waitMs = server === this.server ? pauseMs : nextServerMs
+    if (sinceFoundMs < waitMs) return
+
+    // Only the first failure to move streams is worth a warning
     const level = this.server === null ? 'warn' : 'debug'
-    this.#remember(server)
+    this.#markSlow(server)
     this.#announce(subjects.slowServer, server)
     await this.#move(server, shards, level)
   }
@@ -219,12 +224,15 @@ export class SlowServers {
     }
   }
 
-  #remember(server: string): void {
+  /** Records a finding of any node. If it is new, also makes this node's connection leave that server. */
+  #markSlow(server: string): void {
     const { log, clock, logger } = this.#deps
     if (server !== this.server) {
       logger.warn({ server }, 'A NATS server is much slower than the others')
       // The server also holds up its clients' requests about streams that others lead
-      clock.after(leaveAfterMs, () => this.#isStopped || log.leaveServer?.(server))
+      clock.after(leaveAfterMs, () => {
+        if (!this.#isStopped) log.leaveServer?.(server)
+      })
     }
     this.#found = { server, atMs: clock.monotonicMs() }
   }

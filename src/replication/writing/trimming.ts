@@ -3,8 +3,8 @@
 // then trims the log up to the lowest offset of all in-sync replicas and learners, once each of them has published an
 // offset.
 //
-// While the trimming node is down, no other node takes over: the down node's replica will need the log to catch up,
-// until it counts as lost and the planner makes another node the leader.
+// A node that is down holds back the log for a while, because its replica will need the records to catch up. After
+// that it is ignored, and if it was the trimming node, the next node in the list takes over.
 import { smallest } from '../../base/extremes.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import type { Bus, SharedLog } from '../../../cluster/ports.ts'
@@ -29,22 +29,26 @@ export type TrimmingDependencies = Readonly<{
 
 /** Starts publishing offsets and trimming logs, and returns a function that stops both. */
 export function trimLogs({ bus, clock, membership, log, needed }: TrimmingDependencies): () => void {
-  const byNode = new Map<NodeId, ReadonlyMap<ShardId, Offset>>()
-  const hear = ({ node, needs }: NeededOffsets): void => void byNode.set(node, new Map(needs))
-  const unsubscribe = subscribe(bus, subjects.neededOffsets, hear)
+  const neededByNode = new Map<NodeId, ReadonlyMap<ShardId, Offset>>()
+  const noteNeeds = ({ node, needs }: NeededOffsets): void => void neededByNode.set(node, new Map(needs))
+  const unsubscribe = subscribe(bus, subjects.neededOffsets, noteNeeds)
 
   const trim = (shard: ShardId, { ready: listed, learning, verified }: TableRow): void => {
     const { number } = membership
     // A node that is down stays listed until its replica is replaced, and its untrimmed log would fill the NATS
     // servers. The wait is longer during a replacement, which may find that the other replicas are damaged.
-    const waitMs = learning.length > 0 || verified !== undefined ? abandonedMs : lostMs
+    // `verified` is set while the planner waits to remove a replica.
+    const isReplacing = learning.length > 0 || verified !== undefined
+    const waitMs = isReplacing ? abandonedMs : lostMs
     const ready = listed.filter((node) => node === number || membership.sinceHeartbeatMs(node) < waitMs)
 
-    const before = smallest([...ready, ...learning].map((node) => byNode.get(node)?.get(shard) ?? 0))
+    // A node that has not published an offset yet may need the whole log.
+    const before = smallest([...ready, ...learning].map((node) => neededByNode.get(node)?.get(shard) ?? 0))
     if (before <= log.first(shard)) return
 
     if (ready[0] === number) void log.trim(shard, before)
-    // The other replicas keep their decisions on records until they learn that these records were trimmed.
+    // Replicas remember for remote write which samples of each record they have rejected. They free that memory when
+    // they learn the new start of the log.
     else if (ready.includes(number)) log.refresh(shard).catch(() => {})
   }
 
@@ -57,7 +61,7 @@ export function trimLogs({ bus, clock, membership, log, needed }: TrimmingDepend
     const needs = table.rows.flatMap((_, shard) =>
       needed(shard) === undefined ? [] : [[shard, needed(shard)!] as const],
     )
-    hear({ node: number, needs })
+    noteNeeds({ node: number, needs })
     publish(bus, subjects.neededOffsets, { node: number, needs })
 
     for (const [shard, row] of table.rows.entries()) trim(shard, row)

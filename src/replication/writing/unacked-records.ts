@@ -75,7 +75,10 @@ export class UnackedRecords {
     this.#removeAcked()
   }
 
-  /** Marks all records as lost. @param acked records that were acked, and that the replicas may have lost too. */
+  /**
+   * Marks all records as lost.
+   * @param acked recently acked records. They return to the list as lost, because the replicas may have lost them too.
+   */
   lose(acked: readonly SentRecord[]): void {
     for (const unacked of this.#records) unacked.state = { kind: 'lost' }
     const returned = acked.map(({ record, sentMs }): UnackedRecord => ({
@@ -84,19 +87,24 @@ export class UnackedRecords {
       sentMs,
       isSpooling: false,
     }))
-    // A resent record is in both lists
+
+    // A record that was resent before may be both in `acked` and in this list. Keep the entry of this list.
     const bySequence = new Map([...returned, ...this.#records].map((unacked) => [unacked.record.sequence, unacked]))
     this.#records = [...bySequence.values()].sort((a, b) => a.record.sequence - b.record.sequence)
   }
 
-  /** Notes that NATS has accepted a record, which may be the oldest lost record. */
+  /** Called for every record that NATS accepts. Only the oldest lost record becomes 'resent', to keep the order. */
   resent({ record: { publisher, sequence }, offset, sentMs }: SentRecord): void {
     const at = this.#countUpTo(sequence) - 1
-    const lost = this.#records[at]
-    if (lost?.state.kind !== 'lost' || this.#records[at - 1]?.state.kind === 'lost') return
-    if (lost.record.publisher !== publisher || lost.record.sequence !== sequence) return
-    lost.state = { kind: 'resent', offset }
-    lost.sentMs = sentMs
+    const unacked = this.#records[at]
+    if (unacked === undefined) return
+
+    const isSameRecord = unacked.record.publisher === publisher && unacked.record.sequence === sequence
+    const isOldestLost = unacked.state.kind === 'lost' && this.#records[at - 1]?.state.kind !== 'lost'
+    if (!isSameRecord || !isOldestLost) return
+
+    unacked.state = { kind: 'resent', offset }
+    unacked.sentMs = sentMs
     this.#removeAcked()
   }
 
@@ -118,23 +126,24 @@ export class UnackedRecords {
   }
 
   /**
+   * Removes the acked records from the front of the list, in place. Those that are being spooled move up and stay.
    * Stops at the first record that no ack covers: NATS accepts records in order, and with a full disk the list may be
    * very long.
    */
   #removeAcked(): void {
-    let kept = 0
-    let end = 0
+    let keptCount = 0
+    let ackedCount = 0
     for (const unacked of this.#records) {
       const { record, state, sentMs, isSpooling } = unacked
       this.#invariants.check(
-        record.sequence <= (this.#records[end + 1]?.record.sequence ?? Infinity),
+        record.sequence <= (this.#records[ackedCount + 1]?.record.sequence ?? Infinity),
         'unacked records are out of order',
       )
       if (state.kind === 'lost' || state.offset > this.#ackedTo) break
-      end++
-      if (isSpooling) this.#records[kept++] = unacked
+      ackedCount++
+      if (isSpooling) this.#records[keptCount++] = unacked
       else this.#onAcked({ record, offset: state.offset, sentMs })
     }
-    if (kept < end) this.#records.splice(kept, end - kept)
+    if (keptCount < ackedCount) this.#records.splice(keptCount, ackedCount - keptCount)
   }
 }
