@@ -1,7 +1,9 @@
-// Reports records that were permanently lost together with a shard's log: as an error in the log, and for the cluster
-// API and tool. So that one incident gives one error, only the planner logs the incident, and only after no further
-// loss has been recorded for `logAfterMs`. A node does not log losses from before its start; the API and the metrics
-// keep showing them.
+// Reports records that are gone: NATS has lost them with a shard's log, and no node has them. The table lists such
+// records. This file logs an error for them, and describes them for the cluster API and tool.
+//
+// So that one incident gives one error, only the planner logs the incident, and only after no further loss has been
+// recorded for `logAfterMs`. A node does not log losses from before its start; the API and the metrics keep showing
+// them.
 import type { Logger } from '../../base/logger.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import { goneOf } from '../../../cluster/placement/later-logs.ts'
@@ -20,14 +22,19 @@ const standbyChecks = 3
 
 /** Starts watching the table. Returns a function that stops watching. */
 export function logDataLoss({ membership, clock, logger }: DataLossLoggerDependencies): () => void {
-  const newestMs = (): number => goneOf(membership.table)?.toMs ?? 0
-  let loggedMs = newestMs()
+  const newestLossMs = (): number => goneOf(membership.table)?.toMs ?? 0
+  let loggedMs = newestLossMs()
   let seenMs = loggedMs
+  // The number of checks in a row that have found no newer loss
   let quietChecks = 0
   return every(clock, logAfterMs, () => {
-    quietChecks = seenMs === newestMs() ? quietChecks + 1 : 0
-    seenMs = newestMs()
-    if (quietChecks === 0 || quietChecks > standbyChecks || seenMs <= loggedMs || !isPlanner(membership)) return
+    quietChecks = seenMs === newestLossMs() ? quietChecks + 1 : 0
+    seenMs = newestLossMs()
+
+    const isUnlogged = seenMs > loggedMs
+    const hasJustEnded = quietChecks > 0 && quietChecks <= standbyChecks
+    if (!isUnlogged || !hasJustEnded || !isPlanner(membership)) return
+
     loggedMs = seenMs
     const gone = goneStatus(membership.table)!
     logger.error(gone, describeGone(gone))

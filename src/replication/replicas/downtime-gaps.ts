@@ -1,5 +1,11 @@
-// Records a gap for the time in which this node was down, if both the log and all other replicas are given up before
-// the node could catch up. It cannot know whether the others stored samples meanwhile, so the operator must decide.
+// Records a gap, a time range in which a replica may lack samples, after this sequence of events:
+//
+//   1. This node is down, while other replicas of a shard may go on storing samples.
+//   2. NATS loses the shard's log, and the nodes of all other in-sync replicas are drained ("given up").
+//   3. A new log continues from this node's replica, which has had no chance to catch up.
+//
+// No node can tell whether samples were stored during the downtime. So queries of that time warn, until the operator
+// accepts the loss.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { logOf, nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ShardId } from '../../model/ids.ts'
@@ -33,16 +39,21 @@ export class DowntimeGaps {
     const { table, number } = membership
     const row = this.#rowsAtStart[shard]
     const position = workers.positionOf(shard)
-    if (row?.ready.includes(number) !== true || position?.log !== logOf(row)) return
+    const wasInSync = row !== undefined && row.ready.includes(number)
+    // Only the log that was current at this node's start had the records of the downtime
+    if (!wasInSync || position?.log !== logOf(row)) return
 
-    // NATS reports a lost log as empty
+    // Whether the log still existed after this node's start. NATS reports a lost log as empty, so its end then lies
+    // before `position.log`, the log's first offset
     const hasSeenLog = (confirmed.firstEnd(shard) ?? 0) >= position.log
     const others = row.ready.filter((node) => node !== number)
     const areGivenUp = others.length > 0 && others.every((node) => nodeOf(table, node)?.state !== 'member')
     if (hasSeenLog || !areGivenUp) return
 
+    // The gap reaches from the replica's newest sample to this node's start
     const { toMs: newestMs } = await workers.requestOwner(shard, operations.since, { shard, offset: 0 })
-    if (newestMs === -Infinity || newestMs >= this.#startMs) return
+    const isEmpty = newestMs === -Infinity
+    if (isEmpty || newestMs >= this.#startMs) return
     await workers.requestOwner(shard, repairOperations.addLoss, {
       shard,
       id: gapId(position.offset),

@@ -71,8 +71,8 @@ export async function handOver(
         isTargetShard,
       )
 
-  // The deletions that this replica's samples already reflect. Entries with the offset Infinity do not count, because
-  // their records were lost with a log
+  // The deletions that this replica's samples already reflect. The ledger marks an entry whose record was lost with a
+  // log by the offset Infinity, and such an entry does not count
   const applied = requestsOf(ownLedger.filter((entry) => entry.offset < Infinity))
   const handles = new Map<string, SeriesHandle>()
   let samples = 0
@@ -136,38 +136,41 @@ function* batchesOf(all: readonly SeriesColumns[]): Generator<{ series: SeriesCo
 
 /**
  * Appends the samples of these series as one batch.
- * @param known the handles of the series opened so far, by their labels. New ones are added, and the caller releases
+ * @param opened the handles of the series opened so far, by their labels. New ones are added, and the caller releases
  * them.
  * @param lateMs how late the samples may be without being rejected as too old.
  */
 async function append(
   appender: Appender,
-  known: Map<string, SeriesHandle>,
+  opened: Map<string, SeriesHandle>,
   series: readonly SeriesColumns[],
   deleted: DeletedTimes,
   lateMs: number,
 ): Promise<void> {
-  const floatCount = series.reduce(
+  const floatCountMax = series.reduce(
     (sum, { times, histograms }) => sum + times.length - (histograms?.filter((one) => one !== null).length ?? 0),
     0,
   )
-  const handles = new Uint32Array(floatCount)
-  const values = new Float64Array(floatCount)
-  const times = new Float64Array(floatCount)
-  const startTimes = series.some((one) => one.startTimes !== undefined) ? new Float64Array(floatCount) : null
+  const handles = new Uint32Array(floatCountMax)
+  const values = new Float64Array(floatCountMax)
+  const times = new Float64Array(floatCountMax)
+  const startTimes = series.some((one) => one.startTimes !== undefined) ? new Float64Array(floatCountMax) : null
   const histograms: HistogramSample[] = []
 
   let at = 0
   for (const one of series) {
     const key = labelsKey(one.labels)
-    let handle = known.get(key)
-    if (handle === undefined) known.set(key, (handle = appender.open(one.labels)))
+    let handle = opened.get(key)
+    if (handle === undefined) {
+      handle = appender.open(one.labels)
+      opened.set(key, handle)
+    }
 
-    const ranges = deleted(one.labels)
+    const deletedRanges = deleted(one.labels)
     for (let i = 0; i < one.times.length; i++) {
       const histogram = one.histograms?.[i] ?? null
       const timeMs = one.times[i]!
-      if (includes(ranges, timeMs)) continue
+      if (includes(deletedRanges, timeMs)) continue
       const startTimeMs = one.startTimes?.[i] ?? 0
       if (histogram !== null) histograms.push({ handle, timeMs, histogram, startTimeMs })
       else {
@@ -182,7 +185,7 @@ async function append(
   await appender.append({ length: at, handles, values, times, timeMs: 0, startTimes, histograms, lateMs })
 }
 
-function includes(ranges: ReturnType<DeletedTimes>, timeMs: number): boolean {
-  for (const { startMs, endMs } of ranges) if (startMs <= timeMs && timeMs <= endMs) return true
+function includes(deletedRanges: ReturnType<DeletedTimes>, timeMs: number): boolean {
+  for (const { startMs, endMs } of deletedRanges) if (startMs <= timeMs && timeMs <= endMs) return true
   return false
 }

@@ -37,13 +37,14 @@ export type ShardReplicasDependencies = Readonly<{
 }>
 
 export type Replica = {
+  /** The state machine. Its state is the work that is running on the replica, or `idle`. */
   readonly life: LifeCycle<typeof replicaMachine>
   /**
    * Counts attempts to create, replace or drop the replica, so that a query can detect an attempt that began during its
    * read.
    */
   moves: number
-  /** Counts the deletions of the replica. */
+  /** Counts how often the replica was dropped. */
   drops: number
   /** The replica cannot follow the shard's current log, and must be replaced. */
   isOutdated: boolean
@@ -51,8 +52,8 @@ export type Replica = {
   isHandedOver: boolean
   /** This node has seen the planner prepare the replica's removal, so it was not removed during an absence. */
   isRemovalPlanned: boolean
-  /** This node is removing itself from the nodes that owe samples. */
-  isReporting: boolean
+  /** This node is removing itself from the table's list of the nodes that owe samples of a lost log. */
+  isClearingOwed: boolean
 }
 
 export type Work = Exclude<Replica['life']['state'], 'idle'>
@@ -60,6 +61,7 @@ export type Work = Exclude<Replica['life']['state'], 'idle'>
 /** The state of the replicas, which work must check again after each wait. */
 export type LocalReplicas = Readonly<{
   of: (shard: ShardId) => Replica
+  /** What this node holds of the shard: nothing, or a current, former or outdated replica. */
   held: (shard: ShardId) => Held
   /** Whether the replica follows the shard's current log, and is not in the middle of a split. */
   isInUse: (shard: ShardId) => boolean

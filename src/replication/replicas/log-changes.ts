@@ -12,6 +12,8 @@
 //
 // The child of a split gets its first log in the same way: its replicas stop at an offset in the parent's log, and one
 // of them starts the child's log.
+//
+// A log is intact if NATS has it, with all records that its replicas need in order to continue.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { largest } from '../../base/extremes.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -74,9 +76,9 @@ export type LogChangesDependencies = Readonly<{
 
 /**
  * `polls` and `waitedMs`: the number of attempts and their total time. Both stay 0 while this node is partitioned or
- * the table lacks the shard. `isOver`: see `continueLog`.
+ * the table lacks the shard. `isDropped`: see `continueLog`.
  */
-type Attempt = Readonly<{ polls: number; waitedMs: number; isOver: () => boolean }>
+type Attempt = Readonly<{ polls: number; waitedMs: number; isDropped: () => boolean }>
 
 /** A log counts as lost only after this many polls, because NATS may not know all its streams right after a start. */
 const pollsMin = 3
@@ -94,23 +96,27 @@ export class LogChanges {
    * Called when a replica's log is lost or replaced, and for the new child of a split. Polls until it is decided where
    * the replica continues, and resolves with that position. Null means that the replica must be replaced or that the
    * recovery was cancelled.
-   * @param isOver whether the replica has been dropped since the call, which cancels the recovery.
+   * @param isDropped whether the replica has been dropped since the call, which cancels the recovery.
    */
-  async continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null> {
+  async continueLog(
+    shard: ShardId,
+    replica: ReplicaPosition,
+    isDropped: () => boolean,
+  ): Promise<ReplicaPosition | null> {
     const { membership, clock, logger } = this.#deps
     const isListed = (): boolean => shard < membership.table.rows.length
 
     let sinceMs = clock.monotonicMs()
-    for (let polls = 1; !this.#stopped && !isOver(); polls++) {
+    for (let polls = 1; !this.#stopped && !isDropped(); polls++) {
       if (membership.isPartitioned || !isListed()) {
         polls = 0
         sinceMs = clock.monotonicMs()
       }
 
       try {
-        if (!isListed()) await this.#addShard(shard, replica, isOver)
-        if (isListed() && !isOver()) {
-          const next = await this.#poll(shard, replica, { polls, waitedMs: clock.monotonicMs() - sinceMs, isOver })
+        if (!isListed()) await this.#addShard(shard, replica, isDropped)
+        if (isListed() && !isDropped()) {
+          const next = await this.#poll(shard, replica, { polls, waitedMs: clock.monotonicMs() - sinceMs, isDropped })
           if (next !== 'undecided') return next
         }
       } catch (thrown) {
@@ -132,14 +138,16 @@ export class LogChanges {
    * Adds the child of a split to the table, if this node's replica of the parent is in-sync and has split, or is
    * outdated.
    */
-  async #addShard(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<void> {
+  async #addShard(shard: ShardId, replica: ReplicaPosition, isDropped: () => boolean): Promise<void> {
     const { membership, clock, logger } = this.#deps
     const step = (table: ClusterTable): Partial<ClusterTable> | null => {
       const { rows, split } = table
-      if (isOver()) return null
+      if (isDropped()) return null
 
-      // The table does not know of this split, so NATS must have lost that change. Request the split again.
-      if (shard > rows.length && (split?.to ?? 0) <= shard) return withWantedShards(table, firstModulusOf(shard))
+      // Shards are added in the order of their numbers, so this child must wait for all earlier ones. If the table does
+      // not even ask for this many shards, NATS must have lost that change. Request the split again.
+      const isRequested = shard < (split?.to ?? 0)
+      if (shard > rows.length && !isRequested) return withWantedShards(table, firstModulusOf(shard))
       if (shard !== rows.length) return null
 
       const row = rows[parentOf(shard)]!
@@ -152,8 +160,10 @@ export class LogChanges {
       // here. No replica ends at base 0, so no replica will switch to the child's log at first, and `#poll` chooses a
       // base as it does for a lost log.
       if (parent === 'outdated') return withChild(table, { ...log, base: 0 })
-      const isBase =
-        parent === 'split' && row.ready.includes(membership.number) && sharedUntil(row, replica) === replica.offset
+
+      if (parent === 'waiting' || !row.ready.includes(membership.number)) return null
+      // The child's log may continue from this replica only if the parent's current log agrees with all its records
+      const isBase = sharedUntil(row, replica) === replica.offset
       return isBase ? withChild(table, { ...log, base: replica.offset }) : null
     }
 
@@ -174,25 +184,26 @@ export class LogChanges {
   async #poll(
     shard: ShardId,
     replica: ReplicaPosition,
-    { polls, waitedMs, isOver }: Attempt,
+    { polls, waitedMs, isDropped }: Attempt,
   ): Promise<ReplicaPosition | null | 'undecided'> {
     const { membership, clock, logger, save, renew } = this.#deps
     const row = membership.table.rows[shard]!
     const first = logOf(row)
     const base = row.logs?.at(-1)?.base
-    if (endsAtBase(row, replica) && (await this.#mayBegin(shard, row))) return this.#switchTo(shard, first, isOver)
-    // While this node is partitioned, it cannot tell whether the log is lost
+    if (endsAtBase(row, replica) && (await this.#mayFollow(shard, row))) return this.#switchTo(shard, first, isDropped)
+    // `polls` stays 0 while this node is partitioned, and so cannot tell whether the log is lost
     if (polls === 0) return 'undecided'
 
     const others = await requestReports(this.#deps, shard, row)
-    const positions = first === replica.log ? [replica, ...others.positions] : others.positions
+    const isInCurrentLog = replica.log === first
+    const positions = isInCurrentLog ? [replica, ...others.positions] : others.positions
     const isIntact = await this.#isIntact(shard, first, positions)
-    if (isOver()) return null
+    if (isDropped()) return null
     // The responses may describe the new log of a later table, which looks like the old one if both are empty.
     if (logOf(membership.table.rows[shard]!) !== first) return 'undecided'
 
-    if (isIntact && first === replica.log) return replica
-    // Another node has created the stream since `#mayBegin`, so the next poll switches to it.
+    if (isIntact && isInCurrentLog) return replica
+    // Another node has created the stream since `#mayFollow`, so the next poll switches to it.
     if (isIntact && endsAtBase(row, replica)) return 'undecided'
 
     if (polls < pollsMin) return 'undecided'
@@ -206,12 +217,12 @@ export class LogChanges {
     const isSaved = await save(shard)
     if (!isSaved && waitedMs < 2 * takeOverMs) return 'undecided'
 
-    const gone = await this.#goneRecords(shard, row, replica.offset, others, isIntact ? (base ?? 0) : 0)
+    // An intact log only gets a new base, because the replica from which it continued is down.
+    const isRebased = isIntact && base !== undefined
+    const gone = await this.#goneRecords(shard, row, replica.offset, others, isRebased ? base : 0)
     const nodes = owingNodes(row, membership.number, replica.offset, others)
     const owed = nodes.length > 0 ? { nodes, toMs: Math.round(clock.nowMs()) } : undefined
 
-    // An intact log whose base is down only gets a new base.
-    const isRebased = isIntact && base !== undefined
     const next = {
       first: isRebased ? first : this.#nextLog(Math.max(replica.offset, first)),
       base: replica.offset,
@@ -219,7 +230,7 @@ export class LogChanges {
       owed,
     }
     await membership.changeRow(shard, (newest) => {
-      if (isOver()) return null
+      if (isDropped()) return null
       return isRebased ? withBase(newest, membership.number, next) : withNewLog(newest, membership.number, first, next)
     })
     logger.warn(
@@ -230,16 +241,17 @@ export class LogChanges {
     // Queries cannot read the shard until a replica follows the new log, so this replica switches now instead of at its
     // next poll.
     const changed = membership.table.rows[shard]!
-    const mayBegin = !isOver() && endsAtBase(changed, replica) && (await this.#mayBegin(shard, changed))
-    return mayBegin ? this.#switchTo(shard, logOf(changed), isOver) : 'undecided'
+    const mayFollow = !isDropped() && endsAtBase(changed, replica) && (await this.#mayFollow(shard, changed))
+    return mayFollow ? this.#switchTo(shard, logOf(changed), isDropped) : 'undecided'
   }
 
   /** Whether the shard should continue from this node's replica now, instead of waiting for a better one. */
   #mayBecomeBase(row: TableRow, replica: ReplicaPosition, others: ReplicaReports, waitedMs: number): boolean {
     const { number } = this.#deps.membership
+    // An in-sync replica that has not responded may have more records
     if (others.isUnresponsive && waitedMs < absentPeerMs) return false
 
-    // Among the nodes with the most records, the first in the table starts the log.
+    // Among the nodes with the most records, the first in the table starts the log. It has `takeOverMs` to do so.
     const isBehind = others.positions.some(
       ({ offset, isBefore }) => offset > replica.offset || (offset === replica.offset && isBefore),
     )
@@ -252,16 +264,19 @@ export class LogChanges {
     return !isPartial && others.positions.length === 0 && waitedMs > lostMs
   }
 
+  /** Chooses the first offset of a new log: far above `offset`, and random, so that no two nodes choose the same. */
   #nextLog(offset: Offset): Offset {
     return (this.#deps.nextLog ?? nextLog)(offset, this.#deps.random.next())
   }
 
   /** Switches the replica to the new log that begins at `first`. */
-  async #switchTo(shard: ShardId, first: Offset, isOver: () => boolean): Promise<ReplicaPosition | null> {
+  async #switchTo(shard: ShardId, first: Offset, isDropped: () => boolean): Promise<ReplicaPosition | null> {
     const { clock, log, begins, joined } = this.#deps
+    // Creates the log's stream if it is missing
     await log.restart(shard, first)
-    if (isOver()) return null
+    if (isDropped()) return null
     await begins(shard, first)
+    // Deferred, so that the caller has stored the new position by then
     clock.after(0, () => joined(shard))
     return { log: first, offset: first - 1 }
   }
@@ -269,23 +284,25 @@ export class LogChanges {
   /**
    * Determines which records are permanently lost if the log continues from a replica that ends at `offset`: later
    * records that were acked, but that their writers can no longer resend. Undefined if no loss is known.
-   * @param base 0 for a new log. If an existing log gets a new base, its previous base: the records from `offset` up to
-   * there are lost.
+   * @param previousBase 0 for a new log. If an existing log gets a new base, the records from `offset` up to its
+   * previous base are lost.
    */
   async #goneRecords(
     shard: ShardId,
     row: TableRow,
     offset: Offset,
     others: ReplicaReports,
-    base: Offset,
+    previousBase: Offset,
   ): Promise<GoneRecords | undefined> {
     const { clock, discardedTo, newestMs, isTorn } = this.#deps
-    const applied = base > 0 ? [base] : [discardedTo(shard), ...others.discarded]
+    const isNewLog = previousBase === 0
+    // Offsets that some replica is known to have reached
+    const applied = isNewLog ? [discardedTo(shard), ...others.discarded] : [previousBase]
     return goneBehind(row, {
       offset,
       applied,
       newestMs: await newestMs(shard),
-      isTorn: base === 0 && isTorn(shard, offset),
+      isTorn: isNewLog && isTorn(shard, offset),
       nowMs: clock.nowMs(),
     })
   }
@@ -297,7 +314,7 @@ export class LogChanges {
    * replica creates the stream, and only if all other in-sync replicas confirm that they have read no record of the
    * log.
    */
-  async #mayBegin(shard: ShardId, row: TableRow): Promise<boolean> {
+  async #mayFollow(shard: ShardId, row: TableRow): Promise<boolean> {
     const { membership, clock } = this.#deps
     const first = logOf(row)
     if (await this.#isIntact(shard, first, [])) return true
@@ -318,11 +335,11 @@ export class LogChanges {
    * trimmed past it.
    */
   async #isIntact(shard: ShardId, logStart: Offset, positions: readonly ReplicaPosition[]): Promise<boolean> {
-    const { first, end } = await this.#deps.log.refresh(shard)
+    const { first: oldestKept, end } = await this.#deps.log.refresh(shard)
     const offsets = positions.flatMap((one) => (one.log === logStart ? [one.offset] : []))
     return (
       end >= Math.max(logStart - 1, largest(offsets)) &&
-      offsets.every((offset) => first <= offset + 1) &&
+      offsets.every((offset) => oldestKept <= offset + 1) &&
       (await this.#deps.log.isThere(shard))
     )
   }
@@ -342,6 +359,7 @@ export const endsAtBase = (row: TableRow, { log, offset }: ReplicaPosition): boo
 /** The last offset up to which a replica has the same records as the current log. */
 export function sharedUntil(row: TableRow, { log, offset }: ReplicaPosition): Offset {
   if (log === logOf(row)) return offset
+  // The row does not list the shard's original log, which begins at offset 1
   const logs = [{ first: 1, base: 0 }, ...(row.logs ?? [])]
   const at = logs.findIndex(({ first }) => first === log)
   // The table does not list this log, so the current log may lack all of the replica's records.

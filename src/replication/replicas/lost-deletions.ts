@@ -25,8 +25,8 @@ export type LostDeletionsDependencies = Readonly<{
 /** The other shards are recovering too, so their ledgers are read several times. */
 const waitsMs = [2_000, 10_000, 60_000, 600_000]
 /**
- * How long a deletion may have waited for the log. An older deletion may be missing from a ledger merely because it was
- * applied under release 0.3.
+ * How long a deletion may have waited in a spool before it reached the log. Older deletions are not repeated: the shard
+ * may have applied them under release 0.3, which kept no ledger.
  */
 const spooledMsMax = 3_600_000
 
@@ -60,6 +60,7 @@ export async function repeatLostDeletions(
         repeated.add(id)
       }
     } catch (thrown) {
+      // The next round tries again
       if (!(thrown instanceof PromhiveError)) throw thrown
     }
   }
@@ -76,7 +77,8 @@ export async function sparingLaterSamples(
   { holders, logger }: Pick<LostDeletionsDependencies, 'holders' | 'logger'>,
 ): Promise<BatchDeletion> {
   const repeat = repeatOf(deletion)
-  // Ask the shard for its ledger, and for the oldest timestamp among its later samples
+  // Ask the shard for its ledger, and for the oldest timestamp among its later samples: Infinity if it reports none.
+  // The request goes to all shards, and passing `Gaps` lets it succeed while some are unavailable
   const statuses = await holders.requestAll(operations.status, { since }, undefined, new Gaps({ startMs: -Infinity }))
   const { oldestMs = Infinity, ledger = [] } = statuses.find((status) => status.since !== undefined)?.since ?? {}
   const [missing] = missingFrom(requestsOf(ledger), requestsOf([deletion]))

@@ -69,7 +69,7 @@ export class ReplicaDropper {
     const { end } = await hiveLog.status.refresh(shard)
     // NATS reports a lost log as empty, so the local replica may be further ahead.
     const offset = Math.max(end, workers.positionOf(shard)?.offset ?? 0)
-    const about = {
+    const readOptions = {
       shards: [shard],
       total: totalOf(membership.table),
       offsets: [offset],
@@ -77,7 +77,7 @@ export class ReplicaDropper {
       isLastAttempt: false,
     }
     // The result is ignored: a replica responds to any read only when it has reached the offset.
-    const request = operationRequest(operations.lacking, null, about)
+    const request = operationRequest(operations.lacking, null, readOptions)
 
     const nodes = sourcesOf(membership, shard)
     const outcomes = await Promise.allSettled(nodes.map((node) => peers.request(node, request, requestDeadlineMs)))
@@ -106,8 +106,14 @@ export class ReplicaDropper {
     if (nodeOf(table, number)?.state !== 'member') return false
 
     // A replica with a gap refuses the test query, and names the gap in its error.
-    const about = { shards: [shard], total: totalOf(table), offsets: [0], isLookedUp: false, isLastAttempt: false }
-    const request = operationRequest(operations.labelNames, testQuery, about)
+    const readOptions = {
+      shards: [shard],
+      total: totalOf(table),
+      offsets: [0],
+      isLookedUp: false,
+      isLastAttempt: false,
+    }
+    const request = operationRequest(operations.labelNames, testQuery, readOptions)
     for (const node of nodes) {
       try {
         await peers.request(node, request, requestDeadlineMs)

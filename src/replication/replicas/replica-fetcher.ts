@@ -4,6 +4,8 @@
 // are already complete there are not fetched again.
 //
 //   ‹data›/promhive/incoming/‹shard›/{blocks/‹ULID›/…, shard/{snapshot-…, chunks/…}}  ─▶  ‹data›/‹ULID›/…, ‹data›/promhive/shards/‹shard›/
+//
+// A transfer's id is called `copy` in messages. In the methods, `directory` is the download's staging directory.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
@@ -32,6 +34,11 @@ export type ReplicaFetcherDependencies = Readonly<{
   workers: StorageWorkers
 }>
 
+/** The name of a block with its files. */
+type BlockFiles = readonly [block: string, files: CopiedFile[]]
+/** The files of the shard's own directory, mainly its head, are grouped like a block with this name. */
+const headGroup = ''
+
 const partBytes = 4 << 20
 const deadlineMs = 30_000
 /** The size of a file `tombstones` with only its header and checksum. */
@@ -52,15 +59,15 @@ export class ReplicaFetcher {
    * Downloads the replica of a shard from node `from`, and resolves when its files are in place. The caller must then
    * open the replica, call `release` to end the transfer, and check that the files and the log together reach `until`,
    * the last offset of the source's replica.
-   * @param clear drops this node's old replica of the shard. It is called after the download, before the new files are
-   * moved into place.
+   * @param dropOld drops this node's old replica of the shard. It is called after the download, before the new files
+   * are moved into place.
    * @param reusesBlocks whether local blocks may be used instead of downloading those of the same names. Pass false for
    * a replica whose blocks may lack samples outside of its recorded gaps.
    */
   async make(
     shard: ShardId,
     from: NodeId,
-    clear: () => Promise<void>,
+    dropOld: () => Promise<void>,
     reusesBlocks = true,
   ): Promise<{ release: () => Promise<void>; until: Offset }> {
     const { peers, disk, dataDirectory } = this.#deps
@@ -68,14 +75,13 @@ export class ReplicaFetcher {
     const request = { kind: 'copy', shard, withManifest: true } as const
     const { copy: transferId, files: all, until } = await peers.request(from, request, deadlineMs)
 
-    // The files by block. Those of the head count as the block ''.
     const offered = [...Map.groupBy(all, ({ name }) => blockOf(name))]
     const pathOf = (block: string): string => `${dataDirectory}/${block}`
-    const isIntact = (block: string): boolean =>
-      block !== '' && disk.exists(pathOf(block)) && !isDamaged(disk, pathOf(block))
-    const intact = new Set(offered.map(([block]) => block).filter(isIntact))
+    const intactHere = offered.filter(
+      ([block]) => block !== headGroup && disk.exists(pathOf(block)) && !isDamaged(disk, pathOf(block)),
+    )
     // A foreign block belongs to all shards, so it may be here already.
-    const foreign = offered.filter(([block]) => intact.has(block) && !isBlockOf(disk, pathOf(block), shard))
+    const foreignHere = intactHere.filter(([block]) => !isBlockOf(disk, pathOf(block), shard))
 
     const release = async (): Promise<void> =>
       void (await peers.request(from, { kind: 'release', copy: transferId }, deadlineMs).catch(() => {}))
@@ -86,33 +92,25 @@ export class ReplicaFetcher {
       makeDurableDirectory(disk, `${directory}/blocks`)
       const manifest = await this.#fetchManifest(directory, transferId, all, from)
 
-      // Blocks outside the manifest are foreign ones, which are not needed once replicas import them.
-      const isNeeded = (block: string): boolean =>
-        block === '' ||
-        manifest === null ||
-        !this.#deps.importsBlocks() ||
-        manifest.blocks.some(({ ulid }) => ulid === block)
-      const blocks = offered.filter((one) => !foreign.includes(one) && isNeeded(one[0]))
-      const files = blocks.flatMap(([, own]) => own)
+      const blocks = offered.filter((one) => !foreignHere.includes(one) && this.#isNeeded(one, manifest))
+      const files = filesOf(blocks)
       progress.all = files.reduce((sum, { bytes }) => sum + bytes, 0)
 
       this.#removeUnwanted(directory, files)
-      if (reusesBlocks)
-        this.#reuseBlocks(
-          shard,
-          directory,
-          blocks.filter(([block]) => intact.has(block)),
-        )
+      const reusable = blocks.filter((one) => intactHere.includes(one))
+      if (reusesBlocks) this.#reuseBlocks(shard, directory, reusable)
       for (const file of files) await this.#fetchFile(directory, transferId, file, from, progress)
 
       // Of the foreign blocks that are here already, only the deletions are needed.
-      const tombstones = foreign.flatMap(([, own]) => own).filter((file) => !isIdentifiedBySize(file))
+      const tombstones = filesOf(foreignHere).filter((file) => !isIdentifiedBySize(file))
       disk.remove(`${directory}/deletions`)
       await this.fetchTransfer(from, { copy: transferId, files: tombstones }, `${directory}/deletions`)
       await mergeTombstones(this.#deps, `${directory}/deletions`)
+
+      // Blocks of older releases lack the hive's identity, and would be taken for those of another Promhive
       claimBlocks(disk, `${directory}/blocks`, this.#deps.hive)
 
-      await this.#replace(shard, directory, manifest, clear, reusesBlocks)
+      await this.#replace(shard, directory, manifest, dropOld, reusesBlocks)
       return { release, until }
     } catch (thrown) {
       await release()
@@ -120,6 +118,12 @@ export class ReplicaFetcher {
     } finally {
       this.progress.delete(shard)
     }
+  }
+
+  /** Blocks outside the source's manifest are foreign ones, which are not needed once replicas import them. */
+  #isNeeded([block]: BlockFiles, manifest: Manifest | null): boolean {
+    if (block === headGroup || manifest === null || !this.#deps.importsBlocks()) return true
+    return manifest.blocks.some(({ ulid }) => ulid === block)
   }
 
   /** Removes what an earlier attempt has staged, unless it is among these files. */
@@ -134,13 +138,14 @@ export class ReplicaFetcher {
   }
 
   /** Stages these blocks from the old replica, except those in whose time range it has missed records. */
-  #reuseBlocks(shard: ShardId, directory: string, blocks: readonly (readonly [string, CopiedFile[]])[]): void {
+  #reuseBlocks(shard: ShardId, directory: string, blocks: readonly BlockFiles[]): void {
     const { disk, dataDirectory } = this.#deps
     const manifest = loadManifest(disk, shardDirectory(dataDirectory, shard))
     const gaps = manifest.losses.filter(isGap)
     const incomplete = manifest.blocks.filter((block) => gaps.some((gap) => overlaps(gap, block)))
 
-    for (const [name, files] of blocks) if (!incomplete.some(({ ulid }) => ulid === name)) this.#reuse(directory, files)
+    for (const [name, files] of blocks)
+      if (!incomplete.some(({ ulid }) => ulid === name)) this.#linkBlock(directory, files)
   }
 
   /** Replaces the old replica by the staged one. See `make` for the parameters. */
@@ -148,24 +153,24 @@ export class ReplicaFetcher {
     shard: ShardId,
     directory: string,
     manifest: Manifest | null,
-    clear: () => Promise<void>,
+    dropOld: () => Promise<void>,
     reusesBlocks: boolean,
   ): Promise<void> {
     const { disk, dataDirectory } = this.#deps
-    // Blocks of the old replica may join the new one only if they have missed no deletion.
-    const deletionsIn = (path: string): number => loadManifest(disk, path).deletedUntil
-    const deletedUntil = deletionsIn(`${directory}/shard`)
-    // A source that has lost its history knows of none of the earlier deletions
-    const hasAllDeletions = deletedUntil === 0 || deletedUntil === deletionsIn(shardDirectory(dataDirectory, shard))
+    // Blocks of the old replica may join the new one only if they have missed no deletion. So both must have applied
+    // deletions up to the same offset. The source's is 0 if it knows of none, as after it has lost its history
+    const deletedUntilIn = (path: string): Offset => loadManifest(disk, path).deletedUntil
+    const sourceOffset = deletedUntilIn(`${directory}/shard`)
+    const hasAllDeletions = sourceOffset === 0 || sourceOffset === deletedUntilIn(shardDirectory(dataDirectory, shard))
 
-    // The old replica may have the samples of the source's gap, and `rescue` keeps only blocks
+    // The old head may have samples that the source has missed. Write it as blocks, because `#rescue` keeps only those
     if (manifest?.losses.some(isGap) === true)
       await this.#deps.workers.requestOwner(shard, repairOperations.saveHead, {
         shard,
         directory: `${directory}/head`,
       })
 
-    await clear()
+    await dropOld()
     const kept = manifest === null ? [] : this.#rescue(shard, directory, manifest, reusesBlocks && hasAllDeletions)
     this.#place(shard, directory, kept)
   }
@@ -220,7 +225,7 @@ export class ReplicaFetcher {
    * Stages a block without downloading it, by hard links to the same block of this node's old replica. This is done
    * before any download, because the old replica is still running and may remove the block in a compaction.
    */
-  #reuse(directory: string, files: readonly CopiedFile[]): void {
+  #linkBlock(directory: string, files: readonly CopiedFile[]): void {
     const { disk, dataDirectory } = this.#deps
     const pathOf = (name: string): string => `${dataDirectory}/${name.slice('blocks/'.length)}`
     try {
@@ -301,6 +306,7 @@ export class ReplicaFetcher {
     removeReplicaFiles(this.#deps.disk, this.#deps.dataDirectory, shard, this.#deps.hive, kept)
   }
 
+  /** Moves the staged replica into place. The shard's directory comes last, because a start opens any that exists. */
   #place(shard: ShardId, directory: string, kept: readonly string[]): void {
     const { disk, dataDirectory } = this.#deps
     this.clear(shard, kept)
@@ -326,9 +332,13 @@ export class ReplicaFetcher {
   }
 }
 
-/** The name of the block that a file belongs to, or '' for a file in the shard's directory. */
+function filesOf(blocks: readonly BlockFiles[]): CopiedFile[] {
+  return blocks.flatMap(([, files]) => files)
+}
+
+/** The name of the block that a file belongs to. */
 function blockOf(name: string): string {
-  return name.startsWith('blocks/') ? name.split('/')[1]! : ''
+  return name.startsWith('blocks/') ? name.split('/')[1]! : headGroup
 }
 
 /**

@@ -34,6 +34,7 @@ const when = (guard: (event: Reconcile) => boolean) => ({
   guard: ({ event }: Readonly<{ event: Reconcile }>) => guard(event),
 })
 
+/** The first transition whose guard holds is taken. The states are described below. */
 const reconcile = [
   { ...when(({ held, isLastResort }) => held === 'outdated' && isLastResort), target: 'resuming' },
   { ...when(({ role, held }) => role === 'ready' && (held === 'nothing' || held === 'outdated')), target: 'demoting' },

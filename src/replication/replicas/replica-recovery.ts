@@ -66,22 +66,26 @@ export class ReplicaRecovery implements OtherReplicas {
       ...deps,
       renew: (shard) => this.#renew(shard),
       save: (shard) => deps.workers()?.requestOwner(shard, operations.save, { shard }) ?? Promise.resolve(false),
-      begins: (...log) => this.#onLogBegins(...log),
+      begins: (shard, first) => this.#onLogBegins(shard, first),
       parentOf: (child) => deps.parts()?.replicas.parentOf(child) ?? 'waiting',
       joined: () => deps.parts()?.replicas.joined(),
       discardedTo: (shard) => deps.records()?.log.writer(shard).discardedTo ?? 0,
       ackedTo: (shard) => deps.records()?.log.writer(shard).ackedTo ?? 0,
       newestMs: async (shard) =>
         (await deps.workers()?.requestOwner(shard, operations.since, { shard, offset: 0 }))?.toMs ?? -Infinity,
-      isTorn: (...replica) => this.isTorn(...replica),
+      isTorn: (shard, offset) => this.isTorn(shard, offset),
     })
   }
 
+  /** Finds where a replica continues after its log was lost or replaced; null if it cannot continue. */
   continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null> {
     return this.#logChanges.continueLog(shard, replica, isOver)
   }
 
-  /** Called if the log lacks records that a replica needs. Rebuilds it; false if it is the only in-sync one. */
+  /**
+   * Called if the log lacks records that a replica needs. Starts to replace the replica by a copy from another node,
+   * and returns true. The only in-sync replica has no source to copy from: false makes it skip the records.
+   */
   isCopiedAnew(shard: ShardId): boolean {
     const { membership, logger } = this.#deps
     if (isAlone(membership.table.rows[shard]!, membership.number)) return false
@@ -103,6 +107,7 @@ export class ReplicaRecovery implements OtherReplicas {
     }
   }
 
+  /** Called when a head snapshot covers the records up to `offset`, so that `received` no longer needs them. */
   saved(shard: ShardId, offset: Offset): void {
     this.#deps.records()!.received.saved(shard, offset)
   }
@@ -114,6 +119,7 @@ export class ReplicaRecovery implements OtherReplicas {
     )
   }
 
+  /** Whether `log` is the shard's current log. */
   isInUse(shard: ShardId, log: Offset): boolean {
     return this.isListed(shard) && logOf(this.#deps.membership.table.rows[shard]!) === log
   }
@@ -128,6 +134,7 @@ export class ReplicaRecovery implements OtherReplicas {
     return membership.table.rows[shard]?.partial?.includes(membership.number) === true
   }
 
+  /** Whether this node is creating, replacing or dropping its replica. */
   isMoving(shard: ShardId): boolean {
     return this.#deps.parts()?.replicas.isMoving(shard) ?? false
   }
@@ -153,7 +160,9 @@ export class ReplicaRecovery implements OtherReplicas {
    */
   isTorn(shard: ShardId, offset: Offset): boolean {
     const hasReceivedRecords = this.#deps.records()?.received.isNew === false
-    return this.#deps.hasCrashed() && !hasReceivedRecords && offset <= (this.#snapshotOffsets.get(shard) ?? -1)
+    const snapshotOffset = this.#snapshotOffsets.get(shard)
+    const isAtSnapshot = snapshotOffset !== undefined && offset <= snapshotOffset
+    return this.#deps.hasCrashed() && !hasReceivedRecords && isAtSnapshot
   }
 
   stop(): void {

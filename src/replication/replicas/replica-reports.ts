@@ -50,6 +50,7 @@ export async function requestReports(
 
   const ask = async (node: NodeId): Promise<void> => {
     const view = await request(node, viewRequest([shard], table.revision), viewDeadlineMs)
+    // A view's fields have an element for each requested shard. `applied` is the wire's name for `discarded`
     reports.discarded.push(view.applied[0]!)
     reports.acked.set(node, view.acked[0]!)
 
@@ -77,11 +78,13 @@ export async function requestReports(
  * owe it their samples, and queries report a gap until they have appended them.
  */
 export function owingNodes(row: TableRow, own: NodeId, base: Offset, { offsets, acked }: ReplicaReports): NodeId[] {
-  // A node that this replica has continued without has nothing more, unless it says so.
+  // The table marks a node as lost when the shard has continued without it. Such a node is behind this one, unless this
+  // one is marked too.
   const inSync = row.ready.filter((node) => !isMarkedLost(row, node) || isMarkedLost(row, own))
-  // Partial replicas kept going while all in-sync ones were down. `offsets` adds those that have yet to be dropped.
+  // Partial replicas kept going while all in-sync ones were down. `offsets` adds every replica that has reported, even
+  // if it is marked as lost or no longer listed.
   const replicas = [...inSync, ...(row.partial ?? []), ...offsets.keys()]
-  const mayBeAhead = replicas.filter((node) => node !== own && (offsets.get(node) ?? Infinity) > base)
+  const mayBeAhead = replicas.filter((node) => node !== own && (!offsets.has(node) || offsets.get(node)! > base))
 
   // Writers may have more records too, if the replicas crashed before they had all acked records on their disks.
   const writers = [...acked].flatMap(([node, offset]) => (offset > base ? [node] : []))

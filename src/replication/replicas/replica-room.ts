@@ -43,43 +43,55 @@ export class ReplicaRoom {
   }
 
   /**
-   * Whether this node has the room to begin copying a shard. After a refusal, the shard is refused until `retry` is
-   * called.
+   * Admits or refuses the copy of a shard. A refusal is logged, may withdraw this node as the shard's learner, and
+   * stands until `retry` is called.
    * @param copying this node's replicas that are being built or dropped. Each counts as one more replica to fit in.
    */
   admits(shard: ShardId, copying: readonly ShardId[]): boolean {
     if (this.#waiting.has(shard)) return false
-    const { workers, membership, diskRoom, clock, logger } = this.#deps
-    const { table, number } = membership
+    const { membership, diskRoom } = this.#deps
 
-    const bytesMax = nodeOf(table, number)?.headBytes || Infinity
-    const held = table.rows.filter((_, other) => workers.holds(other)).length
-    // All shards are about equally large, so each new replica is estimated at the average size of this node's replicas.
-    const addedBytes = (workers.headBytes / Math.max(1, held)) * (copying.length + 1)
-    const hasMemory = workers.headBytes + addedBytes <= bytesMax || addedBytes <= workers.freeBytes() * freeShare
+    const hasMemory = this.#hasMemoryFor(copying.length + 1)
     if (hasMemory && diskRoom.admits([shard, ...copying])) return true
 
-    if (clock.monotonicMs() - this.#warnedMs >= warnEveryMs) {
-      this.#warnedMs = clock.monotonicMs()
-      if (hasMemory)
-        logger.warn(
-          { shard },
-          'The disk or the retention size leaves no room for another replica: add a node, or space',
-        )
-      else
-        logger.warn(
-          { shard, head_bytes: workers.headBytes },
-          'The memory limit leaves no room for another replica: add a node, or memory',
-        )
-    }
+    const lacking = hasMemory ? 'disk' : 'memory'
+    this.#warn(shard, lacking)
 
-    // The planner knows the disk space, and picks another node if this node withdraws. The planner does not know the
-    // free memory.
-    void this.#wait(shard, hasMemory ? 0 : table.copies)
+    // Without disk space, this node withdraws at once: the planner knows the disk space, and picks another node.
+    // The planner does not know the free memory, and could pick this node again. So without memory, this node withdraws
+    // only from a shard that has all its replicas.
+    const inSyncMin = lacking === 'disk' ? 0 : membership.table.copies
+    void this.#withdrawAndWait(shard, inSyncMin)
     return false
   }
 
-  async #wait(shard: ShardId, inSyncMin: number): Promise<void> {
+  #hasMemoryFor(newReplicas: number): boolean {
+    const { workers, membership } = this.#deps
+    const { table, number } = membership
+    // In the table, `headBytes` is the node's budget, and 0 means no limit. The workers report the bytes in use.
+    const bytesMax = nodeOf(table, number)?.headBytes || Infinity
+    const held = table.rows.filter((_, shard) => workers.holds(shard)).length
+    // All shards are about equally large, so each new replica is estimated at the average size of this node's replicas.
+    const addedBytes = (workers.headBytes / Math.max(1, held)) * newReplicas
+    return workers.headBytes + addedBytes <= bytesMax || addedBytes <= workers.freeBytes() * freeShare
+  }
+
+  #warn(shard: ShardId, lacking: 'disk' | 'memory'): void {
+    const { workers, clock, logger } = this.#deps
+    if (clock.monotonicMs() - this.#warnedMs < warnEveryMs) return
+
+    this.#warnedMs = clock.monotonicMs()
+    if (lacking === 'disk')
+      logger.warn({ shard }, 'The disk or the retention size leaves no room for another replica: add a node, or space')
+    else
+      logger.warn(
+        { shard, head_bytes: workers.headBytes },
+        'The memory limit leaves no room for another replica: add a node, or memory',
+      )
+  }
+
+  /** @param inSyncMin the number of live in-sync replicas that the shard must have for this node to withdraw. */
+  async #withdrawAndWait(shard: ShardId, inSyncMin: number): Promise<void> {
     const { membership, clock } = this.#deps
     this.#waiting.add(shard)
 

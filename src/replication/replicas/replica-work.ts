@@ -4,6 +4,8 @@
 // A learner is a node that builds a replica, which becomes in-sync once it has caught up with the log. A partial
 // replica is built from the log alone while all in-sync ones are down. An outdated replica cannot follow the shard's
 // current log, and first hands over the samples that only it has.
+//
+// `workers.hold` opens a replica, and `workers.holds` says whether one is open.
 import { diskSpaceOf } from '../../../actors/membership/membership.ts'
 import { busyPollMs, requestDeadlineMs, slowRetryMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
 import { divergenceOf, owes, withBrought, withReturned } from '../../../cluster/placement/later-logs.ts'
@@ -62,6 +64,7 @@ export class ReplicaWork {
     }
   }
 
+  /** Makes this node a learner, because its in-sync replica is missing or outdated. */
   async #demote(shard: ShardId): Promise<void> {
     const { membership, workers } = this.#deps
     if (membership.isPartitioned) await this.#untilConnected()
@@ -69,6 +72,7 @@ export class ReplicaWork {
     if (!this.#local.isStopped() && !mustContinue) await membership.demote(shard)
   }
 
+  /** Lets an outdated replica skip the records that it has missed, because the shard has no better one. */
   async #resume(shard: ShardId): Promise<void> {
     const { workers, logger } = this.#deps
     this.#local.of(shard).isOutdated = false
@@ -92,7 +96,8 @@ export class ReplicaWork {
     const { rows } = membership.table
     await workers.hold(shard, logOf(rows[shard]!), modulusOf(shard, rows.length))
 
-    // A lost log looks empty, so the replica skips no record, which would have recorded its gap
+    // A replica records a gap when it skips records. A lost log looks empty and has none to skip, so record the gap
+    // here
     if (!hasLog)
       await workers.requestOwner(shard, repairOperations.addLoss, {
         shard,
@@ -130,6 +135,7 @@ export class ReplicaWork {
     const gaps = gapsIn(workers.losses.all, shard)
     const isNew = !workers.holds(shard) || beginsWithGap(gaps)
 
+    // The offset that a downloaded replica must reach
     let sourceOffset = 0
     if (isNew || isPartial || isOutdated)
       sourceOffset = await this.#download(shard, { isNew, isPartial, isOutdated, hasGaps: gaps.length > 0 })
@@ -150,6 +156,7 @@ export class ReplicaWork {
       throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that another node has`, { shard })
     }
 
+    // A new replica that exceeds the retention size is given up, but only while another node has the shard
     const isOversized = isNew && !(await diskRoom.keeps(shard))
     if (isOversized && (await this.#dropper.inSyncElsewhere(shard)).length > 0) {
       await this.#dropper.checkLogHasRecords(shard)
@@ -199,7 +206,8 @@ export class ReplicaWork {
       await fetched.release()
     }
 
-    // The next attempt must wait, because it gets the same files until the source has written a snapshot.
+    // Opening the new replica has marked it as outdated if it cannot follow the log. Throwing delays the next attempt,
+    // which gets the same files until the source has written a snapshot.
     if (replica.isOutdated)
       throw new PromhiveError(
         'UNAVAILABLE',
@@ -241,6 +249,8 @@ export class ReplicaWork {
     if (position === null)
       throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} is not open yet`, { shard })
 
+    // The records after `lastShared` are missing from the current log. The table may also list this replica as diverged
+    // in an earlier log: it then has the records from `diverged.from` to `diverged.to`, which the others lack
     const diverged = divergenceOf(this.#row(shard), membership.number)
     const lastShared = Math.min(sharedUntil(this.#row(shard), position), diverged?.from ?? Infinity)
     const hasOwnRecords = lastShared < position.offset
@@ -250,7 +260,7 @@ export class ReplicaWork {
       const { samples, fromMs, toMs } = await handOver(shard, lastShared, isWanted)
       if (this.#local.isStopped()) return
 
-      // The table may count these records as lost.
+      // The table may count these records as permanently lost. Correct that for each log that they came from.
       const returned = { offset: position.offset, newestMs: toMs, isTorn: isTorn(shard, position.offset) }
       await membership.changeRow(shard, (row) => withReturned(row, position.log, returned))
       if (diverged !== null)

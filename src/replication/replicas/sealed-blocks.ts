@@ -22,6 +22,7 @@ export type SealDependencies = Readonly<{
   disk: Disk
   random: Random
   dataDirectory: string
+  /** The storage's external labels and deletions, which accompany the blocks. Without a bucket, it has no labels. */
   origin: () => Promise<StorageOrigin | null>
 }>
 
@@ -34,6 +35,7 @@ export function isSealed(disk: Disk, dataDirectory: string): boolean {
 }
 
 /**
+ * Writes all samples as foreign blocks to `target`, and leaves the storage as it is.
  * @param write writes the head as blocks into the given directory, and links the blocks that the storage has open.
  * @param target with another directory than the default, the data directory does not count as sealed.
  */
@@ -48,16 +50,22 @@ export async function seal(
   disk.remove(unfinished)
   makeDurableDirectory(disk, blocks)
   await write(blocks)
+
   const origin = await deps.origin()
   // The deletions of a server that has never had a bucket must not reach the hive's bucket
   if (origin !== null && origin.labels.length > 0) writeOrigin(disk, unfinished, origin)
-  finishSteps(makeForeign(disk, blocks, dataDirectory, () => random.bytes(8).join()))
+
+  // The blocks get new names. A random salt keeps these apart from the names of other nodes' blocks
+  const salt = (): string => random.bytes(8).join()
+  finishSteps(makeForeign(disk, blocks, dataDirectory, salt))
+
   // Add the foreign blocks that `write` has left out, and the blocks from an earlier join that are still waiting in
   // promhive/brought to be distributed.
   for (const from of [dataDirectory, `${broughtDirectory(dataDirectory)}/blocks`])
     for (const name of blockNames(disk, from))
       if (!disk.exists(`${blocks}/${name}`) && isForeign(disk, `${from}/${name}`))
         linkBlock(disk, `${from}/${name}`, `${blocks}/${name}`)
+
   disk.syncDirectory(blocks)
   disk.rename(unfinished, target)
   disk.syncDirectory(directoryOf(target))
@@ -100,7 +108,10 @@ export function removeOldBlocks(disk: Disk, dataDirectory: string): void {
 /** Links the sealed blocks into the data directory, once. To be called before the storage opens its blocks. */
 export function placeSealed(disk: Disk, dataDirectory: string, node: number): void {
   const brought = broughtDirectory(dataDirectory)
-  if (!disk.exists(brought) || disk.exists(`${brought}/told-${node}`)) return
+  // This empty file says that a node has got the blocks. brought-blocks.ts removes the directory later
+  const marker = `${brought}/told-${node}`
+  if (!disk.exists(brought) || disk.exists(marker)) return
+
   takeOrigin(disk, brought, dataDirectory)
   for (const name of blockNames(disk, `${brought}/blocks`)) {
     const path = `${dataDirectory}/${name}`
@@ -110,5 +121,5 @@ export function placeSealed(disk: Disk, dataDirectory: string, node: number): vo
     disk.rename(`${path}.tmp`, path)
   }
   disk.syncDirectory(dataDirectory)
-  replaceFile(disk, `${brought}/told-${node}`, new Uint8Array(0))
+  replaceFile(disk, marker, new Uint8Array(0))
 }

@@ -6,7 +6,8 @@
 // When NATS loses a shard's log, a new log continues from one replica (log-changes.ts). The newest log in the table is
 // the current log. A replica is outdated if it cannot follow that log, because their records differ or the log was
 // trimmed past the replica. Before an outdated replica is replaced, the samples that only it has are written to the
-// current log.
+// current log: the hand-over. A `former` replica follows a replaced log, or is in the middle of a split, and will
+// become either current or outdated.
 import { logOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -47,7 +48,10 @@ export class ShardReplicas {
       mayDrop: (shard) => this.#mayDrop(shard),
       isStopped: () => this.#stopped,
     })
-    this.#stops = [deps.membership.onChange(this.#poll), every(deps.clock, housekeepingEveryMs, this.#checkIdle)]
+    this.#stops = [
+      deps.membership.onChange(this.#poll),
+      every(deps.clock, housekeepingEveryMs, this.#checkPeriodically),
+    ]
     this.#room = new ReplicaRoom(deps, this.#poll)
     this.#poll()
     void this.#removeLostMarks()
@@ -63,7 +67,7 @@ export class ShardReplicas {
         isOutdated: false,
         isHandedOver: false,
         isRemovalPlanned: false,
-        isReporting: false,
+        isClearingOwed: false,
       })
     return this.#replicas[shard]!
   }
@@ -108,8 +112,11 @@ export class ShardReplicas {
     const { rows, split } = membership.table
     if (split === undefined || this.isInUse(shard) || this.#of(shard).isOutdated) return false
     if (!workers.holds(shard)) return workers.awaitsSplit(shard)
-    const isNew = shard >= rows.length || rows[shard]!.logs?.at(-1)?.splitMs !== undefined
-    return isNew || this.followsLog(shard)
+
+    // A child waits for its row or its first log. A parent follows its log, and only its modulus differs from the
+    // table's
+    const isChild = shard >= rows.length || rows[shard]!.logs?.at(-1)?.splitMs !== undefined
+    return isChild || this.followsLog(shard)
   }
 
   /**
@@ -132,7 +139,8 @@ export class ShardReplicas {
     const { workers } = this.#deps
     const parent = parentOf(child)
     if (!workers.holds(parent)) return 'outdated'
-    if ((workers.modulusOf(parent) ?? 0) < firstModulusOf(child)) return 'waiting'
+    const hasSplit = (workers.modulusOf(parent) ?? 0) >= firstModulusOf(child)
+    if (!hasSplit) return 'waiting'
     if (this.#of(parent).isOutdated) return 'outdated'
     return this.followsLog(parent) ? 'split' : 'waiting'
   }
@@ -155,6 +163,7 @@ export class ShardReplicas {
     return this.#of(shard).drops
   }
 
+  /** What the table expects of this node. A partial replica is `spare` once an in-sync replica is alive again. */
   #roleIn({ ready, learning, partial = [] }: TableRow, held: Held): Role {
     const { membership } = this.#deps
     const { number } = membership
@@ -228,11 +237,11 @@ export class ShardReplicas {
     const mayCopy = moving.length < transfersAtOnceMax && (!needsRoom || this.#room.admits(shard, moving))
 
     const hasNewWork = replica.life.send({ type: 'reconcile', role, held, mayCopy, mayDrop, isLastResort })
-    if (hasNewWork) this.#enter(shard, replica.life.state as Work)
+    if (hasNewWork) this.#startWork(shard, replica.life.state as Work)
   }
 
   /** Runs periodically, for work that becomes due without a change of the table. */
-  readonly #checkIdle = (): void => {
+  readonly #checkPeriodically = (): void => {
     const { membership, workers } = this.#deps
     if (membership.isPartitioned) return
     void this.#removeLostMarks()
@@ -243,7 +252,10 @@ export class ShardReplicas {
     this.#poll()
   }
 
-  /** Tells the hive that this node has returned. After a failure, the next check tries again. */
+  /**
+   * Removes this node from the table's lists of the nodes that a shard has continued without. After a failure, the next
+   * check tries again.
+   */
   async #removeLostMarks(): Promise<void> {
     const { membership } = this.#deps
     const { table, number } = membership
@@ -256,6 +268,8 @@ export class ShardReplicas {
   #mayDrop(shard: ShardId): boolean {
     const { membership } = this.#deps
     if (!mayDelete(membership, shard, { kind: 'surplus', inSync: sourcesOf(membership, shard) })) return false
+    // After an absence, the planner may give the shard back. Keeping the replica then saves a download, if there is
+    // room
     return this.#of(shard).isRemovalPlanned || this.#room.isShort || !mayBeHandedBack(membership)
   }
 
@@ -278,14 +292,17 @@ export class ShardReplicas {
   #waitsForSplit(shard: ShardId): boolean {
     const { membership, workers } = this.#deps
     if (!workers.holds(shard)) return workers.awaitsSplit(shard)
-    const listed = modulusOf(shard, membership.table.rows.length)
     const modulus = workers.modulusOf(shard)
-    const child = shard + listed
-    return modulus === null || (modulus > listed && workers.holds(child))
+    const isSplittingNow = modulus === null
+    if (isSplittingNow) return true
+
+    const modulusInTable = modulusOf(shard, membership.table.rows.length)
+    const child = shard + modulusInTable
+    return modulus > modulusInTable && workers.holds(child)
   }
 
   /** Starts the work of a state. After a failure, waits `slowRetryMs` before checking the table again. */
-  #enter(shard: ShardId, state: Work): void {
+  #startWork(shard: ShardId, state: Work): void {
     const { membership, workers, clock, logger } = this.#deps
     const replica = this.#of(shard)
     if (this.isMoving(shard)) replica.moves++
@@ -302,7 +319,7 @@ export class ShardReplicas {
         // Other work can interrupt `yielding`. That work then sends `done` itself.
         if (replica.life.state !== state) return
         if (!workers.holds(shard)) replica.isOutdated = false
-        replica.isHandedOver &&= replica.isOutdated
+        if (!replica.isOutdated) replica.isHandedOver = false
         replica.life.send({ type: 'done' })
         this.#poll()
       })
@@ -315,17 +332,18 @@ export class ShardReplicas {
    */
   #clearOwed(shard: ShardId): void {
     const replica = this.#of(shard)
-    if (replica.isReporting) return
-    replica.isReporting = true
+    if (replica.isClearingOwed) return
+    replica.isClearingOwed = true
     const { membership, hiveLog, clock } = this.#deps
     const hasResent = (row: TableRow): boolean => hiveLog.writer(shard).hasResent(logOf(row))
-    const reported = hasResent(membership.table.rows[shard]!)
+    // If the records are still on their way, only wait: the poll that follows calls this method again
+    const attempt = hasResent(membership.table.rows[shard]!)
       ? membership.changeRow(shard, (row) => (hasResent(row) ? withBrought(row, membership.number) : null))
       : clock.sleep(retryMs)
-    reported
+    attempt
       .catch(() => clock.sleep(slowRetryMs))
       .finally(() => {
-        replica.isReporting = false
+        replica.isClearingOwed = false
         this.#poll()
       })
   }

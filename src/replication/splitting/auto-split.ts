@@ -31,22 +31,33 @@ export const outnumberedForMs = 30 * 60_000
 export const oversizedForMs = 3 * 3_600_000
 const checkEveryMs = 60_000
 
+/** Tracks for how long a condition has held at every poll. */
+class LastingCondition {
+  /** The first and the latest poll of the current period; null while the condition does not hold. */
+  #period: Readonly<{ startMs: number; endMs: number }> | null = null
+
+  note(holds: boolean, nowMs: number): void {
+    this.#period = holds ? { startMs: this.#period?.startMs ?? nowMs, endMs: nowMs } : null
+  }
+
+  hasLasted(durationMs: number): boolean {
+    return this.#period !== null && this.#period.endMs - this.#period.startMs >= durationMs
+  }
+}
+
 export class AutoSplit {
   readonly #deps: AutoSplitDependencies
-  /**
-   * For too many nodes and for too many series: since when the condition has held at every poll; Infinity while it does
-   * not hold.
-   */
-  readonly #sinceMs = { nodes: Infinity, series: Infinity }
+  readonly #tooManyNodes = new LastingCondition()
+  readonly #tooManySeries = new LastingCondition()
   #timer: Timer | null = null
   #stopped = false
 
   constructor(deps: AutoSplitDependencies) {
     this.#deps = deps
-    this.#later()
+    this.#schedulePoll()
   }
 
-  #later(): void {
+  #schedulePoll(): void {
     if (this.#stopped) return
     this.#timer = this.#deps.clock.after(checkEveryMs, () => {
       void this.#poll()
@@ -54,42 +65,38 @@ export class AutoSplit {
           if (!(thrown instanceof PromhiveError)) throw thrown
           this.#deps.logger.debug({ err: messageOf(thrown) }, 'Cannot check the number of shards now')
         })
-        .finally(() => this.#later())
+        .finally(() => this.#schedulePoll())
     })
   }
 
   async #poll(): Promise<void> {
-    const { membership, logger } = this.#deps
+    const { membership, clock, logger } = this.#deps
     const { table, isPartitioned } = membership
     const shards = table.rows.length
     const nodes = currentNodes(table)
-    const isCalm =
+    const areAllMembersUp =
       !isPartitioned && nodes.every(({ number, state }) => state === 'member' && membership.isAlive(number))
     // No other split may be pending, and all nodes must run a release that supports splits.
     const mayGrow =
-      isCalm && shards === wantedShards(table) && shards < hiveShardsMax && allRead(table, recordFormats.splits)
+      areAllMembersUp &&
+      shards === wantedShards(table) &&
+      shards < hiveShardsMax &&
+      allRead(table, recordFormats.splits)
     const series = mayGrow ? await this.#mostSeries() : 0
-    // While every node has all series, more shards would only add logs.
-    const isOutnumbered = this.#hasLasted(
-      'nodes',
-      mayGrow && nodes.length > Math.max(shards, table.copies),
-      outnumberedForMs,
-    )
-    const isOversized = this.#hasLasted('series', series > shardSeriesMax, oversizedForMs)
+
+    // With no more nodes than replicas of a shard, every node has all series, and more shards would only add logs.
+    this.#tooManyNodes.note(mayGrow && nodes.length > Math.max(shards, table.copies), clock.monotonicMs())
+    this.#tooManySeries.note(series > shardSeriesMax, clock.monotonicMs())
+    const isOutnumbered = this.#tooManyNodes.hasLasted(outnumberedForMs)
+    const isOversized = this.#tooManySeries.hasLasted(oversizedForMs)
     if (!isOutnumbered && !isOversized) return
+
     // Every node gets at least one shard. Series are spread by hash, so if one shard is too large, all are split.
     const to = isOutnumbered ? powerOfTwoAbove(nodes.length) : 2 * shards
     // Another node may have raised the number while this one counted its series.
     if (wantedShards(membership.table) !== shards) return
     await membership.reshard(to)
     logger.warn({ from: shards, to, nodes: nodes.length, series }, 'The hive has outgrown its shards, and splits them')
-  }
-
-  /** Notes whether a condition holds now, and returns whether it has held at every poll for `forMs`. */
-  #hasLasted(cause: 'nodes' | 'series', holds: boolean, forMs: number): boolean {
-    const nowMs = this.#deps.clock.monotonicMs()
-    this.#sinceMs[cause] = holds ? Math.min(nowMs, this.#sinceMs[cause]) : Infinity
-    return nowMs - this.#sinceMs[cause] >= forMs
   }
 
   /** The highest number of active series among the shards that this node leads. */

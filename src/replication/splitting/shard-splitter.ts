@@ -97,17 +97,38 @@ export class ShardSplitter {
    */
   #isAnnounced(): boolean {
     const { membership } = this.#deps
-    const { table } = membership
+    return currentNodes(membership.table).every(({ number }) => membership.revisionOf(number) >= this.#seen.revision)
+  }
+
+  #noteRevision(): void {
+    const { table } = this.#deps.membership
     const shards = table.rows.length
     const wanted = wantedShards(table)
     if (shards !== this.#seen.shards || wanted !== this.#seen.wanted)
       this.#seen = { shards, wanted, revision: table.revision }
-    return currentNodes(table).every(({ number }) => membership.revisionOf(number) >= this.#seen.revision)
+  }
+
+  /** Whether this node's replica has read its whole log, and still has not split to this modulus. */
+  #hasMissedMarker(shard: ShardId, modulusInTable: number): boolean {
+    const { workers, replicas, log } = this.#deps
+    const isAtEnd =
+      replicas.followsLog(shard) && workers.isFollowing(shard) && workers.receivedTo(shard) >= log.end(shard)
+    if (!isAtEnd) return false
+
+    // Null while the replica is splitting
+    const modulus = workers.modulusOf(shard)
+    return modulus !== null && modulus < modulusInTable
+  }
+
+  /** Whether this node leads the shard, with a replica that matches the table and is not recovering from a lost log. */
+  #isWorkingLeader(shard: ShardId): boolean {
+    const { membership, workers, replicas } = this.#deps
+    return leaderOf(membership, shard) === membership.number && replicas.isInUse(shard) && workers.isFollowing(shard)
   }
 
   async #poll(): Promise<void> {
-    const { membership, workers, replicas, log, logger } = this.#deps
-    const { table, number, isPartitioned } = membership
+    const { membership, log, logger } = this.#deps
+    const { table, isPartitioned } = membership
     // `split` is missing if the hive has never been asked for more shards
     if (table.split === undefined || isPartitioned) return
     const total = table.rows.length
@@ -115,15 +136,14 @@ export class ShardSplitter {
       // If NATS loses a log with a marker, the shard may continue from a replica that never received the marker,
       // although the table already lists the child. Repeat the marker, so that this replica splits too.
       for (const shard of table.rows.keys()) {
-        const isAtEnd =
-          replicas.followsLog(shard) && workers.isFollowing(shard) && workers.receivedTo(shard) >= log.end(shard)
-        if (isAtEnd && (workers.modulusOf(shard) ?? Infinity) < modulusOf(shard, total))
-          await this.#appendMarker(shard, modulusOf(shard, total))
+        const modulus = modulusOf(shard, total)
+        if (this.#hasMissedMarker(shard, modulus)) await this.#appendMarker(shard, modulus)
       }
 
       const shard = nextToSplit(table)
+      if (shard !== null) this.#noteRevision()
       const isDue = shard !== null && this.#isAnnounced() && this.#obstacle(shard) === null
-      if (isDue && leaderOf(membership, shard) === number && replicas.isInUse(shard) && workers.isFollowing(shard)) {
+      if (isDue && this.#isWorkingLeader(shard)) {
         // Create the child's stream first: a split cannot be undone, so it must not begin if NATS has no room for that
         // stream.
         const child = total

@@ -26,12 +26,12 @@ export class SplitWriter {
   /** By shard: the number of its children that have yet to get its spooled records. */
   readonly #copying: number[] = []
   /** The acks that are held back, in order of arrival. */
-  #held: Parameters<OnApplied>[] = []
+  #heldAcks: Parameters<OnApplied>[] = []
 
   constructor(deps: SplitWriterDependencies) {
     this.#deps = deps
     // The spool may have records that an earlier run of this node made before any of the splits, so repeat the copy for
-    // every child.
+    // every child. This run has no records to pass on yet, hence the sequence 0.
     for (let child = firstShardsOf(deps.membership.table); child < deps.appender.shards; child++) this.#passOn(child, 0)
     this.followTable()
   }
@@ -42,9 +42,10 @@ export class SplitWriter {
     while (appender.shards < membership.table.rows.length) {
       const child = appender.shards
       hiveLog.writer(child).setLogStart(logOf(membership.table.rows[child]!))
-      this.#passOn(child, appender.split())
+      const firstResentSequence = appender.split()
+      this.#passOn(child, firstResentSequence)
     }
-    this.#release()
+    this.#retryHeldAcks()
   }
 
   /**
@@ -54,11 +55,12 @@ export class SplitWriter {
     const parent = parentOf(child)
     const { hiveLog } = this.#deps
     const copied = hiveLog.writer(parent).passOn(hiveLog.writer(child), beforeSequence)
+    // Null means that there is nothing to copy
     if (copied === null) return
     this.#copying[parent] = (this.#copying[parent] ?? 0) + 1
     void copied.then(() => {
       this.#copying[parent]!--
-      this.#release()
+      this.#retryHeldAcks()
     })
   }
 
@@ -66,13 +68,18 @@ export class SplitWriter {
   readonly onAck: OnApplied = (...ack) => {
     const { appender, hiveLog } = this.#deps
     const [shard, offset, refusals, isPartial, modulus] = ack
-    const isKnown = shard < appender.shards && modulus <= modulusOf(shard, appender.shards)
-    if (!isKnown || this.#copying[shard]! > 0) return void this.#held.push(ack)
+    const hasFollowedSplits = shard < appender.shards && modulus <= modulusOf(shard, appender.shards)
+    const isCopying = (this.#copying[shard] ?? 0) > 0
+    if (!hasFollowedSplits || isCopying) {
+      this.#heldAcks.push(ack)
+      return
+    }
+
     hiveLog.writer(shard).ack(offset)
     appender.applied(shard, offset, refusals, isPartial)
   }
 
-  #release(): void {
-    for (const ack of this.#held.splice(0)) this.onAck(...ack)
+  #retryHeldAcks(): void {
+    for (const ack of this.#heldAcks.splice(0)) this.onAck(...ack)
   }
 }

@@ -78,12 +78,13 @@ export class SpoolSplit {
     const { spool, saveSeries, clock } = this.#deps
     let hasCopied = false
 
-    const keep = async (record: HintedRecord): Promise<void> => {
+    const copyRecord = async (record: HintedRecord): Promise<void> => {
       // A record that was made after the split has none of the child's series.
       if (modulusOfRecord(record.bytes) >= firstModulusOf(child)) return
       if (!hasCopied) await saveSeries(parent, child)
       hasCopied = true
 
+      // Retry until the spool has room
       for (;;) {
         const { kind } = await spool.keepCopy(child, record)
         this.#isDiskFull = kind !== 'ok'
@@ -92,8 +93,9 @@ export class SpoolSplit {
       }
     }
 
-    for await (const record of spool.unapplied(parent, 0)) await keep(record)
-    for (const record of later) await keep(record)
+    for await (const record of spool.unapplied(parent, 0)) await copyRecord(record)
+    for (const record of later) await copyRecord(record)
+    // Sends the copies to the child's replicas as hinted records, so that queries see them
     if (hasCopied) void spool.show(child)
   }
 }
