@@ -3,6 +3,9 @@
 //
 // No consensus is needed: deletions are only ever added, and an old coverage remains true for the blocks that it names.
 // A node pulls the state when another node announces a change, and at regular intervals.
+//
+// A target is here a bucket together with the external labels under which a node uploads. A coverage is valid only for
+// its target, whereas deletions apply to every target.
 import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
@@ -23,10 +26,7 @@ export type StateExchangeDependencies = Readonly<{
 const deadlinesMs = { summary: 2_000, coverage: 10_000, pull: 5_000 } as const
 
 export class StateExchange {
-  /**
-   * A target is a bucket with external labels. `last`: each other node's latest target. `all`: every target reported
-   * since the start.
-   */
+  /** The targets of the other nodes. `last`: each node's latest one. `all`: every one since this node's start. */
   readonly targets = { last: new Map<NodeId, string>(), all: new Set<string>() }
   readonly #deps: StateExchangeDependencies
   readonly #subscriptions: readonly (() => void)[]
@@ -42,7 +42,10 @@ export class StateExchange {
         deletions: checksum === this.#deletionsChecksum() ? [] : state.deletions,
       })),
       this.#serve(subjects.historyCoverage(number), async () => ({ target: state.target, coverage: state.coverage })),
-      this.#serve(subjects.historyPull(number), async (from) => (await this.pull([from]), null)),
+      this.#serve(subjects.historyPull(number), async (from) => {
+        await this.pull([from])
+        return null
+      }),
     ]
   }
 
@@ -61,7 +64,9 @@ export class StateExchange {
       this.targets.last.set(nodes[i]!, summary.target)
       this.targets.all.add(summary.target)
       await state.noteApplied(summary.deletions)
-      if (summary.target !== state.target || summary.revision <= state.coverage.revision) continue
+
+      const hasNewerCoverage = summary.target === state.target && summary.revision > state.coverage.revision
+      if (!hasNewerCoverage) continue
       const newer = await this.#request(subjects.historyCoverage(nodes[i]!), null, deadlinesMs.coverage)
       if (newer !== null) state.record(newer.target, newer.coverage)
     }

@@ -37,24 +37,26 @@ export class DiskRoom {
   #sizes: Pick<DiskReport, 'replicas' | 'shards' | 'pending'> | null = null
   /** The last measurement. `inputs` describes the table, replicas and imports; a change causes a new measurement. */
   #measured = { inputs: '', atMs: -Infinity }
-  readonly #rejected = new Map<ShardId, Readonly<{ bytes: number; atMs: number }>>()
+  /** The real sizes of the copies that have failed the second check. */
+  readonly #oversized = new Map<ShardId, Readonly<{ bytes: number; atMs: number }>>()
   #timer: Timer | null = null
   #stopped = false
 
   constructor(deps: DiskRoomDependencies) {
     this.#deps = deps
-    if (this.#held().length === 0) this.#sizes = { replicas: [], shards: deps.membership.table.rows.length }
+    // A node without replicas has nothing to measure, and can report at once
+    if (this.#heldShards().length === 0) this.#sizes = { replicas: [], shards: deps.membership.table.rows.length }
     void this.#poll()
   }
 
-  #held(): ShardId[] {
+  #heldShards(): ShardId[] {
     const { membership, workers } = this.#deps
     return [...membership.table.rows.keys()].filter((shard) => workers.holds(shard))
   }
 
   async #poll(): Promise<void> {
     const { membership, clock, imports } = this.#deps
-    const inputs = [membership.table.revision, ...this.#held(), ...imports.pendingSizes()].join()
+    const inputs = [membership.table.revision, ...this.#heldShards(), ...imports.pendingSizes()].join()
     if (inputs !== this.#measured.inputs || clock.monotonicMs() - this.#measured.atMs >= housekeepingEveryMs) {
       this.#measured = { inputs, atMs: clock.monotonicMs() }
       // While a worker restarts, the last sizes stay in use.
@@ -78,11 +80,7 @@ export class DiskRoom {
     if (this.#sizes === null) return undefined
     try {
       // Downloads count as free space, because the full size of their replicas is counted anyway.
-      const incoming = `${dataDirectory}/promhive/incoming`
-      const staged = (disk.exists(incoming) ? disk.list(incoming) : []).flatMap((name) =>
-        /^\d+$/.test(name) ? filesBelow(disk, `${incoming}/${name}`) : [],
-      )
-      const stagedBytes = staged.reduce((sum, path) => sum + disk.stat(path).sizeBytes, 0)
+      const stagedBytes = this.#stagedBytes()
       const { freeBytes, totalBytes } = disk.space(dataDirectory)
       return {
         ...this.#sizes,
@@ -97,27 +95,41 @@ export class DiskRoom {
     }
   }
 
-  /** Whether replicas of these shards fit beside this node's present replicas. */
+  /** The size of the unfinished downloads of replicas. Their directories are named by the shard's number. */
+  #stagedBytes(): number {
+    const { disk, dataDirectory } = this.#deps
+    const incoming = `${dataDirectory}/promhive/incoming`
+    const names = disk.exists(incoming) ? disk.list(incoming) : []
+    const files = names.filter((name) => /^\d+$/.test(name)).flatMap((name) => filesBelow(disk, `${incoming}/${name}`))
+    return files.reduce((sum, path) => sum + disk.stat(path).sizeBytes, 0)
+  }
+
+  /** The first check: whether replicas of these shards fit beside this node's present replicas. */
   admits(added: readonly ShardId[]): boolean {
     const { membership, clock } = this.#deps
     const space = diskSpaceOf(membership)
     const sizeOf = (shard: ShardId): number => {
-      const rejected = this.#rejected.get(shard)
-      const isRecent = rejected !== undefined && clock.monotonicMs() - rejected.atMs < rememberMs
-      return isRecent ? rejected.bytes : space.sizeOf(membership.number, shard)
+      const oversized = this.#oversized.get(shard)
+      const isRecent = oversized !== undefined && clock.monotonicMs() - oversized.atMs < rememberMs
+      return isRecent ? oversized.bytes : space.sizeOf(membership.number, shard)
     }
-    const bytes = new Set([...this.#held(), ...added]).values().reduce((sum, shard) => sum + sizeOf(shard), 0)
+    const bytes = new Set([...this.#heldShards(), ...added]).values().reduce((sum, shard) => sum + sizeOf(shard), 0)
     return space.fits(membership.number, bytes)
   }
 
-  /** Measures a replica that was just copied, and returns whether the node stays within its retention limit. */
+  /**
+   * The second check: measures a replica that was just copied, and returns whether the node stays within its retention
+   * limit. If not, remembers the replica's size for `admits`.
+   */
   async keeps(shard: ShardId): Promise<boolean> {
     const { limitBytes, clock } = this.#deps
     if (limitBytes() === 0) return true
     await this.#measure()
     const { replicas } = this.#sizes!
     if (replicas.reduce((sum, [, bytes]) => sum + bytes, 0) <= limitBytes()) return true
-    this.#rejected.set(shard, { bytes: replicas.find(([its]) => its === shard)?.[1] ?? 0, atMs: clock.monotonicMs() })
+
+    const copiedBytes = replicas.find(([id]) => id === shard)?.[1] ?? 0
+    this.#oversized.set(shard, { bytes: copiedBytes, atMs: clock.monotonicMs() })
     return false
   }
 

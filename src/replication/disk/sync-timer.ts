@@ -10,6 +10,7 @@ const validMs = 2 * probeEveryMs
 /** Times one operation at a time. */
 export class SyncTimer {
   readonly #clock: Clock
+  /** The start of the running operation; null if none is running. */
   #startMs: number | null = null
   #last = { durationMs: 0, endMs: -Infinity }
 
@@ -26,7 +27,8 @@ export class SyncTimer {
   }
 
   async time(operation: () => Promise<void>): Promise<void> {
-    const startMs = (this.#startMs = this.#clock.monotonicMs())
+    const startMs = this.#clock.monotonicMs()
+    this.#startMs = startMs
     try {
       await operation()
     } finally {

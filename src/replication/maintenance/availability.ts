@@ -1,8 +1,9 @@
 // Decides when a node that has started becomes available (/-/available): when its replicas have caught up, and the
 // other nodes reach it. Kubernetes then sends clients to it, and may stop the next pod.
 //
-// A Service without pods is worse than a hasty rollout. So an available node stays available until it stops, and the
-// wait ends early if it leads nowhere, or if no other node could serve the clients.
+// If no pod is available, Kubernetes sends clients nowhere, which is worse than stopping the next pod too early. So an
+// available node stays available until it stops, and a node gives up waiting if it makes no progress, or if no other
+// node could serve the clients.
 import { diskSpaceOf, plannedRows, type Membership } from '../../../actors/membership/membership.ts'
 import { pollEveryMs, requestDeadlineMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import { totalOf, type ClusterNode } from '../../../protocols/bus/cluster-table.ts'
@@ -26,8 +27,8 @@ export type AvailabilityDependencies = Readonly<{
   logger: Logger
 }>
 
-/** `isBlocked`: this node can do nothing to end the wait. */
-type Wait = Readonly<{ reason: string; isBlocked: boolean }>
+/** Why this node is not available yet. `isBlocked`: this node can do nothing to end the wait. */
+type Obstacle = Readonly<{ reason: string; isBlocked: boolean }>
 
 /** How long the node waits while no other node is available. */
 const aloneMsMax = 5_000
@@ -44,7 +45,10 @@ export class Availability {
   #reason: string | null = 'this node is checking its replicas'
   /** When another node was last available, this node was last not blocked, and a replica last made progress. */
   readonly #lastMs: { otherAvailable: number; unblocked: number; progress: number }
-  /** The best state of each replica so far, so that the repeats of a failing download are no progress. */
+  /**
+   * The best state of each replica so far, so that the repeats of a failing download are no progress. `behind` is the
+   * number of records that the replica has yet to receive.
+   */
   readonly #best = new Map<ShardId, Readonly<{ bytesFetched: number; behind: number }>>()
   #timer: Timer | null = null
   #isStopped = false
@@ -66,25 +70,27 @@ export class Availability {
     const others = otherNodes(membership.table, membership.number)
     const reports = await Promise.all(others.map((other) => this.#reportOf(other)))
     const unreachedBy = others.filter((_, i) => !reports[i]!.isReached).map(({ name }) => name)
-    const wait = (await this.#waitForReplicas()) ?? waitForPeers(unreachedBy)
+    const obstacle = (await this.#obstacleOfReplicas()) ?? obstacleOfPeers(unreachedBy)
     if (this.#isStopped) return
 
     const isAlone = !reports.some(({ isAvailable }) => isAvailable)
-    if (wait !== null && !this.#hasWaitedTooLong(wait, isAlone)) {
-      this.#reason = wait.reason
+    const nowMs = clock.monotonicMs()
+    if (obstacle !== null) this.#noteObstacle(obstacle, isAlone, nowMs)
+    if (obstacle !== null && !this.#hasWaitedTooLong(nowMs)) {
+      this.#reason = obstacle.reason
       this.#timer = clock.after(pollEveryMs, () => void this.watch())
       return
     }
 
     this.#reason = null
-    if (wait !== null)
+    if (obstacle !== null)
       logger.warn(
-        { why: wait.reason },
+        { why: obstacle.reason },
         'This node reports itself as available without waiting any longer. Run promhive cluster ok-to-stop before you stop another',
       )
   }
 
-  /** Responds to the same check on another node. */
+  /** Responds to `#reportOf` on a starting node, by testing whether this node reaches that one. */
   async reach(node: NodeId): Promise<Reachability> {
     const [ping] = await Promise.allSettled([this.#deps.peers.request(node, { kind: 'ping' }, viewDeadlineMs)])
     return { isReached: ping.status === 'fulfilled', isAvailable: this.#reason === null }
@@ -95,20 +101,23 @@ export class Availability {
     this.#timer?.cancel()
   }
 
+  /** Asks another node whether it reaches this node (`isReached`), and whether it is available itself. */
   async #reportOf({ number }: ClusterNode): Promise<Reachability> {
     const { membership, peers, clock } = this.#deps
     try {
       const report = await peers.request(number, { kind: 'reach', node: membership.number }, requestDeadlineMs)
+      // An older release gives an empty response
       return report ?? { isReached: clock.monotonicMs() - this.#startMs >= dnsCacheMs, isAvailable: true }
     } catch {
-      // A node that is down or starting is not waited for. One whose heartbeats report an open storage may just be busy
+      // A node that is down or starting counts as reaching this one, so that it is not waited for. But a node whose
+      // heartbeats have a disk report has opened its storage, and may just be busy
       const isRunning =
         !membership.isPartitioned && membership.isAlive(number) && membership.diskOf(number) !== undefined
       return { isReached: !isRunning, isAvailable: isRunning }
     }
   }
 
-  async #waitForReplicas(): Promise<Wait | null> {
+  async #obstacleOfReplicas(): Promise<Obstacle | null> {
     const { membership, hiveLog } = this.#deps
     if (membership.isPartitioned || hiveLog.status.isDown)
       return { reason: 'this node has no contact to NATS', isBlocked: true }
@@ -132,6 +141,7 @@ export class Availability {
   async #catchUp(shard: ShardId): Promise<void> {
     const { own, membership } = this.#deps
     const total = totalOf(membership.table)
+    // `isLookedUp`: the replica fetches the end of its log from NATS, and must reach it
     await own.prepare({ shards: [shard], total, offsets: [0], isLookedUp: true, isLastAttempt: false }, [])
   }
 
@@ -144,13 +154,14 @@ export class Availability {
     return table.rows[shard]!.ready.some((node) => node !== number && membership.isAlive(node))
   }
 
-  #hasWaitedTooLong({ isBlocked }: Wait, isAlone: boolean): boolean {
-    const nowMs = this.#deps.clock.monotonicMs()
-    const lastMs = this.#lastMs
-    if (!isAlone) lastMs.otherAvailable = nowMs
-    if (!isBlocked) lastMs.unblocked = nowMs
+  #noteObstacle({ isBlocked }: Obstacle, isAlone: boolean, nowMs: number): void {
+    if (!isAlone) this.#lastMs.otherAvailable = nowMs
+    if (!isBlocked) this.#lastMs.unblocked = nowMs
     this.#noteProgress(nowMs)
+  }
 
+  #hasWaitedTooLong(nowMs: number): boolean {
+    const lastMs = this.#lastMs
     return (
       nowMs - lastMs.otherAvailable >= aloneMsMax ||
       nowMs - lastMs.unblocked >= blockedMsMax ||
@@ -170,7 +181,7 @@ export class Availability {
   }
 }
 
-function waitForPeers(names: readonly string[]): Wait | null {
+function obstacleOfPeers(names: readonly string[]): Obstacle | null {
   if (names.length === 0) return null
   return { reason: `this node is not yet known to be reachable from ${names.join(', ')}`, isBlocked: true }
 }

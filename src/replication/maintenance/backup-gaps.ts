@@ -1,21 +1,26 @@
-// Finds out what a backup of a hive would lack. It has what queries return, so it lacks what they warn of.
+// Finds out which samples a backup of a hive would lack: its gaps. A backup has the same samples as queries return, so
+// this file runs a test query, and takes the query's warnings.
 import type { Backup } from '../../../protocols/http/backup-responses.ts'
 import { Gaps } from '../../storage/shared/gaps.ts'
 import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
 import { testQuery } from './test-query.ts'
 
-/** To be called before the nodes write their parts, because a gap may close just after they have done so. */
+/**
+ * Undefined if there are no warnings. To be called before the nodes write their parts of the backup, because a later
+ * test would miss a gap that has closed meanwhile.
+ */
 export async function backupGaps(holders: Pick<SeriesHolders, 'requestAll'>): Promise<Backup['gaps']> {
-  const read = async (isOfRule: boolean): Promise<Gaps> => {
-    const gaps = new Gaps({ startMs: testQuery.startMs, isOfRule })
+  const queryAs = async (caller: 'client' | 'rule'): Promise<Gaps> => {
+    const gaps = new Gaps({ startMs: testQuery.startMs, isOfRule: caller === 'rule' })
     await holders.requestAll(operations.labelNames, testQuery, undefined, gaps)
     return gaps
   }
-  const ofClient = await read(false)
+  const ofClient = await queryAs('client')
   if (ofClient.isEmpty) return undefined
 
-  // Without NATS, clients are warned for as long as a machine is dead, because it might still be writing. That must not
-  // fail every backup of the survivor. Like rules, a backup disregards a node whose work the others have taken over
-  const isComplete = ofClient.isOnlyUnconfirmed && (await read(true)).isEmpty
+  // Without NATS, clients are warned for as long as a machine is dead, because it might still be writing. No sample is
+  // then known to be missing (`isOnlyUnconfirmed`), and such a warning must not fail every backup. So the backup counts
+  // as complete if a rule would get no warning: rules disregard a node whose work the others have taken over
+  const isComplete = ofClient.isOnlyUnconfirmed && (await queryAs('rule')).isEmpty
   return { warnings: ofClient.warnings(), isComplete }
 }

@@ -1,5 +1,5 @@
-// Asks every node for the facts that stop-obstacles.ts needs. It uses only the requests of queries, which older nodes
-// understand too, so it works during an upgrade.
+// Asks every node for the facts from which stop-obstacles.ts decides whether a node can be stopped. This file uses only
+// the requests of queries, which older nodes understand too, so it works during an upgrade.
 import { diskSpaceOf, type Membership } from '../../../actors/membership/membership.ts'
 import { requestDeadlineMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import { owes } from '../../../cluster/placement/later-logs.ts'
@@ -33,6 +33,7 @@ async function reportOf(node: NodeId, deps: NodeReportDependencies): Promise<Nod
   const { membership, own, peers } = deps
   const { rows, revision } = membership.table
   const shards = [...rows.keys()]
+  // A node's view is what it knows about the logs. `kept` has an entry for each shard with spooled records
   const view = await (node === membership.number
     ? own.view(shards, revision)
     : peers.request(node, viewRequest(shards, revision), viewDeadlineMs))
@@ -45,20 +46,25 @@ async function reportOf(node: NodeId, deps: NodeReportDependencies): Promise<Nod
   }
 }
 
-/** If one replica cannot reach the end of its log, none of the node's replicas counts as in sync. */
+/**
+ * Runs one test query on all these replicas of a node. So if one replica cannot reach the end of its log, none of them
+ * counts as in sync.
+ */
 async function testReplicas(
   node: NodeId,
   shards: readonly ShardId[],
   { membership, own, peers }: NodeReportDependencies,
 ): Promise<Pick<NodeReport, 'inSync' | 'incomplete'>> {
   const total = totalOf(membership.table)
+  // `isLookedUp`: each replica first catches up with the end of its log
   const options = { shards, total, offsets: shards.map(() => 0), isLookedUp: true, isLastAttempt: false }
   try {
     if (node === membership.number) await own.request(operations.labelNames, testQuery, options)
     else await peers.request(node, operationRequest(operations.labelNames, testQuery, options), requestDeadlineMs)
     return { inSync: shards, incomplete: [] }
   } catch (thrown) {
-    // Replicas check for losses only after they have caught up
+    // Replicas check for losses only after they have caught up, so an error that names losses shows that all are in
+    // sync
     const incomplete = lossesOf(thrown).map(({ shard }) => shard)
     return { inSync: incomplete.length > 0 ? shards : [], incomplete }
   }

@@ -27,11 +27,12 @@ export type StopFacts = Readonly<{
 /** Describes what must change before the node is stopped; empty if nothing. */
 export function stopObstacles(node: ClusterNodeStatus, facts: StopFacts): string[] {
   const { status, reports } = facts
-  const unsent = status.nodes
-    .filter(({ number }) => reports.get(number)?.hasUnsentSamples === true)
-    .filter((other) => !hasLeft(node) || other.number === node.number)
-    .map(({ name }) => `${name} has samples that are not replicated yet`)
-  if (hasLeft(node)) return unsent
+  // A node that has left the hive has neither replicas nor work, so only its own unsent samples matter
+  if (hasLeft(node))
+    return unsentObstacles(
+      status.nodes.filter(({ number }) => number === node.number),
+      facts,
+    )
   if (currentNodes(status).length === 1) return [`${node.name} is the only node`]
   if (status.cutOff) return [`${status.node} has no contact to NATS`]
 
@@ -41,19 +42,26 @@ export function stopObstacles(node: ClusterNodeStatus, facts: StopFacts): string
     ...replicaObstacles(node, others, facts),
     ...workObstacles(others),
     ...natsObstacles(node, others, facts),
-    ...unsent,
+    ...unsentObstacles(status.nodes, facts),
   ]
 }
 
 type Nodes = readonly ClusterNodeStatus[]
 
+function unsentObstacles(nodes: Nodes, { reports }: StopFacts): string[] {
+  return nodes
+    .filter(({ number }) => reports.get(number)?.hasUnsentSamples === true)
+    .map(({ name }) => `${name} has samples that are not replicated yet`)
+}
+
+/** Finds the shards that depend on `node`, the node to be stopped. */
 function* replicaObstacles(node: ClusterNodeStatus, others: Nodes, { status, reports }: StopFacts): Iterable<string> {
   const own = reports.get(node.number)
   const needed = status.shards.filter(({ ready }, shard) => {
     const inSync = others.map(({ number }) => reports.get(number)!).filter((report) => report.inSync.includes(shard))
-    // Without any in-sync replica, even a node that is not listed may serve the shard from a partial one
+    // No other node is in sync. The shard may depend on `node` even if that has only a partial replica
     if (inSync.length === 0) return true
-    // Damage that this node shares is not made worse by stopping it
+    // If the replica on `node` is incomplete too, stopping the node makes nothing worse
     const isIntactHere = ready.includes(node.name) && own?.incomplete.includes(shard) !== true
     return isIntactHere && inSync.every(({ incomplete }) => incomplete.includes(shard))
   })
@@ -62,6 +70,7 @@ function* replicaObstacles(node: ClusterNodeStatus, others: Nodes, { status, rep
 }
 
 function* workObstacles(others: Nodes): Iterable<string> {
+  // `configuration` is a checksum, which is empty until the node has applied a configuration
   const working = others.filter(({ configuration }) => configuration !== '')
   if (working.length === 0) yield 'no other node is ready to scrape and to evaluate rules'
   else if (working.every(({ scrapes }) => scrapes === 'handed-over')) yield 'no other node reaches the targets'
@@ -71,7 +80,8 @@ function* natsObstacles(node: ClusterNodeStatus, others: Nodes, facts: StopFacts
   const { laggingServers, managedServers, reports } = facts
   if (laggingServers === null) return yield 'a stream of NATS has no leader'
 
-  // An external server may share the node's machine, so only a managed hive knows that NATS is not affected
+  // If the hive runs NATS itself, a node without a server does not affect NATS. External servers are always checked,
+  // because one may share the node's machine
   const ownServer = managedServers.find((server) => server.node === node.number)
   if (managedServers.length > 0 && ownServer === undefined) return
 

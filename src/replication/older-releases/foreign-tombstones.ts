@@ -1,4 +1,6 @@
-// Under release 0.2, all nodes had all foreign blocks, and only their tombstones show what was deleted in them.
+// Keeps deleted samples of foreign blocks from returning after an upgrade from release 0.2. That release imported no
+// foreign blocks: each node had a copy, and recorded deletions only in the tombstones of that copy. So a copy that has
+// missed deletions either gets the tombstones of another node's copy, or is no longer used.
 import type { Logger } from '../../base/logger.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { listNumbered } from '../../ports/foreign-files.ts'
@@ -23,18 +25,21 @@ export async function mergeTombstones(
   disk.remove(directory)
 }
 
-/** A node without replicas neither read its foreign blocks nor applied deletions to them. */
+/**
+ * Renames the foreign blocks of a node without replicas, so that they are not imported. Such a node has neither read
+ * them nor applied deletions to them.
+ */
 export function setAsideUnreadBlocks(
   { disk, logger, dataDirectory }: Readonly<{ disk: Disk; logger: Logger; dataDirectory: string }>,
   blocks: readonly BlockMeta[],
 ): void {
-  // The other nodes may not yet have the blocks that this node had before it joined
-  if (
-    listNumbered(disk, `${dataDirectory}/promhive/shards`).length > 0 ||
-    disk.exists(`${dataDirectory}/promhive/brought`)
-  )
-    return
-  for (const { ulid } of blocks.filter(({ shard }) => shard === null)) {
+  const hasReplicas = listNumbered(disk, `${dataDirectory}/promhive/shards`).length > 0
+  if (hasReplicas) return
+  // This directory exists while other nodes may lack the blocks that this node had before it joined
+  if (disk.exists(`${dataDirectory}/promhive/brought`)) return
+
+  const foreign = blocks.filter(({ shard }) => shard === null)
+  for (const { ulid } of foreign) {
     const path = `${dataDirectory}/outdated-${ulid}`
     disk.remove(path)
     disk.rename(`${dataDirectory}/${ulid}`, path)

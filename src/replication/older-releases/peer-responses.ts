@@ -18,19 +18,21 @@ export function currentResponse(node: NodeId, request: PeerRequest, response: un
   }
   switch (request.kind) {
     case 'look': {
+      // These fields have an element for each requested shard, in which 0 and false mean that nothing is known
       const zeroes = request.shards.map(() => 0)
-      const noes = request.shards.map(() => false)
+      const allFalse = request.shards.map(() => false)
       const defaults = {
         applied: zeroes,
         acked: zeroes,
         completeMs: zeroes,
-        isSure: noes,
-        isLost: noes,
-        isForgotten: noes,
+        isSure: allFalse,
+        isLost: allFalse,
+        isForgotten: allFalse,
       }
       return { ...defaults, places: [], kept: [], ...(response as OlderResponses['look']) } satisfies PeerView
     }
     case 'copy':
+      // `until` is the offset that the copied replica must reach, so 0 demands nothing
       return { until: 0, ...(response as OlderResponses['copy']) }
     // Early builds of 0.1 list no refused hints, and releases before 0.3 no losses of a snapshot
     case 'early':
@@ -43,6 +45,7 @@ export function currentResponse(node: NodeId, request: PeerRequest, response: un
     case 'verify':
       return response ?? refuse('it runs a version before 0.3.0')
     case 'pushgateway':
+      // An empty response to the step `digests` shows an older node. To the step `pull`, it is a valid response
       return request.step === 'digests' ? (response ?? refuse('the node runs an earlier release')) : response
     default:
       return response

@@ -47,8 +47,8 @@ export class BlockImports {
   readonly #blocks = new Map<NodeId, ReadonlyMap<string, readonly ForeignBlock[]>>()
   /** By key of an imported or pending block: since when no member has had the block. */
   #goneSinceMs = new Map<string, number>()
-  /** The end of the pause (`idleMs`); −Infinity forces the next exchange. */
-  #idleUntilMs = -Infinity
+  /** The end of the last pause (`idleMs`), or 'active' if the next poll must exchange states in any case. */
+  #idleUntilMs: number | 'active' = 'active'
   readonly #room: ImportRoom
   readonly #sizes: MeasuredSizes
   /** By shard: why its last attempt to import or repair has lacked disk space. replica-repair.ts keeps it current. */
@@ -179,40 +179,37 @@ export class BlockImports {
 
   /** Takes note of another node's state, and returns this node's. */
   exchange(from: NodeId, state: ImportState): Promise<ImportState> {
-    this.#note(from, state)
+    this.#noteState(from, state)
     return this.#updateWorkers(state)
   }
 
-  #note(node: NodeId, state: ImportState): void {
+  #noteState(node: NodeId, state: ImportState): void {
     this.#states.set(node, state)
     this.#blocks.set(
       node,
       Map.groupBy(state.blocks, ({ key }) => key),
     )
     for (const { key } of state.blocks) this.#goneSinceMs.delete(key)
-    if (state.blocks.length + state.deletions.length > 0) this.#idleUntilMs = -Infinity
+    if (state.blocks.length + state.deletions.length > 0) this.#idleUntilMs = 'active'
   }
 
   /** Exchanges states with all members, forgets blocks that are gone, and removes this node's fully imported blocks. */
   async poll(): Promise<void> {
-    const { membership, workers, clock } = this.#deps
+    const { membership, clock } = this.#deps
     this.#room.noteJoins()
-
-    const pending = workers.losses.all.filter(({ isImport }) => isImport).map(({ id }) => id)
-    const hasReplicas = membership.table.rows.some((_, shard) => workers.holds(shard))
 
     // A drain waits until the node is known to have no blocks, so do not pause then
     if (membership.table.nodes.some(({ number, state }) => state === 'draining' && this.mayHaveBlocks(number)))
-      this.#idleUntilMs = -Infinity
-    const isPaused = hasReplicas && pending.length === 0 && clock.monotonicMs() < this.#idleUntilMs
-    if (!this.isOn || isPaused) return
+      this.#idleUntilMs = 'active'
+    if (!this.isOn || this.#isPaused) return
 
-    const isExchangeForced = this.#idleUntilMs === -Infinity
+    const wasActive = this.#idleUntilMs === 'active'
     const state = await this.#updateWorkers(noAnnouncements)
     void this.#sizes.measure(state.blocks)
     const keys = new Set(keysOf(state))
-    this.#idleUntilMs = keys.size === 0 ? clock.monotonicMs() + idleMs : -Infinity
-    if (keys.size === 0 && !isExchangeForced) return
+    this.#idleUntilMs = keys.size === 0 ? clock.monotonicMs() + idleMs : 'active'
+    // Before a pause, one last exchange tells the others that this node has no blocks
+    if (keys.size === 0 && !wasActive) return
 
     const others = this.#others
     const states = await this.#exchangeWith(others, state)
@@ -227,7 +224,16 @@ export class BlockImports {
 
     // A drain must not wait for a member that is down.
     if (haveAllResponded || this.#isAboutToLeave)
-      await this.#drop(state.blocks.filter(({ key }) => this.#isImported(key)))
+      await this.#dropImported(state.blocks.filter(({ key }) => this.#isImported(key)))
+  }
+
+  get #isPaused(): boolean {
+    const { membership, workers, clock } = this.#deps
+    if (this.#idleUntilMs === 'active') return false
+
+    const hasReplicas = membership.table.rows.some((_, shard) => workers.holds(shard))
+    const hasImports = workers.losses.all.some(({ isImport }) => isImport)
+    return hasReplicas && !hasImports && clock.monotonicMs() < this.#idleUntilMs
   }
 
   /** Whether this node is draining, and has already given up all its replicas and work. */
@@ -258,7 +264,7 @@ export class BlockImports {
     if (old.length > 0) await this.#updateWorkers(noAnnouncements, old)
   }
 
-  async #drop(blocks: readonly ForeignBlock[]): Promise<void> {
+  async #dropImported(blocks: readonly ForeignBlock[]): Promise<void> {
     const { workers, logger } = this.#deps
     if (blocks.length === 0) return
     await workers.request(foreignBlocksWorker, repairOperations.dropImported, blocks)
@@ -282,7 +288,7 @@ export class BlockImports {
       pending: responses.flatMap((one) => one.pending),
       deletions: responses.flatMap((one) => one.deletions),
     }
-    this.#note(membership.number, state)
+    this.#noteState(membership.number, state)
     return state
   }
 }

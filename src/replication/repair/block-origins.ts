@@ -38,7 +38,7 @@ export class BlockOrigins {
    * For blocks to convert: the sizes and times of their files, and the number of consecutive scans that found them
    * unchanged.
    */
-  #found = new Map<string, Readonly<{ files: string; scans: number }>>()
+  #toConvert = new Map<string, Readonly<{ files: string; scans: number }>>()
 
   constructor(deps: BlockOriginsDependencies) {
     this.#deps = deps
@@ -46,46 +46,54 @@ export class BlockOrigins {
 
   /**
    * To be called before any block is opened.
-   * @param previous the layout of the last run; `needs` is '' if there is none.
+   * @param previous what the last run has recorded in the data directory. `hive`: the identity of its hive, which
+   * neither a single server nor release 0.2 records. `needs`: the release that the data needs; '' if nothing is
+   * recorded.
    */
   prepare(previous: Readonly<{ hive: string | undefined; needs: string }>): void {
     const { disk, dataDirectory, hive } = this.#deps
     if (previous.hive !== hive) {
-      if (disk.exists(`${dataDirectory}/promhive/shards`)) claimBlocks(disk, dataDirectory, hive)
-      if (previous.hive === undefined && previous.needs !== '')
-        setAsideUnreadBlocks(this.#deps, readableMetas(disk, dataDirectory))
+      // This is the first start with this identity, so the blocks of existing replicas cannot have it yet
+      const hasReplicas = disk.exists(`${dataDirectory}/promhive/shards`)
+      if (hasReplicas) claimBlocks(disk, dataDirectory, hive)
+
+      const hasRunWithoutIdentity = previous.hive === undefined && previous.needs !== ''
+      if (hasRunWithoutIdentity) setAsideUnreadBlocks(this.#deps, readableMetas(disk, dataDirectory))
     }
-    this.#scan(0)
+    this.#scan({ unchangedScansMin: 0 })
   }
 
   /** Scans at regular intervals. Returns a function that stops the scans. */
   watch(clock: Clock, onConverted: () => void): () => void {
-    return every(clock, scanEveryMs, () => this.#scan(1) && onConverted())
+    return every(clock, scanEveryMs, () => {
+      const hasConverted = this.#scan({ unchangedScansMin: 1 })
+      if (hasConverted) onConverted()
+    })
   }
 
   /**
-   * Converts the blocks of other storages. Returns whether there were any.
-   * @param scansMin how often a block must have been found unchanged, because renaming it would break a copy in
-   * progress.
+   * Converts the blocks of other storages to foreign blocks. Returns whether any was converted.
+   * @param unchangedScansMin how often a block must have been found unchanged. The conversion renames the block, which
+   * would break an operator's copy in progress.
    */
-  #scan(scansMin: number): boolean {
+  #scan({ unchangedScansMin }: Readonly<{ unchangedScansMin: number }>): boolean {
     const { disk, dataDirectory } = this.#deps
     const checkedBefore = this.#checked
-    const foundBefore = this.#found
+    const toConvertBefore = this.#toConvert
     this.#checked = new Map()
-    this.#found = new Map()
+    this.#toConvert = new Map()
 
     let hasConverted = false
     for (const name of unlessUnreadable(() => blockNames(disk, dataDirectory)) ?? []) {
       const files = unlessUnreadable(() => this.#inspect(name, checkedBefore.get(name)))
       if (files === null) continue
 
-      const before = foundBefore.get(name)
+      const before = toConvertBefore.get(name)
       const scans = before?.files === files ? before.scans + 1 : 0
-      this.#found.set(name, { files, scans })
-      if (scans < scansMin) continue
+      this.#toConvert.set(name, { files, scans })
+      if (scans < unchangedScansMin) continue
 
-      const isConverted = this.#convert(name, scans === scansMin)
+      const isConverted = this.#convert(name, scans === unchangedScansMin)
       hasConverted ||= isConverted
     }
     return hasConverted
@@ -121,9 +129,9 @@ export class BlockOrigins {
     }
   }
 
-  /** The blocks whose conversion keeps failing. */
+  /** The blocks whose conversion keeps failing: otherwise their first unchanged scan would have renamed them. */
   get failed(): string[] {
-    return [...this.#found].filter(([, { scans }]) => scans > 1).map(([name]) => name)
+    return [...this.#toConvert].filter(([, { scans }]) => scans > 1).map(([name]) => name)
   }
 }
 
@@ -134,7 +142,7 @@ function readableMetas(disk: Disk, directory: string): BlockMeta[] {
   })
 }
 
-/** The storage workers report unreadable blocks, and may remove any block at any time. */
+/** Null after any error: the storage workers may remove a block at any time, and report unreadable ones themselves. */
 function unlessUnreadable<T>(read: () => T): T | null {
   try {
     return read()

@@ -1,5 +1,9 @@
 // Lets every node show the losses and pending imports of all nodes in its status. Nothing else depends on these
 // reports.
+//
+// A loss is a time range in which a replica may lack samples. Its cause is damage, missed records (a gap), or a foreign
+// block that the replica has yet to import. Such an import is covered while queries read that block instead; all other
+// losses are `uncovered`.
 import type { Bus } from '../../../cluster/ports.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { subjects, type LossReport } from '../../../protocols/bus/subjects.ts'
@@ -20,7 +24,7 @@ const validMs = 3 * pollEveryMs
 export class LossReports {
   readonly #clock: Clock
   readonly #reports = new Map<NodeId, LossReport & Readonly<{ atMs: number }>>()
-  readonly #own: () => LossReport
+  readonly #ownReport: () => LossReport
   readonly stop: () => void
 
   constructor(
@@ -32,21 +36,25 @@ export class LossReports {
     const { bus, clock, membership } = deps
     const { number: node } = membership
     this.#clock = clock
-    this.#own = () => ({
+    this.#ownReport = () => ({
       node,
-      texts: describe(nodeOf(membership.table, node)?.name ?? `node ${node}`, losses, imports, origins.failed.length),
+      texts: describePending(
+        nodeOf(membership.table, node)?.name ?? `node ${node}`,
+        losses,
+        imports,
+        origins.failed.length,
+      ),
       warnings: describeGaps(membership, losses),
     })
     const unsubscribe = subscribe(bus, subjects.losses, (report) => {
       if (report.node !== node) this.#reports.set(report.node, { ...report, atMs: clock.monotonicMs() })
     })
-    const stop = every(
-      clock,
-      pollEveryMs,
-      () => losses.all.length + origins.failed.length > 0 && publish(bus, subjects.losses, this.#own()),
-    )
+    const stopPublishing = every(clock, pollEveryMs, () => {
+      const hasProblems = losses.all.length > 0 || origins.failed.length > 0
+      if (hasProblems) publish(bus, subjects.losses, this.#ownReport())
+    })
     this.stop = () => {
-      stop()
+      stopPublishing()
       unsubscribe()
     }
   }
@@ -56,14 +64,14 @@ export class LossReports {
     return this.#all().flatMap(({ texts }) => texts)
   }
 
-  /** The losses that no waiting will end. */
+  /** The gaps, which need an operator, because no replica is left to repair them from. */
   warnings(): string[] {
     return this.#all().flatMap(({ warnings = [] }) => warnings)
   }
 
   #all(): LossReport[] {
     const valid = this.#reports.values().filter(({ atMs }) => this.#clock.monotonicMs() - atMs < validMs)
-    return [this.#own(), ...valid]
+    return [this.#ownReport(), ...valid]
   }
 }
 
@@ -80,33 +88,42 @@ function describeGaps({ table, number }: Membership, { all }: KnownLosses): stri
   ]
 }
 
-function describe(
+/** Describes the repairs and imports that the node `name` has yet to do. */
+function describePending(
   name: string,
   { all, uncovered }: KnownLosses,
   { waitMs, diskWait }: Pick<BlockImports, 'waitMs' | 'diskWait'>,
-  failed: number,
+  failedBlocks: number,
 ): string[] {
+  const texts: string[] = []
+
   const damage = uncovered.filter((loss) => loss.isImport !== true && !isGap(loss))
-  const imports = new Set(
-    (waitMs > 0 || diskWait !== null ? all : uncovered).filter(({ isImport }) => isImport).map(({ id }) => id),
-  ).size
-  const blocks = printBlocks(imports)
-  const advice =
-    waitMs === Infinity
-      ? 'add a node, raise retention.size, or give up the oldest samples with `promhive cluster verify --accept-losses`'
-      : `add a node or raise retention.size within ${Math.ceil(waitMs / 60_000)} min, or the oldest samples may be deleted`
-  return [
-    ...(damage.length === 0
-      ? []
-      : [
-          `${name} needs a repair (${printLoss(damage[0]!)}${damage.length > 1 ? `, and ${damage.length - 1} more` : ''})`,
-        ]),
-    ...(imports === 0
-      ? []
-      : [waitMs > 0 ? `${name} has no room to import ${blocks}: ${advice}` : `${name} has yet to import ${blocks}`]),
-    ...(diskWait === null ? [] : [`${name} waits for disk space: ${diskWait}`]),
-    ...(failed === 0 ? [] : [`${name} cannot import ${printBlocks(failed)} of another Promhive: see its log`]),
-  ]
+  if (damage.length > 0) {
+    const more = damage.length > 1 ? `, and ${damage.length - 1} more` : ''
+    texts.push(`${name} needs a repair (${printLoss(damage[0]!)}${more})`)
+  }
+
+  // Covered imports do not affect queries, so they are shown only while they cannot proceed
+  const exceedsRetention = waitMs > 0
+  const shown = exceedsRetention || diskWait !== null ? all : uncovered
+  const blockKeys = new Set(shown.filter(({ isImport }) => isImport).map(({ id }) => id))
+  if (blockKeys.size > 0) {
+    const blocks = printBlocks(blockKeys.size)
+    if (exceedsRetention) texts.push(`${name} has no room to import ${blocks}: ${retentionAdvice(waitMs)}`)
+    else texts.push(`${name} has yet to import ${blocks}`)
+  }
+
+  if (diskWait !== null) texts.push(`${name} waits for disk space: ${diskWait}`)
+  if (failedBlocks > 0)
+    texts.push(`${name} cannot import ${printBlocks(failedBlocks)} of another Promhive: see its log`)
+  return texts
+}
+
+/** @param waitMs how much longer the imports wait for room; Infinity if only an operator can end the wait. */
+function retentionAdvice(waitMs: number): string {
+  return waitMs === Infinity
+    ? 'add a node, raise retention.size, or give up the oldest samples with `promhive cluster verify --accept-losses`'
+    : `add a node or raise retention.size within ${Math.ceil(waitMs / 60_000)} min, or the oldest samples may be deleted`
 }
 
 function printBlocks(count: number): string {

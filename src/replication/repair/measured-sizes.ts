@@ -1,5 +1,6 @@
-// Has a storage worker measure what this node's foreign blocks will take in each shard, for the announcements of
-// block-imports.ts.
+// Measures how many bytes each of this node's foreign blocks will add to each shard when it is imported.
+// block-imports.ts announces these sizes, so that every node can check whether its imports fit within the retention's
+// size limit. Without such a limit, nothing is measured.
 import type { ForeignBlock, ImportSizes } from '../../../protocols/bus/repair-messages.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -19,15 +20,15 @@ export type MeasuredSizesDependencies = Readonly<{
   limitBytes: () => number
 }>
 
-const measureAgainMs = 60_000
+const retryAfterMs = 60_000
 
 export class MeasuredSizes {
   readonly #deps: MeasuredSizesDependencies
   readonly #directory: string
-  /** By `#idOf`. */
+  /** By `#cacheIdOf`. */
   #sizes = new Map<string, ImportSizes>()
-  #isBusy = false
-  #dueMs = -Infinity
+  #isMeasuring = false
+  #retryAtMs = -Infinity
   /** Why the last measurement has lacked disk space; null if it has not. */
   diskWait: string | null = null
 
@@ -37,10 +38,10 @@ export class MeasuredSizes {
     this.#directory = directory
   }
 
-  /** The block with its measured sizes, as it is announced to other nodes. */
+  /** The block with its measured sizes, as it is announced to other nodes. Null sizes are not measured yet. */
   announced(block: ForeignBlock): ForeignBlock {
     if (this.#deps.limitBytes() === 0) return block
-    const sizes = this.#sizes.get(this.#idOf(block))
+    const sizes = this.#sizes.get(this.#cacheIdOf(block))
     if (sizes === undefined) return { ...block, sizes: null }
     return { ...block, sizes, bytes: sizes.bytes.reduce((sum, [, bytes]) => sum + bytes, 0) }
   }
@@ -51,37 +52,42 @@ export class MeasuredSizes {
    */
   async measure(blocks: readonly ForeignBlock[]): Promise<void> {
     const { membership, workers, clock, logger, limitBytes } = this.#deps
-    if (limitBytes() === 0 || this.#isBusy || clock.monotonicMs() < this.#dueMs) return
+    if (limitBytes() === 0 || this.#isMeasuring || clock.monotonicMs() < this.#retryAtMs) return
 
-    const ids = new Map(blocks.map((block) => [this.#idOf(block), block.key]))
-    if (ids.keys().every((id) => this.#sizes.has(id))) return
+    const blockKeysByCacheId = new Map(blocks.map((block) => [this.#cacheIdOf(block), block.key]))
+    if (blockKeysByCacheId.keys().every((id) => this.#sizes.has(id))) return
 
-    this.#isBusy = true
+    this.#isMeasuring = true
     try {
       const shards = membership.table.rows.length
-      const found = new Map(
+      const sizesByBlockKey = new Map(
         await workers.request(foreignBlocksWorker, repairOperations.importSizes, {
           shards,
           directory: this.#directory,
         }),
       )
       // Nothing is imported from a block that cannot be opened
-      this.#sizes = new Map(Array.from(ids, ([id, key]) => [id, found.get(key) ?? { shards, bytes: [] }]))
+      this.#sizes = new Map(
+        Array.from(blockKeysByCacheId, ([id, key]) => [id, sizesByBlockKey.get(key) ?? { shards, bytes: [] }]),
+      )
       this.diskWait = null
     } catch (thrown) {
       this.diskWait = lacksRoom(thrown) ? thrown.message : null
-      this.#dueMs = clock.monotonicMs() + measureAgainMs
+      this.#retryAtMs = clock.monotonicMs() + retryAfterMs
       logger.warn(
         { err: messageOf(thrown) },
         'Cannot measure whether foreign blocks fit into the retention size: retrying in a minute',
       )
     } finally {
-      this.#isBusy = false
+      this.#isMeasuring = false
     }
   }
 
-  /** The sizes change when shards split, and when a block that was still being copied becomes intact. */
-  #idOf({ key, isDamaged }: ForeignBlock): string {
+  /**
+   * Identifies a measurement. The block's `key` is not enough: the sizes change when shards split, and when a block
+   * that was still being copied becomes intact.
+   */
+  #cacheIdOf({ key, isDamaged }: ForeignBlock): string {
     return `${key} ${isDamaged} ${this.#deps.membership.table.rows.length}`
   }
 }

@@ -25,13 +25,14 @@ export type ReplicaComparisonDependencies = Readonly<{
   peers: Pick<Peers, 'request'>
 }>
 
-/** `blocks` describes the blocks of both replicas in the range, and changes whenever a block does. */
-type Difference = TimeSpan & Readonly<{ blocks: string }>
+/** `fingerprint` describes the blocks of both replicas in the range, and changes whenever a block does. */
+type Difference = TimeSpan & Readonly<{ fingerprint: string }>
 
 export class ReplicaComparison {
   readonly #deps: ReplicaComparisonDependencies
   /**
-   * By shard and other node: the differences in which this replica lacks nothing, so that they are counted only once.
+   * By shard and other node: the fingerprints of the differences in which this replica lacks nothing, so that their
+   * samples are counted only once.
    */
   readonly #harmless = new Map<string, ReadonlySet<string>>()
 
@@ -51,30 +52,32 @@ export class ReplicaComparison {
     const { number } = this.#deps.membership
     const before = await this.summary(shard, number)
     const found = differences(before, await this.summary(shard, node))
+
+    // Forget the differences that no longer exist
     const known = this.#harmless.get(`${shard} ${node}`)
-    const harmless = new Set(found.map(({ blocks }) => blocks).filter((blocks) => known?.has(blocks)))
+    const harmless = new Set(found.map(({ fingerprint }) => fingerprint).filter((one) => known?.has(one)))
     this.#harmless.set(`${shard} ${node}`, harmless)
 
-    for (const { blocks, ...span } of found.toReversed()) {
-      if (harmless.has(blocks)) continue
+    for (const { fingerprint, ...span } of found.toReversed()) {
+      if (harmless.has(fingerprint)) continue
       // Counts are comparable only while the whole range is in blocks and has no known loss. Counting takes long, so
       // this is checked again after each count
-      const isComparable = ({ deletions, settled, losses }: ReplicaSummary): boolean => {
+      const checkComparable = ({ deletions, settled, losses }: ReplicaSummary): boolean => {
         if (deletions !== before.deletions)
           throw new PromhiveError('UNAVAILABLE', `samples of shard ${shard} were deleted meanwhile`)
         return (
           settled.startMs <= span.startMs && settled.endMs >= span.endMs && !losses.some((loss) => overlaps(loss, span))
         )
       }
-      if (!isComparable(before)) continue
+      if (!checkComparable(before)) continue
 
       // The other replica counts first. When the local replica counts, it then has all records that the other had, and
       // no deletion that the other lacked.
       const other = await this.#request(node, repairOperations.countSamples, { shard, span })
-      if (!isComparable(await this.summary(shard, number))) continue
+      if (!checkComparable(await this.summary(shard, number))) continue
       const own = await this.#request(number, repairOperations.countSamples, { shard, span })
-      if (own >= other) harmless.add(blocks)
-      else if (isComparable(await this.summary(shard, number))) yield { span, own, other }
+      if (own >= other) harmless.add(fingerprint)
+      else if (checkComparable(await this.summary(shard, number))) yield { span, own, other }
     }
   }
 
@@ -87,10 +90,17 @@ export class ReplicaComparison {
     const { membership, workers, own, peers } = this.#deps
     const { shard } = request
     const offsets = [workers.appliedTo(shard)]
-    const about = { shards: [shard], total: totalOf(membership.table), offsets, isLookedUp: true, isLastAttempt: false }
+    const readOptions = {
+      shards: [shard],
+      total: totalOf(membership.table),
+      offsets,
+      isLookedUp: true,
+      isLastAttempt: false,
+    }
     const responses = await (node === membership.number
-      ? own.request(operation, request, about)
-      : peers.request(node, operationRequest(operation, request, about), longDeadlineMs))
+      ? own.request(operation, request, readOptions)
+      : peers.request(node, operationRequest(operation, request, readOptions), longDeadlineMs))
+    // Each storage worker responds, with null unless it has the shard
     const response = responses.find((one) => one !== null)
     if (response === undefined) throw new PromhiveError('UNAVAILABLE', `node ${node} has no replica of shard ${shard}`)
     return response
@@ -114,6 +124,6 @@ function differences(own: ReplicaSummary, other: ReplicaSummary): Difference[] {
     .sort((a, b) => a.startMs - b.startMs)
     .map((span) => {
       const sides = [own, other].map(({ blocks }) => blocks.filter((block) => overlaps(block, span)).map(print))
-      return { ...span, blocks: JSON.stringify([span, sides]) }
+      return { ...span, fingerprint: JSON.stringify([span, sides]) }
     })
 }

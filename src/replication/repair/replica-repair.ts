@@ -52,7 +52,7 @@ class Progress {
   /** The replica's `movesOf` at its last scrub. A new copy has the damage of its source. */
   scrubbedMoves = 0
   /** Whether the replica was scrubbed since the planner requested a verification. */
-  isScrubbed = false
+  isScrubbedForPlanner = false
   /** The number of attempts in a row that have failed or left losses, and the time of the next one. */
   attempts = 0
   dueMs = -Infinity
@@ -97,13 +97,13 @@ export class ReplicaRepair {
   /** Compares and repairs all replicas now. Throws if a live node does not respond. */
   async now(): Promise<void> {
     for (const shard of this.#deps.membership.table.rows.keys())
-      if (this.#isInSync(shard)) await this.#of(shard).serial.run(() => this.#check(shard))
+      if (this.#isInSync(shard)) await this.#progressOf(shard).serial.run(() => this.#runSteps(shard))
   }
 
   /**
-   * Whether a loss must not be accepted, because the hive still has its samples. An import from an intact block only
-   * waits for its turn. A replica that is not in sync will be replaced, and until then rules depend on its gap being
-   * known (partial-reads.ts).
+   * Whether `promhive cluster verify --accept-losses` must leave a loss in place, because the hive still has its
+   * samples. An import from an intact block only waits for its turn. A replica that is not in sync will be replaced,
+   * and until then rules depend on its gap being known (partial-reads.ts).
    */
   isTemporary(loss: Loss): boolean {
     if (isGap(loss)) return !this.#isInSync(loss.shard)
@@ -119,11 +119,14 @@ export class ReplicaRepair {
     return repairDirectory(this.#deps.dataDirectory)
   }
 
-  #of(shard: ShardId): Progress {
+  #progressOf(shard: ShardId): Progress {
     return (this.#progress[shard] ??= new Progress())
   }
 
-  /** Until imports are on, a loss needs no repair if queries read its samples from a local foreign block. */
+  /**
+   * The losses to repair. Imports are off while a member runs an older release. A loss then needs no repair if it is
+   * covered: queries read its samples from a local foreign block.
+   */
   #lossesOf(shard: ShardId): Loss[] {
     return this.#deps.workers.losses.all.filter(
       (loss) => loss.shard === shard && (this.imports.isOn || loss.isCovered !== true),
@@ -143,6 +146,7 @@ export class ReplicaRepair {
     return repairingNodes(table, table.rows[shard]!.ready).filter((node) => node !== number && membership.isAlive(node))
   }
 
+  /** Starts an attempt for each replica whose next one is due, or whose inputs have changed. */
   readonly #poll = (): void => {
     const { membership, clock } = this.#deps
     if (membership.fence !== null) return
@@ -150,8 +154,8 @@ export class ReplicaRepair {
     if (membership.isPartitioned) return
 
     membership.table.rows.forEach(({ verified }, shard) => {
-      const progress = this.#of(shard)
-      if (verified === undefined) progress.isScrubbed = false
+      const progress = this.#progressOf(shard)
+      if (verified === undefined) progress.isScrubbedForPlanner = false
       if (progress.isBusy || !this.#isInSync(shard)) return
 
       const inputs = this.#inputsOf(shard, verified)
@@ -171,6 +175,7 @@ export class ReplicaRepair {
     return JSON.stringify([
       losses,
       isVerificationDue,
+      // Any change of the table may offer a new source for a loss
       losses.length > 0 && membership.table.revision,
       replicas.movesOf(shard),
       this.#othersOf(shard).sort((a, b) => a - b),
@@ -186,12 +191,13 @@ export class ReplicaRepair {
     this.#isPollingImports = false
   }
 
+  /** Runs the steps once, and sets the time of the next attempt. */
   async #attempt(shard: ShardId, progress: Progress): Promise<void> {
     const { membership, clock, logger } = this.#deps
     progress.isBusy = true
     let isDone = false
     try {
-      await progress.serial.run(() => this.#check(shard))
+      await progress.serial.run(() => this.#runSteps(shard))
       isDone = this.#lossesOf(shard).length === 0 && membership.table.rows[shard]!.verified === undefined
     } catch (thrown) {
       // The first attempts often fail only because a replica is starting or moving.
@@ -207,24 +213,27 @@ export class ReplicaRepair {
     progress.isBusy = false
   }
 
-  async #check(shard: ShardId): Promise<void> {
+  /** The steps at the head of this file. */
+  async #runSteps(shard: ShardId): Promise<void> {
     const { membership, workers, replicas } = this.#deps
-    const progress = this.#of(shard)
+    const progress = this.#progressOf(shard)
     const moves = replicas.movesOf(shard)
     const isVerificationDue = membership.table.rows[shard]!.verified !== undefined
-    if (progress.scrubbedMoves !== moves || (isVerificationDue && !progress.isScrubbed)) {
+    const isNewCopy = progress.scrubbedMoves !== moves
+    if (isNewCopy || (isVerificationDue && !progress.isScrubbedForPlanner)) {
       await workers.requestOwner(shard, repairOperations.scrub, { shard })
-      if (progress.scrubbedMoves !== moves) progress.exhausted.clear()
+      if (isNewCopy) progress.exhausted.clear()
       progress.scrubbedMoves = moves
-      progress.isScrubbed = isVerificationDue
+      progress.isScrubbedForPlanner = isVerificationDue
     }
 
     // Withdraw an earlier verification first, because the repair may take long or fail
-    if (!(await this.#isComplete(shard))) await this.#markVerified(shard, false)
+    if (!(await this.#mayBeVerified(shard))) await this.#markVerified(shard, false)
     await this.#repair(shard)
     for (const node of this.#othersOf(shard)) await this.#compare(shard, node)
 
-    const isVerified = (await this.#isComplete(shard)) && progress.isScrubbed && replicas.movesOf(shard) === moves
+    const isVerified =
+      (await this.#mayBeVerified(shard)) && progress.isScrubbedForPlanner && replicas.movesOf(shard) === moves
     await this.#markVerified(shard, isVerified)
   }
 
@@ -232,7 +241,7 @@ export class ReplicaRepair {
    * Whether no loss prevents the verification. A gap does not, because its samples may be gone for good. Nor does an
    * import that waits for room: its samples are safe in the foreign block, and moving shards may make that room.
    */
-  async #isComplete(shard: ShardId): Promise<boolean> {
+  async #mayBeVerified(shard: ShardId): Promise<boolean> {
     const { imports } = this
     const awaitsRoom = (await imports.awaitsRoom()) || imports.diskWaits.has(shard)
     return this.#lossesOf(shard).every((loss) => isGap(loss) || (awaitsRoom && imports.holders(loss.id).length > 0))
@@ -268,13 +277,14 @@ export class ReplicaRepair {
 
   /** Tries all sources for all losses, and then throws the last error. A lack of disk space is only reported. */
   async #repair(shard: ShardId): Promise<void> {
-    const { exhausted, refusedBytes } = this.#of(shard)
+    const { exhausted, refusedBytes } = this.#progressOf(shard)
     let failure: unknown = null
     let diskWait: string | null = null
 
     for (const { id, isImport = false } of this.#lossesOf(shard)) {
       const tried = exhausted.get(id) ?? new Set()
       exhausted.set(id, tried)
+      // If no node has the foreign block any more, the replicas that have imported it are the sources
       const isFromBlock = isImport && !this.imports.isGone(id)
       if (isFromBlock && (await this.imports.awaitsRoom())) continue
 
@@ -327,18 +337,20 @@ export class ReplicaRepair {
 
     // Catch up with the log first. Otherwise older deletions in the log would apply to a block that arrived after them
     if (key !== undefined) await this.#comparison.summary(shard, membership.number)
-    const about = { shard, total: membership.table.rows.length, offset: workers.appliedTo(shard) }
+    const position = { shard, total: membership.table.rows.length, offset: workers.appliedTo(shard) }
     makeDurableDirectory(disk, this.#root)
     try {
       const { lacking } = await this.#download(
         id,
         node,
-        { kind: 'extract', ...about, span, ...(key !== undefined && { key }) },
+        { kind: 'extract', ...position, span, ...(key !== undefined && { key }) },
         directory,
       )
       if (replicas.movesOf(shard) !== moves || !this.#isInSync(shard)) return
 
+      // The download is one block, or none if the source has no samples in the range
       const [name] = blockNames(disk, directory)
+      // The part of the loss that remains, because the source lacks it too; null if the loss ends
       const rest = commonPart(span, lacking)
       await workers.requestOwner(shard, repairOperations.install, {
         shard,
@@ -356,15 +368,17 @@ export class ReplicaRepair {
     }
   }
 
+  /** Has `node` write the samples for the loss `id` as a block, and brings that block into `directory`. */
   async #download(id: string, node: NodeId, request: ExtractRequest, directory: string): Promise<ExtractResponse> {
     const { membership, peers, fetcher, responder, disk, dataDirectory } = this.#deps
     if (node === membership.number) {
       const extract = await responder.extract(request)
+      // Moves the files. `copy` is the transfer's id
       responder.take(extract.copy, directory)
       return extract
     }
 
-    const { refusedBytes } = this.#of(request.shard)
+    const { refusedBytes } = this.#progressOf(request.shard)
     checkRoom(disk, dataDirectory, this.#downloadingBytes + (refusedBytes.get(id) ?? 0))
     const extract = await peers.request(node, request, transferDeadlineMs).catch((thrown: unknown) => {
       if (!lacksRoom(thrown)) throw thrown

@@ -1,5 +1,10 @@
 // One node's part of `promhive cluster verify`. It runs in the background, because it may take longer than any request
 // may.
+//
+//   scrub ─▶ compare with other replicas, and repair from them ─▶ repair from the bucket ─▶ accept the remaining losses
+//
+// The last step needs `--accept-losses`. To accept a loss is to give up its samples, which ends the warnings of
+// queries. Only the losses that affect queries (`uncovered`) are listed and accepted.
 import type { ReplicaRepair } from './replica-repair.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { printLoss } from '../../storage/shared/losses.ts'
@@ -11,7 +16,9 @@ export class StorageVerification {
   readonly #workers: StorageWorkers
   readonly #repair: ReplicaRepair | null
   readonly #repairFromBucket: () => Promise<readonly string[]>
+  /** Descriptions of what the bucket itself has lost, from the last run. */
   #bucketLosses: readonly string[] = []
+  /** The running or last verification. */
   #last: Omit<NodeVerification, 'losses'> = {
     isRunning: false,
     error: 'none has run since the node started',
@@ -30,6 +37,7 @@ export class StorageVerification {
     this.#repair = repair
   }
 
+  /** Starts a verification, unless one is running or only the status is requested. Returns the status. */
   handle(action: VerificationAction): NodeVerification {
     if (action === 'acceptLosses' && this.#last.isRunning)
       throw new PromhiveError('UNAVAILABLE', 'a verification is running: wait for it')
@@ -41,15 +49,19 @@ export class StorageVerification {
     const workers = this.#workers
     const { losses } = workers
     const accepted: string[] = []
-    // Damage that is already known counts as found by this run too.
-    const foundBefore = losses.found - losses.all.filter(({ isImport }) => isImport !== true).length
+    // `losses.found` counts since the node's start. This run reports its increase, plus the losses that exist already
+    const foundBefore = losses.found
+    const existing = losses.all.filter(({ isImport }) => isImport !== true).length
     let error = ''
     this.#last = { isRunning: true, error, found: 0, accepted }
 
     try {
       await workers.requestAll(repairOperations.scrub, { shard: null })
-      if (acceptsLosses && (await this.#repair?.imports.stopWaiting()))
-        accepted.push('retention deletes the imported samples that do not fit')
+      if (acceptsLosses) {
+        // Imports wait while they would exceed the retention's size limit
+        const wereImportsWaiting = await this.#repair?.imports.stopWaiting()
+        if (wereImportsWaiting) accepted.push('retention deletes the imported samples that do not fit')
+      }
       await this.#repair?.now()
       this.#bucketLosses = await this.#repairFromBucket()
 
@@ -62,6 +74,7 @@ export class StorageVerification {
       error = messageOf(thrown)
     }
 
-    this.#last = { isRunning: false, error, found: losses.found - foundBefore + this.#bucketLosses.length, accepted }
+    const found = existing + (losses.found - foundBefore) + this.#bucketLosses.length
+    this.#last = { isRunning: false, error, found, accepted }
   }
 }

@@ -1,4 +1,5 @@
-// What the checks in this folder know about this node.
+// The facts about this node from which setup-warnings.ts finds settings that are risky in a hive, or differ between
+// nodes.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { WorkItem } from '../../../cluster/placement/work-item.ts'
 import type { FeatureName } from '../../config/features.ts'
@@ -21,6 +22,7 @@ export type NodeSetup = Readonly<{
     /** Set if the node runs the example configuration. */
     example: object | undefined
   }>
+  /** Whether the bucket is a directory (type FILESYSTEM). */
   isBucketDirectory: boolean
   config: () => PrometheusConfig
   discovered: () => Discovered

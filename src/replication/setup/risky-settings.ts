@@ -31,6 +31,8 @@ export function* riskySettings(setup: NodeSetup): Iterable<RiskySetting> {
   if (currentNodes(membership.table).every(({ address }) => isLoopbackUrl(address))) return
 
   const { targets, alertmanagers } = discovered()
+  // A local target, such as localhost:9100, is another program on each machine. It needs no warning if its label
+  // `instance` names a node, because it is then meant for that node's machine alone
   const isNamed = (target: WorkItem): boolean => membership.table.nodes.some((node) => isNamedAfter(target, node))
   const unnamed = targets.filter((target) => target.local !== undefined && !isNamed(target))
   const jobs = new Set(unnamed.map(({ job }) => `job ${quote(job)}`))

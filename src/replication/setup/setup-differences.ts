@@ -1,4 +1,5 @@
-// Compares the flags and the discovered targets of two nodes, by summaries with their checksums.
+// Compares the flags and the discovered targets of two nodes. Each node publishes a summary, which has a checksum for
+// each flag that must be equal on all nodes, and for the targets of each job.
 import { isNamedAfter } from '../../../cluster/placement/local-targets.ts'
 import { hashOf } from '../../../cluster/placement/plan-work.ts'
 import type { WorkItem } from '../../../cluster/placement/work-item.ts'
@@ -9,7 +10,7 @@ import type { NodeSetup } from './node-setup.ts'
 export const differenceKinds = ['flags', 'jobs'] as const
 type DifferenceKind = (typeof differenceKinds)[number]
 
-/** `key` changes whenever either checksum does. */
+/** `key` changes whenever either checksum does, so that the caller can tell how long a difference has lasted. */
 export type Difference = Readonly<{ key: string; kind: DifferenceKind; warning: string }>
 
 /** Flags that change what is stored or returned. */
@@ -37,6 +38,7 @@ export function summaryOf({ settings, config, discovered, membership }: NodeSetu
   for (const { job, fullKeyHash = 0 } of discovered().targets.filter((target) => !isOfOneNode(target)))
     jobs.set(job, ((jobs.get(job) ?? 0) + fullKeyHash) >>> 0)
 
+  // The order of a flag's values does not matter either
   const flags = equalFlags.map((name) => [name, hashOf(String(settings.flags[name]).split(',').sort().join())] as const)
   // The paths of these files may differ, so only their presence is compared
   const given = [

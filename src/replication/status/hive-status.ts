@@ -28,16 +28,16 @@ export type NodeDetails = Readonly<{
 export function clusterStatus(
   hive: string,
   membership: NodeMembership,
-  sources: NodeDetails | undefined,
+  details: NodeDetails | undefined,
 ): Omit<ClusterStatus, 'recordsKept' | 'natsFull' | 'warnings'> {
   const { table, isApart } = membership
   const names = new Map(table.nodes.map(({ number, name }) => [number, name]))
   const named = (numbers: readonly number[]): string[] => numbers.map((number) => names.get(number) ?? String(number))
   const space = diskSpaceOf(membership)
-  const underWay = [...stepsLeft(membership, space), ...(sources?.unsettled() ?? [])]
+  const underWay = [...stepsLeft(membership, space), ...(details?.unsettled() ?? [])]
   const work = membership.workShares()
   const receiverStatus = (node: number): Pick<ClusterNodeStatus, 'missingReceivers'> => {
-    const missingReceivers = sources?.missingReceiversOf?.(node) ?? []
+    const missingReceivers = details?.missingReceiversOf?.(node) ?? []
     return missingReceivers.length === 0 ? {} : { missingReceivers }
   }
 
@@ -78,7 +78,8 @@ function diskStatus(membership: NodeMembership, node: number, space: DiskSpace):
   const otherSizes = membership.table.rows.flatMap(({ ready }, shard) =>
     ready.includes(node) ? [] : [space.sizeOf(node, shard)],
   )
-  const hasRoom = (otherSizes.length === 0 ? [0] : otherSizes).some((bytes) => space.fits(node, used + bytes))
+  const hasRoom =
+    otherSizes.length === 0 ? space.fits(node, used) : otherSizes.some((bytes) => space.fits(node, used + bytes))
   return { disk: { usedBytes: used, capacityBytes: capacityBytes(report), hasRoom } }
 }
 
@@ -91,7 +92,7 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
   const underReplicated = underReplicatedShards(membership)
   const leaving = table.nodes.filter(({ state }) => state === 'draining')
   // Set only while this node's NATS servers have no table: the nodes that are connected to them
-  const { here } = membership
+  const { here: nodesWithoutTable } = membership
   const members = currentNodes(table).length
   // After `lostMs` without a heartbeat, the hive replaces a node's replicas
   const isNotLost = (node: number): boolean => membership.sinceHeartbeatMs(node) <= lostMs
@@ -102,9 +103,11 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
   const steps = [
     ...wrongClocks.map(({ name }) => `the clock of ${name} is wrong`),
     ...(membership.fence === null ? [] : [`this process takes no more writes: ${membership.fence.why}`]),
-    ...(here === undefined
+    ...(nodesWithoutTable === undefined
       ? []
-      : [`the NATS servers of this node do not have the table: ${here.length} of ${members} nodes are there`]),
+      : [
+          `the NATS servers of this node do not have the table: ${nodesWithoutTable.length} of ${members} nodes are there`,
+        ]),
     ...counted(copying, 'copy is being made', 'copies are being made'),
     ...counted(
       // `verified` is set while the remaining replicas are checked before one is dropped

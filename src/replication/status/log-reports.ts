@@ -22,10 +22,11 @@ export function unsettledLogs(
   replicas: ShardReplicas,
 ): string[] {
   const { rows } = membership.table
-  // Counts only the shards that this node leads, as the first of their in-sync replicas
+  // Nodes still owe these shards samples of a lost log. Each shard is counted only by its first in-sync replica's node
   const shardsLackingSamples = rows.filter(
     ({ ready }, shard) => ready[0] === membership.number && owedUntilMs(membership, shard) > -Infinity,
   ).length
+  // A replica follows no log while it waits for a new one, which is normal during a split
   const shardsWithoutLog = rows.filter(
     (_, shard) => workers.isFollowing(shard) === false && !replicas.isSplitting(shard),
   ).length

@@ -14,7 +14,10 @@ const natsWeaknesses = {
   'shared-machine': 'its servers share a machine',
 } as const
 
-/** @param isInPods whether addresses belong to pods, so that only zones tell machines apart. */
+/**
+ * @param isInPods whether the nodes run in Kubernetes. Pods with different addresses may share a machine, so only
+ * different zones prove that the machines differ.
+ */
 export function machineLoss(hive: HiveState, nats: NatsRedundancy, isInPods: boolean): MachineLoss {
   if (hive.cutOff) return verdict('unknown', 'This node has no contact to NATS')
 
@@ -33,14 +36,17 @@ function verdict(survives: MachineLoss['survives'], why = ''): MachineLoss {
   return { survives, text: `Survives the loss of any one machine: ${answers[survives]}${why && `. ${why}`}` }
 }
 
-/** Describes what the nodes would lack without one of their machines; null if nothing. */
-function weaknessOf(hive: HiveState, placeOf: (node: ClusterNodeStatus) => string): string | null {
+/**
+ * Describes what the hive would lack after the loss of one failure domain; null if nothing.
+ * @param domainOf the machine or zone of a node. All nodes of a domain fail together.
+ */
+function weaknessOf(hive: HiveState, domainOf: (node: ClusterNodeStatus) => string): string | null {
   const live = currentNodes(hive).filter(({ alive }) => alive)
   const missingShards = (nodes: readonly ClusterNodeStatus[]): number =>
     hive.shards.filter(({ ready }) => !nodes.some(({ name }) => ready.includes(name))).length
   if (missingShards(live) > 0) return 'Some shards are unavailable already'
 
-  for (const lost of Map.groupBy(live, placeOf).values()) {
+  for (const lost of Map.groupBy(live, domainOf).values()) {
     const rest = live.filter((node) => !lost.includes(node))
     const names = lost.map(({ name }) => name).join(' and ')
     if (rest.length === 0)
@@ -51,6 +57,7 @@ function weaknessOf(hive: HiveState, placeOf: (node: ClusterNodeStatus) => strin
     if (rest.every(({ scrapes }) => scrapes === 'handed-over'))
       return `Without ${names}, no node would reach the targets`
 
+    // A receiver to which none of the remaining nodes can connect
     const receiver = rest[0]!.missingReceivers?.find((address) =>
       rest.every(({ missingReceivers }) => missingReceivers?.includes(address)),
     )
