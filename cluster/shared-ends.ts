@@ -5,80 +5,99 @@ import type { AppendOutcome } from './ports.ts'
 import type { Offset, ShardId } from '../src/model/ids.ts'
 
 type Known = {
+  /** The offset of the oldest record that has not been trimmed. */
   first: Offset
   /** The last offset, from NATS' latest response or from a record seen since. */
   end: Offset
-  /** The highest offset that was ever durable. */
-  high: number
+  /** The highest offset that was ever durable. Unlike `end`, it does not fall when NATS loses records. */
+  highestDurable: Offset
   /** Whether NATS has assigned an offset a second time. */
   isLost: boolean
-  /** First offset of the log that the table of the hive names; 0: not known yet. */
-  begin: Offset
+  /** The offset at which the current log was created, according to the hive's table; 0 until that is known. */
+  logStart: Offset
 }
 
 export class SharedEnds {
-  readonly #shards = new Map<number, Known>()
+  readonly #shards = new Map<ShardId, Known>()
 
   #known(shard: ShardId): Known {
     let known = this.#shards.get(shard)
-    if (known === undefined) this.#shards.set(shard, (known = { first: 1, end: 0, high: 0, isLost: false, begin: 0 }))
+    if (known === undefined) {
+      known = { first: 1, end: 0, highestDurable: 0, isLost: false, logStart: 0 }
+      this.#shards.set(shard, known)
+    }
     return known
   }
+
   end(shard: ShardId): Offset {
     return this.#shards.get(shard)?.end ?? 0
   }
+
   first(shard: ShardId): Offset {
     return this.#shards.get(shard)?.first ?? 1
   }
-  /** The highest offset known: a record that is appended now must get a higher one. */
-  heard(shard: ShardId): number {
-    return this.#shards.get(shard)?.high ?? 0
+
+  /** A record that is appended now must get a higher offset than this. */
+  highestDurable(shard: ShardId): Offset {
+    return this.#shards.get(shard)?.highestDurable ?? 0
   }
+
   /** Whether the log is known to have lost its newest records, so that readers would miss records appended now. */
   isLost(shard: ShardId): boolean {
     return this.#shards.get(shard)?.isLost === true
   }
-  /** Records that an offset was once durable, because a reader has reached it, possibly before this process started. */
-  expected(shard: ShardId, offset: Offset): void {
+
+  /** Notes that an offset was once durable, because a reader has reached it, possibly before this process started. */
+  noteDurable(shard: ShardId, offset: Offset): void {
     const known = this.#known(shard)
-    known.high = Math.max(known.high, offset)
+    known.highestDurable = Math.max(known.highestDurable, offset)
   }
-  /**
-   * Records where the current log begins. If its predecessor began at a higher offset, on other servers, that log's end
-   * is forgotten.
-   */
-  begins(shard: ShardId, first: Offset): void {
+
+  setLogStart(shard: ShardId, logStart: Offset): void {
     const known = this.#known(shard)
-    if (known.begin > first) known.high = 0
-    known.begin = first
-    this.expected(shard, first - 1)
+    // A log on other servers may begin below its predecessor. Its lower offsets must not look like a loss
+    if (logStart < known.logStart) known.highestDurable = 0
+    known.logStart = logStart
+    this.noteDurable(shard, logStart - 1)
   }
-  delivered(shard: ShardId, offset: Offset): void {
+
+  /** Notes a record that has just been read or appended. */
+  noteRecord(shard: ShardId, offset: Offset): void {
     const known = this.#known(shard)
     if (offset > known.end) known.end = offset
-    if (offset > known.high) known.high = offset
+    if (offset > known.highestDurable) known.highestDurable = offset
   }
-  /** Turns an ack into the outcome of its append. @param heard what `heard()` returned when the record was sent. */
-  acknowledged(shard: ShardId, offset: Offset, heard: number): AppendOutcome {
-    if (offset <= heard) {
+
+  /**
+   * Notes the offset that NATS has given to a record, and returns the outcome of the append.
+   * @param highestBefore what `highestDurable` returned when the record was sent.
+   */
+  noteAppend(shard: ShardId, offset: Offset, highestBefore: Offset): AppendOutcome {
+    if (offset <= highestBefore) {
       this.#known(shard).isLost = true
       return {
         kind: 'ambiguous',
-        why: `the log has lost its end: it gave offset ${offset} again, after ${heard} had been durable`,
+        why: `the log has lost its end: it gave offset ${offset} again, after ${highestBefore} had been durable`,
       }
     }
-    this.delivered(shard, offset)
+
+    this.noteRecord(shard, offset)
     return { kind: 'ok', offset }
   }
-  refreshed<T extends Readonly<{ first: Offset; end: Offset }>>(shard: ShardId, now: T): T {
+
+  /** Stores the offsets that NATS has just reported, and returns them. */
+  update<T extends Readonly<{ first: Offset; end: Offset }>>(shard: ShardId, reported: T): T {
     const known = this.#known(shard)
-    if (now.end >= known.high) known.isLost = false
-    known.first = now.first
-    known.end = now.end
-    known.high = Math.max(known.high, now.end)
-    return now
+    // The log has passed all offsets that were used, so new records reach every reader again
+    if (reported.end >= known.highestDurable) known.isLost = false
+
+    known.first = reported.first
+    known.end = reported.end
+    known.highestDurable = Math.max(known.highestDurable, reported.end)
+    return reported
   }
-  trimmed(shard: ShardId, first: Offset): void {
+
+  noteTrim(shard: ShardId, first: Offset): void {
     const known = this.#known(shard)
     known.first = first
     known.end = Math.max(known.end, first - 1)

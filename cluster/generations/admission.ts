@@ -12,7 +12,7 @@ import { isOlderVersion } from '../versions.ts'
 import { peerUrl, type NodeOptions } from './addresses.ts'
 import type { LocalNetwork, PeerClient } from './ports.ts'
 
-/** `skewMsMax` is how far its clock may differ from that of the hive. */
+/** `skewMsMax` is how far the applicant's clock may differ from that of the hive. */
 export type Applicant = NodeOptions & Readonly<{ release: string; freeBytes: number; nowMs: number; skewMsMax: number }>
 
 /** Disk space that the spool and NATS need in addition to the replicas. */
@@ -23,11 +23,11 @@ const temporaryRefusal = (why: string): Error => new PromhiveError('UNAVAILABLE'
 
 export const tableOf = ({ table }: Introduction): ClusterTable => decodeTable(utf8Bytes(table))
 
-/** Where others will reach the new node. */
+/** Where others will reach the new node: at its configured address, or else the one from which its request came. */
 export const addressOf = ({ advertised, listen }: NodeOptions, { seenAs }: Introduction): Address =>
   advertised ?? { host: seenAs, port: listen.port }
 
-/** Returns the IP address and port of the node at `seed`, if that has the same secret. */
+/** Resolves `seed`, an address that the operator gave. Throws unless a node with the same secret listens there. */
 export async function findMember(client: PeerClient, seed: Address): Promise<Address> {
   const where = printAddress(seed)
   const { kind, ip } = await client.identify(seed).catch((thrown: unknown) => {

@@ -54,7 +54,7 @@ export async function firstRoster(deps: StartDependencies): Promise<Start> {
 
   await server.checkRequirements()
 
-  // A node whose join was interrupted must not found a second hive
+  // A stored roster without a node number shows an interrupted join. Such a node must not found a second hive
   const stored = readRoster(disk, dataDirectory)
   const interrupted = stored?.own.node === unnumbered && seeds.length > 0 ? stored : null
   const mayFound = deps.mayFound && interrupted === null
@@ -79,6 +79,7 @@ async function memberRoster(
 /** Replaces a roster that is lost or damaged. */
 function rebuildRoster(member: StoredMember, dataDirectory: string): RosterState {
   const table = member.readTable()
+  // Only the table of a hive that runs NATS itself has a generation
   if (table?.nats === undefined)
     throw new PromhiveError(
       'CONFIG_INVALID',
@@ -92,6 +93,7 @@ function rebuildRoster(member: StoredMember, dataDirectory: string): RosterState
 function founderRoster({ node, random }: StartDependencies): RosterState {
   return {
     generation: firstGeneration([serverOn({ number: founderNumber, name: node.name })], random),
+    // This may be a loopback address, until the first joining node reveals the real one
     own: { ...locally(node.listen), node: founderNumber, version: 1 },
     contacts: [],
   }

@@ -3,6 +3,7 @@
 //
 //   generation   the set of nodes that run a NATS server
 //   roster       the current generation and the addresses of all nodes
+//   takeover     a generation that one node has chosen alone, because NATS had lost its quorum
 //   greeting     a direct request by which two nodes exchange their rosters, also while NATS is down
 //
 //   greetings.ts       another node has a newer generation ─┐              ┌─▶ this node's NATS server
@@ -157,6 +158,7 @@ export class Generations {
 
     this.#roster.onChange = () => void this.#followRoster()
     const serverStart = this.#followRoster()
+    // A returning member can work without NATS, so it waits only briefly
     if (role === 'member') await Promise.race([serverStart, clock.sleep(serverWaitMs)])
     else await serverStart
 
@@ -168,6 +170,7 @@ export class Generations {
 
   #poll(): void {
     const nowMs = this.#deps.clock.monotonicMs()
+    // Quiet: NATS works, and no change of its servers is due
     const isQuiet = this.#hasWorkingNats && this.progress === null
 
     // These two only have work to do if an earlier attempt has failed
@@ -202,6 +205,7 @@ export class Generations {
     this.#greetingDueMs = this.#deps.clock.monotonicMs() + quietGreetingEveryMs
 
     const contacts = this.#roster.others.filter(({ node }) => this.#shouldGreet(node))
+    // Without NATS, the roster may be outdated, so the addresses of --cluster.join are tried too
     const seeds = this.#hasWorkingNats ? [] : this.#deps.seeds
     return this.#chores.run('greet the other nodes', () => this.#greetings.exchange(contacts, seeds))
   }
@@ -255,6 +259,7 @@ export class Generations {
    */
   async #introduction(member: HiveMember, seenAs: string): Promise<Introduction> {
     const { hiveName, release, clock } = this.#deps
+    // Reading the table also tests whether NATS has a quorum
     const [refresh] = await Promise.allSettled([member.refreshTable()])
     const table = member.table()
     const numbers = currentNodes(table).map(({ number }) => number)

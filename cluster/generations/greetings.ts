@@ -1,6 +1,9 @@
 // Exchanges greetings with the other nodes: direct requests in which both sides describe themselves. They spread
 // changed addresses and the newest generation (the set of nodes that run NATS) without using NATS, and show which nodes
 // could run a NATS server.
+//
+// The roster (roster.ts) stores what this node has learned: the generation, and the address (contact) of each node.
+// Each side also tells the other under which host it knows it: `dialed` in the request, and `seenAs` in the response.
 import type { Contact, Greeting, MemberResponse } from '../../protocols/bus/member-messages.ts'
 import { relationOf } from '../../protocols/bus/nats-generation.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -21,6 +24,7 @@ export type GreetingDependencies = Readonly<{
   logger: Logger
 }>
 
+/** A conflict is a node that has the secret, but whose generation belongs to another hive. */
 const conflictTexts = {
   foreign: (host: string) =>
     `${host} has the secret of this hive, but has founded another one: see "Two hives" in docs/hive.md`,
@@ -31,7 +35,7 @@ const conflictTexts = {
 export class Greetings {
   readonly #deps: GreetingDependencies
   readonly #latest = new Map<NodeId, Greeting>()
-  /** When each conflict was last seen. */
+  /** When each conflict was last seen, by its description. */
   readonly #conflicts = new Map<string, number>()
   readonly #addressesWithOtherSecret = new Set<string>()
 
@@ -43,7 +47,7 @@ export class Greetings {
     })
   }
 
-  /** Undefined if the node has not responded to the last greeting. */
+  /** A node's latest greeting; undefined if the last attempt to greet that node has failed. */
   of(node: NodeId): Greeting | undefined {
     return node === this.#deps.roster.own.node ? this.#deps.own() : this.#latest.get(node)
   }

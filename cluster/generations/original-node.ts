@@ -1,6 +1,9 @@
 // Keeps a copy of a data directory, such as a cloned machine, from starting while its original runs. The check through
 // NATS (actors/membership/one-process.ts) comes too late for a hive that manages NATS: by then, the copy has announced
 // its address and started a second NATS server of the same name.
+//
+// The check uses greetings: direct requests, to which a node responds with its number and the addresses (contacts) of
+// all nodes that it knows.
 import type { Greeting } from '../../protocols/bus/member-messages.ts'
 import { relationOf } from '../../protocols/bus/nats-generation.ts'
 import { printAddress, type Address } from '../../src/model/net/address.ts'
@@ -18,7 +21,7 @@ const otherTimeoutMs = 1_000
  */
 export async function findOriginal(stored: RosterState, client: Pick<PeerClient, 'send'>): Promise<Address | null> {
   const { own, contacts, generation } = stored
-  // Like that of a joining node, this greeting says nothing about any member
+  // The greeting is anonymous, like that of a joining node, so that no receiver takes this process for the original
   const greeting = {
     node: unnumbered,
     generation,
@@ -32,10 +35,11 @@ export async function findOriginal(stored: RosterState, client: Pick<PeerClient,
     const response = await client.send(address, 'greet', { greeting, dialed: '' }, timeoutMs).catch(() => null)
     if (response === null) return null
     const relation = relationOf(response.greeting.generation, generation)
-    return relation === 'foreign' || relation === 'diverged' ? null : response.greeting
+    const isOfOtherHive = relation === 'foreign' || relation === 'diverged'
+    return isOfOtherHive ? null : response.greeting
   }
 
-  // The original may have moved since the copy was made
+  // The original may have moved since the copy was made, so ask the other nodes for its address
   const others = contacts.filter(({ node }) => node !== own.node)
   const responses = await Promise.all(others.map((other) => greet(other, otherTimeoutMs)))
   const remembered = responses.flatMap((response) => response?.contacts ?? []).filter(({ node }) => node === own.node)

@@ -1,5 +1,8 @@
 // What the protocol of generations (generations.ts) needs from outside. The adapters for a real machine are in
 // cluster/nats/managed/, and those for the node's membership in actors/membership/managed-member.ts.
+//
+// By that protocol, a hive runs its own NATS servers. A generation is one set of nodes that run a server. Nodes learn
+// of a new one from greetings: direct requests to each other's peer port, in which both sides describe themselves.
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type {
   Contact,

@@ -32,10 +32,11 @@ const pathIn = (dataDirectory: string): string => `${dataDirectory}/cluster/rost
 /** Null if the file is missing or damaged. */
 export function readRoster(disk: Disk, dataDirectory: string): RosterState | null {
   const state = readState(disk, pathIn(dataDirectory), format)
-  return typeof state === 'string' ? null : state
+  const isDamaged = typeof state === 'string'
+  return isDamaged ? null : state
 }
 
-/** The table may have outdated addresses, so these have the lowest version. */
+/** The contacts of all nodes in the table. They get the lowest version, because the table may be outdated. */
 export const contactsIn = ({ nodes }: ClusterTable): Contact[] =>
   nodes.map(({ number, address }) => ({ ...parsePeerAddress(address, address), node: number, version: 0 }))
 
@@ -84,7 +85,8 @@ export class Roster {
   /** Keeps the newest address of each node. */
   merge(contacts: readonly Contact[]): void {
     const { own } = this
-    // After a restore of the data directory, others may remember another address with a higher version. Supersede it
+    // After a restore of the data directory, others may remember this node at another address, with a version that is
+    // at least as high. Raise the version, so that the current address wins
     const remembered = contacts.find(({ node }) => node === own.node)
     if (remembered !== undefined && remembered.version >= own.version && !isSame(remembered, own))
       this.#change({ own: { ...own, version: remembered.version + 1 } })

@@ -10,12 +10,19 @@ export type ScrapedTarget = Pick<ActiveTarget, 'scrapePool' | 'scrapeUrl' | 'hea
 
 const endpointsMax = 256
 
-/** Every machine needs its own prober and node exporter. Null for other loopback targets, which it does not need. */
+/**
+ * A new machine must reach the remote targets, and needs its own prober (such as the blackbox exporter) and node
+ * exporter on loopback. Returns null for other loopback targets, which the machine does not need.
+ */
 function kindOf({ scrapePool, scrapeUrl, labels }: ScrapedTarget): Endpoint['kind'] | null {
   if (!isLoopbackUrl(scrapeUrl)) return 'remote'
   if (isProbeUrl(scrapeUrl)) return 'prober'
-  // Debian's `localhost:9100` names no machine, so only the first node scrapes it (own-machine.ts)
-  return scrapePool === 'node' && !isLoopbackUrl(`http://${labelValue(labels, 'instance')}`) ? 'nodeExporter' : null
+  if (scrapePool !== 'node') return null
+
+  // Each node scrapes its own exporter only if `instance` names a machine (src/config/own-machine.ts). With Debian's
+  // default, instance="localhost:9100", only the first node does
+  const namesMachine = !isLoopbackUrl(`http://${labelValue(labels, 'instance')}`)
+  return namesMachine ? 'nodeExporter' : null
 }
 
 export function scrapedEndpoints(targets: readonly ScrapedTarget[]): Endpoint[] {

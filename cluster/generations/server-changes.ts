@@ -2,9 +2,11 @@
 //
 //   the planner announces it in the table ─▶ all stop appending ─▶ all save their records ─▶ each adopts it
 //
-// A node adopts a generation by putting it in its roster. Nodes see each other's progress in greetings, which work
-// without NATS. The new servers are empty, so the hive then restores its table and begins new logs, as it does whenever
-// NATS has lost its storage. takeover.ts changes the servers when the table cannot be written.
+// `table.nats` is the announced generation, and `roster.generation` the one that this node uses: its NATS server and
+// client follow the roster. Nodes see each other's progress in greetings, direct requests that work without NATS.
+//
+// The new servers are empty, so the hive then restores its table and begins new logs, as it does whenever NATS has lost
+// its storage. takeover.ts changes the servers when the table cannot be written.
 import { nodeOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { Greeting } from '../../protocols/bus/member-messages.ts'
 import { relationOf, type Generation } from '../../protocols/bus/nats-generation.ts'
@@ -37,7 +39,7 @@ export class ServerChanges {
   readonly #deps: ChangeDependencies
   #preparation: Preparation | null = null
   /** When this node last prepared for new servers; null once it has contact with the hive through them. */
-  #movingMs: number | null = null
+  #lastPreparedMs: number | null = null
 
   constructor(deps: ChangeDependencies) {
     this.#deps = deps
@@ -61,7 +63,7 @@ export class ServerChanges {
     const { generation } = roster
     const { nodes, nats } = member.table()
 
-    const isMoving = nats?.id !== generation.id || member.awaitsTable() || this.#movingMs !== null
+    const isMoving = nats?.id !== generation.id || member.awaitsTable() || this.#lastPreparedMs !== null
     if (isMoving) return `NATS is starting on ${namesOf((this.#announced ?? generation).servers)}`
 
     if (!needsNewServers(nodes, generation)) return null
@@ -78,8 +80,9 @@ export class ServerChanges {
     if (!member.isActive()) return
 
     // A node takes some seconds to notice that the old servers are gone, and must not seem settled meanwhile
-    const hasNoticed = this.#movingMs !== null && clock.monotonicMs() - this.#movingMs > member.unresponsiveMs
-    if (hasNoticed && !member.isPartitioned()) this.#movingMs = null
+    const hasNoticed =
+      this.#lastPreparedMs !== null && clock.monotonicMs() - this.#lastPreparedMs > member.unresponsiveMs
+    if (hasNoticed && !member.isPartitioned()) this.#lastPreparedMs = null
 
     const next = this.#announced
     if (next !== null) this.#prepare(next)
@@ -102,9 +105,11 @@ export class ServerChanges {
   #plan(table: ClusterTable): Generation | null {
     const { roster, random } = this.#deps
     const { generation } = roster
-    // The table is new, or was restored by a node that had missed a change
+    // The table lacks the generation in use if it is new, or was restored by a node that had missed a change
     if (table.nats === undefined || relationOf(table.nats, generation) === 'older') return generation
-    if (relationOf(table.nats, generation) === 'newer') return this.#replacementFor(table.nats, table)
+
+    const isChangeAnnounced = relationOf(table.nats, generation) === 'newer'
+    if (isChangeAnnounced) return this.#replacementFor(table.nats, table)
 
     const isDue = table.nats.id === generation.id && needsNewServers(table.nodes, generation)
     if (!isDue || this.#mustWaitForReplicas(table)) return null
@@ -138,7 +143,8 @@ export class ServerChanges {
     const isServerMissing = roster.generation.servers.some(({ node }) => !this.#responds(node))
     if (isServerMissing) return false
 
-    // New logs would restart the copying of replicas, and drop those of a draining node before the rest are verified
+    // New logs would make learners start over. They would also drop the replicas of a draining node before the other
+    // nodes have verified that their own replicas are intact
     const isCopying = table.rows.some(({ learning }) => learning.some(this.#responds))
     const isVerifying = table.rows.some(({ verified }) => verified !== undefined)
     return isCopying || isVerifying || member.plansReplicaMoves(table)
@@ -148,7 +154,7 @@ export class ServerChanges {
   #prepare(next: Generation): void {
     const { member, roster, greetings, clock } = this.#deps
     const nowMs = clock.monotonicMs()
-    this.#movingMs = nowMs
+    this.#lastPreparedMs = nowMs
     if (this.#preparation?.id !== next.id) this.#preparation = { id: next.id, sinceMs: nowMs, state: 'due' }
 
     const responding = currentNodes(member.table()).flatMap(({ number }) => greetings.of(number) ?? [])

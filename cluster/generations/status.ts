@@ -19,6 +19,12 @@ export type StatusDependencies = Readonly<{
   chores: Chores
 }>
 
+/** The checksums in a greeting that should be equal on all nodes, and what each covers. */
+const alertmanagerDigests = [
+  ['routesDigest', 'configurations'],
+  ['routeVariablesDigest', 'variables in the configuration'],
+] as const
+
 export function managedStatus(status: ClusterStatus, deps: StatusDependencies): ClusterStatus {
   const { generation } = deps.roster
   const { progress } = deps.changes
@@ -45,24 +51,23 @@ function* warningsOf(status: ClusterStatus, { roster, greetings, chores }: Statu
     if (problem !== '') yield `NATS cannot run on ${name}: ${problem}`
   }
 
-  for (const [digest, what] of [
-    ['routesDigest', 'configurations'],
-    ['routeVariablesDigest', 'variables in the configuration'],
-  ] as const) {
+  for (const [digest, what] of alertmanagerDigests) {
     const byDigest = Map.groupBy(nodes, ({ number }) => greetings.of(number)?.[digest] ?? '')
+    // Nodes that do not respond, or have nothing to compare, are left out
     byDigest.delete('')
     const groups = Array.from(byDigest.values(), (group) => group.map(({ name }) => name).join(', '))
     if (groups.length > 1) yield `These nodes have different ${what} of the Alertmanager: ${groups.join(' | ')}`
   }
 
-  const refusing = nodes.filter(({ number }) => greetings.hasOtherSecret(number))
-  if (refusing.length > 0)
-    yield `These nodes have another secret than this one: ${refusing.map(({ name }) => name).join(', ')}. Give all nodes the same secret, and restart those that had the old one`
+  const withOtherSecret = nodes.filter(({ number }) => greetings.hasOtherSecret(number))
+  if (withOtherSecret.length > 0)
+    yield `These nodes have another secret than this one: ${withOtherSecret.map(({ name }) => name).join(', ')}. Give all nodes the same secret, and restart those that had the old one`
 
   const missing = nodes.filter(
     ({ number }) => runsNats(roster.generation, number) && greetings.of(number) === undefined,
   )
-  const names = missing.filter((node) => !refusing.includes(node)).map(({ name }) => name)
+  // A node with another secret is alive, so the operator must not be advised to give it up
+  const names = missing.filter((node) => !withOtherSecret.includes(node)).map(({ name }) => name)
   if (status.cutOff && names.length > 0)
     yield `NATS waits for ${names.join(', ')}. To give up a machine that is gone for good: promhive cluster drain --dead ${names.join(' ')}`
 }
@@ -70,13 +75,14 @@ function* warningsOf(status: ClusterStatus, { roster, greetings, chores }: Statu
 export function managedMetrics({ member, greetings }: StatusDependencies): MetricFamily[] {
   const nodes = currentNodes(member.table())
   const responding = nodes.flatMap(({ number }) => greetings.of(number) ?? [])
-  const versionsOf = (digestOf: (greeting: Greeting) => string | undefined): number =>
+  const countDistinct = (digestOf: (greeting: Greeting) => string | undefined): number =>
     new Set(responding.map(digestOf).filter(Boolean)).size
+  // The parts of the configuration are compared separately, and the one with the most variants counts
   const configurations = Math.max(
-    versionsOf(({ node }) => member.configurationOf(node)),
-    versionsOf(({ routesDigest }) => routesDigest),
-    versionsOf(({ routeVariablesDigest }) => routeVariablesDigest),
-    versionsOf(({ targetsDigest }) => targetsDigest),
+    countDistinct(({ node }) => member.configurationOf(node)),
+    countDistinct(({ routesDigest }) => routesDigest),
+    countDistinct(({ routeVariablesDigest }) => routeVariablesDigest),
+    countDistinct(({ targetsDigest }) => targetsDigest),
   )
 
   return [

@@ -3,6 +3,9 @@
 // While NATS has a quorum, that is an ordinary drain. Otherwise the table cannot be written, and this node makes a
 // takeover: on its own, it chooses the next generation (the set of nodes that run NATS), which greetings then spread.
 // A takeover would split a hive whose old servers still work for some nodes, so most of this file rules that out.
+//
+// A greeting is a direct request between nodes, and the roster is this node's record of the generation and of all
+// addresses. An introduction is a node's description of the hive, with its table.
 import { nodeOf } from '../../protocols/bus/cluster-table.ts'
 import type { Contact, Introduction } from '../../protocols/bus/member-messages.ts'
 import { runsNats, type Generation } from '../../protocols/bus/nats-generation.ts'
@@ -60,12 +63,14 @@ export async function drainDead(dead: readonly NodeId[], deps: TakeoverDependenc
   if (roster.generation !== generation) throw refusal('NATS has just moved. Run this command again')
 
   // Members that are down must not delay the takeover. When they return, they may cause another change
-  const candidates = member.table().nodes.filter(({ number }) => alive.get(number)?.problem === '')
-  const servers = chooseServers(candidates, generation, () => true)
+  const canRunNats = (node: NodeId): boolean => alive.get(node)?.problem === ''
+  const candidates = member.table().nodes.filter(({ number }) => canRunNats(number))
+  const servers = chooseServers(candidates, generation, canRunNats)
   if (servers === null) throw refusal('no remaining member can run NATS. `promhive cluster status` says why')
 
   takeOver(dead, servers, deps)
-  // If this node failed before its next greeting, the command would be repeated elsewhere, and split the hive
+  // Spread the takeover at once. If this node failed before its next greeting, the operator would repeat the command on
+  // another node, and the two takeovers would split the hive
   await greetings.exchange(survivors)
 }
 

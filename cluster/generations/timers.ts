@@ -1,4 +1,5 @@
-// The times of the protocol of generations. docs/internals/managed-nats.md describes the steps that they belong to.
+// The times of the protocol by which a hive runs its own NATS servers (docs/internals/managed-nats.md). A generation is
+// one set of nodes that run a server. A greeting is a direct request in which two nodes exchange their state.
 import { assert } from '../../src/base/assert.ts'
 
 // Greetings
@@ -12,7 +13,7 @@ export const greetingTimeoutMs = 2 * pollEveryMs
 export const surveyTimeoutMs = 5 * greetingTimeoutMs
 /** A node of another hive is reported for this long after its last greeting. */
 export const conflictKeptMs = 6 * quietGreetingEveryMs
-/** Files are read more often than greetings are sent, so that each greeting has fresh digests. */
+/** Shared configuration files are read more often than greetings are sent, which carry their checksums. */
 export const shareEveryMs = quietGreetingEveryMs / 2
 
 // Changes of the servers
@@ -20,8 +21,8 @@ export const shareEveryMs = quietGreetingEveryMs / 2
 /** The longest round of greetings: it waits for a dead node, and the next round begins at the following poll. */
 const slowRoundMs = greetingTimeoutMs + pollEveryMs
 /**
- * How long a change waits for nodes to save their records, because the old servers may have failed meanwhile. Its two
- * steps need a round of greetings each, and the rest is for the disks.
+ * The longest wait for nodes to save their records, which they cannot do if the old servers have failed. Stopping the
+ * appends and saving the records need a round of greetings each, and the rest of the time is for the disks.
  */
 export const prepareMsMax = 5 * slowRoundMs
 /** The storage of earlier generations is kept until NATS has worked for this long. */

@@ -8,7 +8,10 @@ import type { NatsCredentials } from './credentials.ts'
 
 export type NatsAddresses = Readonly<{ servers: readonly string[]; tls: boolean; credentials: NatsCredentials }>
 
-/** @throws PromhiveError CONFIG_INVALID */
+/** Makes the error for one address. */
+type Refusal = (why: string) => PromhiveError
+
+/** TLS and credentials apply to all servers, and the last credentials win. @throws PromhiveError CONFIG_INVALID */
 export function parseNatsAddresses(text: string): NatsAddresses {
   const servers: string[] = []
   let tls = false
@@ -17,45 +20,60 @@ export function parseNatsAddresses(text: string): NatsAddresses {
   for (const [index, part] of parts.entries()) {
     if (part === '') continue
     const full = /^[a-z]+:\/\//i.test(part) ? part : `nats://${part}`
+
     // Anything before the last @ may be a secret, so error messages omit it. That @ is in a later part if the secret
     // has a comma.
     const mayBeSecret = parts.slice(index + 1).some((later) => later.includes('@'))
     const shown = mayBeSecret ? `number ${index + 1}` : full.replace(/\/\/.*@/, '//')
     const hint = mayBeSecret ? '; a comma in credentials must be written as %2C' : ''
-    const bad = (why: string): PromhiveError =>
+    const refusal: Refusal = (why) =>
       new PromhiveError('CONFIG_INVALID', `cannot use the NATS address ${shown}: ${why}${hint}`)
-    // URL only validates the host and port for schemes that it knows, so the address is parsed as http.
-    const url = parseHttpUrl(full.replace(/^[a-z]+:/i, 'http:'))
-    if (url === null) throw bad('it must look like nats://host:4222')
-    const scheme = full.slice(0, full.indexOf(':')).toLowerCase()
-    if (scheme !== 'nats' && scheme !== 'tls') throw bad('only nats:// and tls:// are supported')
-    if ((url.pathname !== '/' && url.pathname !== '') || url.search !== '') throw bad('nothing may follow the port')
-    const host = fromLegacyIpv4(url.hostname)
-    // NATS' client parses the host like a browser, and would send the credentials for 010.0.0.1 to 8.0.0.1.
-    if (URL.parse(`http://${host}`)?.hostname !== host)
-      throw bad('the host must be a name, or an IP address without leading zeros or a zone')
-    tls ||= scheme === 'tls'
-    // Parsing as http drops an explicit port 80, which must not turn into the default 4222.
-    servers.push(`${host}:${url.port !== '' ? url.port : /:80\/?$/.test(full) ? '80' : '4222'}`)
-    const decoded = (part: string): string => {
-      try {
-        return decodeURIComponent(part)
-      } catch {
-        throw bad('a % in its credentials must be written as %25')
-      }
-    }
-    if (url.username !== '') {
-      const user = decoded(url.username)
-      credentials =
-        url.password === ''
-          ? { kind: 'token', token: new Secret(user) }
-          : { kind: 'password', user, password: new Secret(decoded(url.password)) }
-    }
+
+    const address = parseOne(full, refusal)
+    servers.push(address.server)
+    tls ||= address.tls
+    if (address.credentials.kind !== 'none') credentials = address.credentials
   }
+
   if (servers.length === 0)
     throw new PromhiveError(
       'CONFIG_INVALID',
       'cannot use an empty NATS address: name a server, such as nats://localhost:4222',
     )
   return { servers, tls, credentials }
+}
+
+/** @param text one address, with its scheme. */
+function parseOne(text: string, refusal: Refusal): { server: string; tls: boolean; credentials: NatsCredentials } {
+  // URL only validates the host and port for schemes that it knows, so the address is parsed as http.
+  const url = parseHttpUrl(text.replace(/^[a-z]+:/i, 'http:'))
+  if (url === null) throw refusal('it must look like nats://host:4222')
+
+  const scheme = text.slice(0, text.indexOf(':')).toLowerCase()
+  if (scheme !== 'nats' && scheme !== 'tls') throw refusal('only nats:// and tls:// are supported')
+  if ((url.pathname !== '/' && url.pathname !== '') || url.search !== '') throw refusal('nothing may follow the port')
+
+  const host = fromLegacyIpv4(url.hostname)
+  // NATS' client parses the host like a browser, and would send the credentials for 010.0.0.1 to 8.0.0.1.
+  if (URL.parse(`http://${host}`)?.hostname !== host)
+    throw refusal('the host must be a name, or an IP address without leading zeros or a zone')
+
+  // Parsing as http drops an explicit port 80, which must not turn into the default 4222.
+  const port = url.port || (/:80\/?$/.test(text) ? '80' : '4222')
+  return { server: `${host}:${port}`, tls: scheme === 'tls', credentials: credentialsIn(url, refusal) }
+}
+
+/** A user name without a password is a token. */
+function credentialsIn({ username, password }: Pick<URL, 'username' | 'password'>, refusal: Refusal): NatsCredentials {
+  const decoded = (text: string): string => {
+    try {
+      return decodeURIComponent(text)
+    } catch {
+      throw refusal('a % in its credentials must be written as %25')
+    }
+  }
+
+  if (username === '') return { kind: 'none' }
+  if (password === '') return { kind: 'token', token: new Secret(decoded(username)) }
+  return { kind: 'password', user: decoded(username), password: new Secret(decoded(password)) }
 }

@@ -24,18 +24,20 @@ export function clientOptions(options: NatsOptions): ConnectOptions {
     // These pings detect a connection that died without being closed within 15 s.
     pingInterval: 5000,
     maxPingOut: 2,
+    // Reconnects for ever, also after rejected credentials, which the operator may renew
     maxReconnectAttempts: -1,
     reconnectTimeWait: 500,
     ignoreAuthErrorAbort: true,
     noAsyncTraces: true,
     ...(auth === null ? {} : { authenticator: auth }),
+    // An empty `tls` only demands TLS. transport.ts takes the certificates from `tlsSettings`, for each connection
     ...(options.tls === null ? {} : { tls: {} }),
     tlsSettings: () => tls.current().options,
     ...(managed !== undefined && managedConnection(managed)),
   }
 }
 
-/** The options for managed servers: always TLS, and only the generation's addresses, in their order of preference. */
+/** For servers that the hive runs itself: always TLS, and only the given addresses, in their order of preference. */
 function managedConnection(managed: ManagedServers) {
   const tlsSettings = () => new TlsSource(managed.current().tls, new CredentialFiles()).current().options
   return { tls: {}, tlsSettings, isTlsFirst: true, noRandomize: true, ignoreClusterUpdates: true }

@@ -72,23 +72,24 @@ type Consumer = {
   subscription: Subscription
   name: string
   /** The number of records that the open pull request may still deliver. */
-  left: number
+  batchLeft: number
   /** Records that the stream has beyond those delivered. */
-  behind: number
+  backlog: number
   /** Records before this offset are skipped, because polling has delivered them. Reset to 0 after that. */
   skipsBefore: number
   /** When the last message of any kind arrived, or the last pull request was sent. */
   heardMs: number
   /** When the last record came. */
-  activeMs: number
+  lastRecordMs: number
   /** Whether the open pull request gets no heartbeats. */
   isIdle: boolean
   /** The highest offset that a writer has reported through `noteAppend`. */
-  announced: number
+  announcedOffset: number
   /** For how long the next record has been known to be stored, without being delivered. */
   missingMs: number
-  /** Releases this feed's permit in `link.catchingUp`, if it holds one. */
-  release: () => void
+  /** Releases this feed's permit to fetch a backlog (`link.catchingUp`), if it holds one. */
+  releasePermit: () => void
+  /** The next check for a stall, or the delayed replacement of this consumer. */
   timer: Timer | null
 }
 
@@ -101,7 +102,7 @@ export class Feed {
   #consumer: Consumer | null = null
   /** Counts stops and restarts, so that asynchronous steps of an earlier run notice that they are outdated. */
   #run = 0
-  #ended = false
+  #isCancelled = false
   /** The `missingMs` at which the consumer is replaced: from `missingMsMin` up to `missingMsMax`. */
   #missingMsAllowed = missingMsMin
   readonly #unsubscribe: () => void
@@ -115,7 +116,7 @@ export class Feed {
   }
 
   cancel(): void {
-    this.#ended = true
+    this.#isCancelled = true
     this.#options.link.unread.delete(this.#options.stream)
     this.#stop()
     this.#unsubscribe()
@@ -124,7 +125,7 @@ export class Feed {
   /** Notes that a writer has appended a record after a pause. Ignores the streams of other feeds. */
   noteAppend(stream: string, offset: number): void {
     if (this.#consumer !== null && stream === this.#options.stream)
-      this.#consumer.announced = Math.max(this.#consumer.announced, offset)
+      this.#consumer.announcedOffset = Math.max(this.#consumer.announcedOffset, offset)
   }
 
   #fail(why: LogReadFailure): void {
@@ -138,18 +139,18 @@ export class Feed {
     this.#consumer = null
     consumer?.timer?.cancel()
     consumer?.subscription.unsubscribe()
-    consumer?.release()
+    consumer?.releasePermit()
   }
 
   #restart(): void {
     this.#stop()
-    if (!this.#ended && this.#options.link.connected) void this.#createConsumer(this.#run)
+    if (!this.#isCancelled && this.#options.link.connected) void this.#createConsumer(this.#run)
   }
 
   async #createConsumer(run: number): Promise<void> {
     const { link, fetchEnds, stream } = this.#options
     for (let tries = 0; run === this.#run; tries++) {
-      const next = this.#next
+      const nextBeforeAttempt = this.#next
       try {
         const { first, end } = await fetchEnds()
         if (run !== this.#run) return
@@ -166,8 +167,8 @@ export class Feed {
       } catch (thrown) {
         if (run !== this.#run) return
         this.#logFailure(thrown)
-        // Polling works, and a long pause would interrupt it
-        if (this.#next > next) tries = 0
+        // Polling runs only during an attempt. While it delivers records, keep the pauses between attempts short
+        if (this.#next > nextBeforeAttempt) tries = 0
         await link.options.clock.sleep(retryMs[Math.min(tries, retryMs.length - 1)]!)
       }
     }
@@ -188,7 +189,7 @@ export class Feed {
     })
 
     try {
-      // The consumers of surplus attempts expire unused
+      // A hedged request is repeated while its response is late. The consumers of surplus attempts expire unused
       return await link.hedgedRequest((manager) => {
         if (!isNeeded()) throw new PromhiveError('UNAVAILABLE', 'the consumer is not needed')
         return manager.consumers.add(stream, {
@@ -214,8 +215,10 @@ export class Feed {
     const cause = thrown instanceof PromhiveError ? (thrown.cause ?? thrown) : thrown
     const why = refusal(messageOf(cause))
     const code = errorCodeOf(cause)
+    const isFromJetStream = code !== 0
     // A stream is missing after each move to new servers, and the next attempt reports it as lost
-    const isRefused = code !== 0 && code !== streamNotFound && !isNoResponse(cause)
+    const isRefused = isFromJetStream && code !== streamNotFound && !isNoResponse(cause)
+
     const isKnown = [...link.unread.values()].includes(why)
     if (isRefused) link.unread.set(stream, why)
     if (isRefused && !isKnown)
@@ -223,7 +226,8 @@ export class Feed {
     else link.options.logger.debug({ stream, why }, 'Cannot read a stream yet')
   }
 
-  #consume(name: string, behind: number): void {
+  /** Begins to pull from a consumer that NATS has just created. */
+  #consume(name: string, backlog: number): void {
     const { link, inbox, stream } = this.#options
     const { clock, logger } = link.options
     const subscription = link.connection!.subscribe(createInbox(inbox), {
@@ -239,20 +243,20 @@ export class Feed {
     const consumer: Consumer = {
       subscription,
       name,
-      left: 0,
-      behind,
+      batchLeft: 0,
+      backlog,
       skipsBefore: this.#lastDelivered?.offset ?? 0,
       heardMs: clock.monotonicMs(),
-      activeMs: clock.monotonicMs(),
+      lastRecordMs: clock.monotonicMs(),
       isIdle: false,
-      announced: 0,
+      announcedOffset: 0,
       missingMs: 0,
-      release: () => {},
+      releasePermit: () => {},
       timer: null,
     }
     this.#consumer = consumer
     this.#watchForStall(consumer)
-    void this.#request(consumer)
+    void this.#pull(consumer)
   }
 
   /** Checks every second whether the consumer is unresponsive or withholds a stored record, and then replaces it. */
@@ -261,7 +265,8 @@ export class Feed {
     // The timers of all feeds are aligned, so that they wake the process only once.
     const inMs = untilMark(clock, stallCheckEveryMs)
     const dueMs = clock.monotonicMs() + inMs
-    const next = this.#next
+    const awaitedOffset = this.#next
+
     consumer.timer = clock.after(inMs, () => {
       const nowMs = clock.monotonicMs()
       // If the timer is late, the thread was busy and messages may be waiting unread, so the delay is not the server's
@@ -270,12 +275,12 @@ export class Feed {
       if (isLate) consumer.heardMs = nowMs
 
       // Without an open pull request, no message is expected
-      const isWaiting = consumer.left > 0
+      const isWaiting = consumer.batchLeft > 0
 
       // A NATS server that lags behind its peers sends heartbeats but no records. A new consumer may be placed on
       // another server.
-      const isStored = Math.max(this.#options.end(), consumer.announced) >= next
-      const isMissing = isWaiting && isStored && this.#next === next
+      const isStored = Math.max(this.#options.end(), consumer.announcedOffset) >= awaitedOffset
+      const isMissing = isWaiting && isStored && this.#next === awaitedOffset
       if (!isMissing) consumer.missingMs = 0
       else if (!isLate) consumer.missingMs += stallCheckEveryMs
 
@@ -289,24 +294,24 @@ export class Feed {
   }
 
   /** Sends the next pull request, once the reader has room. */
-  async #request(consumer: Consumer): Promise<void> {
+  async #pull(consumer: Consumer): Promise<void> {
     const { link, room, stream } = this.#options
-    consumer.release()
-    consumer.left = 0
+    consumer.releasePermit()
+    consumer.batchLeft = 0
     if (room !== undefined) await room()
 
-    consumer.isIdle = consumer.behind === 0 && link.options.clock.monotonicMs() - consumer.activeMs > idleMs
+    consumer.isIdle = consumer.backlog === 0 && link.options.clock.monotonicMs() - consumer.lastRecordMs > idleMs
     // The first record ends an idle request, so that the next one has heartbeats again.
     const batch = consumer.isIdle ? 1 : Math.min(batchRecords, link.batchRecordsMax)
     // Only a few feeds may fetch a backlog at once, because NATS disconnects a client with too many unread messages
-    if (consumer.behind > batch / 4) {
+    if (consumer.backlog > batch / 4) {
       const release = await link.catchingUp.take()
       if (this.#consumer !== consumer) return release()
-      consumer.release = release
+      consumer.releasePermit = release
     }
     if (this.#consumer !== consumer || !link.connected) return
 
-    consumer.left = batch
+    consumer.batchLeft = batch
     consumer.heardMs = link.options.clock.monotonicMs()
     const request = {
       batch,
@@ -332,35 +337,39 @@ export class Feed {
     const allowed = Number(/MaxRequestBatch of (\d+)/.exec(description)?.[1] ?? Infinity)
     if (allowed < link.batchRecordsMax) {
       link.batchRecordsMax = Math.max(1, allowed)
-      return void this.#request(consumer)
+      return void this.#pull(consumer)
     }
 
     const isAtByteLimit = code === statusCodes.ended && /max ?bytes/i.test(description)
-    if (code === statusCodes.expired || isAtByteLimit) return void this.#request(consumer)
+    if (code === statusCodes.expired || isAtByteLimit) return void this.#pull(consumer)
 
     // Any other status means that the consumer was deleted or is moving to another server.
     const { clock } = link.options
-    consumer.left = 0
+    consumer.batchLeft = 0
     consumer.timer?.cancel()
     consumer.timer = clock.after(consumerMoveMs, () => this.#restart())
   }
 
   #onRecord(consumer: Consumer, message: Msg): void {
     const { offset, storedAt, pending } = deliveryOf(message.reply ?? '')
-    consumer.left--
-    consumer.activeMs = consumer.heardMs
-    consumer.behind = pending
+    consumer.batchLeft--
+    consumer.lastRecordMs = consumer.heardMs
+    consumer.backlog = pending
     // This feed has caught up. The rest of its batch may take long, and must not block other feeds that are behind.
-    if (pending === 0) consumer.release()
+    if (pending === 0) consumer.releasePermit()
 
-    if (offset < consumer.skipsBefore) consumer.missingMs = 0
-    else {
+    const wasPolled = offset < consumer.skipsBefore
+    if (wasPolled) {
+      // The consumer is making progress, so it must not be replaced as stalled
+      consumer.missingMs = 0
+    } else {
       consumer.skipsBefore = 0
       this.#deliver({ offset, storedAt, data: message.data })
     }
-    if (consumer.left === 0 && this.#consumer === consumer) void this.#request(consumer)
+    if (consumer.batchLeft === 0 && this.#consumer === consumer) void this.#pull(consumer)
   }
 
+  /** Passes a record from the consumer or from polling to the handler, if it is the next one. */
   #deliver({ offset, storedAt, data }: StoredRecord): void {
     const before = this.#lastDelivered
     if (before !== null && offset === before.offset) {

@@ -36,7 +36,9 @@ export class FullStorage {
   noteRejection(description: string): void {
     if (!isFull(description)) return
     this.#record(description)
-    if (this.#rejectedAtMs - this.#notifiedAtMs < notifyEveryMs || this.#connection?.isClosed() !== false) return
+
+    const hasJustNotified = this.#rejectedAtMs - this.#notifiedAtMs < notifyEveryMs
+    if (hasJustNotified || this.#connection === null || this.#connection.isClosed()) return
     this.#notifiedAtMs = this.#rejectedAtMs
     this.#connection.publish(this.#subject, this.#reason)
   }

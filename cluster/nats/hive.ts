@@ -20,7 +20,7 @@ export interface HiveStreams {
   readonly log: SharedLog
   /** How far remote write has sent a shard's log. */
   sent(shard: number): VersionedValue
-  /** Begins to poll the servers of the table and of the logs. */
+  /** Begins to check the health of the NATS servers that store the table and the logs. */
   watchServers(shards: () => number): ServerHealth
   /** Deletes the streams from NATS. */
   remove(): Promise<void>
@@ -73,6 +73,7 @@ export async function openNatsHive(options: NatsOptions, process: string): Promi
 
 async function openStreams(link: NatsLink, names: HiveNames, counts: NatsCounts): Promise<HiveStreams> {
   const streams = new Streams(link)
+  // The progress of remote write is one stream, which keeps the last message for each shard
   const config = { subjects: [names.sentSubject('*')], discard: DiscardPolicy.Old, max_msgs_per_subject: 1 }
   return {
     log: await openNatsLog(link, names, counts),

@@ -105,7 +105,7 @@ export class NatsLink {
         thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || options.managed !== undefined)
       if (!options.patient || !mayBeTemporary) throw thrown
       options.logger.warn({ why: thrown.message }, 'NATS cannot be reached yet')
-      void link.#connectLater()
+      void link.#connectInBackground()
     }
     return link
   }
@@ -135,7 +135,7 @@ export class NatsLink {
     }
   }
 
-  /** Like `request`, but also accepts the late response of a server with a slow disk. */
+  /** Like `request`, but earlier attempts stay open (hedge.ts), so the late response of a slow server still counts. */
   hedgedRequest<T>(request: (manager: JetStreamManager) => Promise<T>): Promise<T> {
     const attempt = async (): Promise<T> => {
       // The client would keep the request, and send it after the outage
@@ -172,8 +172,8 @@ export class NatsLink {
   }
 
   /**
-   * Connects to another server, if the current one has this name. A single configured address is the operator's choice,
-   * and a managed server shares the machine of its node. Never rejects.
+   * Connects to another server, if the current one has this name. Never rejects. Does nothing if the operator has
+   * configured only one address, or if the servers are managed: a node prefers the one on its own machine.
    */
   async leaveServer(name: string): Promise<void> {
     const { servers, managed, logger } = this.options
@@ -256,14 +256,15 @@ export class NatsLink {
     const options = this.#currentOptions
     const { managed } = options
     const generationId = managed?.current().id ?? ''
-    const given = clientOptions(options)
+    const connectOptions = clientOptions(options)
 
-    const choice = new ServerChoice((address) => serverNameAt(address, given))
+    // Lets `leaveServer` choose the server of the next reconnection
+    const choice = new ServerChoice((address) => serverNameAt(address, connectOptions))
     this.#serverChoice = choice
 
     let connection: NatsConnection
     try {
-      connection = await connectToNats({ ...given, chooseServer: (pool) => choice.choose(pool) }, (error) =>
+      connection = await connectToNats({ ...connectOptions, chooseServer: (pool) => choice.choose(pool) }, (error) =>
         this.#connectionLog.noteFailedAttempt(connectionProblem(error, this.#currentOptions).message),
       )
     } catch (thrown) {
@@ -290,17 +291,21 @@ export class NatsLink {
       options.clock,
     )
     this.#setConnected(true)
-    void this.#watch(connection)
-    if (managed !== undefined) followServers(connection, managed, generationId)
-    managed?.countMessagesBy((server) => (connection.info?.server_name === server ? connection.stats().inMsgs : 0))
+    void this.#watchConnection(connection)
+
+    if (managed === undefined) return
+    followServers(connection, managed, generationId)
+    // Received messages show that this node's own server is alive, so that it needs fewer probes
+    managed.countMessagesBy((server) => (connection.info?.server_name === server ? connection.stats().inMsgs : 0))
   }
 
+  /** The options, with the present addresses of managed servers. */
   get #currentOptions(): NatsOptions {
     const { managed, servers } = this.options
     return { ...this.options, servers: managed?.current().addresses ?? servers }
   }
 
-  async #connectLater(): Promise<void> {
+  async #connectInBackground(): Promise<void> {
     let last = ''
     while (!this.#closed && this.connection === null) {
       await this.options.clock.sleep(retryMs)
@@ -315,7 +320,7 @@ export class NatsLink {
     }
   }
 
-  async #watch(connection: NatsConnection): Promise<void> {
+  async #watchConnection(connection: NatsConnection): Promise<void> {
     for await (const status of connection.status()) {
       this.#connectionLog.noteStatus(status)
       if (status.type === 'disconnect') this.#setConnected(false)
@@ -330,6 +335,7 @@ export class NatsLink {
   async #watchRefusals(connection: NatsConnection): Promise<void> {
     const { clock, logger } = this.options
     const logged = new Set<string>()
+    /** The subjects for which another attempt to subscribe is scheduled. */
     const refused = new Set<string>()
     for await (const status of connection.status()) {
       // Rejected credentials end the connection, and are logged as the reason why reconnecting fails.
@@ -357,7 +363,7 @@ export class NatsLink {
   #setConnected(connected: boolean): void {
     if (this.connected === connected) return
     this.connected = connected
-    if (!connected) this.#responses?.lost()
+    if (!connected) this.#responses?.failAll()
     for (const task of this.#connectionListeners) task(connected)
   }
 }

@@ -63,7 +63,7 @@ class NatsLog implements SharedLog {
     try {
       for await (const { config, state } of this.#link.manager.streams.list(this.#names.logSubject('*'))) {
         const shard = this.#names.shardOf(config.name)
-        if (shard !== null) this.#ends.refreshed(shard, { first: Math.max(1, state.first_seq), end: state.last_seq })
+        if (shard !== null) this.#ends.update(shard, { first: Math.max(1, state.first_seq), end: state.last_seq })
       }
     } catch (thrown) {
       this.#link.options.logger.warn({ why: messageOf(thrown) }, 'Cannot list the streams of the hive yet')
@@ -109,7 +109,7 @@ class NatsLog implements SharedLog {
     }
 
     // If the record gets no higher offset than this, NATS has lost records and reuses their offsets
-    const highestKnown = this.#ends.heard(shard)
+    const highestKnown = this.#ends.highestDurable(shard)
     let response: StoreResponse | null
     try {
       response = await this.#link.store(this.#names.logSubject(shard), message)
@@ -125,7 +125,7 @@ class NatsLog implements SharedLog {
     const { seq, error } = response
     if (seq !== undefined && error === undefined) {
       this.#resumed.noteAppend(shard, seq)
-      return this.#ends.acknowledged(shard, seq, highestKnown)
+      return this.#ends.noteAppend(shard, seq, highestKnown)
     }
     const why = error?.description ?? 'the response of NATS cannot be read'
     return { kind: isFull(why) ? 'full' : 'unavailable', why: refusal(why) }
@@ -135,18 +135,18 @@ class NatsLog implements SharedLog {
    * Resolves when the stream exists. Writers and readers never recreate a lost stream, because it would be mistaken for
    * the old one.
    */
-  #ensure(shard: ShardId, mayBeMade = !this.#expected.has(shard)): Promise<void> {
+  #ensure(shard: ShardId, mayCreate = !this.#expected.has(shard)): Promise<void> {
     const { streamBytesMax } = this.#link.options
     const config = {
       subjects: [this.#names.logSubject(shard)],
       ...(streamBytesMax === null ? {} : { max_bytes: streamBytesMax }),
     }
-    return this.#streams.ensure(this.#names.logStream(shard), config, undefined, mayBeMade)
+    return this.#streams.ensure(this.#names.logStream(shard), config, undefined, mayCreate)
   }
 
   async refresh(shard: ShardId): Promise<{ first: Offset; end: Offset }> {
     const state = await this.#streams.state(this.#names.logStream(shard))
-    return this.#ends.refreshed(
+    return this.#ends.update(
       shard,
       state === null ? { first: 1, end: 0 } : { first: Math.max(1, state.first_seq), end: state.last_seq },
     )
@@ -170,7 +170,7 @@ class NatsLog implements SharedLog {
 
   expect(shard: ShardId, first: Offset): void {
     this.#expected.add(shard)
-    this.#ends.begins(shard, first)
+    this.#ends.setLogStart(shard, first)
   }
 
   async restart(shard: ShardId, first: Offset): Promise<void> {
@@ -188,7 +188,7 @@ class NatsLog implements SharedLog {
     if (first <= this.#ends.first(shard)) return
     try {
       await this.#purge(shard, first)
-      this.#ends.trimmed(shard, first)
+      this.#ends.noteTrim(shard, first)
     } catch (thrown) {
       this.#link.options.logger.debug({ shard, why: messageOf(thrown) }, 'Cannot trim a stream now')
     }
@@ -212,7 +212,7 @@ class NatsLog implements SharedLog {
     room?: () => Promise<void>,
   ): () => void {
     // The reader already has the records before `from`, so an append that gets one of their offsets reveals a loss
-    this.#ends.expected(shard, from - 1)
+    this.#ends.noteDurable(shard, from - 1)
     const feed = new Feed({
       link: this.#link,
       stream: this.#names.logStream(shard),
@@ -230,7 +230,7 @@ class NatsLog implements SharedLog {
       },
       end: () => this.#ends.end(shard),
       handler: (record) => {
-        this.#ends.delivered(shard, record.offset)
+        this.#ends.noteRecord(shard, record.offset)
         handler(record)
       },
       failed: (why) => {

@@ -6,12 +6,14 @@ import type { NatsLink } from './link.ts'
 
 export class NatsCounts {
   readonly appends: Record<AppendOutcome['kind'], number> = { ok: 0, ambiguous: 0, full: 0, unavailable: 0, tooBig: 0 }
-  #losses = 0
+  #connectionsLost = 0
   readonly #link: NatsLink
 
   constructor(link: NatsLink) {
     this.#link = link
-    link.onConnectionChange((connected) => void (connected || this.#losses++))
+    link.onConnectionChange((connected) => {
+      if (!connected) this.#connectionsLost++
+    })
   }
 
   count(outcome: AppendOutcome): AppendOutcome {
@@ -31,7 +33,7 @@ export class NatsCounts {
         'counter',
         'promhive_cluster_nats_connections_lost_total',
         'How often the connection to NATS was lost.',
-        this.#losses,
+        this.#connectionsLost,
       ),
       singleMetric(
         'gauge',

@@ -49,15 +49,17 @@ export function hiveNames(hive: string, scope = ''): HiveNames {
       `cannot name a hive ${JSON.stringify(hive)}: 1 to 64 letters, digits, "-" and "_" are allowed`,
     )
   const root = `promhive.${hive}`
-  const [subjects, streams] =
-    scope === '' ? [root, `promhive-${hive}`] : [`${root}.${scope}`, `promhive-${hive}-${scope}`]
+  const subjects = scope === '' ? root : `${root}.${scope}`
+  const streams = scope === '' ? `promhive-${hive}` : `promhive-${hive}-${scope}`
+  const logPrefix = `${streams}-log-`
+
   return {
     hive,
     root,
     logSubject: (shard) => `${subjects}.log.${shard}`,
-    logStream: (shard) => `${streams}-log-${shard}`,
+    logStream: (shard) => `${logPrefix}${shard}`,
     shardOf(stream) {
-      const shard = stream.startsWith(`${streams}-log-`) ? stream.slice(streams.length + 5) : ''
+      const shard = stream.startsWith(logPrefix) ? stream.slice(logPrefix.length) : ''
       return /^\d+$/.test(shard) ? Number(shard) : null
     },
     resumedSubject: `${subjects}.news.logs`,

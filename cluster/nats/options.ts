@@ -6,13 +6,16 @@ import type { NatsCredentials } from './credentials.ts'
 
 /** Servers that the hive runs itself (managed/). They can be replaced while a node runs. */
 export interface ManagedServers {
-  /** `id` is that of their generation, and the preferred address is the first. */
+  /** `id` changes whenever the set of servers (the generation) is replaced. The preferred address is the first. */
   current(): Readonly<{ id: string; addresses: readonly string[]; tls: TlsOptions }>
   /** Whether the servers are about to be replaced, so that their logs must not grow. */
   isRetiring(): boolean
   /** Sets the function that is called when the result of `current` may have changed. */
   onChange(handler: () => void): void
-  /** Sets the source of the number of received messages; it is 0 unless the client is connected to that server. */
+  /**
+   * Lets the supervisor of this node's server see that the server is alive. `count` returns the number of messages that
+   * the client has received, or 0 unless the client is connected to the named server.
+   */
   countMessagesBy(count: (server: string) => number): void
 }
 

@@ -14,8 +14,8 @@ export function connectionProblem(thrown: unknown, { servers, credentials, tls, 
   const code = String((cause as { code?: unknown } | undefined)?.code ?? '')
   const message = messageOf(thrown)
 
-  // The advice below does not apply to the hive's own servers, which refuse a node only while they are of another
-  // generation
+  // The advice below does not apply to servers that the hive runs itself. They refuse a node only temporarily, while
+  // the hive replaces them
   if (managed !== undefined) return problem('UNAVAILABLE', message.trim())
 
   // Not CONFIG_INVALID, so that a member whose certificate has expired still starts, and connects when the file is

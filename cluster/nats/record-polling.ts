@@ -1,5 +1,6 @@
 // Reads a stream without a consumer, by asking its leader for one record at a time. That is slower, but does not wait
 // for the leader of JetStream's metadata, which syncs each new consumer to a disk that may be slow.
+// A feed (feed.ts), the reader of one stream, polls only while it waits for NATS to create its consumer.
 import { messageOf } from '../../src/base/errors.ts'
 import type { NatsLink } from './link.ts'
 import { slowServerMs } from './timers.ts'
@@ -10,11 +11,11 @@ export type StoredRecord = Readonly<{ offset: number; storedAt: string; data: Ui
 export type PollingOptions = Readonly<{
   link: NatsLink
   stream: string
-  /** The offset that the handler needs, and whether it has got the one before. */
+  /** The offset of the next record to deliver, and whether the handler has received the record before it. */
   position: () => Readonly<{ next: number; hasDelivered: boolean }>
   /** Polling ends once this returns false. */
   isNeeded: () => boolean
-  /** Before a new record, it gets the previous one again for comparison. */
+  /** Before each new record, the handler gets the previous one again, to check that NATS has not replaced it. */
   handler: (record: StoredRecord) => void
   /** Resolves when the reader has room for more. */
   room: (() => Promise<void>) | undefined
@@ -34,7 +35,9 @@ export async function pollRecords(options: PollingOptions): Promise<void> {
   while (isNeeded()) {
     await room?.()
     try {
-      if (await link.polling.run(() => pollOnce(options))) continue
+      // `link.polling` is a semaphore that all feeds share
+      const hasFoundRecord = await link.polling.run(() => pollOnce(options))
+      if (hasFoundRecord) continue
     } catch (thrown) {
       logger.debug({ stream, why: messageOf(thrown) }, 'Cannot poll a stream')
     }
@@ -47,7 +50,7 @@ async function pollOnce({ link, stream, position, isNeeded, handler }: PollingOp
   if (!isNeeded()) return false
   const roundTripMs = await link.connection!.rtt()
   if (roundTripMs > congestedMs) {
-    // The permit is kept meanwhile, so that other feeds pause too
+    // The semaphore is held meanwhile, so that other feeds pause too
     await link.options.clock.sleep(Math.min(congestedPauseFactor * roundTripMs, slowServerMs))
     return false
   }
@@ -61,7 +64,7 @@ async function pollOnce({ link, stream, position, isNeeded, handler }: PollingOp
   if (record === null) return false
 
   // Between any two requests, NATS may lose records and reuse their offsets. The previous record reveals that only if
-  // it is read after the new one. It may have been trimmed
+  // it is read after the new one. If the previous record has been trimmed, there is nothing to compare
   const previous = hasDelivered ? await read(next - 1) : null
   if (previous !== null && isNeeded()) handler(previous)
   if (isNeeded()) handler(record)

@@ -17,6 +17,7 @@ export type Reply =
     }>
 
 export class Responder implements ReplyTarget {
+  /** False once the request has been completed or cancelled. */
   wanted = true
   readonly #id: string
   readonly #post: (response: Reply) => number

@@ -7,7 +7,10 @@ export const responseBytesMax = 32 << 20
 /** Room for the other fields of a part. */
 const envelopeBytes = 512
 
-/** Releases up to 0.1 take a reply of an unknown kind for a failure, and report its `code` and `message`. */
+/**
+ * `position` and `total` count bytes of the encoded response. `code` and `message` are only for releases up to 0.1,
+ * which take a reply of an unknown kind for a failure, and report these two.
+ */
 export type ResponsePart = Readonly<{
   from: string
   kind: 'part'
@@ -41,6 +44,7 @@ export class PartJoiner {
     return this.#length > 0
   }
 
+  /** Whether this is the next part, so that none was dropped. */
   follows({ position }: ResponsePart): boolean {
     return position === this.#length
   }

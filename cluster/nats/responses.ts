@@ -10,8 +10,9 @@ type Waiting = Readonly<{
   reject: (why: PromhiveError) => void
 }>
 
+/** The status with which NATS itself responds if a subject has no subscriber. */
 const noResponders = 503
-const pollEveryMs = 500
+const timeoutCheckEveryMs = 500
 
 export class StoreResponses {
   readonly #connection: NatsConnection
@@ -20,7 +21,7 @@ export class StoreResponses {
   /** Pending requests, by the number at the end of their reply subject. */
   readonly #waiting = new Map<string, Waiting>()
   #requests = 0
-  #isPolling = false
+  #isCheckScheduled = false
 
   constructor(
     connection: NatsConnection,
@@ -51,28 +52,28 @@ export class StoreResponses {
         reply: `${this.#inbox}.${number}`,
         ...(headers !== undefined && { headers }),
       })
-      if (!this.#isPolling) this.#pollLater()
+      if (!this.#isCheckScheduled) this.#checkTimeoutsLater()
     })
   }
 
-  #pollLater(): void {
-    this.#isPolling = true
-    this.#clock.after(pollEveryMs, () => {
-      this.#isPolling = false
+  #checkTimeoutsLater(): void {
+    this.#isCheckScheduled = true
+    this.#clock.after(timeoutCheckEveryMs, () => {
+      this.#isCheckScheduled = false
       const nowMs = this.#clock.monotonicMs()
-      this.#giveUp('NATS has not responded in time', ({ untilMs }) => untilMs <= nowMs)
-      if (this.#waiting.size > 0) this.#pollLater()
+      this.#fail('NATS has not responded in time', ({ untilMs }) => untilMs <= nowMs)
+      if (this.#waiting.size > 0) this.#checkTimeoutsLater()
     })
   }
 
   /** Fails all waiting requests, because responses that were being sent when the connection broke never arrive. */
-  lost(): void {
-    this.#giveUp('the connection to NATS was lost', () => true)
+  failAll(): void {
+    this.#fail('the connection to NATS was lost', () => true)
   }
 
-  #giveUp(why: string, isMeant: (waiting: Waiting) => boolean): void {
+  #fail(why: string, shouldFail: (waiting: Waiting) => boolean): void {
     for (const [number, waiting] of this.#waiting) {
-      if (!isMeant(waiting)) continue
+      if (!shouldFail(waiting)) continue
       this.#waiting.delete(number)
       waiting.reject(new PromhiveError('UNAVAILABLE', why))
     }

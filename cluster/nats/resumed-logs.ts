@@ -34,14 +34,17 @@ export class ResumedLogs {
     const times = (this.#times[shard] ??= { lastMs: nowMs, resumedMs: nowMs })
     if (nowMs - times.lastMs > writerIdleMs) times.resumedMs = nowMs
     times.lastMs = nowMs
-    if (nowMs - times.resumedMs > idleConsumerSilenceMsMax) return
+
+    const haveReadersNoticed = nowMs - times.resumedMs > idleConsumerSilenceMsMax
+    if (haveReadersNoticed) return
 
     if (this.#unsent.size === 0) clock.after(collectMs, () => this.#send())
     this.#unsent.set(shard, offset)
   }
 
   #send(): void {
-    if (this.#link.connected) this.#link.connection!.publish(this.#subject, [...this.#unsent].join(' '))
+    const pairs = Array.from(this.#unsent, ([shard, offset]) => `${shard},${offset}`)
+    if (this.#link.connected) this.#link.connection!.publish(this.#subject, pairs.join(' '))
     this.#unsent.clear()
   }
 }

@@ -1,5 +1,5 @@
-// Moves a connection to another server of its cluster. That server is tried first with a second connection: an address
-// may be unreachable, or be another name of the same server, and a slow server is better than none.
+// Moves a connection from a slow NATS server to another one of its cluster. The new server is first tested with a
+// second connection: its address may be unreachable or lead to the same server, and a slow server is better than none.
 import type { NatsConnection, Server } from '@nats-io/transport-node'
 import { connectToNats, type ConnectOptions } from './transport.ts'
 

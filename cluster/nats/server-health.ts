@@ -1,6 +1,9 @@
 // Finds NATS servers that are missing or behind. The hive works as usual while a majority of each stream's servers
 // does, so nothing else shows that the next failure would stop it. The leaders of the streams report on their
 // followers, which needs no system account.
+//
+// In NATS' report on a follower (PeerInfo), `current` says that it is up to date, `lag` is the number of records that
+// it lacks, and `active` the nanoseconds since the leader last heard from it, or 0 if the leader never has.
 import type { PeerInfo, StreamInfo } from '@nats-io/jetstream'
 import { natsServerText, type NatsServerStatus } from '../../protocols/http/cluster-responses.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -67,13 +70,15 @@ export class ServerHealth {
 
   get redundancy(): NatsRedundancy {
     const views = [...this.#views.values()]
-    if (this.#deps.streams().some((name) => this.#views.get(name)?.isOutdated !== false)) return 'unknown'
+    const hasRecentView = (stream: string): boolean => this.#views.get(stream)?.isOutdated === false
+    if (!this.#deps.streams().every(hasRecentView)) return 'unknown'
     if (views.some(({ info }) => info.config.num_replicas < 3)) return 'too-few-replicas'
     if (views.some((view) => spareServers(view) < 1)) return 'server-lost'
 
     // A machine must not run more servers than any stream can lose
     const byHost = Map.groupBy(new Set(this.#deps.addresses()), (address) => splitHostPort(address).host)
-    const exceedsSpares = ({ length }: readonly string[]): boolean => views.some((view) => length > spareServers(view))
+    const exceedsSpares = (ofHost: readonly string[]): boolean =>
+      views.some((view) => ofHost.length > spareServers(view))
     return byHost.values().some(exceedsSpares) ? 'shared-machine' : 'redundant'
   }
 
@@ -116,8 +121,13 @@ export class ServerHealth {
     await Promise.all(due.map((name) => this.#update(name)))
     this.#isPolling = false
 
+    this.#logChanges(before)
+  }
+
+  #logChanges(before: readonly NatsServerStatus[]): void {
     for (const server of this.servers) {
-      if (server.state === (before.find(({ name }) => name === server.name)?.state ?? 'current')) continue
+      const previousState = before.find(({ name }) => name === server.name)?.state ?? 'current'
+      if (server.state === previousState) continue
       this.#deps.logger[server.state === 'current' ? 'info' : 'warn']({}, natsServerText(server))
     }
   }
@@ -142,29 +152,31 @@ const followersOf = (info: StreamInfo): readonly PeerInfo[] => info.cluster?.rep
 const isCurrent = ({ state }: NatsServerStatus): boolean => state === 'current'
 const isHealthy = (view: StreamView | undefined): boolean => view?.isOutdated === false && view.servers.every(isCurrent)
 
-/** `active` is 0 if the leader has never heard from the follower. NATS omits a `lag` of 0. */
+/** Whether a follower could keep up the majority if another server stopped now. */
 function canStandIn({ offline, current, active, lag }: PeerInfo): boolean {
-  return !offline && active <= recentNs && (current || (active > 0 && (lag ?? 0) <= lagMax))
+  const isResponsive = !offline && active <= recentNs
+  // NATS omits a `lag` of 0
+  const isNearlyCurrent = active > 0 && (lag ?? 0) <= lagMax
+  return isResponsive && (current || isNearlyCurrent)
 }
 
 /** How many more servers a stream can lose. */
 function spareServers({ info, servers }: StreamView): number {
-  return servers.filter(isCurrent).length - (Math.floor(info.config.num_replicas / 2) + 1)
+  const majority = Math.floor(info.config.num_replicas / 2) + 1
+  return servers.filter(isCurrent).length - majority
 }
 
 /**
- * Judges a follower, whose `active` is the time since the leader last heard from it. A lagging follower
- * is reported only if it also lagged at the previous poll (`before`).
+ * Judges a follower. One that lags is reported only if it also lagged at the previous poll.
+ * @param before the stream at the previous poll.
  */
 function stateOf(peer: PeerInfo, info: StreamInfo, before: StreamInfo | undefined): NatsServerStatus['state'] {
   if (peer.offline || peer.active > missingAfterNs) return 'missing'
-  if (
-    peer.current ||
-    before === undefined ||
-    followersOf(before).some(({ name, current }) => name === peer.name && current)
-  )
-    return 'current'
-  // This leader has never heard from it
+  if (peer.current || before === undefined) return 'current'
+
+  const wasCurrent = followersOf(before).some(({ name, current }) => name === peer.name && current)
+  if (wasCurrent) return 'current'
+  // This leader has never heard from the follower
   if (peer.active === 0) return 'missing'
 
   // Under load, a follower always lacks the newest records. It is behind if it also lacks some from before the last

@@ -8,18 +8,24 @@ import type { HiveNames } from './names.ts'
 /** Resolves to the reply, which must not have more than `bytesMax`. */
 export type ServiceHandler = (name: string, body: Uint8Array, bytesMax: number) => Promise<string>
 
-/** One of the nodes that serve gets each request. Returns the function that ends this. */
+/** NATS gives each request to only one subscriber of a queue group. */
+const queueGroup = 'nodes'
+
+/** Responds to requests until the returned function is called. */
 export function serveRequests(link: NatsLink, { root }: HiveNames, handler: ServiceHandler): () => void {
   const prefix = `${root}.api.`
+  // `_INBOX` is the default of NATS' clients, and `_R_.` is what NATS uses for requests from another account
+  const replyPrefixes = ['_INBOX', '_R_.', `${root}.client.`]
+
   const respond = async (message: Msg): Promise<void> => {
     const { subject, reply = '', data } = message
     // A requester could otherwise make this node publish to the hive's streams, or to the API of JetStream.
-    if (reply !== '' && !['_INBOX', '_R_.', `${root}.client.`].some((start) => reply.startsWith(start)))
+    if (reply !== '' && !replyPrefixes.some((start) => reply.startsWith(start)))
       throw new Error(`its reply subject begins neither with _INBOX nor with ${root}.client`)
     const text = await handler(subject.slice(prefix.length), data, link.payloadBytesMax)
     if (link.connected) message.respond(text)
   }
   const report = (thrown: unknown): void =>
     link.options.logger.warn({ err: messageOf(thrown) }, 'Cannot respond to a request on NATS')
-  return link.subscribe(`${prefix}>`, (message) => void respond(message).catch(report), 'nodes')
+  return link.subscribe(`${prefix}>`, (message) => void respond(message).catch(report), queueGroup)
 }

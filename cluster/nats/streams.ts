@@ -1,5 +1,6 @@
 // Creates a hive's JetStream streams when they are first needed, and applies changed replica counts and size limits to
 // existing ones.
+// In this file, replicas and leaders are those of a stream on the NATS servers, and not those of a shard.
 import {
   DiscardPolicy,
   JetStreamApiError,
@@ -15,6 +16,7 @@ import { refusal } from './problem.ts'
 import { nextWaitMs } from '../../src/base/back-off.ts'
 import { slowServerMs } from './timers.ts'
 
+/** JetStream's error code for a missing stream. */
 export const streamNotFound = 10059
 /** The error code if another stream has the subjects, or if two nodes create the same stream at the same time. */
 const subjectsOverlap = 10065
@@ -36,6 +38,7 @@ const logBytesDefault = 1 << 30
 
 export type StreamWanted = Partial<StreamConfig> & Readonly<{ subjects: string[] }>
 
+/** JetStream's code for an error; 0 if the error is not from JetStream. */
 export const errorCodeOf = (thrown: unknown): number => (thrown instanceof JetStreamApiError ? thrown.code : 0)
 
 export class Streams {
@@ -43,7 +46,7 @@ export class Streams {
   /** Streams that are known to exist or are being created, so that not every append has to check. */
   readonly #ensured = new Map<string, Promise<void>>()
   /** Streams whose replicas and size limit this process has compared with its own settings. */
-  readonly #compared = new Set<string>()
+  readonly #reconciled = new Set<string>()
 
   constructor(link: NatsLink) {
     this.#link = link
@@ -54,7 +57,7 @@ export class Streams {
     try {
       const { state } = await this.#link.request(({ streams }) => streams.info(name))
       // The stream exists, so `ensure` has nothing to do, unless it has yet to apply this node's settings
-      if (this.#compared.has(name)) this.#ensured.set(name, Promise.resolve())
+      if (this.#reconciled.has(name)) this.#ensured.set(name, Promise.resolve())
       return state
     } catch (thrown) {
       if (errorCodeOf(thrown) === streamNotFound) {
@@ -86,7 +89,8 @@ export class Streams {
   async leaderOf(name: string, waitsForSync: boolean): Promise<string | null> {
     if (!this.#link.connected || !this.#link.clustered) return null
     const info = await (waitsForSync ? this.info(name) : this.#link.manager.streams.info(name).catch(() => null))
-    return info === null || info.config.num_replicas === 1 ? null : info.cluster?.leader || null
+    if (info === null || info.config.num_replicas === 1) return null
+    return info.cluster?.leader || null
   }
 
   /**
@@ -110,13 +114,13 @@ export class Streams {
   /**
    * Resolves when the stream exists, and creates it if necessary.
    * @param bytesWhereRequired its size limit in accounts that demand one; default: that of a shard's log.
-   * @param mayBeMade false if the stream has existed before: a missing one is then lost, and is not created again.
+   * @param mayCreate false if the stream has existed before: a missing one is then lost, and is not created again.
    * @throws PromhiveError UNAVAILABLE
    */
-  ensure(name: string, config: StreamWanted, bytesWhereRequired?: number, mayBeMade = true): Promise<void> {
+  ensure(name: string, config: StreamWanted, bytesWhereRequired?: number, mayCreate = true): Promise<void> {
     let ensured = this.#ensured.get(name)
     if (ensured === undefined) {
-      ensured = this.#make(name, config, bytesWhereRequired, mayBeMade)
+      ensured = this.#make(name, config, bytesWhereRequired, mayCreate)
       this.#ensured.set(name, ensured)
       ensured.catch(() => this.forget(name))
     }
@@ -132,7 +136,7 @@ export class Streams {
     name: string,
     wanted: StreamWanted,
     bytesWhereRequired: number | undefined,
-    mayBeMade: boolean,
+    mayCreate: boolean,
   ): Promise<void> {
     const { options, clustered } = this.#link
     const { clock } = options
@@ -147,12 +151,12 @@ export class Streams {
         if (found !== null && hasLeader(found)) {
           await this.#resize(found, wanted.max_bytes)
           await this.#addReplicas(found, replicas)
-          this.#compared.add(name)
+          this.#reconciled.add(name)
           return
         }
 
         if (clock.monotonicMs() - startMs > makeMsMax) throw lastFailure
-        if (found === null && !mayBeMade) {
+        if (found === null && !mayCreate) {
           // `found` is also null without a response, so make sure that the stream is missing
           if ((await this.state(name)) === null) throw new Error('NATS has lost it')
         } else if (found === null) {
@@ -224,9 +228,11 @@ export class Streams {
     if (bytesMax === undefined || bytesMax === config.max_bytes) return
     const { logger } = this.#link.options
     const fields = { stream: config.name, bytesMax, before: config.max_bytes }
-    // NATS deletes the oldest records beyond a new limit. So a lower limit (up to 0 means none) is only set while the
-    // stream uses at most half of it, which leaves room for records that other nodes append meanwhile.
-    const isLower = config.max_bytes <= 0 || bytesMax < config.max_bytes
+
+    // NATS deletes the oldest records beyond a new limit. So a lower limit is only set while the stream uses at most
+    // half of it, which leaves room for records that other nodes append meanwhile.
+    const wasUnlimited = config.max_bytes <= 0
+    const isLower = wasUnlimited || bytesMax < config.max_bytes
     if (isLower && state.bytes > bytesMax / 2)
       return logger.warn(fields, 'A stream is too full for its new size limit: the next start tries again')
     try {
@@ -243,6 +249,7 @@ export class Streams {
    */
   async #logBytes(replicas: number): Promise<number> {
     const { limits, tiers } = await this.#link.manager.getAccountInfo()
+    // An account may have separate limits for each number of replicas (tiers). Only positive values are limits
     const { max_storage: room, storage_max_stream_bytes: streamMax } = tiers?.[`R${replicas}`]?.limits ?? limits
     const share = room > 0 ? Math.floor((room * logShare) / replicas) : logBytesDefault
     return streamMax > 0 ? Math.min(share, streamMax) : share

@@ -44,6 +44,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
   const poll = (): void => {
     timer?.cancel()
     timer = null
+    // A read that is already running may miss the change that has caused this call
     mustPollAgain = isPolling
     if (isPolling || watchers.size === 0 || !link.connected) return
 
@@ -70,7 +71,8 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
       const value = await read()
       // A read that shows the watchers to be up to date replaces a poll
       const areCurrent = value !== null && watchers.values().every(({ delivered }) => isSame(delivered, value))
-      if (timer !== null && areCurrent) pollLater()
+      const isPollScheduled = timer !== null
+      if (isPollScheduled && areCurrent) pollLater()
       return value
     },
     async write(value, expected) {
@@ -81,6 +83,7 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
     watch(handler) {
       const watcher = { delivered: null, handler }
       watchers.add(watcher)
+      // The first watcher starts the subscriptions, which all watchers share
       if (unsubscribe === null) {
         unsubscribe = link.onConnectionChange(poll)
         link.subscribe(changeSubject, poll)

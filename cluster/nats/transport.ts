@@ -63,6 +63,8 @@ export async function connectToNats(
   // ends the attempts.
   const reconnectToServer: ReconnectToServerHandler = (pool, info) => {
     if (isEstablished) return options.chooseServer?.(pool, info) ?? null
+
+    // The first connection tries each server only once
     const next = pool.find(({ listen }) => !tried.has(listen))
     isExhausted = next === undefined
     if (next === undefined) throw new Error('no server has accepted the connection')
@@ -88,7 +90,9 @@ export async function connectToNats(
     const rejection = failures.find(
       (error) => error instanceof AuthorizationError || error instanceof ClientCertificateError,
     )
-    throw rejection ?? (isExhausted ? failures.at(-1) : undefined) ?? thrown
+    // After the last server, `thrown` says only that none is left
+    const lastFailure = isExhausted ? failures.at(-1) : undefined
+    throw rejection ?? lastFailure ?? thrown
   }
 }
 
@@ -125,7 +129,9 @@ class Transport extends NodeTransport {
     const greeted = new Promise<boolean>((resolve) => {
       plain.once('readable', () => resolve(plain.readableLength > 0)).once('close', () => resolve(false))
     })
-    if (await Promise.race([greeted, sleep(greetingMs, false, { ref: false })])) return plain
+    const hasGreetedInTime = await Promise.race([greeted, sleep(greetingMs, false, { ref: false })])
+    if (hasGreetedInTime) return plain
+
     try {
       const secured = await this.#secure(await open())
       plain.destroy()

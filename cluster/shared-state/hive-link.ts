@@ -3,6 +3,9 @@
 //
 // A request may also pull: it asks for `all` of the other node's state, or for its `recent` entries. This node then
 // pushes the same extent of its own state, so that both end up with the same entries.
+//
+// A state is a set of entries, such as the silences. A part (StatePart) has the key of a state, and some of its
+// entries, each prefixed with its length.
 import type { StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import type { GossipPull, GossipResponse } from '../../protocols/bus/peer-message.ts'
@@ -24,8 +27,9 @@ export class HiveLink {
   state: 'up' | 'down' | 'absent' = 'down'
   /** The other peer's name, while the link is up. */
   name = ''
-  /** On the monotonic clock: the end of the last request, and when the link last went down. */
+  /** When the last request ended, on the monotonic clock; -Infinity before the first. */
   triedMs = -Infinity
+  /** When the link last went down, on the monotonic clock. */
   downMs: number
   readonly #deps: LinkDependencies
   #queue: StatePart[] = []
@@ -39,10 +43,16 @@ export class HiveLink {
     this.downMs = deps.clock.monotonicMs()
   }
 
+  /** Whether any request has succeeded or failed yet. */
+  get hasTried(): boolean {
+    return this.triedMs > -Infinity
+  }
+
   get queued(): number {
     return this.#queue.length
   }
 
+  /** Sends a change. If the link is not up or its queue is full, a later exchange of the whole states covers it. */
   push(part: StatePart): void {
     if (this.state !== 'up') return
     if (this.#queuedBytes > queuedBytesMax) this.#pull = 'all'
@@ -50,7 +60,7 @@ export class HiveLink {
     void this.flush()
   }
 
-  /** Repairs what either node has missed because a third one crashed while it pushed. */
+  /** Exchanges recent entries. Either node may lack some, if a third node crashed while it pushed them. */
   pushPull(): Promise<void> {
     if (this.#pull === 'none') this.#pull = 'recent'
     return this.flush()
@@ -75,14 +85,9 @@ export class HiveLink {
     const response = await request(this.#takeBatch(), pull).catch(() => undefined)
     this.triedMs = clock.monotonicMs()
 
+    if (response === undefined) return this.#disconnect('down')
     // A node that does not keep these states responds without a name
-    if (response === undefined || response.name === '') {
-      if (this.state === 'up') this.downMs = this.triedMs
-      this.state = response === undefined ? 'down' : 'absent'
-      this.#queue = []
-      this.#queuedBytes = 0
-      return
-    }
+    if (response.name === '') return this.#disconnect('absent')
 
     merge(response.parts)
     this.state = 'up'
@@ -90,7 +95,14 @@ export class HiveLink {
     for (const part of ownState(pull)) this.#enqueue(part)
   }
 
-  /** A link that is not up may have missed anything. Otherwise, queued changes go before a pull. */
+  #disconnect(state: 'down' | 'absent'): void {
+    if (this.state === 'up') this.downMs = this.triedMs
+    this.state = state
+    this.#queue = []
+    this.#queuedBytes = 0
+  }
+
+  /** What the next request pulls: everything if the link is not up, and nothing until the queued changes are sent. */
   #takePull(): GossipPull {
     if (this.state === 'up' && this.#queue.length > 0) return 'none'
 
@@ -99,14 +111,16 @@ export class HiveLink {
     return pull
   }
 
-  /** Divides a large part between its entries. */
+  /** Queues a part. A large one is cut, at the boundaries of its entries, into pieces of about one request. */
   #enqueue({ key, data }: StatePart): void {
     this.#queuedBytes += data.length
     let start = 0
     let end = 0
-    splitDelimited(data, ({ whole }) => {
-      end += whole.length
-      if (end - start < requestBytesMax && end < data.length) return
+    splitDelimited(data, ({ whole: entry }) => {
+      end += entry.length
+      const isPieceComplete = end - start >= requestBytesMax || end >= data.length
+      if (!isPieceComplete) return
+
       this.#queue.push({ key, data: data.subarray(start, end) })
       start = end
     })

@@ -24,13 +24,16 @@ import type { SharedState } from './state.ts'
 
 /** What a peer needs from its node. */
 export type GossipHive = Readonly<{
-  /** actors/membership/membership.ts documents these fields. */
   membership: Readonly<{
     number: NodeId
     table: ClusterTable
+    /** Whether this node had left the hive before this start. */
     wasDrained: boolean
+    /** Whether this node is partitioned, and may not take over the work of the nodes that it cannot reach. */
     isIsolated: boolean
+    /** Set once this process is fenced. */
     fence: object | null
+    /** Whether a node is dead or unreachable, and others do its work. */
     isTakenOver(node: NodeId): boolean
     sinceHeartbeatMs(node: NodeId): number
   }>
@@ -60,11 +63,11 @@ export class HivePeer {
   /** Selects the partner of the next periodic exchange. It starts at the node's number, to spread the choices. */
   #pushPulls: number
   #pushPulledMs: number
-  /** The value of `#hasLeft` that `#followMembership` last acted on. If they differ, the states must be discarded. */
+  /** The value of `#hasLeft` when `#discardOnMembershipChange` last ran. */
   #hadLeftAtLastCheck: boolean
   /**
-   * The newest revision of another node's table that lists this node as left. It counts until this node's own table,
-   * which may be much older without NATS, has reached that revision.
+   * Without NATS, this node's table may be too old to show that the node was drained. Other nodes then say so in their
+   * responses, with the revision of their table. This is the highest such revision; -Infinity if there was none.
    */
   #leftInRevision = -Infinity
   #isClosed = false
@@ -94,17 +97,25 @@ export class HivePeer {
    * False once the node has been drained or superseded. The others then ignore it, so it must not act on its states.
    */
   get isMember(): boolean {
-    return this.#hive.membership.fence === null && !this.#hasLeft && !this.#hadLeftAtLastCheck
+    const isFenced = this.#hive.membership.fence !== null
+    // A node that has returned counts as a member only after it has discarded its old states
+    return !isFenced && !this.#hasLeft && !this.#hasMembershipChanged
   }
 
   get #hasLeft(): boolean {
     const { table, number } = this.#hive.membership
-    return hasLeft(nodeOf(table, number)) || table.revision < this.#leftInRevision
+    const hasLeftInNewerTable = table.revision < this.#leftInRevision
+    return hasLeft(nodeOf(table, number)) || hasLeftInNewerTable
+  }
+
+  /** Whether this node has left the hive or returned to it, and has yet to discard its states. */
+  get #hasMembershipChanged(): boolean {
+    return this.#hasLeft !== this.#hadLeftAtLastCheck
   }
 
   /** Discards the states when this node leaves the hive, and again when it returns. */
-  #followMembership(): void {
-    if (this.#hasLeft === this.#hadLeftAtLastCheck) return
+  #discardOnMembershipChange(): void {
+    if (!this.#hasMembershipChanged) return
     this.#hadLeftAtLastCheck = this.#hasLeft
     for (const state of this.#states) state.discard?.()
     // New links fetch the whole states
@@ -125,7 +136,7 @@ export class HivePeer {
 
   /** Whether each other node has sent its state, or failed to, since the start or the last `reconnect`. */
   get hasTriedAll(): boolean {
-    return this.#links.values().every(({ triedMs }) => triedMs > -Infinity)
+    return this.#links.values().every((link) => link.hasTried)
   }
 
   get queued(): number {
@@ -164,8 +175,10 @@ export class HivePeer {
 
     if (nowMs - this.#pushPulledMs < pushPullEveryMs) return
     this.#pushPulledMs = nowMs
-    const up = this.#linksThatAre('up')
-    void up[this.#pushPulls++ % up.length]?.[1].pushPull()
+    const upLinks = this.#linksThatAre('up').map(([, link]) => link)
+    const partner = upLinks[this.#pushPulls % upLinks.length]
+    this.#pushPulls++
+    void partner?.pushPull()
   }
 
   /** Treats all nodes as unreachable until the states have been exchanged again. */
@@ -176,7 +189,7 @@ export class HivePeer {
 
   /** Keeps one link for each other member in the table. */
   #followTable(): void {
-    this.#followMembership()
+    this.#discardOnMembershipChange()
     const { membership } = this.#hive
     const from = membership.number
     const others = otherNodes(membership.table, from).map(({ number }) => number)
@@ -196,13 +209,13 @@ export class HivePeer {
   async #request(node: NodeId, request: GossipRequest): Promise<GossipResponse> {
     const response = await this.#hive.request(node, request, requestTimeoutMs)
     this.#leftInRevision = Math.max(this.#leftInRevision, response.leftInRevision ?? -Infinity)
-    if (!this.#isClosed && this.#hasLeft !== this.#hadLeftAtLastCheck) this.#followTable()
+    if (!this.#isClosed && this.#hasMembershipChanged) this.#followTable()
     return response
   }
 
   #respond({ from, name, parts, pull }: GossipRequest): GossipResponse {
     if (this.#isClosed) throw new PromhiveError('UNAVAILABLE', 'this node has stopped sharing its state')
-    if (!this.#links.has(from) || this.#hasLeft !== this.#hadLeftAtLastCheck) this.#followTable()
+    if (!this.#links.has(from) || this.#hasMembershipChanged) this.#followTable()
     this.#merge(from, parts)
 
     const link = this.#links.get(from)
@@ -231,7 +244,10 @@ export class HivePeer {
   #merge(from: NodeId, parts: readonly StatePart[]): void {
     const sender = nodeOf(this.#hive.membership.table, from)
     if (this.#isClosed || sender === undefined || hasLeft(sender)) return
-    for (const { key, data } of parts) this.#states.find((state) => state.key === key)?.merge(data, false)
+
+    // The sender pushes its changes to every node itself
+    const passOn = false
+    for (const { key, data } of parts) this.#states.find((state) => state.key === key)?.merge(data, passOn)
   }
 
   /** Sends the last changes. */

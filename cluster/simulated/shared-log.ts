@@ -30,7 +30,7 @@ export function simulatedSharedLog(
 ): SharedLog {
   /** The first and last offset of each log as far as this node knows, and whether the log has lost records. */
   const ends = new SharedEnds()
-  for (const [shard, { first, last }] of known) ends.refreshed(shard, { first, end: last })
+  for (const [shard, { first, last }] of known) ends.update(shard, { first, end: last })
   /**
    * Shards whose log is known to have existed (`expect`). If such a stream is missing, only `restart` creates it again.
    */
@@ -59,7 +59,7 @@ export function simulatedSharedLog(
     }
 
     // If the record gets no higher offset than this, NATS has lost records and reuses their offsets
-    const highestKnown = ends.heard(shard)
+    const highestKnown = ends.highestDurable(shard)
     const outcome = await wire.request(
       stream(shard),
       () => (isStreamMissing(shard) ? 'lost' : (stream(shard).append(publisher, sequence, bytes) ?? 'full')),
@@ -68,7 +68,7 @@ export function simulatedSharedLog(
     if (outcome === 'lost') return { kind: 'unavailable', why: 'simulated: there is no such stream' }
     if (outcome === null) return { kind: 'ambiguous', why: 'simulated: no response' }
     if (outcome === 'full') return { kind: 'full', why: 'simulated: maximum bytes exceeded' }
-    return ends.acknowledged(shard, outcome, highestKnown)
+    return ends.noteAppend(shard, outcome, highestKnown)
   }
 
   const request = async <T>(shard: number, what: string, serve: (shardStream: Stream) => T): Promise<T> => {
@@ -80,7 +80,7 @@ export function simulatedSharedLog(
   }
 
   const refresh = async (shard: number): Promise<{ first: number; end: number }> =>
-    ends.refreshed(shard, await request(shard, 'ask for the log', ({ first, last }) => ({ first, end: last })))
+    ends.update(shard, await request(shard, 'ask for the log', ({ first, last }) => ({ first, end: last })))
 
   async function* read(shard: number, from: number, end: number): AsyncGenerator<LogRecord, void, undefined> {
     const { first, end: last } = await refresh(shard)
@@ -131,7 +131,7 @@ export function simulatedSharedLog(
     },
     expect(shard, first) {
       expected.add(shard)
-      ends.begins(shard, first)
+      ends.setLogStart(shard, first)
     },
     async restart(shard, first) {
       await request(
@@ -148,7 +148,7 @@ export function simulatedSharedLog(
         return shardStream.first
       })
       // If there was no response, the next trim replaces this one.
-      if (first !== null) ends.trimmed(shard, first)
+      if (first !== null) ends.noteTrim(shard, first)
     },
     async close() {
       closed = true
@@ -211,13 +211,13 @@ function follower({ wire, stream, ends, isStreamMissing, cancels }: FollowerDepe
       ) {
         before = record
         next++
-        ends.delivered(shard, record.offset)
+        ends.noteRecord(shard, record.offset)
         handler(copyOf(record))
       }
     }
 
     // The reader already has the records before `from`, so an append that gets one of their offsets reveals a loss
-    ends.expected(shard, from - 1)
+    ends.noteDurable(shard, from - 1)
     watchers.add(wake)
     cancels.add(cancel)
     wake()

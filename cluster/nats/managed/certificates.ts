@@ -34,8 +34,8 @@ const validity = { notBefore: new Date('1969-01-01T00:00:00Z'), notAfter: new Da
 export const peerCredentials = (secret: string): Credentials => issue(secret, 'peers', [])
 
 /**
- * Each generation has its own authority, so that an old server cannot mix with new ones.
- * @param hosts those of this node. NATS servers check the host that they have dialed.
+ * Each generation (one set of the hive's NATS servers) has its own authority, so that old and new servers cannot mix.
+ * @param hosts the names or addresses of this node. NATS servers check the host that they have dialed.
  */
 export const natsCredentials = (secret: string, generationId: string, hosts: readonly string[] = []): Credentials =>
   issue(secret, `nats ${generationId}`, hosts)

@@ -1,4 +1,5 @@
 // Tells a node's NATS client which of the hive's own servers to connect to, and with which certificate.
+// Both change with each generation: a new set of nodes that run these servers.
 import type { Logger } from '../../../src/base/logger.ts'
 import type { TlsOptions } from '../../../src/model/http-options.ts'
 import { printAddress } from '../../../src/model/net/address.ts'

@@ -57,7 +57,7 @@ export class MemberClient implements PeerClient {
     )
   }
 
-  /** Needs only a TLS handshake. */
+  /** Finds out what listens at an address, from a TLS handshake alone. Any certificate is accepted, to inspect it. */
   async identify({ host, port }: Address): ReturnType<PeerClient['identify']> {
     const socket = connect({ host, port, ...this.credentials, servername: memberName, rejectUnauthorized: false }).on(
       'error',
@@ -67,10 +67,10 @@ export class MemberClient implements PeerClient {
       await once(socket, 'secureConnect', { signal: AbortSignal.timeout(identifyMs) })
       const ip = socket.remoteAddress ?? host
       if (socket.authorized) return { kind: 'member', ip }
-      return {
-        kind: socket.getPeerX509Certificate()?.checkHost(memberName) === undefined ? 'otherProgram' : 'otherSecret',
-        ip,
-      }
+
+      // The certificates of all hives are issued for `memberName`
+      const isOfSomeHive = socket.getPeerX509Certificate()?.checkHost(memberName) !== undefined
+      return { kind: isOfSomeHive ? 'otherSecret' : 'otherProgram', ip }
     } catch (thrown) {
       if ((thrown as NodeJS.ErrnoException).code?.startsWith('ERR_SSL_') === true)
         return { kind: 'otherProgram', ip: host }

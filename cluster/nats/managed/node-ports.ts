@@ -24,7 +24,7 @@ export async function acceptsConnection(address: Address): Promise<boolean> {
   return socket !== null
 }
 
-/** @throws PromhiveError UNAVAILABLE, with the cure. */
+/** @throws PromhiveError UNAVAILABLE, with advice for the operator. */
 export async function listenOn(server: Server, address: Address): Promise<void> {
   try {
     await listenTcp(server, address)
@@ -44,7 +44,7 @@ export async function listenOn(server: Server, address: Address): Promise<void> 
 export class ReservedPorts {
   readonly #servers = new Map<number, Server>()
 
-  /** Releases all other ports. Throws like `listenOn`. */
+  /** Listens on these addresses, and releases all other ports. Throws like `listenOn`. */
   async holdOnly(addresses: readonly Address[]): Promise<void> {
     for (const [port, server] of this.#servers) {
       if (addresses.some((address) => address.port === port)) continue

@@ -1,4 +1,6 @@
 // The listener for requests of other nodes. TLS refuses every client that lacks the secret, before any HTTP is read.
+// It serves the binary requests of replication (peer-message.ts), and the JSON requests by which nodes join the hive
+// and manage its NATS servers (member-messages.ts).
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import { createServer, type Server } from 'node:https'
 import {
@@ -23,7 +25,7 @@ const handshakeTimeout = 10_000
 const connectionsMax = 4096
 
 export class PeerPort implements PeerListener {
-  /** Handles the requests of peer-message.ts. */
+  /** Handles the requests of replication. It is replaced once the node has become a member. */
   servePeer: RequestListener = (_, response) => void response.writeHead(503).end()
   readonly #server: Server
   readonly #address: Address
@@ -77,9 +79,10 @@ export class PeerPort implements PeerListener {
       if (body === null) throw new PromhiveError('TOO_LARGE', 'the request is too large')
       const text = utf8Text(body.bytes)
       body.release()
-      response.end(
-        JSON.stringify(await handler(JSON.parse(text) as never, unmapped(request.socket.remoteAddress ?? ''))),
-      )
+
+      const from = unmapped(request.socket.remoteAddress ?? '')
+      const result = await handler(JSON.parse(text) as never, from)
+      response.end(JSON.stringify(result))
     } catch (thrown) {
       response.writeHead(500).end(encodeFailure(thrown))
     }

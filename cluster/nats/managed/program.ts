@@ -7,7 +7,7 @@ import { isAbsent } from '../../../src/base/file-errors.ts'
 import { pathExists } from '../../../src/ports/node/exists.ts'
 import { isOlderVersion } from '../../versions.ts'
 
-/** The version in packages. */
+/** The version that Promhive's packages include. */
 export const natsVersion = '2.15.3'
 export const natsModule = `github.com/nats-io/nats-server/v2@v${natsVersion}`
 

@@ -25,6 +25,7 @@ export function parseSecret(text: string, origin: string): string {
 export function readSecret(path: string): string {
   let text: string
   try {
+    // A large file is not read, and fails below like any other text that is no secret
     text = statSync(path).size > fileBytesMax ? '' : decodeText(readFileSync(path))
   } catch (thrown) {
     const why = `cannot read the secret of the hive (${messageOf(thrown)}): copy the file from a member, and let this user read it`

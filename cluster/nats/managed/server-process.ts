@@ -5,8 +5,11 @@ import type { Logger } from '../../../src/base/logger.ts'
 import { configFile } from './server-files.ts'
 
 /**
- * Runs the server, and sends it the signals that are named on standard input. That pipe closes when the node ends, even
- * by SIGKILL, and the server is then killed. An orphan would keep the ports and the storage from the next start.
+ * A shell script that runs the server, and sends it the signals that are named on standard input. That pipe closes when
+ * the node ends, even by SIGKILL, and the server is then killed. An orphan would block the ports and the storage.
+ *
+ * The script copies its input to descriptor 3, because background jobs get none. It starts the server and the reader of
+ * signals as such jobs, and exits with the status of the server.
  */
 const guard = `exec 3<&0
 "$@" 3<&- & server=$!
@@ -17,11 +20,11 @@ kill $reader 2>/dev/null; wait; exit $status`
 const stopMs = 5_000
 const repeatAfterMs = 60_000
 
-/** After these, JetStream or one of its streams stays off until a restart. */
+/** Log lines after which JetStream or one of its streams stays off until a restart. */
 const storageFailure = /will be DISABLED|critical write error|no space left on device|disk quota exceeded/i
 /**
- * Port checks cause these, and so do nodes that are down or have yet to learn of a new generation. The status names
- * such nodes.
+ * Log lines that deserve no warning. They come from port checks, and from nodes that are down or still use the hive's
+ * previous NATS servers. The status of the hive names such nodes.
  */
 const connectionFailure = /TLS (route )?handshake|Error trying to connect to route|Waiting for routing/i
 
@@ -55,7 +58,7 @@ export class ServerProcess {
     this.#child.once('close', (code, signal) => this.#end(code === null ? `it got ${signal}` : `exit code ${code}`))
     // The streams are missing if the process could not be created
     this.#child.stdin?.on('error', () => {})
-    if (this.#child.stderr) createInterface({ input: this.#child.stderr }).on('line', (line) => this.#read(line))
+    if (this.#child.stderr) createInterface({ input: this.#child.stderr }).on('line', (line) => this.#onLogLine(line))
   }
 
   /**
@@ -76,8 +79,8 @@ export class ServerProcess {
     this.#ended.resolve()
   }
 
-  #read(line: string): void {
-    // Errors in the configuration, and panics, have no level
+  #onLogLine(line: string): void {
+    // A line is "[pid] [level] text". Errors in the configuration and panics have no level, and count as fatal
     const [, level = 'FTL', text = line] = /^\[\d+\] \[(\w+)\] (.*)$/.exec(line) ?? []
     if (level === 'FTL') this.endedBecause ||= text
     if (storageFailure.test(text)) this.hasStorageFailed = true

@@ -86,6 +86,8 @@ export class NatsSupervisor implements LocalServer {
     if (isDeepStrictEqual(plan, this.#plan)) return
     this.#plan = plan
     this.#failures = 0
+
+    // The first check starts the server, and the second sets `problem` from the outcome of that start
     await this.#check()
     await this.#run?.server.started
     if (this.#run !== null) await this.#check()
@@ -107,7 +109,7 @@ export class NatsSupervisor implements LocalServer {
     })
   }
 
-  /** Runs `#step`, turns its failure into `problem`, and schedules the next check. */
+  /** Runs `#reconcile`, turns its failure into `problem`, and schedules the next check. */
   #check(): Promise<void> {
     const { clock, random, logger } = this.#deps
     return this.#checks.run(async () => {
@@ -116,7 +118,7 @@ export class NatsSupervisor implements LocalServer {
 
       let waitMs = checkEveryMs
       try {
-        await this.#step()
+        await this.#reconcile()
       } catch (thrown) {
         const why = messageOf(thrown)
         if (why !== this.problem)
@@ -129,12 +131,13 @@ export class NatsSupervisor implements LocalServer {
   }
 
   /** Checks the server if it runs with the current plan, and otherwise replaces or stops it. */
-  async #step(): Promise<void> {
+  async #reconcile(): Promise<void> {
     const { listen } = this.#deps
     const plan = this.#plan ?? null
     if (this.#run?.plan === plan) return this.#watch(this.#run)
 
     await this.#stop()
+    // A node without a plan looks for the program too, so that `problem` says whether it could run a server
     this.#program ??= await findNatsServer()
     if (plan !== null) return this.#start(plan, this.#program)
 
