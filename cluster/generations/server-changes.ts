@@ -2,8 +2,8 @@
 //
 //   the planner announces it in the table ─▶ all stop appending ─▶ all save their records ─▶ each adopts it
 //
-// `table.nats` is the announced generation, and `roster.generation` the one that this node uses: its NATS server and
-// client follow the roster. Nodes see each other's progress in greetings, direct requests that work without NATS.
+// `table.nats` is the announced generation. A node adopts it by putting it in its roster, which the node's NATS server
+// and client follow. Nodes see each other's progress in greetings: direct requests that work without NATS.
 //
 // The new servers are empty, so the hive then restores its table and begins new logs, as it does whenever NATS has lost
 // its storage. takeover.ts changes the servers when the table cannot be written.

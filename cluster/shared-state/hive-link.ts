@@ -102,7 +102,7 @@ export class HiveLink {
     this.#queuedBytes = 0
   }
 
-  /** What the next request pulls: everything if the link is not up, and nothing until the queued changes are sent. */
+  /** What the next request pulls. A link that is not up pulls everything. Otherwise, queued changes are sent first. */
   #takePull(): GossipPull {
     if (this.state === 'up' && this.#queue.length > 0) return 'none'
 

@@ -37,6 +37,7 @@ export function actorSubjects(deps: SubjectDependencies): ServiceHandler {
   const audit = deps.logger.child({}, { ignoresLevel: true })
 
   const run = async (name: string, body: Uint8Array, warnings: Set<string>): Promise<unknown> => {
+    // The handlers are built for each request, so that unresponsive nodes appear in that request's warnings
     const onMissing = (node: string): void => void warnings.add(`node ${node} has not responded`)
     const subjects = new Map(
       Object.entries(subjectsOf({ ...deps, request: (channel, payload) => deps.request(channel, payload, onMissing) })),
@@ -64,8 +65,9 @@ export function actorSubjects(deps: SubjectDependencies): ServiceHandler {
 
   let pending = 0
   return async (name, body, bytesMax) => {
+    pending++
     try {
-      if (++pending > pendingMax)
+      if (pending > pendingMax)
         throw new PromhiveError('UNAVAILABLE', `cannot respond: ${pendingMax} requests are pending`)
 
       const warnings = new Set<string>()

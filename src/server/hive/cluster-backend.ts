@@ -33,7 +33,7 @@ export function clusterBackend(
   replicas: ClusterBackend['copies'],
   sources?: StatusSources,
 ): ClusterBackend {
-  const find = (asked: string): ClusterNode => nodeNamed(membership.table.nodes, asked)
+  const find = (nameOrNumber: string): ClusterNode => nodeNamed(membership.table.nodes, nameOrNumber)
   return {
     status() {
       const status = clusterStatus(hive, membership, sources)
@@ -53,8 +53,9 @@ export function clusterBackend(
     },
     whyNotReady: () => membership.clocks.problem,
     whyNotAvailable: () => sources?.whyNotAvailable() ?? null,
-    async okToStop(asked) {
-      const { number } = asked === '' ? membership : find(asked)
+    async okToStop(nameOrNumber) {
+      // Without a name, the question is about this node
+      const number = nameOrNumber === '' ? membership.number : find(nameOrNumber).number
       const [reports = new Map(), laggingServers = null] = await Promise.all([
         sources?.nodeReports(),
         sources?.natsHealth.laggingNow(),
@@ -77,13 +78,13 @@ export function clusterBackend(
 /** Like `findNode`, but throws NOT_FOUND. */
 export function nodeNamed<Node extends Pick<ClusterNode, 'name' | 'number' | 'state'>>(
   nodes: readonly Node[],
-  asked: string,
+  nameOrNumber: string,
 ): Node {
-  const found = findNode(nodes, asked)
+  const found = findNode(nodes, nameOrNumber)
   if (found !== undefined) return found
 
   const names = [...new Set(nodes.map(({ name }) => name))].join(', ')
-  throw new PromhiveError('NOT_FOUND', `the hive has no node ${JSON.stringify(asked)}; it has ${names}`, {
-    node: asked,
+  throw new PromhiveError('NOT_FOUND', `the hive has no node ${JSON.stringify(nameOrNumber)}; it has ${names}`, {
+    node: nameOrNumber,
   })
 }

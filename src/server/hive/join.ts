@@ -14,6 +14,7 @@ import type { Random } from '../../ports/random.ts'
 import { parseNatsAddresses } from '../../../cluster/nats/address.ts'
 import { credentialsOfFile } from '../../../cluster/nats/credentials.ts'
 import { openNatsHive, type NatsHive } from '../../../cluster/nats/hive.ts'
+import type { NatsOptions } from '../../../cluster/nats/options.ts'
 import type { NatsHealth } from '../../../cluster/nats/server-health.ts'
 import type { Bus, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
 import { scopeOf } from '../../../protocols/bus/cluster-table.ts'
@@ -87,9 +88,6 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
   const layout = managed?.layout ?? { shards: flags['cluster.shards'], copies: flags['cluster.replicas'] }
 
   const isPod = flags['cluster.stateful-set'] !== ''
-  const ca = flags['cluster.nats-ca']
-  const cert = flags['cluster.nats-cert']
-  const key = flags['cluster.nats-key']
   const nats = await openNatsHive(
     {
       servers,
@@ -97,14 +95,12 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       hive: flags['cluster.hive'],
       credentials:
         flags['cluster.nats-credentials'] === '' ? credentials : credentialsOfFile(flags['cluster.nats-credentials']),
-      tls:
-        tls || ca !== '' || cert !== ''
-          ? { ...(ca !== '' && { ca }), ...(cert !== '' && { cert }), ...(key !== '' && { key }) }
-          : null,
+      tls: natsTlsOf(flags, tls),
       replicas: flags['cluster.nats-replicas'] || null,
       streamBytesMax: flags['cluster.nats-log-size'] || null,
       name,
-      // a member can start with its stored state while NATS is unavailable
+      // Whether to continue while NATS is unreachable. A member can work from its stored state, and managed servers or
+      // those of the chart may still be starting
       patient: managed !== null || isPod || disk.exists(`${directory}/member.json`),
       clock,
       logger,
@@ -126,6 +122,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
         name,
         zone: options.zone,
         address: addressOf(options, port, nats),
+        // The address and the certificate can change while the node runs
         reachedBy: () => ({ address: addressOf(options, port, nats), certificate: options.certificate?.() ?? '' }),
         headBytes: options.headBytes,
         setDataAside: options.setDataAside,
@@ -208,6 +205,16 @@ export function checkHiveFlags(flags: ServeFlags): void {
     refuse('cluster.address', 'it is not a URL')
   if ((flags['cluster.nats-cert'] === '') !== (flags['cluster.nats-key'] === ''))
     refuse('cluster.nats-cert', '--cluster.nats-cert and --cluster.nats-key must be given together')
+}
+
+/** Null unless a flag or a tls:// address asks for TLS. */
+function natsTlsOf(flags: ServeFlags, hasTlsAddress: boolean): NatsOptions['tls'] {
+  const ca = flags['cluster.nats-ca']
+  const cert = flags['cluster.nats-cert']
+  const key = flags['cluster.nats-key']
+  if (!hasTlsAddress && ca === '' && cert === '') return null
+
+  return { ...(ca !== '' && { ca }), ...(cert !== '' && { cert }), ...(key !== '' && { key }) }
 }
 
 /** The URL at which other nodes reach this one. */

@@ -64,7 +64,7 @@ export type MemberStorageDependencies = Readonly<{
   autoSplit?: boolean
 }>
 
-/** What the node has before these parts start. */
+/** What the node has before these parts start, including its handlers for some requests of other nodes. */
 export type OpenMember = Pick<PeerResponderDependencies, 'obey' | 'pushgateway' | 'baseOf' | 'sentOf'> &
   Readonly<{
     workers: StorageWorkers
@@ -140,7 +140,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     diskRoom,
     fetcher,
     // Appends the samples that only this node's replica has to the current log
-    handOver: (...given) => handOver({ ...deps, holders }, ...given),
+    handOver: (...args) => handOver({ ...deps, holders }, ...args),
   })
 
   // Queries, also while NATS is down. `own` reads this node's replicas, and `holders` chooses a replica for each shard
@@ -151,10 +151,13 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   // and their reports have not arrived yet
   holders.noteBacklog(absentPeerMs)
   const hints = new HintSender(deps)
+
+  // Rebuilds the replicas that could not follow their logs
   for (const shard of deps.outdated) replicas.renew(shard)
 
   // Requests of other nodes, and repair. Brought blocks are those that a node had before it joined
   const receiveBrought = broughtBlocksReceiver(fetcher, deps)
+  // A round of maintenance makes the workers open the blocks that have appeared on the disk
   const openBlocks = async (): Promise<void> => void (await workers.requestAll(operations.maintain, null))
   const availability = new Availability({ ...deps, replicas, own })
   const responder = new PeerResponder({
@@ -164,7 +167,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     own,
     recordsSpooled: () => hiveLog.spool.records,
     bring: (files, from) => receiveBrought(files, from).then(openBlocks),
-    exchangeImports: (...given) => imports.exchange(...given),
+    exchangeImports: (...args) => imports.exchange(...args),
   })
   const repair = new ReplicaRepair({ ...deps, imports, replicas, own, fetcher, responder })
   const lossReports = new LossReports(deps, workers.losses, imports, origins)
@@ -177,7 +180,8 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     logDataLoss(deps),
     // Leaves this node's work to others while rules cannot read its spooled samples
     checkBacklog({ ...deps, own }),
-    distributeBroughtBlocks({ ...deps, give: (...given) => responder.give(...given) }),
+    // Offers this node's brought blocks to the other nodes
+    distributeBroughtBlocks({ ...deps, give: (...args) => responder.give(...args) }),
     trimLogs({ ...deps, needed: (shard) => (workers.holds(shard) ? hiveLog.needed(shard) : undefined) }),
     // Frees the series that removed nodes have left open
     releaseDepartedWriters(deps),

@@ -85,9 +85,9 @@ export class MemberStorage implements HivePart {
   #records: LocalRecords | null = null
   readonly #gossipHandlers: Partial<Record<GossipKind, Parameters<GossipHive['serve']>[0]>> = {}
   #remoteWrite: HiveRemoteWrite | null = null
-  readonly #split = Promise.withResolvers<void>()
+  readonly #splitRequested = Promise.withResolvers<void>()
   /** Resolves once a split has been requested. */
-  readonly whenSplit = this.#split.promise
+  readonly whenSplit = this.#splitRequested.promise
   /** The handlers of parts that start after the storage. The defaults apply until then, or if a part does not run. */
   #handlers: PeerHandlers = {
     obey: () => Promise.reject(new PromhiveError('UNAVAILABLE', 'this node is starting')),
@@ -124,8 +124,9 @@ export class MemberStorage implements HivePart {
     membership.attachStorage({ isLogUnresponsive: () => this.#logStatus.isUnresponsive })
 
     const { rows, split } = membership.table
+    // Declares that these logs exist, so that a missing one counts as lost and is not silently created again
     rows.forEach((row, shard) => deps.log.expect(shard, logOf(row)))
-    if (split !== undefined) this.#split.resolve()
+    if (split !== undefined) this.#splitRequested.resolve()
   }
 
   /** Runs before blocks are opened. Adds those that this node has brought into the hive (the sealed blocks). */
@@ -152,7 +153,7 @@ export class MemberStorage implements HivePart {
   #followLogsOfTable(): void {
     const { rows, split } = this.#deps.membership.table
     rows.forEach((row, shard) => this.#log.writer(shard).setLogStart(logOf(row)))
-    if (split !== undefined) this.#split.resolve()
+    if (split !== undefined) this.#splitRequested.resolve()
   }
 
   get recordBytesMax(): number {
@@ -181,11 +182,12 @@ export class MemberStorage implements HivePart {
    * Begins a new epoch of this node, which fences its earlier processes. Returns the id that this run's records carry:
    * the node's number combined with the epoch.
    */
-  publisher(newest: number, hasEnded: boolean): number {
+  publisher(newestEpoch: number, hasEndedCleanly: boolean): number {
     const { membership } = this.#deps
-    return membership.number * publisherEpochs + membership.incarnate(newest, hasEnded)
+    return membership.number * publisherEpochs + membership.incarnate(newestEpoch, hasEndedCleanly)
   }
 
+  /** Called when a replica on this node has applied a record, whose writer may be waiting for an ack. */
   applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, modulus: number): void {
     const deps = { membership: this.#deps.membership, acks: this.#acks, received: this.#records!.received }
     acknowledge(deps, { shard, offset, refusals, publisher, modulus })
@@ -196,6 +198,7 @@ export class MemberStorage implements HivePart {
     return membership.table.rows[shard]!.ready[0] === membership.number
   }
 
+  /** Whether this node has an in-sync or partial replica of the shard. */
   serves(shard: ShardId): boolean {
     const { membership } = this.#deps
     return membership.table.rows[shard]?.ready.includes(membership.number) === true || this.recovery.isPartial(shard)
@@ -208,13 +211,20 @@ export class MemberStorage implements HivePart {
     if (nextToSplit(this.#deps.membership.table) === shard) await this.#log.writer(shard).spoolUnacked()
   }
 
-  opened(workers: StorageWorkers, appender: LogAppender, hasEnded: boolean, limitBytes: () => number): SeriesHolders {
+  /** Starts replication, once the local replicas are open. Returns the access to the series of all nodes. */
+  opened(
+    workers: StorageWorkers,
+    appender: LogAppender,
+    hasEndedCleanly: boolean,
+    limitBytes: () => number,
+  ): SeriesHolders {
     const { membership } = this.#deps
-    this.#lastRunEndedCleanly = hasEnded
+    this.#lastRunEndedCleanly = hasEndedCleanly
     this.#workers = workers
     this.#log.attachAppender(appender)
     this.#followLogsOfTable()
 
+    // Acks and changes of the table reach the appender through this writer, which accounts for splits
     const writer = new SplitWriter({ membership, appender, hiveLog: this.#log })
     this.#acks.onAck(writer.onAck)
     membership.onChange(() => {
@@ -231,7 +241,7 @@ export class MemberStorage implements HivePart {
       writeTimer: this.#records!.received.writeTimer,
       peers: this.#peers,
       origins: this.#origins,
-      hasCrashed: !hasEnded,
+      hasCrashed: !hasEndedCleanly,
       outdated: this.recovery.outdatedAtStart,
       isTorn: (...replica) => this.recovery.isTorn(...replica),
       importsBlocks: () => this.importsBlocks,
@@ -242,10 +252,13 @@ export class MemberStorage implements HivePart {
       sentOf: (shard) => this.#remoteWrite?.sentOf(shard) ?? null,
     })
 
-    // a node that becomes the leader of a shard acknowledges records for which writers are still waiting
-    membership.onChange(() =>
-      workers.sendDeferred(membership.table.rows.flatMap((_, shard) => (this.recovery.mayWait(shard) ? [] : [shard]))),
-    )
+    // A replica may defer records while another node acks them. If this node becomes the shard's leader, it must apply
+    // them at once, because their writers are still waiting
+    membership.onChange(() => {
+      const urgentShards = [...membership.table.rows.keys()].filter((shard) => !this.recovery.mayWait(shard))
+      workers.sendDeferred(urgentShards)
+    })
+
     this.#opened.resolve(this.#parts)
     return this.#parts.holders
   }
@@ -269,12 +282,15 @@ export class MemberStorage implements HivePart {
 
   remoteWrite(workers: StorageWorkers, deps: RemoteWriteOfHive): HiveRemoteWrite {
     const request = this.requestPeer
-    return (this.#remoteWrite = new HiveRemoteWrite({ ...this.#deps, ...deps, workers, hiveLog: this.#log, request }))
+    this.#remoteWrite = new HiveRemoteWrite({ ...this.#deps, ...deps, workers, hiveLog: this.#log, request })
+    return this.#remoteWrite
   }
 
+  /** Closes the hive to releases that cannot read dense blocks. Returns null, or what the operator must do first. */
   async allowDenseBlocks(): Promise<string | null> {
     const { membership } = this.#deps
-    if (withDenseFormat(membership.table) !== null) await membership.requireDenseFormat()
+    const canRaiseFormat = withDenseFormat(membership.table) !== null
+    if (canRaiseFormat) await membership.requireDenseFormat()
     return upgradeForDenseBlocks(membership.table)
   }
 
@@ -397,17 +413,20 @@ export class MemberStorage implements HivePart {
 
   /** Answers another node, which must send the hive's secret. */
   respond(secret: string, body: Uint8Array, gone: Cancellation): ReturnType<typeof respondToPeer> {
-    return respondToPeer(this.#deps, secret, body, (request) =>
-      request.kind === 'gossip' || request.kind === 'rules' || request.kind === 'incidents'
-        ? this.#gossipHandlers[request.kind]?.({ ...request, kind: 'gossip' })
-        : this.#parts?.responder.respond(request, gone),
-    )
+    return respondToPeer(this.#deps, secret, body, (request) => {
+      // These three have the same form, so their kind only selects the handler
+      if (request.kind === 'gossip' || request.kind === 'rules' || request.kind === 'incidents')
+        return this.#gossipHandlers[request.kind]?.({ ...request, kind: 'gossip' })
+
+      return this.#parts?.responder.respond(request, gone)
+    })
   }
 
   /** Why writes are refused now; null if they are not. Scrapes are refused only for a wrong clock. */
   refusal(isScrape: boolean): string | null {
     const { clocks, isAdmitted } = this.#deps.membership
-    return isScrape || isAdmitted ? clocks.problem : 'this node has joined the hive, and no member knows of it yet'
+    if (!isScrape && !isAdmitted) return 'this node has joined the hive, and no member knows of it yet'
+    return clocks.problem
   }
 
   get isClockDoubted(): boolean {
@@ -421,14 +440,17 @@ export class MemberStorage implements HivePart {
     return shardHeadBytes(this.#deps.membership.table, shard)
   }
 
+  /** Makes the next record repeat the labels of this node's open series, for a replica that does not know them. */
   announceAgain(shard: ShardId): void {
     this.#log.writer(shard).announceAgain()
   }
 
+  /** Describes what this node still has to do for its replicas. */
   unsettled(): string[] {
     return this.#parts?.unsettled() ?? []
   }
 
+  /** The sequence of the oldest record that this node may have to send to the shard again. */
   resendsFrom(shard: ShardId): number {
     return this.#log.writer(shard).resendsFrom
   }

@@ -3,6 +3,9 @@
 //
 // They must be applied before the node founds or joins a hive. The hive divides the node's blocks into shards and
 // copies them to other nodes, and restored samples cannot be told from others after that.
+//
+// `origin.deletions` lists the deletions that the backup already includes. The catalog is the bucket's list of
+// contents.
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -31,8 +34,8 @@ type Dependencies = Readonly<{ disk: Disk; clock: Clock; logger: Logger }>
 const cacheBytes = 8 << 20
 
 /**
- * Does nothing unless `restore-backup` has made the data directory, and no storage has opened it yet. Throws like
- * `missedDeletions`.
+ * Applies the missed deletions to the restored blocks. Does nothing unless `restore-backup` has made the data
+ * directory, and no storage has opened it yet. Throws like `missedDeletions`.
  */
 export async function deleteInRestoredBlocks(
   externalLabels: Labels,
@@ -42,6 +45,7 @@ export async function deleteInRestoredBlocks(
   const { disk, logger } = deps
   const { dataDirectory } = settings
   const origin = readOriginIn(disk, dataDirectory, logger)
+  // These keys identify the blocks that came from the backup
   const keys = new Set(restoredKeys(disk, dataDirectory, logger))
   if (origin === null || keys.size === 0) return
 

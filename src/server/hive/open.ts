@@ -3,9 +3,11 @@
 //
 // A node that brings samples into an existing hive first seals them: it writes them all as blocks that the hive can
 // import. `startOver` then resets the data directory to these blocks, and does nothing if it is not sealed.
-// A founder keeps its shards, unless it is given another number (src/data-directory/founder-shards.ts).
+// A node that founds a hive keeps its shards. Only with --cluster.init can --cluster.shards change their number
+// (src/data-directory/founder-shards.ts).
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
+import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
 import { matchingSamples } from '../../history/service/kept-samples.ts'
 import type { Logger } from '../../base/logger.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
@@ -27,7 +29,7 @@ import { channels } from '../../../protocols/bus/control.ts'
 import type { ClusterBackend } from '../../api/prometheus/cluster-routes.ts'
 import type { BackendDependencies } from '../prometheus/backend.ts'
 import { clusterBackend } from './cluster-backend.ts'
-import { checkHiveFlags, joinHive, type Hive } from './join.ts'
+import { checkHiveFlags, joinHive, type Hive, type JoinDependencies } from './join.ts'
 import type { ManagedNode } from './managed/managed-node.ts'
 import { MemberStorage } from './member-storage.ts'
 import { podZone } from './pod-zone.ts'
@@ -41,7 +43,7 @@ import { originFile } from '../../../protocols/http/backup-responses.ts'
 export type HiveNode = Readonly<{
   hive: Hive
   storage: MemberStorage
-  /** Null with --cluster.nats. */
+  /** The parts with which a hive runs NATS itself; null with --cluster.nats. */
   managed: ManagedNode | null
   /** The hive's part of the API. @param request asks all nodes. */
   backend: (request: BackendDependencies['request'], setupWarnings: () => SetupWarnings | null) => ClusterBackend
@@ -76,13 +78,15 @@ export async function openHiveNode(
   // Null unless a storage has run in this directory
   const shards = shardsOf(deps.disk, dataDirectory)
   const isNewMember = !deps.disk.exists(`${dataDirectory}/promhive/member.json`)
-  // A roster left by a failed --cluster.init or --cluster.join would mark this member as one with managed NATS
+  // A failed --cluster.init or --cluster.join may have left this file, which marks a hive that runs NATS itself
   if (isNewMember && managed === null) deps.disk.remove(`${dataDirectory}/cluster/roster.json`)
-  // A former single server has a log of its own. Apply that to the shards, and send the backlog of remote write
+
+  // A former single server has a log of its own. Opening its storage applies that log to the shards, and `sendRest`
+  // sends the backlog of remote write
   if (isNewMember && shards !== null) {
-    const alone = await openAlone()
-    await sendRest(settings, loaded, alone, logger)
-    await alone.close()
+    const singleStorage = await openAlone()
+    await sendRest(settings, loaded, singleStorage, logger)
+    await singleStorage.close()
   }
 
   const isRestored =
@@ -95,42 +99,39 @@ export async function openHiveNode(
   const bucketDeletions = hasData && settings.hasHistory ? await import('./missed-deletions.ts') : null
   await bucketDeletions?.deleteInRestoredBlocks(externalLabels, settings, deps)
 
+  // The number of shards that the hive gets if this node founds it
   let foundingShards = shards
   const wantsOtherShards = settings.given.has('cluster.shards') && shards !== null && shards !== flags['cluster.shards']
   if (managed?.mayFound === true && wantsOtherShards) {
-    const alone = await openAlone()
+    const singleStorage = await openAlone()
     try {
-      if (await prepareResharding(alone.workers, { ...deps, dataDirectory })) foundingShards = flags['cluster.shards']
+      if (await prepareResharding(singleStorage.workers, { ...deps, dataDirectory }))
+        foundingShards = flags['cluster.shards']
     } finally {
-      await alone.close()
+      await singleStorage.close()
     }
   }
 
-  // `joinHive` calls `setDataAside` if the hive exists already. It seals this node's samples, and first notes which of
-  // them match deletions in the bucket that this storage has missed, so that the operator can be warned
+  // `joinHive` calls `setDataAside` if the hive exists already, to seal this node's samples. Deletions in the bucket
+  // that still match some of these samples are not applied, but noted, so that the operator can be warned
   let missedDeletions: readonly Deletion[] = []
   const setDataAside = async (): Promise<void> => {
-    const alone = await openAlone()
-    const write = async (directory: string): Promise<void> =>
-      void (await alone.workers.requestAll(operations.snapshotTo, { directory, skipHead: false }))
-    const origin = (): ReturnType<typeof originOf> => originOf({ ...deps, dataDirectory }, alone.workers)
+    const singleStorage = await openAlone()
+    const writeBlocks = async (directory: string): Promise<void> => {
+      await singleStorage.workers.requestAll(operations.snapshotTo, { directory, skipHead: false })
+    }
+    // The origin identifies the storage, and lists the deletions that it has applied
+    const origin = (): ReturnType<typeof originOf> => originOf({ ...deps, dataDirectory }, singleStorage.workers)
+
     try {
       const storageOrigin = await origin()
-      // The origin identifies the storage, and lists the deletions that it has applied. A data directory of release 0.3
-      // has neither an id nor an origin file, so its missed deletions cannot be determined
-      if (
-        bucketDeletions !== null &&
-        storageOrigin !== null &&
-        (storageOrigin.id || readOrigin(deps.disk, dataDirectory, logger) !== null)
-      ) {
-        missedDeletions = await matchingSamples(
-          alone.workers,
-          await bucketDeletions.missedDeletions(storageOrigin, externalLabels, settings, deps),
-        )
+      if (bucketDeletions !== null && storageOrigin !== null && isIdentified(storageOrigin, dataDirectory, deps)) {
+        const unapplied = await bucketDeletions.missedDeletions(storageOrigin, externalLabels, settings, deps)
+        missedDeletions = await matchingSamples(singleStorage.workers, unapplied)
       }
-      await seal({ ...deps, dataDirectory, origin }, write)
+      await seal({ ...deps, dataDirectory, origin }, writeBlocks)
     } finally {
-      await alone.close()
+      await singleStorage.close()
     }
     startOver(deps.disk, dataDirectory)
   }
@@ -190,6 +191,12 @@ export async function openHiveNode(
   }
 
   const { clocks, table } = hive.membership
-  const clockChecked = clocks.whenCompared(currentNodes(table).length - 1)
+  const otherNodeCount = currentNodes(table).length - 1
+  const clockChecked = clocks.whenCompared(otherNodeCount)
   return { hive, storage, managed, backend, missedDeletions, clockChecked, leave }
+}
+
+/** A data directory of release 0.3 has neither an id nor an origin file, so its missed deletions are unknown. */
+function isIdentified(origin: StorageOrigin, dataDirectory: string, { disk, logger }: JoinDependencies): boolean {
+  return Boolean(origin.id) || readOrigin(disk, dataDirectory, logger) !== null
 }

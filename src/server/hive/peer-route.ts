@@ -31,6 +31,7 @@ function secretRefusal(secret: string, hiveSecret: string): Reply | null {
     : { status: 403, body: utf8Bytes('only nodes of the hive may use this path: the secret is missing or wrong') }
 }
 
+/** The HTTP side: checks the secret before it reads the body, and cancels the work if the client disconnects. */
 export async function servePeer(
   node: Responder,
   hiveSecret: string,
@@ -40,6 +41,7 @@ export async function servePeer(
   const gone = new Cancel()
   response.once('close', () => gone.cancel())
   const secret = String(request.headers[peerSecretHeader] ?? '')
+
   let reply = secretRefusal(secret, hiveSecret)
   if (reply === null) {
     const body = await readBody({ raw: request, memory: new RequestMemory() }, requestBytesMax).catch(() => null)
@@ -49,12 +51,17 @@ export async function servePeer(
         : await node.respond(secret, body.bytes, gone)
     body?.release()
   }
+
   if (gone.aborted) return
   response.writeHead(reply.status, { 'content-type': 'application/octet-stream', 'content-length': reply.body.length })
   response.end(reply.body)
 }
 
-/** @param handle returns undefined while the part that would respond is starting. */
+/**
+ * Decodes a request, and encodes its response or failure. It checks the secret too, because simulated nodes do not pass
+ * through `servePeer`.
+ * @param handle returns undefined while the part that would respond is starting.
+ */
 export async function respondToPeer(
   { membership, logger }: MemberStorageDependencies,
   secret: string,

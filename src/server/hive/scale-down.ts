@@ -6,8 +6,7 @@ import { readObject, type PodDependencies } from './kubernetes-object.ts'
 /**
  * @param statefulSet its name, or namespace/name.
  * @param pod the pod's name, which ends with its number.
- * @returns false also if the API server does not answer, or if no replicas remain:
- *   data that was not transferred is still on the pod's volume.
+ * @returns false also if the API server does not respond. That is safe, because the data stays on the pod's volume.
  */
 export async function isScaledAway(
   statefulSet: string,
@@ -20,13 +19,17 @@ export async function isScaledAway(
   try {
     const [name = '', namespace] = statefulSet.split('/').reverse()
     const pathIn = (inNamespace: string): string => `/apis/apps/v1/namespaces/${inNamespace}/statefulsets/${name}`
+    // Given a function, `readObject` fills in the pod's own namespace
     const { metadata, spec } = await readObject(
       namespace === undefined ? pathIn : pathIn(namespace),
       kubeconfigFile,
       deps,
     )
-    const replicas = spec?.replicas ?? 1
-    return metadata?.deletionTimestamp === undefined && replicas > 0 && number >= replicas
+
+    const podCount = spec?.replicas ?? 1
+    // If the StatefulSet is deleted or scaled to zero, no node remains to take the data
+    const areAllPodsEnding = metadata?.deletionTimestamp !== undefined || podCount <= 0
+    return !areAllPodsEnding && number >= podCount
   } catch (thrown) {
     deps.logger.warn(
       { err: messageOf(thrown) },

@@ -22,12 +22,10 @@ export async function sendRest(
 ): Promise<void> {
   const { log, workers } = storage
   const disk = nodeDisk()
-  if (
-    log === null ||
-    config.remoteWrite.length === 0 ||
-    !disk.exists(`${dataDirectory}/promhive/remote-write/places.json`)
-  )
-    return
+  if (log === null || config.remoteWrite.length === 0) return
+  // Without saved positions, remote write has not run here, and has no backlog
+  if (!disk.exists(`${dataDirectory}/promhive/remote-write/places.json`)) return
+
   const userAgent = `Prometheus/${buildInfo.version}`
   const clock = nodeClock()
   const flushDeadlineMs = flags['storage.remote.flush-deadline']
@@ -48,8 +46,10 @@ export async function sendRest(
     flushDeadlineMs,
   })
   await remoteWrite.apply(config.remoteWrite, config.global.externalLabels)
-  for (const endMs = clock.monotonicMs() + flushDeadlineMs; !remoteWrite.isCaughtUp && clock.monotonicMs() < endMs;)
-    await clock.sleep(50)
+
+  const endMs = clock.monotonicMs() + flushDeadlineMs
+  while (!remoteWrite.isCaughtUp && clock.monotonicMs() < endMs) await clock.sleep(50)
+
   if (!remoteWrite.isCaughtUp)
     logger.error(
       {},

@@ -1,4 +1,5 @@
 // Connects the checks of src/replication/setup/ to the settings and the Alertmanager of this server.
+// They warn if the nodes of a hive are set up differently, for example if only some can connect to a receiver.
 import { addressOfUrl } from '../../alerting/receivers/addresses.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { isLoopbackUrl } from '../../model/net/url.ts'
@@ -16,6 +17,9 @@ export async function watchSetup(
   deps: WatchDependencies,
 ): Promise<{ warnings: SetupWarnings; receivers: ReceiverCheck }> {
   const { settings, alertmanager, disk } = deps
+
+  // The addresses to test: Alertmanagers, receivers of notifications, and remote storages on loopback, which each
+  // machine must run itself
   const addresses = () => {
     const { remoteWrite, remoteRead } = deps.config()
     const localStorages = [...remoteWrite, ...remoteRead].filter(({ url }) => isLoopbackUrl(url))

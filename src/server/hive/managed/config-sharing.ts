@@ -1,4 +1,4 @@
-// Shares configuration between the nodes of a hive. Their greetings carry digests:
+// Shares configuration between the nodes of a hive. Nodes regularly send each other greetings, which carry digests:
 // - that of the target files of `promhive add`. A node that sees a different one fetches the files;
 // - those of the Alertmanager's configuration ("routes") and of its variables. A difference is only reported.
 // A digest is '' if the node has no such files. A node that is installed as a service also serves its configuration
@@ -32,7 +32,10 @@ type RouteDigests = Pick<Greeting, 'routesDigest' | 'routeVariablesDigest'>
 
 const timeoutMs = 2_000
 
-/** The variables have a digest of their own, because older nodes must still find that of the file equal to theirs. */
+/**
+ * Digests of the Alertmanager's file, and of the values of its variables. They are separate because older releases hash
+ * only the file, and would report a combined digest as a difference.
+ */
 export function routeDigests(content: Uint8Array, expandsEnv: boolean): RouteDigests {
   const values = variableValuesIn(Buffer.from(content).toString(), expandsEnv ? processEnvironment : () => undefined)
   return {
@@ -80,8 +83,9 @@ export class ConfigSharing implements SharedFiles {
 
     this.#targets.scan()
     if (this.#targets.digest === '') return
-    // Marking the directories as shared fails if they are read-only, which does no harm while all nodes' files are
-    // equal
+
+    // Marks the target directories as shared. That fails if they are read-only, which does no harm while all nodes have
+    // the same files
     ifUsable(() => this.#targets.mark(node.name))
 
     for (const contact of others) {

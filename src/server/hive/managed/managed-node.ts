@@ -1,6 +1,9 @@
 // Connects the protocol by which a hive runs its own NATS servers (cluster/generations/) to this machine, the flags and
 // the API. These parts start before the node becomes a member, and end after it. Only loaded with
 // --cluster.secret-file.
+//
+// The server calls `open` first, and `attach` once the node is a member. It passes its API through `extend` and each
+// configuration through `adapt`, and calls `ready` when its start is complete.
 import { toleranceMs } from '../../../../actors/membership/clock-check.ts'
 import { hiveMember, storedMember } from '../../../../actors/membership/managed-member.ts'
 import type { NodeMembership } from '../../../../actors/membership/node-membership.ts'
@@ -40,6 +43,7 @@ type Ports = Readonly<{ clock: Clock; random: Random; disk: Disk; logger: Logger
 type Parts = Readonly<{
   settings: Settings
   name: string
+  /** Agrees with the other nodes on which of them run NATS. */
   generations: Generations
   servers: ManagedServers
   client: MemberClient
@@ -141,6 +145,7 @@ export class ManagedNode {
 
     const { serve } = storage.endpoint('/')
     port.servePeer = (request, response) => {
+      // After `drain --dead` across a partition, the two sides differ in their lineage, and must not exchange data
       if (hasOwnLineage(request.headers, generations)) serve(request, response)
       else response.writeHead(409).end()
     }
@@ -181,7 +186,10 @@ export class ManagedNode {
     return settings.flags['cluster.self-monitoring'] ? withSelfMonitoring(adapted, name, settings) : adapted
   }
 
-  /** To be called when the server is ready. @param targets returns those of all nodes. */
+  /**
+   * Begins to tell joining machines the status of the hive, and the addresses that they must be able to reach.
+   * @param targets returns the targets of all nodes.
+   */
   ready(targets: () => Promise<readonly ScrapedTarget[]>, receivers: Pick<ReceiverCheck, 'reachable'>): void {
     this.#parts.port.handle('status', () => this.#backend!.status())
     this.#parts.port.handle('endpoints', async () => {

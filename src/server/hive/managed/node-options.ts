@@ -9,11 +9,11 @@ export type NodeFlags = Pick<ServeFlags, 'cluster.name' | 'cluster.listen-addres
 
 export function nodeOptionsOf(flags: NodeFlags): NodeOptions {
   const listen = parsePeerAddress(flags['cluster.listen-address'], '--cluster.listen-address')
-  const advertised =
-    flags['cluster.address'] === ''
-      ? listen
-      : parsePeerAddress(flags['cluster.address'], '--cluster.address', listen.port)
-  if (advertised !== listen && isWildcard(advertised.host))
+  const isAddressGiven = flags['cluster.address'] !== ''
+  const advertised = isAddressGiven
+    ? parsePeerAddress(flags['cluster.address'], '--cluster.address', listen.port)
+    : listen
+  if (isAddressGiven && isWildcard(advertised.host))
     throw new PromhiveError(
       'CONFIG_INVALID',
       'cannot use --cluster.address: it must name a host that other nodes can reach',
@@ -22,6 +22,7 @@ export function nodeOptionsOf(flags: NodeFlags): NodeOptions {
   return {
     name: flags['cluster.name'] || (listen.port === defaultPeerPort ? hostname() : `${hostname()}:${listen.port}`),
     listen,
+    // A node that listens on all interfaces learns its address from other nodes
     advertised: isWildcard(advertised.host) ? null : advertised,
   }
 }

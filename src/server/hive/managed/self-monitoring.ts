@@ -1,5 +1,6 @@
 // --cluster.self-monitoring: adds a job for this node's metrics, and the alerts about the hive, to a configuration.
-// After `promhive migrate`, the files belong to Prometheus' package or to Ansible, which would undo an edit.
+// They are added in memory: after `promhive migrate`, the files belong to Prometheus' package or to Ansible, which
+// would undo an edit.
 import { assert } from '../../../base/assert.ts'
 import { utf8Bytes, utf8Text } from '../../../base/bytes.ts'
 import { crc32c } from '../../../base/crc32c.ts'
@@ -28,7 +29,8 @@ export function withSelfMonitoring(loaded: Loaded, nodeName: string, settings: S
     .map((group) => ({ ...group, rules: group.rules.filter(({ name }) => !names.has(name)) }))
     .filter(({ rules }) => rules.length > 0)
 
-  // With an equal checksum, an added group could be assigned to a node that lacks it
+  // Nodes with equal checksums are assumed to have the same groups. So the additions must change the checksum, or an
+  // added group could be assigned to a node that lacks it
   const addedNames = utf8Bytes([ownMetricsJob, ...added.map(({ name }) => name)].join('\0'))
   return {
     ...loaded,

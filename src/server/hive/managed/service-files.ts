@@ -1,4 +1,10 @@
-// The configuration of a service, as `promhive join` and `promhive cluster pull` copy it from one machine to another.
+// Reads the configuration of a node that is installed as a system service, so that `promhive join` and `promhive
+// cluster pull` can copy it to another machine. The result has these parts:
+//
+//   files, skipped   the contents of the service's directory, and the paths in it that cannot be read
+//   named            all paths that the flags and the configuration name
+//   outside          the contents of the named files that are outside the service's directory
+//   elsewhere        only digests, of the files with jobs, rules or routes that are outside that directory
 import { hash } from 'node:crypto'
 import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
@@ -12,12 +18,12 @@ import { processEnvironment } from '../../../config/node/environment.ts'
 import type { ServeFlags } from '../../../config/serve-flags.ts'
 import { nodeConfigFiles } from '../../prometheus/config-files.ts'
 
-/** In base64, both together fit into a response of the peer port. */
-const bytesMax = 32 << 20
+/** Limits for the files inside and outside the directory. In base64, their sum fits into one response to a node. */
+const directoryBytesMax = 32 << 20
 const outsideBytesMax = 14 << 20
 const searchableByAll = 0o001
 const readableByAll = 0o004
-/** Running nodes exchange their targets themselves (shared-targets.ts). */
+/** The hive's secret, the files for this machine only, and the targets, which running nodes exchange themselves. */
 const notCopied = [basename(serviceSecretFile), localDirectory, ...Object.values(targetDirectories)]
 
 /** Whether a relative path is copied. Hidden names are not, which also excludes `..` and absolute paths. */
@@ -49,11 +55,13 @@ export function readConfiguration(flags: ServeFlags, loadedFiles: readonly strin
   const source = configFilesBelow(root)
   const named = namedPaths(flags, source, processEnvironment)
   // The files in a directory that cannot be read must not count as removed
-  const unlisted: string[] = []
-  const paths = pathsToRead(named, { glob: (pattern) => source.glob(pattern, (_, path) => unlisted.push(path)) })
+  const unreadableDirectories: string[] = []
+  const paths = pathsToRead(named, {
+    glob: (pattern) => source.glob(pattern, (_, path) => unreadableDirectories.push(path)),
+  })
   const { files, skipped } = readOutsideFiles(paths.filter(isElsewhere), root, outsideBytesMax)
 
-  const outside = { files, skipped: [...skipped, ...unlisted.filter(isElsewhere)] }
+  const outside = { files, skipped: [...skipped, ...unreadableDirectories.filter(isElsewhere)] }
   return { ...readServiceFiles(root + serviceDirectory), elsewhere, named, outside }
 }
 
@@ -76,26 +84,28 @@ export function readOutsideFiles(paths: readonly string[], root: string, roomByt
     }
 
     bytes += stat.size
-    const realDirectory = dirname(realpathSync(root + path)).slice(root.length)
-    files.push({ path, base64, isSecret: (stat.mode & readableByAll) === 0 || !isOpenToAll(realDirectory || '/') })
+    // A file is secret unless all users can reach and read it, after symbolic links are resolved
+    const realDirectory = dirname(realpathSync(root + path)).slice(root.length) || '/'
+    const isSecret = (stat.mode & readableByAll) === 0 || !isOpenToAll(realDirectory)
+    files.push({ path, base64, isSecret })
   }
   return { files, skipped }
 }
 
 /** Unreadable paths are listed as skipped. A file is secret unless all users may read it and its parent folders. */
-export function readServiceFiles(root: string): ServiceFiles {
+export function readServiceFiles(base: string): ServiceFiles {
   const files: ServiceFile[] = []
   const skipped: string[] = []
   let bytes = 0
 
   const visit = (directory: string, isPrivate: boolean): void => {
-    const entries = ifUsable(() => readdirSync(join(root, directory), { withFileTypes: true }))
+    const entries = ifUsable(() => readdirSync(join(base, directory), { withFileTypes: true }))
     if (entries === null) skipped.push(directory)
 
     for (const entry of entries ?? []) {
       const path = join(directory, entry.name)
       if (!isCopied(path)) continue
-      const stat = ifUsable(() => statSync(join(root, path)))
+      const stat = ifUsable(() => statSync(join(base, path)))
       const isSecret = isPrivate || ((stat?.mode ?? 0) & readableByAll) === 0
       if (entry.isDirectory()) {
         visit(path, isSecret)
@@ -103,12 +113,12 @@ export function readServiceFiles(root: string): ServiceFiles {
       }
 
       bytes += stat?.size ?? 0
-      if (bytes > bytesMax)
+      if (bytes > directoryBytesMax)
         throw new PromhiveError(
           'TOO_LARGE',
-          `cannot copy ${root}: it has over ${bytesMax >> 20} MiB. Move large files to ${localDirectory}/`,
+          `cannot copy ${base}: it has over ${directoryBytesMax >> 20} MiB. Move large files to ${localDirectory}/`,
         )
-      const base64 = stat?.isFile() === true ? ifUsable(() => readFileSync(join(root, path), 'base64')) : null
+      const base64 = stat?.isFile() === true ? ifUsable(() => readFileSync(join(base, path), 'base64')) : null
       if (base64 === null) skipped.push(path)
       else files.push({ path, base64, isSecret })
     }
