@@ -80,13 +80,18 @@ export function recordsAfter(
   known: readonly WorkItem[],
   scraped: readonly WorkItem[],
 ): readonly LocalInstance[] | null {
+  const own = hive.nodes.find(({ number }) => number === node)!
+  const isInstanceHere = (target: WorkItem): boolean => {
+    const usual = recordedNode(hive, instanceHashOf(target))
+    return usual !== undefined && isOnMachineOf(usual, own)
+  }
+
   // If a renamed job has reached another node long before this one, it was taken for that machine's own job. It
   // returns, because nothing would watch this machine otherwise.
   const watched = new Set(scraped.map(instanceHashOf))
   const returning = known
-    .filter((target) => !watched.has(instanceHashOf(target)))
-    .filter((target) => recordedNode(hive, instanceHashOf(target))?.number === node)
-    .filter((target) => !nodesOnMachineOf(hive, target).some(({ number }) => number === node))
+    .filter((target) => isInstanceHere(target) && !watched.has(instanceHashOf(target)))
+    .filter((target) => !nodesOnMachineOf(hive, target).includes(own))
     .map(({ labelsHash }) => labelsHash!)
 
   // A machine's own job must not take the `instance` from a job that all nodes have, which an older node cannot record

@@ -146,6 +146,13 @@ it.each([
   expect(ownerOf({ slots: [1], nodes, localInstances: records, pinsLocalTargets: true }, common).node).toBe(owner)
 })
 
+it('a renamed job returns from another machine to the replacement of its node', () => {
+  const before = recordsAfter({ nodes: [{}, {}].map(nodeWith) }, 1, [common], [common])
+  const nodes = [{ absence: 'left' }, {}, { name: 'n0' }].map(nodeWith)
+  const records = recordsAfter({ nodes, localInstances: withRecords(before, 2, [own.labelsHash]) }, 3, [own], [])
+  expect(records).toContainEqual({ hash: own.labelsHash, node: 3 })
+})
+
 it('a node never replaces the record of another, and drops its former ones only for room', () => {
   const many = Array.from({ length: localInstancesMax }, (_, port) => port)
   expect(withRecords(localInstances, 2, [local.labelsHash])).toBeNull()
