@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, utimesSync } from 'node:fs'
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { targetItem } from '../../../cluster/placement/work-item.ts'
@@ -84,6 +84,14 @@ describe('the files of a service', () => {
 
     expect(files.map(({ path }) => path)).toEqual(['prometheus.yml', 'rules/a.yml'])
     expect(skipped).toEqual(['loop'])
+  })
+
+  it('are secret if they are links into a private directory', () => {
+    const root = directoryWith({ 'local/token': '' })
+    chmodSync(join(root, 'local'), 0o700)
+    symlinkSync(join(root, 'local/token'), join(root, 'token'))
+
+    expect(readServiceFiles(root).files).toMatchObject([{ isSecret: false }, { path: 'token', isSecret: true }])
   })
 
   it.each(['../other', '/other', 'rules/../../other', 'cluster.secret', 'targets/sites/a'])(

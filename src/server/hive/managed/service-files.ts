@@ -65,10 +65,15 @@ export function readConfiguration(flags: ServeFlags, loadedFiles: readonly strin
   return { ...readServiceFiles(root + serviceDirectory), elsewhere, named, outside }
 }
 
+/** Whether all users may enter the directories that lead to a file, after symbolic links are resolved. */
+function isReachableByAll(path: string, root = ''): boolean {
+  const isOpen = (directory: string): boolean =>
+    directory === '/' || ((statSync(root + directory).mode & searchableByAll) !== 0 && isOpen(dirname(directory)))
+  return isOpen(dirname(realpathSync(root + path)).slice(root.length) || '/')
+}
+
 /** Leaves out directories. Files that cannot be read, or that do not fit into `roomBytes`, are listed as skipped. */
 export function readOutsideFiles(paths: readonly string[], root: string, roomBytes: number): ServiceFiles {
-  const isOpenToAll = (directory: string): boolean =>
-    directory === '/' || ((statSync(root + directory).mode & searchableByAll) !== 0 && isOpenToAll(dirname(directory)))
   const files: ServiceFile[] = []
   const skipped: string[] = []
   let bytes = 0
@@ -84,9 +89,7 @@ export function readOutsideFiles(paths: readonly string[], root: string, roomByt
     }
 
     bytes += stat.size
-    // A file is secret unless all users can reach and read it, after symbolic links are resolved
-    const realDirectory = dirname(realpathSync(root + path)).slice(root.length) || '/'
-    const isSecret = (stat.mode & readableByAll) === 0 || !isOpenToAll(realDirectory)
+    const isSecret = (stat.mode & readableByAll) === 0 || !isReachableByAll(path, root)
     files.push({ path, base64, isSecret })
   }
   return { files, skipped }
@@ -106,7 +109,8 @@ export function readServiceFiles(base: string): ServiceFiles {
       const path = join(directory, entry.name)
       if (!isCopied(path)) continue
       const stat = ifUsable(() => statSync(join(base, path)))
-      const isSecret = isPrivate || ((stat?.mode ?? 0) & readableByAll) === 0
+      const isPrivateLink = stat !== null && entry.isSymbolicLink() && !isReachableByAll(join(base, path))
+      const isSecret = isPrivate || isPrivateLink || ((stat?.mode ?? 0) & readableByAll) === 0
       if (entry.isDirectory()) {
         visit(path, isSecret)
         continue
