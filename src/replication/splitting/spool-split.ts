@@ -6,6 +6,7 @@
 // again.
 import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
 import { messageOf } from '../../base/errors.ts'
+import { isInaccessible } from '../../base/file-errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Serial } from '../../base/serial.ts'
 import type { ShardId } from '../../model/ids.ts'
@@ -30,7 +31,7 @@ export class SpoolSplit {
    */
   readonly #copies = new Serial()
   readonly #pending = new Map<ShardId, Promise<void>>()
-  #isDiskFull = false
+  #isWaitingForDisk = false
 
   constructor(deps: SpoolSplitDependencies) {
     this.#deps = deps
@@ -48,10 +49,10 @@ export class SpoolSplit {
 
   /**
    * Waits until the copy to this child has ended, and resolves with true. Gives up with false while copying waits for
-   * disk space.
+   * the disk.
    */
   async whenCopied(child: ShardId): Promise<boolean> {
-    while (this.#pending.has(child) && !this.#isDiskFull)
+    while (this.#pending.has(child) && !this.#isWaitingForDisk)
       await Promise.race([this.#pending.get(child), this.#deps.clock.sleep(retryMs)])
     return !this.#pending.has(child)
   }
@@ -66,7 +67,7 @@ export class SpoolSplit {
       .catch((thrown: unknown) =>
         this.#deps.logger.error(
           { parent, child, err: messageOf(thrown) },
-          'Cannot read spooled records for a new shard',
+          'Cannot copy spooled records to a new shard',
         ),
       )
       .then(() => void this.#pending.delete(child))
@@ -87,15 +88,38 @@ export class SpoolSplit {
       // Retry until the spool has room
       for (;;) {
         const { kind } = await spool.keepCopy(child, record)
-        this.#isDiskFull = kind !== 'ok'
-        if (!this.#isDiskFull) return
+        this.#isWaitingForDisk = kind !== 'ok'
+        if (!this.#isWaitingForDisk) return
         await clock.sleep(retryMs)
       }
     }
 
-    for await (const record of spool.unapplied(parent, 0)) await copyRecord(record)
+    for await (const record of this.#spooledRecords(parent)) await copyRecord(record)
     for (const record of later) await copyRecord(record)
     // Sends the copies to the child's replicas as hinted records, so that queries see them
     if (hasCopied) void spool.show(child)
+  }
+
+  /** Waits while a file cannot be opened, because the parent's spool is trimmed after the copy. Ends at damage. */
+  async *#spooledRecords(parent: ShardId): AsyncGenerator<HintedRecord> {
+    const { spool, clock, logger } = this.#deps
+    let lastOffset = 0
+    for (;;) {
+      try {
+        for await (const record of spool.unapplied(parent, lastOffset)) {
+          lastOffset = record.offset
+          yield record
+        }
+        break
+      } catch (thrown) {
+        const mayRecover = isInaccessible(thrown)
+        if (!mayRecover || !this.#isWaitingForDisk)
+          logger.error({ parent, err: messageOf(thrown) }, 'Cannot read spooled records for a new shard')
+        if (!mayRecover) break
+        this.#isWaitingForDisk = true
+        await clock.sleep(retryMs)
+      }
+    }
+    this.#isWaitingForDisk = false
   }
 }
