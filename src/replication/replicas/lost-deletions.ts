@@ -37,7 +37,7 @@ export async function repeatLostDeletions(
   first: Offset,
   isWanted: () => boolean,
 ): Promise<void> {
-  const { workers, holders, appender, clock } = deps
+  const { workers, holders, appender, clock, logger } = deps
   const nowMs = clock.nowMs()
   const isTargetShard = descendsFrom(shard, workers)
   const repeated = new Set<string>()
@@ -60,8 +60,13 @@ export async function repeatLostDeletions(
         repeated.add(id)
       }
     } catch (thrown) {
-      // The next round tries again
       if (!(thrown instanceof PromhiveError)) throw thrown
+      const isLastRound = waitMs === waitsMs.at(-1)
+      if (isLastRound)
+        logger.warn(
+          { shard, err: thrown.message },
+          'Cannot check for deletions that were lost with a log: if deleted series have returned, delete them again',
+        )
     }
   }
 }
@@ -78,8 +83,12 @@ export async function sparingLaterSamples(
 ): Promise<BatchDeletion> {
   const repeat = repeatOf(deletion)
   // Ask the shard for its ledger, and for the oldest timestamp among its later samples: Infinity if it reports none.
-  // The request goes to all shards, and passing `Gaps` lets it succeed while some are unavailable
-  const statuses = await holders.requestAll(operations.status, { since }, undefined, new Gaps({ startMs: -Infinity }))
+  // The request goes to all shards, and passing `Gaps` lets it succeed while others are unavailable
+  const gaps = new Gaps({ startMs: -Infinity })
+  const statuses = await holders.requestAll(operations.status, { since }, undefined, gaps)
+  if (gaps.isUnread(since.shard))
+    throw new PromhiveError('UNAVAILABLE', `cannot repeat a deletion: no replica of shard ${since.shard} responds`)
+
   const { oldestMs = Infinity, ledger = [] } = statuses.find((status) => status.since !== undefined)?.since ?? {}
   const [missing] = missingFrom(requestsOf(ledger), requestsOf([deletion]))
 

@@ -47,6 +47,10 @@ export class Gaps {
     this.#unread.add(shard)
   }
 
+  isUnread(shard: number): boolean {
+    return this.#unread.has(shard)
+  }
+
   lacksBefore(shard: number, untilMs: number): void {
     if (untilMs > this.startMs) this.#until.set(shard, untilMs)
   }

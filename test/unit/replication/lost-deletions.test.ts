@@ -82,3 +82,24 @@ it.each([
   const questions = requestAll.mock.calls.map(([, question]) => question)
   expect(questions).toContainEqual({ since: { shard: 0, offset: firstOffset - 1 } })
 })
+
+it.each([
+  { downMs: 5_000, endsMs: [14], warning: 'were written since' },
+  { downMs: Infinity, endsMs: [], warning: 'Cannot check for deletions' },
+])('spares new samples of a shard that is unavailable for $downMs ms', async ({ downMs, endsMs, warning }) => {
+  const clock = simulatedClock(nowMs, afterPromises)
+  const range = { startMs: 10, endMs: 20 }
+  const otherShard = { ledger: [{ ...range, matchers: [], request: { ...range, id: ulidFrom(nowMs, 'a') } }] }
+  const requestAll = async (_operation, _question, _signal, gaps) => {
+    if (clock.monotonicMs() > downMs) return [otherShard, { since: { oldestMs: 15, ledger: [] } }]
+    gaps?.lacksAll(0)
+    return [otherShard]
+  }
+  const [appendDeletion, warn] = [vi.fn(), vi.fn()]
+  const workers = { modulusOf: () => 2, requestOwner: async () => ({ toMs: nowMs }) }
+  const deps = { workers, holders: { requestAll }, appender: { appendDeletion }, clock, logger: { warn } }
+
+  await Promise.all([repeatLostDeletions(deps, 0, 1, () => true), clock.advance(hourMs)])
+  expect(appendDeletion.mock.calls.map(([{ endMs }]) => endMs)).toEqual(endsMs)
+  expect(warn.mock.calls.map(([, message]) => message)).toEqual([expect.stringContaining(warning)])
+})
