@@ -207,7 +207,7 @@ export function reachedBy({ address, reachedBy: current }: MembershipOptions): R
 
 /**
  * Adds this node to the table, or updates its entry. The founding node gets a replica of every shard and all the work.
- * @returns the node's number. A new node with samples of its own is not added to a hive that already has nodes.
+ * @returns the node's number. A new node with samples of its own must set them aside before it joins other nodes.
  */
 async function writeOwnEntry(
   localTable: LocalTable,

@@ -148,7 +148,7 @@ export class NodeMembership implements Membership {
       localTable,
       slotHolders: () => this.#assigner.nodes.slotHolders,
       weights: () => this.#assigner.weights,
-      recentlyMovedSlots: () => this.#assigner.pinnedSlots,
+      recentlyMovedSlots: () => this.#assigner.recentlyMovedSlots,
       holdsDrain: (node) => this.#storage.holdsDrain(node),
     })
 

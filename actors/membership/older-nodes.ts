@@ -1,7 +1,16 @@
-// Shares work with older nodes during an upgrade. Releases up to 0.3 place targets by their full keys. Nodes of 0.1
-// also have no inventories, and share work only with nodes that send the same checksum of the configuration.
+// Shares targets and rule groups with nodes of older releases during an upgrade. A release is recognized by the fields
+// that its heartbeats lack:
+//
+//   release     lacks            how it shares work
+//   up to 0.7   targets          assumes that nodes with equal configurations have equal targets
+//   up to 0.3   placesByLabels   selects a target's slot by its full key: URL, labels and scrape options
+//   0.1         checksum         has no inventory, and shares work only with nodes that send the same checksum
+//
+// Release 0.1 sends and reads the checksum of the configuration in the field `configuration`. In all releases, an empty
+// checksum means that the node takes no work.
 import type { Inventory } from '../../cluster/placement/node-facts.ts'
 import { groupItem, targetItem, type WorkItem } from '../../cluster/placement/work-item.ts'
+import type { Assignment } from '../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { channels, statusSubject, type Channel } from '../../protocols/bus/control.ts'
 import type { Heartbeat, SentHeartbeat } from '../../protocols/bus/heartbeat.ts'
@@ -9,7 +18,6 @@ import { requestPieces } from '../../cluster/messaging.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Liveness } from './liveness.ts'
 import { viewDeadlineMs } from './timers.ts'
-import type { OwnWork } from './work-share.ts'
 
 /** Adds the fields that an older release omits. `epoch` and `disk` stay missing, as for a process that is starting. */
 export function currentHeartbeat(sent: SentHeartbeat): Heartbeat {
@@ -35,11 +43,17 @@ export function assumesEqualTargets(heartbeat: Heartbeat | undefined): boolean {
   return heartbeat !== undefined && heartbeat.targets === undefined
 }
 
+/** Whether the sender runs release 0.1, as `currentHeartbeat` has noted. */
 export function sharesByChecksum(heartbeat: Heartbeat | undefined): boolean {
   return heartbeat !== undefined && 'sharesByChecksum' in heartbeat
 }
 
-/** For this node's heartbeats: the checksum of an older node, if one takes work. */
+/**
+ * The field `configuration` of this node's heartbeats. It repeats the checksum of a node of release 0.1, so that this
+ * node gets its share of the work even if the configurations differ.
+ * @param own this node's real checksum.
+ * @param candidates the nodes that take work.
+ */
 export function checksumForOlder(
   own: string,
   candidates: readonly NodeId[],
@@ -50,25 +64,21 @@ export function checksumForOlder(
 }
 
 /**
- * After a reload, an older node does all work until the others send its new checksum. In that case, this function
- * assigns all work to the older node, and returns true. The caller then takes its own work back, which pauses its rule
- * groups for one handover, so that they do not run on both nodes.
- * @param before the node's checksum before this heartbeat.
+ * Whether the sender runs release 0.1, and has just loaded a configuration. It then does all work of the hive until the
+ * others repeat its new checksum.
  */
-export function yieldsToOlder(
-  heartbeat: Heartbeat,
-  before: string | undefined,
-  work: OwnWork,
-  slots: readonly NodeId[],
-): boolean {
-  if (!sharesByChecksum(heartbeat) || [before, ''].includes(heartbeat.checksum)) return false
-  work.update({ slots, nodes: [{ number: heartbeat.number, name: '', host: '', inventory: null, failingJobs: [] }] })
-  return true
+export function hasTakenAllWork(heartbeat: Heartbeat, previousChecksum: string | undefined): boolean {
+  return sharesByChecksum(heartbeat) && heartbeat.checksum !== '' && heartbeat.checksum !== previousChecksum
+}
+
+/** An assignment with only one node, which therefore stands in for all others. */
+export function allWorkOn(node: NodeId, slots: readonly NodeId[]): Assignment {
+  return { slots, nodes: [{ number: node, name: '', host: '', inventory: null, failingJobs: [] }] }
 }
 
 /**
- * Builds an inventory from an older node's status pages; null if it equals `before`. The pages list only the work that
- * the node currently runs, and other nodes must not take that work.
+ * Builds an inventory from the status pages of a node of release 0.1; null if it equals `before`. The pages list only
+ * the work that the node currently runs, and other nodes must not take that work. The inventory has names, but no keys.
  */
 export async function inventoryOfOlder(
   bus: Bus,

@@ -3,6 +3,9 @@
 //
 // Heartbeats carry a checksum of each node's targets. A node's inventory is fetched only if its checksum has differed
 // from this node's for two rounds, and then at most once per round, however quickly the targets change.
+//
+// An inventory has two hashes of each target: of its key (URL and labels), and of its name (job and URL). A local
+// target, such as localhost:9100, belongs to one machine (cluster/placement/local-targets.ts).
 import { sendRequest } from '../../cluster/messaging.ts'
 import type { Affinity } from '../../cluster/placement/local-targets.ts'
 import type { Inventory, MissingTargets } from '../../cluster/placement/node-facts.ts'
@@ -21,12 +24,15 @@ export const compareEveryMs = 10_000
  */
 const confirmationsMin = 3
 /**
- * If a local target's own node scrapes its URL with other labels, a change is probably being rolled out, so the target
- * counts as missing there only later. The old labels then get `up` 0, and new ones are taken for this machine's own.
+ * Replaces `confirmationsMin` if the node on a local target's machine has the target's name with other labels. A change
+ * of labels is probably being rolled out then, and gets time to reach all nodes.
  */
 const relabelledConfirmationsMin: Readonly<Record<Affinity, number>> = {
+  // The target is bound to that machine, as one with the old labels is. It gets `up` 0 after half an hour
   bound: 1_800_000 / compareEveryMs,
+  // The target's labels are new. After five minutes, it counts as a separate target that another machine may scrape
   preferred: 300_000 / compareEveryMs,
+  // The compared node is not on the target's machine
   none: confirmationsMin,
 }
 
@@ -49,7 +55,10 @@ export class TargetComparison {
     this.#bus = bus
   }
 
-  /** The same object until it changes. It is kept while the node is down, so that a restart moves no target to it. */
+  /**
+   * The targets of this node that another node lacks. The set stays the same object until its content changes. It is
+   * kept while that node is down, so that its restart does not give it targets that it lacks.
+   */
   missingOn(node: NodeId): MissingTargets | undefined {
     return this.#differences.get(node)?.missing
   }
@@ -70,15 +79,17 @@ export class TargetComparison {
     const difference = this.#differences.get(node.number) ?? new Difference()
     this.#differences.set(node.number, difference)
 
-    const state = [this.checksum, node.checksum, node.isConfiguredAlike].join()
-    const isUnchanged = node.checksum !== undefined && state === difference.confirmedState
+    const inputs = [this.checksum, node.checksum, node.isConfiguredAlike].join()
+    const isUnchanged = node.checksum !== undefined && inputs === difference.confirmedInputs
     difference.rounds++
+    // Nodes discover a change at slightly different times, so most differences last only one round
     if (difference.rounds === 1 || isUnchanged) return
 
     try {
+      // A request without a known checksum always gets a listing
       const listing = await sendRequest(this.#bus, subjects.inventory(node.number), null, viewDeadlineMs)
       const isConfirmed = difference.update(targets, inventoryOf(listing!), node)
-      difference.confirmedState = isConfirmed ? state : null
+      difference.confirmedInputs = isConfirmed ? inputs : null
     } catch (thrown) {
       // The last result stays in use until the next round
       if (!(thrown instanceof PromhiveError)) throw thrown
@@ -91,14 +102,15 @@ class Difference {
   missing: MissingTargets | undefined
   /** The number of successive rounds with different checksums. */
   rounds = 0
-  /** The checksums for which `missing` is final. */
-  confirmedState: string | null = null
+  /** The inputs of the last comparison, if it left no target unconfirmed. The same inputs need no new inventory. */
+  confirmedInputs: string | null = null
   /** By key hash: the number of successive inventories that lacked the target. */
   #confirmations = new Map<number, number>()
 
   /** Returns false while a target awaits confirmation. */
   update(targets: readonly WorkItem[], { keys, names }: Inventory, node: ComparedNode): boolean {
-    // While configurations differ, inventories.ts finds the nodes for all targets that are not local
+    // While configurations differ, the polls of inventories.ts show who has a target. Only local targets are compared
+    // here then, and those that the node already lacked before.
     const isCompared = ({ keyHash, local }: WorkItem): boolean =>
       node.isConfiguredAlike || local !== undefined || this.#confirmations.has(keyHash)
     const lacking = targets.filter((target) => !keys.has(target.keyHash) && isCompared(target))
@@ -112,7 +124,8 @@ class Difference {
     const confirmed = lacking.filter(isConfirmed)
     const missing = new Set(confirmed.map(({ keyHash }) => keyHash))
 
-    if (missing.symmetricDifference(this.missing ?? new Set()).size > 0) this.missing = missing
+    const hasChanged = missing.symmetricDifference(this.missing ?? new Set()).size > 0
+    if (hasChanged) this.missing = missing
     return confirmed.length === lacking.length
   }
 }

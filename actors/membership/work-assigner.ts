@@ -34,7 +34,14 @@ import { heartbeatEveryMs, lostMs } from './timers.ts'
 import { OfferedJobs } from './offered-jobs.ts'
 import { unwrittenMs, WorkingNodes, type LocalNode, type WorkingNodesDependencies } from './working-nodes.ts'
 import { OwnWork, type Restart } from './work-share.ts'
-import { assumesEqualTargets, checksumForOlder, sharesByChecksum, usesFullKeys, yieldsToOlder } from './older-nodes.ts'
+import {
+  allWorkOn,
+  assumesEqualTargets,
+  checksumForOlder,
+  hasTakenAllWork,
+  sharesByChecksum,
+  usesFullKeys,
+} from './older-nodes.ts'
 
 type WorkAssignerDependencies = WorkingNodesDependencies &
   Readonly<{ bus: Bus; localTable: Pick<LocalTable, 'change'>; sendHeartbeat: () => void }>
@@ -94,27 +101,38 @@ export class WorkAssigner {
   /** Passes a heartbeat to `Liveness`, and moves work if the sender has restarted or reloaded its configuration. */
   hear(heartbeat: Heartbeat): void {
     const { number, costs } = heartbeat
-    if (costs !== undefined)
-      for (const kind of ['groups', 'targets'] as const)
-        this.#costs[kind].note(costs[kind], this.#deps.clock.monotonicMs())
+    if (costs !== undefined) this.#noteCosts(costs)
 
+    // What was known about the sender before this heartbeat
     const previousChecksum = this.nodes.configurationOf(number)
-    // The wall time at which the sender was last known to work, before this heartbeat
-    const lastSignMs = this.#liveness.lastSignMs(number)
+    const lastWorkedMs = this.#liveness.lastSignMs(number)
+
     this.#liveness.hear(heartbeat)
     this.#deps.backlogged.hear(heartbeat)
 
-    // A starting process has no checksum yet. Its work moves at once, so that the scrapes missed during the restart are
-    // made up for.
+    // A starting process has no configuration yet, and sends an empty checksum
     const hasRestarted = previousChecksum !== '' && this.nodes.configurationOf(number) === ''
-    // Gaps are only made up for if they began less than `lostMs` ago
-    if (hasRestarted && this.#deps.clock.nowMs() - lastSignMs < lostMs)
-      this.assign({ node: number, stoppedMs: lastSignMs - unwrittenMs })
+    if (hasRestarted) this.#takeOverFromRestarted(number, lastWorkedMs)
+    if (hasTakenAllWork(heartbeat, previousChecksum)) this.#takeShareBackFrom(number)
+  }
 
-    // After a reload, a node of release 0.1 does all work until the others send its new checksum. In that case,
-    // `yieldsToOlder` gives up all of this node's work, and returns true. This node then sends the checksum, and takes
-    // its share back with the usual handover.
-    if (!yieldsToOlder(heartbeat, previousChecksum, this.work, this.#node.table.work)) return
+  #noteCosts({ groups, targets }: WorkCosts): void {
+    const nowMs = this.#deps.clock.monotonicMs()
+    this.#costs.groups.note(groups, nowMs)
+    this.#costs.targets.note(targets, nowMs)
+  }
+
+  /** Moves a node's work at once, so that the new owners make up for the scrapes and evaluations that it has missed. */
+  #takeOverFromRestarted(node: NodeId, lastWorkedMs: number): void {
+    // A long gap is not made up for, and the next `poll` moves the work
+    const isGapShort = this.#deps.clock.nowMs() - lastWorkedMs < lostMs
+    if (isGapShort) this.assign({ node, stoppedMs: lastWorkedMs - unwrittenMs })
+  }
+
+  /** After a reload, a node of release 0.1 does all work until the others' heartbeats repeat its new checksum. */
+  #takeShareBackFrom(node: NodeId): void {
+    // Giving up all work first causes a handover, which pauses the rule groups here until that node has stopped them
+    this.work.update(allWorkOn(node, this.#node.table.work))
     this.#deps.sendHeartbeat()
     this.assign()
   }
@@ -135,11 +153,13 @@ export class WorkAssigner {
   report(): WorkReport {
     const { number } = this.#node
     const { full, backlogged } = this.#deps
+    // Updates whether this node's spool has a backlog. Doing so here lets all nodes learn of a change together.
     backlogged.poll()
 
     const { candidates, ownChecksum } = this.nodes
-    // Older releases know nothing of full nodes, but take over from one without a checksum
-    const checksum = full.has(number) && !candidates.includes(number) ? '' : ownChecksum
+    const isIdleForFullDisk = full.has(number) && !candidates.includes(number)
+    // An empty checksum says that a node takes no work, even to releases that know nothing of full disks
+    const checksum = isIdleForFullDisk ? '' : ownChecksum
     const offeredJobs = this.#offeredJobs.own
     const costs = this.#takeCostsIfDue()
 
@@ -176,9 +196,9 @@ export class WorkAssigner {
 
   /**
    * The slots that the planner must not move now, because their rule groups have just moved. Each move pauses a group,
-   * so a group that kept moving would never be evaluated. This is unrelated to pinned targets.
+   * so a group that kept moving would never be evaluated.
    */
-  get pinnedSlots(): ReadonlySet<number> {
+  get recentlyMovedSlots(): ReadonlySet<number> {
     const moved = this.work.movedSlots
     if (moved.size === 0) return moved
 
@@ -188,18 +208,30 @@ export class WorkAssigner {
 
   /** Refreshes what is known of the candidates' items, and reassigns the work. To be called every second. */
   poll(): void {
+    // A node counts as a candidate even before its first heartbeat has brought its checksum
     const heard = this.nodes.candidates.filter((node) => this.nodes.configurationOf(node) !== undefined)
-    const configurationsDiffer = new Set(heard.map((node) => this.nodes.configurationOf(node))).size > 1
-    this.#inventories.poll(configurationsDiffer ? heard : [], (node) => sharesByChecksum(this.#liveness.latestOf(node)))
+    this.#pollInventories(heard)
     this.nodes.poll()
     this.assign()
+    this.#checkTargetsIfDue(heard)
+  }
 
+  #pollInventories(candidates: readonly NodeId[]): void {
+    const checksums = new Set(candidates.map((node) => this.nodes.configurationOf(node)))
+    const configurationsDiffer = checksums.size > 1
+    const sendsNoListing = (node: NodeId): boolean => sharesByChecksum(this.#liveness.latestOf(node))
+    this.#inventories.poll(configurationsDiffer ? candidates : [], sendsNoListing)
+  }
+
+  #checkTargetsIfDue(candidates: readonly NodeId[]): void {
     const nowMs = this.#deps.clock.monotonicMs()
-    if (nowMs - this.#comparedMs < compareEveryMs || this.#node.isPartitioned || this.#usesFullKeys) return
+    if (nowMs - this.#comparedMs < compareEveryMs || this.#node.isPartitioned) return
+    // Inventories with full keys would match none of the keys that the comparison uses
+    if (this.#usesFullKeys) return
     this.#comparedMs = nowMs
 
     const targets = this.known.targets()
-    this.#compareTargets(targets, heard)
+    this.#compareTargets(targets, candidates)
     this.#recordLocalTargets(targets)
   }
 
@@ -216,12 +248,16 @@ export class WorkAssigner {
     void this.#comparison.compare(targets, others)
   }
 
-  /** Binds the local targets that this node scrapes to its machine. If that fails, the next round tries again. */
+  /**
+   * Records in the table which local targets this node scrapes, so that they stay on its machine. If the write fails,
+   * the next call tries again.
+   */
   #recordLocalTargets(targets: readonly WorkItem[]): void {
     const { number, table } = this.#node
     if (!this.nodes.candidates.includes(number)) return
 
     const assignment = this.#assignment()
+    // A target whose label `instance` names a node needs no record
     const unnamed = targets.filter(
       (target) => isPinned(assignment, target) && !table.nodes.some((node) => isNamedAfter(target, node)),
     )
@@ -253,15 +289,8 @@ export class WorkAssigner {
   #assignment(): Assignment {
     const nodes = this.#node.table.nodes.map((node) => this.#factsOf(node))
     const { work: slots, localInstances, nats } = this.#node.table
-    const isOnOneMachine = nodes.every(({ host }) => host === nodes[0]!.host)
-
-    // `nats` is set if the hive runs NATS itself. There, even older nodes keep loopback targets on one machine
-    const prefersMachines = nats !== undefined && nodes.some(({ host }) => host !== 'localhost')
-    // With external NATS, older nodes place local targets by their slots, and all nodes must then do so
-    const mayPin = prefersMachines || !candidatesOf(nodes).some(({ isOlder }) => isOlder)
-
-    const pinsLocalTargets = mayPin && !isOnOneMachine
-    return { slots, nodes, localInstances, usesFullKeys: this.#usesFullKeys, pinsLocalTargets, prefersMachines }
+    const rules = rulesForLocalTargets(nodes, { runsNatsItself: nats !== undefined })
+    return { slots, nodes, localInstances, usesFullKeys: this.#usesFullKeys, ...rules }
   }
 
   #factsOf(node: ClusterNode): NodeFacts {
@@ -277,4 +306,19 @@ export class WorkAssigner {
       failingJobs: condition.absence === undefined ? this.#offeredJobs.of(number) : [],
     }
   }
+}
+
+/** Chooses how targets such as localhost:9100 are placed, in a way that nodes of releases up to 0.7 agree with. */
+function rulesForLocalTargets(
+  nodes: readonly NodeFacts[],
+  { runsNatsItself }: Readonly<{ runsNatsItself: boolean }>,
+): Pick<Assignment, 'pinsLocalTargets' | 'prefersMachines'> {
+  // Under this condition, those releases keep loopback targets on the hive's first node. Otherwise they place such
+  // targets by slot, and all nodes must do the same until the upgrade is complete.
+  const prefersMachines = runsNatsItself && nodes.some(({ host }) => host !== 'localhost')
+  const mustPlaceBySlot = !prefersMachines && candidatesOf(nodes).some(({ isOlder }) => isOlder)
+
+  // On a single machine, a local target means the same program to all nodes
+  const hasSeveralMachines = nodes.some(({ host }) => host !== nodes[0]!.host)
+  return { pinsLocalTargets: hasSeveralMachines && !mustPlaceBySlot, prefersMachines }
 }

@@ -1,4 +1,5 @@
-// Finds the nodes that have an item while their configurations differ.
+// Finds the nodes that have an item (a target or rule group) while their configurations differ. Candidates are the
+// nodes that take work.
 //
 // Each item has a key, whose hash selects its slot, and a name. A target's key is its URL and labels, and its name is
 // its job and URL. While a change of labels is rolled out, nodes know one target under different keys (its versions).
@@ -9,7 +10,12 @@ type Item = Readonly<{ nameHash: number | null; keyHash: number }>
 /** The candidates that have a version of an item, and the key that selects its slot. */
 type Placement = Readonly<{ holders: readonly NodeFacts[]; key: number }>
 
-export function placementOf(candidates: readonly NodeFacts[], item: Item, usesFullKeys: boolean): Placement {
+/** @param usesFullKeys whether the item must be placed as releases up to 0.3 do, because a candidate runs one. */
+export function placementOf(
+  candidates: readonly NodeFacts[],
+  item: Item,
+  { usesFullKeys }: Readonly<{ usesFullKeys: boolean }>,
+): Placement {
   const { nameHash, keyHash } = item
   // Every node has an item without a name, and a node without an inventory is assumed to have every item
   const named = candidates.filter(

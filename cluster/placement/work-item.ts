@@ -1,5 +1,8 @@
 // The units of work that the nodes of a hive share: targets, rule groups and tasks. Every node holds an item for each
 // target of the whole hive, so an item has hashes in place of URLs and labels.
+//
+// A target on a loopback address or a Unix socket is usually local: its address means another program on each machine.
+// The exceptions are probes, targets behind a proxy, and the embedded Pushgateway.
 import { labelValue, type Labels } from '../../src/model/labels.ts'
 import { isLoopbackUrl, isProbeUrl } from '../../src/model/net/url.ts'
 import { hashOf, mixed } from './plan-work.ts'
@@ -19,11 +22,11 @@ export type WorkItem = Readonly<{
   job: string
   /** Whether two nodes must not do it at the same time. */
   isExclusive: boolean
-  /** Of a loopback or local target: its label `instance`, which may name a node. */
+  /** Only of a target on loopback or a Unix socket, except probes: its label `instance`, which may name a node. */
   instance?: string
   /** Of a local target: the hash of its labels, which identify its series. */
   labelsHash?: number
-  /** Set for a local target, which is another program on each machine. */
+  /** Set for a local target: the kind of its address. */
   local?: 'loopback' | 'socket'
 }>
 
@@ -33,18 +36,23 @@ export function targetItem(
   { url, labels, key, unixSocket = '' }: Readonly<{ url: string; labels: Labels; key: string; unixSocket?: string }>,
   isSameEverywhere = false,
 ): WorkItem {
-  // The address is usually in both the URL and `instance`, and text that occurs twice cancels out in the low bits of
-  // FNV-1a
+  // The address is usually in both the URL and `instance`. Text that occurs twice cancels out in the low bits of
+  // `hashOf`, which select the slot, so the bits are mixed.
   const keyHash = mixed(hashOf([url, ...labels].join('\xff')))
   const item = { keyHash, fullKeyHash: hashOf(key), nameHash: hashOf(`${job}\xff${url}`), job, isExclusive: false }
 
-  const isLoopback = isLoopbackUrl(url)
+  const hasLoopbackUrl = isLoopbackUrl(url)
   // A probe, such as one by a local blackbox exporter, reports on another host, so it is not tied to a machine
-  if ((!isLoopback && unixSocket === '') || isProbeUrl(url)) return item
+  if ((!hasLoopbackUrl && unixSocket === '') || isProbeUrl(url)) return item
 
   const instance = labelValue(labels, 'instance')
-  if (isLoopback && isSameEverywhere) return { ...item, instance }
-  return { ...item, instance, labelsHash: hashOf(labels.join('\xff')), local: isLoopback ? 'loopback' : 'socket' }
+  if (hasLoopbackUrl && isSameEverywhere) return { ...item, instance }
+  return { ...item, instance, labelsHash: hashOf(labels.join('\xff')), local: hasLoopbackUrl ? 'loopback' : 'socket' }
+}
+
+/** Whether an item is a target on a loopback address, local or not. Probes do not count. */
+export function isLoopback({ instance, local }: WorkItem): boolean {
+  return instance !== undefined && local !== 'socket'
 }
 
 /** The item as releases up to 0.3 place it. */

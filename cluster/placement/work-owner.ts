@@ -1,24 +1,25 @@
-// Decides which node scrapes a target or evaluates a rule group (an item), and why. The hash of an item selects a slot,
-// and the table assigns each slot to a node. If that node cannot do the item, another one stands in.
+// Decides which node scrapes a target or evaluates a rule group (an item), and why. There are three rules:
 //
-// A local target, such as localhost:9100, is pinned to one machine instead (local-targets.ts). If no node there can
-// scrape it, another node records that it is down.
+//   by slot      The usual rule. The hash of the item's key selects a slot, and the table assigns each slot to a node.
+//                If that node cannot do the item, another one stands in.
+//   pinned       For a local target, such as localhost:9100, whose address means another program on each machine. Only
+//                one machine may scrape it (local-targets.ts). If that one cannot, another node records `up` 0.
+//   first node   For loopback targets that are not pinned, such as the embedded Pushgateway, in a hive that runs NATS
+//                itself. They stay with the hive's first node. Older nodes there place all loopback targets this way.
 //
-//   a local target, if `pinsLocalTargets`             ─▶ ownerOfPinned            only on its own machine
-//   any other loopback target, if `prefersMachines`   ─▶ ownerPreferringMachine   the node that it names, or the first
-//   all other items                                   ─▶ ownerBySlot
+// Candidates are the nodes that take work, and holders are the candidates whose configurations have the item. A node
+// `lacks` a target if its service discovery has not found that target. A node's `inventory` lists its items, and is
+// known only while the configurations of the nodes differ.
 //
-// A loopback target is not local if it gives the same samples on every machine. A target on a Unix socket is local.
-//
-// Candidates are the nodes that take work, and holders are the candidates whose configurations have the item. An older
-// node runs a release up to 0.7. It decides by fewer facts, so the others must not expect it to act on the rest.
+// Each node decides for itself, so all must get the same result. An older node runs a release up to 0.7: it pins no
+// targets, and ignores which nodes are slow or lack a target.
 import type { LocalInstance } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import { lacksKey, placementOf } from './item-versions.ts'
 import { instanceHostOf, isNamedAfter, nodesOnMachineOf } from './local-targets.ts'
 import { candidatesOf, lacks, preferring, type Absence, type NodeFacts } from './node-facts.ts'
 import { standIn } from './plan-work.ts'
-import { withFullKey, type WorkItem } from './work-item.ts'
+import { isLoopback, withFullKey, type WorkItem } from './work-item.ts'
 
 /** All that ownership depends on. */
 export type Assignment = Readonly<{
@@ -26,21 +27,23 @@ export type Assignment = Readonly<{
   slots: readonly NodeId[]
   /** All nodes in the order of the table, including those that have left. */
   nodes: readonly NodeFacts[]
-  /** The table's records of the machines of local targets. */
+  /** From the table: the machines to which local targets are pinned. */
   localInstances?: readonly LocalInstance[] | undefined
-  /** Whether a candidate runs a release that places targets by their full keys. All nodes must then do so. */
+  /** Whether a target's key includes its scrape options, as it must while a candidate runs a release up to 0.3. */
   usesFullKeys?: boolean
-  /** Whether local targets are scraped only from their own machines. */
+  /** Whether the rule "pinned" is in use. */
   pinsLocalTargets?: boolean
-  /** Whether loopback targets that are not pinned prefer the first node, as in a hive that runs NATS itself. */
+  /** Whether the rule "first node" is in use. */
   prefersMachines?: boolean
 }>
 
 /** Why a node does not do an item. */
 export type Obstacle = Absence | 'not-configured' | 'not-discovered' | 'job-failing'
 
+const nobody: NodeId = 0
+
 /**
- * `node` is 0 if no node does the item. The reasons:
+ * `node` is `nobody` if no node does the item. The reasons:
  * - `assigned`: the table gives its slot to the node.
  * - `own-machine`: the target is on the node's machine.
  * - `stand-in`: the node of the slot cannot do it.
@@ -51,54 +54,78 @@ export type Ownership = Readonly<
   | { node: NodeId; reason: 'stand-in' | 'unscraped'; insteadOf: NodeId; obstacle: Obstacle }
 >
 
-/** All nodes with the same assignment get the same owner, even if their versions of the item differ. */
+/** All nodes with the same assignment get the same owner, even if they know a target under different labels. */
 export function ownerOf(assignment: Assignment, item: WorkItem): Ownership {
-  return isPinned(assignment, item) ? ownerOfPinned(assignment, item) : ownerOfMovable(assignment, item)
+  return isPinned(assignment, item) ? ownerOfPinned(assignment, item) : ownerOfUnpinned(assignment, item)
 }
 
 export function isPinned({ pinsLocalTargets }: Assignment, { local }: WorkItem): boolean {
   return pinsLocalTargets === true && local !== undefined
 }
 
-function ownerOfPinned(assignment: Assignment, item: WorkItem): Ownership {
+function ownerOfPinned(assignment: Assignment, target: WorkItem): Ownership {
   const candidates = candidatesOf(assignment.nodes)
-  const onMachine = nodesOnMachineOf(assignment, item)
-  const scraper = onMachine.find((node) => candidates.includes(node) && !lacks(node, item))
+  const onMachine = nodesOnMachineOf(assignment, target)
+  const scraper = onMachine.find((node) => candidates.includes(node) && !lacks(node, target))
+  if (scraper === undefined) return ownerOfUnscraped(target, onMachine, candidates)
+
   // An older node does not pin targets. All nodes must then follow its rules, or each could leave the target to another
-  if (scraper?.isOlder === true) return ownerOfMovable(assignment, item)
-  if (scraper !== undefined) return { node: scraper.number, reason: 'own-machine' }
-
-  const home = preferring(onMachine, ({ absence }) => absence !== 'left')[0]!
-  const unscraped = { reason: 'unscraped', insteadOf: home.number, obstacle: obstacleOf(home, item)! } as const
-  // Until the node is overdue, it may only be restarting. Nobody records `up` 0 then, so that alerts stay as they are
-  if (home.isOverdue !== true && !lacks(home, item)) return { ...unscraped, node: 0 }
-
-  const { holders } = placementOf(candidates, item, false)
-  const recorder = holders.find((node) => node.isOlder !== true && !lacks(node, item))
-  return { ...unscraped, node: recorder?.number ?? 0 }
+  if (scraper.isOlder === true) return ownerOfUnpinned(assignment, target)
+  return { node: scraper.number, reason: 'own-machine' }
 }
 
-function ownerOfMovable(assignment: Assignment, item: WorkItem): Ownership {
-  // Only targets on loopback or on a Unix socket have an `instance` here
-  const isLoopback = item.instance !== undefined && item.local !== 'socket'
-  return isLoopback && assignment.prefersMachines === true
-    ? ownerPreferringMachine(assignment, item)
+/** Chooses the node that records `up` 0 for a pinned target that no node on its machine can scrape. */
+function ownerOfUnscraped(
+  target: WorkItem,
+  onMachine: readonly NodeFacts[],
+  candidates: readonly NodeFacts[],
+): Ownership {
+  const home = onMachine.find(({ absence }) => absence !== 'left') ?? onMachine[0]!
+  const unscraped = { reason: 'unscraped', insteadOf: home.number, obstacle: obstacleOf(home, target)! } as const
+
+  // Nothing is recorded during a restart, so that alerts stay as they are
+  const mayBeRestarting = home.isOverdue !== true && !lacks(home, target)
+  if (mayBeRestarting) return { ...unscraped, node: nobody }
+
+  const { holders } = placementOf(candidates, target, { usesFullKeys: false })
+  const recorder = holders.find((node) => node.isOlder !== true && !lacks(node, target))
+  return { ...unscraped, node: recorder?.number ?? nobody }
+}
+
+function ownerOfUnpinned(assignment: Assignment, item: WorkItem): Ownership {
+  return assignment.prefersMachines === true && isLoopback(item)
+    ? ownerPreferringFirstNode(assignment, item)
     : ownerBySlot(assignment, item)
+}
+
+/**
+ * A target whose label `instance` names a node belongs to that node alone. Any other target stays with the hive's first
+ * node while that node can scrape it.
+ */
+function ownerPreferringFirstNode(assignment: Assignment, target: WorkItem): Ownership {
+  const { nodes } = assignment
+  const candidates = candidatesOf(nodes)
+  const isNamed = ({ name }: NodeFacts): boolean => name === instanceHostOf(target)
+  if (nodes.some(isNamed)) return { node: candidates.find(isNamed)?.number ?? nobody, reason: 'own-machine' }
+
+  const first = nodes[0]!
+  const isConfigured = first.inventory === null || first.inventory.keys.has(target.keyHash)
+  const knowsTarget = isConfigured && !lacks(first, target)
+  const canScrape = candidates.includes(first) && knowsTarget && !first.failingJobs.includes(target.job)
+  return canScrape ? { node: first.number, reason: 'own-machine' } : ownerBySlot(assignment, target)
 }
 
 function ownerBySlot({ slots, nodes, usesFullKeys = false }: Assignment, given: WorkItem): Ownership {
   const item = usesFullKeys ? withFullKey(given) : given
-  // A shortcut for the usual case, because every node decides this for every target of the hive: the node of the slot
-  // is able, and there are no inventories, which nodes exchange only while their configurations differ.
-  const usual = nodes.find(({ number }) => number === slots[item.keyHash % slots.length])
-  if (
-    usual !== undefined &&
-    obstacleOf(usual, item) === undefined &&
-    nodes.every(({ inventory }) => inventory === null)
-  )
-    return { node: usual.number, reason: 'assigned' }
 
-  const { holders, key } = placementOf(candidatesOf(nodes), item, usesFullKeys)
+  // A shortcut for the usual case, because every node decides this for every target of the hive
+  const areConfiguredAlike = nodes.every(({ inventory }) => inventory === null)
+  const slotNode = nodes.find(({ number }) => number === slots[item.keyHash % slots.length])
+  if (areConfiguredAlike && slotNode !== undefined && obstacleOf(slotNode, item) === undefined)
+    return { node: slotNode.number, reason: 'assigned' }
+
+  // The holders may know a target under different keys. `key` is the one by which all of them select its slot.
+  const { holders, key } = placementOf(candidatesOf(nodes), item, { usesFullKeys })
   const slot = key % slots.length
   const assigned = slots[slot]!
 
@@ -114,16 +141,16 @@ function ownerBySlot({ slots, nodes, usesFullKeys = false }: Assignment, given: 
 function chooseHolder(holders: readonly NodeFacts[], item: WorkItem, slot: number, assigned: NodeId): NodeId {
   const hasOlderNodes = holders.some(({ isOlder }) => isOlder === true)
   const bestOf = (nodes: readonly NodeFacts[]): NodeId => {
-    // If a job fails everywhere, each node continues with the targets that it knows
+    // If the job fails everywhere, `preferring` keeps all nodes, and each continues with the targets that it knows
     const able = preferring(nodes, ({ failingJobs }) => !failingJobs.includes(item.job))
-    // A slow node keeps a slot until the planner moves it
+    // The node of the slot keeps the item even if it is slow, until the planner moves the slot
     if (numbersOf(able).includes(assigned)) return assigned
 
     const quick = hasOlderNodes ? able : preferring(able, ({ isSlow }) => isSlow !== true)
     return standIn(slot, numbersOf(quick))
   }
 
-  // The first choice ignores who has discovered the target, so that it equals the choice of older nodes
+  // To agree with older nodes, choose among all holders first. Choose again only if that holder lacks the target.
   const firstChoice = bestOf(holders)
   // A holder with an inventory is known to have the target, if perhaps with other labels
   const knowing = holders.filter((node) => node.inventory !== null || !lacks(node, item))
@@ -144,26 +171,9 @@ function obstacleOf(node: NodeFacts, item: WorkItem): Obstacle | undefined {
   return lacks(node, item) ? 'not-discovered' : undefined
 }
 
-/**
- * Places a loopback target as older nodes do. If it is named after a node, it belongs to that node alone. Otherwise it
- * stays with the hive's first node while that can scrape it.
- */
-function ownerPreferringMachine(assignment: Assignment, item: WorkItem): Ownership {
-  const { nodes } = assignment
-  const candidates = candidatesOf(nodes)
-  const isNamesake = ({ name }: NodeFacts): boolean => name === instanceHostOf(item)
-  if (nodes.some(isNamesake)) return { node: candidates.find(isNamesake)?.number ?? 0, reason: 'own-machine' }
-
-  const first = nodes[0]!
-  // A node without an inventory is assumed to have the same configuration
-  const hasItem = first.inventory?.keys.has(item.keyHash) !== false && !lacks(first, item)
-  const isAble = candidates.includes(first) && hasItem && !first.failingJobs.includes(item.job)
-  return isAble ? { node: first.number, reason: 'own-machine' } : ownerBySlot(assignment, item)
-}
-
 /** Whether the candidates have different keys for the item, because only some of them have loaded a change. */
 export function hasDifferentKeys({ nodes, usesFullKeys }: Assignment, { nameHash, keyHash }: WorkItem): boolean {
-  // Full keys also differ by options, which do not end the series
+  // Full keys may differ in scrape options alone, and the target's series are then the same
   return usesFullKeys !== true && candidatesOf(nodes).some((one) => lacksKey(one, nameHash, keyHash))
 }
 
@@ -177,6 +187,6 @@ export function soleTargets({ nodes }: Assignment, own: NodeId, targets: readonl
   if (others.length === 0) return []
 
   const isUnknownTo = (other: NodeFacts, target: WorkItem): boolean =>
-    lacks(other, target) || other.inventory?.names.has(target.nameHash!) === false
+    lacks(other, target) || (other.inventory !== null && !other.inventory.names.has(target.nameHash!))
   return targets.filter((target) => others.every((other) => isUnknownTo(other, target)) && !isNamedAfter(target, node))
 }
