@@ -312,13 +312,13 @@ export class WorkAssigner {
 function rulesForLocalTargets(
   nodes: readonly NodeFacts[],
   { runsNatsItself }: Readonly<{ runsNatsItself: boolean }>,
-): Pick<Assignment, 'pinsLocalTargets' | 'prefersMachines'> {
+): Pick<Assignment, 'pinsLocalTargets' | 'prefersFirstNode'> {
   // Under this condition, those releases keep loopback targets on the hive's first node. Otherwise they place such
   // targets by slot, and all nodes must do the same until the upgrade is complete.
-  const prefersMachines = runsNatsItself && nodes.some(({ host }) => host !== 'localhost')
-  const mustPlaceBySlot = !prefersMachines && candidatesOf(nodes).some(({ isOlder }) => isOlder)
+  const prefersFirstNode = runsNatsItself && nodes.some(({ host }) => host !== 'localhost')
+  const mustPlaceBySlot = !prefersFirstNode && candidatesOf(nodes).some(({ isOlder }) => isOlder)
 
   // On a single machine, a local target means the same program to all nodes
   const hasSeveralMachines = nodes.some(({ host }) => host !== nodes[0]!.host)
-  return { pinsLocalTargets: hasSeveralMachines && !mustPlaceBySlot, prefersMachines }
+  return { pinsLocalTargets: hasSeveralMachines && !mustPlaceBySlot, prefersFirstNode }
 }

@@ -191,7 +191,7 @@ function isSameAssignment(a: Assignment, b: Assignment): boolean {
     isSameList(a.slots, b.slots) &&
     a.pinsLocalTargets === b.pinsLocalTargets &&
     isSameList(a.localInstances ?? [], b.localInstances ?? [], (x, y) => x.hash === y.hash && x.node === y.node) &&
-    a.prefersMachines === b.prefersMachines &&
+    a.prefersFirstNode === b.prefersFirstNode &&
     isSameList(a.nodes, b.nodes, hasSameFacts)
   )
 }

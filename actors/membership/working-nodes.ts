@@ -56,7 +56,6 @@ export class WorkingNodes {
     return this.#node.table.nodes.map((node) => this.conditionOf(node))
   }
 
-  /** A node is overdue once it has taken no work for longer than a restart lasts. */
   conditionOf(node: ClusterNode): NodeCondition {
     const { number } = node
     const nowMs = this.#deps.clock.monotonicMs()
@@ -65,7 +64,7 @@ export class WorkingNodes {
       number,
       absence: this.#absenceOf(node),
       isFull: this.#deps.full.has(number),
-      isOverdue: hasLeft(node) || idleMs >= lostMs,
+      isLongAbsent: hasLeft(node) || idleMs >= lostMs,
       isSlow: this.#node.slowPartOf(number) !== undefined,
     }
   }

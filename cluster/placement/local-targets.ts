@@ -7,7 +7,11 @@
 //   4. the oldest member that has the target
 //
 // Without rule 2, series would change machines whenever a node is drained, or gets a new configuration before another.
-// Rule 3 keeps a renamed job or a new label on its machine, but leaves another machine's own job to that machine.
+// Rule 3 keeps a target on its machine when its job is renamed or it gets a new label. A job that only another machine
+// has falls through to rule 4, and is scraped there.
+//
+// The table's field `localInstances` holds the records for rules 2 and 3. Each has a node and a hash: of all labels for
+// rule 2, or of `instance` alone for rule 3.
 import type { LocalInstance } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import { lacks, preferring, type NodeFacts } from './node-facts.ts'
@@ -24,7 +28,7 @@ export function nodesOnMachineOf(hive: Hive, target: WorkItem): readonly NodeFac
   const namesakes = hive.nodes.filter((node) => isNamedAfter(target, node))
   if (namesakes.length > 0) return namesakes
 
-  const home = recordedNode(hive, target.labelsHash) ?? homeOfNew(hive, target)
+  const home = recordedNode(hive, target.labelsHash) ?? homeOfUnrecorded(hive, target)
   return hive.nodes.filter((node) => isOnMachineOf(home, node))
 }
 
@@ -34,15 +38,20 @@ function isOnMachineOf(home: NodeFacts, node: NodeFacts): boolean {
   return node.name === home.name || node.host === home.host || isReplacement
 }
 
-function homeOfNew(hive: Hive, target: WorkItem): NodeFacts {
+/** Applies rules 3 and 4. `preferring` filters the nodes, unless none would remain. */
+function homeOfUnrecorded(hive: Hive, target: WorkItem): NodeFacts {
   const members = preferring(hive.nodes, ({ absence }) => absence !== 'left')
   // A node whose discovery fails may have the target without knowing it
   const holders = preferring(members, (node) => !lacks(node, target) || node.failingJobs.includes(target.job))
-  const usual = recordedNode(hive, instanceHashOf(target))
-  return preferring(holders, (node) => usual !== undefined && isOnMachineOf(usual, node))[0]!
+  const nodeOfInstance = recordedNode(hive, instanceHashOf(target))
+  return preferring(holders, (node) => nodeOfInstance !== undefined && isOnMachineOf(nodeOfInstance, node))[0]!
 }
 
-/** `bound`: the node is the home by rule 1 or 2, even while it lacks the target. `preferred`: by rule 3. */
+/**
+ * How firmly a target belongs to a node's machine.
+ * - `bound`: by rule 1 or 2, and so even while the node lacks the target.
+ * - `preferred`: by rule 3, and so only while the node has the target.
+ */
 export type Affinity = 'bound' | 'preferred' | 'none'
 
 export function affinityOf(hive: Hive, target: WorkItem, node: NodeFacts): Affinity {
@@ -80,27 +89,40 @@ export function recordsAfter(
   known: readonly WorkItem[],
   scraped: readonly WorkItem[],
 ): readonly LocalInstance[] | null {
+  const reclaimedHashes = targetsToReclaim(hive, node, known, scraped).map(({ labelsHash }) => labelsHash!)
+  const labelsHashes = scraped.map(({ labelsHash }) => labelsHash!)
+
+  // An `instance` is recorded only for targets that all members have. Otherwise a job of this machine alone would, by
+  // rule 3, draw the common jobs with that `instance` here. A node of a release up to 0.7 (`isOlder`) may be scraping
+  // a common job without a record, so no `instance` is recorded while such a node is a member.
+  const members = hive.nodes.filter(({ absence }) => absence !== 'left')
+  const common = scraped.filter((target) => members.every((one) => one.isOlder !== true && !lacks(one, target)))
+
+  const records = (hive.localInstances ?? []).filter(({ hash }) => !reclaimedHashes.includes(hash))
+  return withRecords(records, node, [...reclaimedHashes, ...labelsHashes, ...common.map(instanceHashOf)])
+}
+
+/**
+ * The targets that a node takes back from another machine: their `instance` is recorded for this node's machine, but
+ * the node scrapes nothing under that `instance` any more. This happens if another node loads a renamed job long before
+ * this one. The job then goes to that node by rule 4, and this node's machine would stay unwatched.
+ */
+function targetsToReclaim(
+  hive: Hive,
+  node: NodeId,
+  known: readonly WorkItem[],
+  scraped: readonly WorkItem[],
+): WorkItem[] {
   const own = hive.nodes.find(({ number }) => number === node)!
   const isInstanceHere = (target: WorkItem): boolean => {
-    const usual = recordedNode(hive, instanceHashOf(target))
-    return usual !== undefined && isOnMachineOf(usual, own)
+    const nodeOfInstance = recordedNode(hive, instanceHashOf(target))
+    return nodeOfInstance !== undefined && isOnMachineOf(nodeOfInstance, own)
   }
 
-  // If a renamed job has reached another node long before this one, it was taken for that machine's own job. It
-  // returns, because nothing would watch this machine otherwise.
-  const watched = new Set(scraped.map(instanceHashOf))
-  const returning = known
-    .filter((target) => isInstanceHere(target) && !watched.has(instanceHashOf(target)))
+  const scrapedInstances = new Set(scraped.map(instanceHashOf))
+  return known
+    .filter((target) => isInstanceHere(target) && !scrapedInstances.has(instanceHashOf(target)))
     .filter((target) => !nodesOnMachineOf(hive, target).includes(own))
-    .map(({ labelsHash }) => labelsHash!)
-
-  // A machine's own job must not take the `instance` from a job that all nodes have, which an older node cannot record
-  const members = hive.nodes.filter(({ absence }) => absence !== 'left')
-  const shared = scraped.filter((target) => members.every((one) => one.isOlder !== true && !lacks(one, target)))
-
-  const records = (hive.localInstances ?? []).filter(({ hash }) => !returning.includes(hash))
-  const labelsHashes = scraped.map(({ labelsHash }) => labelsHash!)
-  return withRecords(records, node, [...returning, ...labelsHashes, ...shared.map(instanceHashOf)])
 }
 
 /**

@@ -37,7 +37,7 @@ export type NodeCondition = Readonly<{
   /** Whether it can store no samples. It still offers to work while no other node can. */
   isFull?: boolean
   /** Whether it has taken no work for longer than a restart lasts. */
-  isOverdue?: boolean
+  isLongAbsent?: boolean
   isSlow?: boolean
 }>
 
@@ -46,7 +46,7 @@ export type NodeFacts = NodeCondition &
     name: string
     /** The host in its address. */
     host: string
-    /** Whether it runs a release up to 0.7, which decides without `isOverdue`, `isSlow` and `missingTargets`. */
+    /** Whether it runs a release up to 0.7, which decides without `isLongAbsent`, `isSlow` and `missingTargets`. */
     isOlder?: boolean
     missingTargets?: MissingTargets | undefined
     /** Null while all nodes have the same configuration. */

@@ -34,7 +34,7 @@ export type Assignment = Readonly<{
   /** Whether the rule "pinned" is in use. */
   pinsLocalTargets?: boolean
   /** Whether the rule "first node" is in use. */
-  prefersMachines?: boolean
+  prefersFirstNode?: boolean
 }>
 
 /** Why a node does not do an item. */
@@ -84,7 +84,7 @@ function ownerOfUnscraped(
   const unscraped = { reason: 'unscraped', insteadOf: home.number, obstacle: obstacleOf(home, target)! } as const
 
   // Nothing is recorded during a restart, so that alerts stay as they are
-  const mayBeRestarting = home.isOverdue !== true && !lacks(home, target)
+  const mayBeRestarting = home.isLongAbsent !== true && !lacks(home, target)
   if (mayBeRestarting) return { ...unscraped, node: nobody }
 
   const { holders } = placementOf(candidates, target, { usesFullKeys: false })
@@ -93,7 +93,7 @@ function ownerOfUnscraped(
 }
 
 function ownerOfUnpinned(assignment: Assignment, item: WorkItem): Ownership {
-  return assignment.prefersMachines === true && isLoopback(item)
+  return assignment.prefersFirstNode === true && isLoopback(item)
     ? ownerPreferringFirstNode(assignment, item)
     : ownerBySlot(assignment, item)
 }

@@ -12,7 +12,7 @@ const missingTargets = new Set([remote.keyHash, local.keyHash])
 const localInstances = withRecords([], 1, [local.labelsHash])
 
 const conditions = [
-  [{}, { absence: 'down' }, { absence: 'wrong-clock', isOverdue: true }, { isFull: true, isOverdue: true }],
+  [{}, { absence: 'down' }, { absence: 'wrong-clock', isLongAbsent: true }, { isFull: true, isLongAbsent: true }],
   [{}, { failingJobs: ['j'] }],
   [{}, { missingTargets }],
   [{}, { isSlow: true }],
@@ -33,7 +33,7 @@ const hives = states.flatMap((a) =>
   states.flatMap((b) => [{}, { isOlder: true }, { absence: 'down' }].map((c) => [a, b, c].map(nodeWith))),
 )
 const decide = (nodes, item, pinsLocalTargets = true) =>
-  ownerOf({ slots: [1], nodes, localInstances, pinsLocalTargets, prefersMachines: true }, item)
+  ownerOf({ slots: [1], nodes, localInstances, pinsLocalTargets, prefersFirstNode: true }, item)
 
 const isPresent = ({ absence }) => absence === undefined
 const works = (node, nodes) =>
@@ -126,12 +126,12 @@ it.each([
   { name: 'the node of a new target', second: {}, item: localAt('localhost:80'), reason: 'own-machine' },
   { name: 'another prober', second: {}, item: itemAt('localhost/?target=a'), reason: 'stand-in' },
 ])('after the first node was drained, $name gets the reason $reason', ({ second, item, reason }) => {
-  const nodes = [{ absence: 'left', isOverdue: true }, second].map(nodeWith)
+  const nodes = [{ absence: 'left', isLongAbsent: true }, second].map(nodeWith)
   expect(decide(nodes, item)).toMatchObject({ node: 2, reason })
 })
 
 it('a namesake does not stand in for a node that is only down', () => {
-  const nodes = [{ absence: 'down', isOverdue: true }, { name: 'n0-2' }].map(nodeWith)
+  const nodes = [{ absence: 'down', isLongAbsent: true }, { name: 'n0-2' }].map(nodeWith)
   expect(decide(nodes, local).reason).toBe('unscraped')
 })
 

@@ -193,6 +193,6 @@ it.each([
   }))
   const item = targetItem('node', { url: `http://127.0.0.1:9100/${query}`, labels: ['instance', instance], key: '' })
 
-  expect(ownerOf({ slots: [3], nodes, prefersMachines: true }, item).node).toBe(owner)
+  expect(ownerOf({ slots: [3], nodes, prefersFirstNode: true }, item).node).toBe(owner)
   expect(ownerOf({ slots: [3], nodes }, item).node, 'with external NATS').toBe(3)
 })
