@@ -1,4 +1,5 @@
-import type { Steps } from '../../base/steps.ts'
+import { ifUsable } from '../../base/file-errors.ts'
+import { finishSteps, type Steps } from '../../base/steps.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { SeriesEntry } from '../index/reader.ts'
 import { PageCache } from './pages.ts'
@@ -36,4 +37,9 @@ export function* verifyBlock(disk: Disk, path: string): Steps {
   } finally {
     block.close()
   }
+}
+
+/** Runs `verifyBlock` without pauses. Throws only in a shortage. */
+export function isIntactBlock(disk: Disk, path: string): boolean {
+  return ifUsable(() => finishSteps(verifyBlock(disk, path))) !== null
 }

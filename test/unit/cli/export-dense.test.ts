@@ -10,8 +10,9 @@ import { exportForPrometheus, prepareExport } from '../../../src/cli/tool/tsdb/e
 import { hasDenseBlocks } from '../../../src/data-directory/dense-mark.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
 import { decompressors } from '../../../src/server/storage/decompressors.ts'
-import { blockNames } from '../../../src/tsdb/block/directory.ts'
+import { blockNames, deleteBlock } from '../../../src/tsdb/block/directory.ts'
 import { blockKey } from '../../../src/tsdb/block/key.ts'
+import { newCompaction } from '../../../src/tsdb/block/meta.ts'
 import { writeTombstones } from '../../../src/tsdb/block/tombstones.ts'
 import { plainBytes } from '../../../src/tsdb/compact/plain-size.ts'
 import { writeWholeBlock } from '../../../src/tsdb/compact/whole-blocks.ts'
@@ -37,6 +38,14 @@ function mixedSnapshot(denseRows = rows) {
   })
   writeBlock(disk, source, later)
   return { path, source, original, dense: makeDense(disk, source, original.ulid) }
+}
+
+function damageFirstChunk(block: string): string {
+  const file = `${block}/chunks/000001`
+  const bytes = readFileSync(file)
+  bytes[14]! ^= 1
+  writeFileSync(file, bytes)
+  return file
 }
 
 async function samplesIn(directory: string): Promise<Sample[][]> {
@@ -109,10 +118,7 @@ describe.each(['source', 'other'])('an export to the directory "%s"', (name) => 
 
   it('reports a damaged chunk, keeps its block, and exports the rest', async () => {
     const { path, source, dense } = mixedSnapshot()
-    const file = `${source}/${dense.ulid}/chunks/000001`
-    const bytes = readFileSync(file)
-    bytes[14]! ^= 1
-    writeFileSync(file, bytes)
+    const file = damageFirstChunk(`${source}/${dense.ulid}`)
 
     const printError = vi.fn()
     await exportForPrometheus(source, `${path}/${name}`, { ...io, printError })
@@ -128,6 +134,42 @@ it('keeps the shard, sources and key of a block that it replaces, for a Promhive
   const meta = readableMetas(disk, source).find(({ shard }) => shard !== null)!
   expect(meta).toMatchObject({ shard: original.shard, compaction: { sources: [original.ulid] } })
   expect(blockKey(meta)).toBe(blockKey(original))
+})
+
+it('keeps an original that was restored beside its damaged dense block', async () => {
+  const { source, original, dense } = mixedSnapshot()
+  damageFirstChunk(`${source}/${dense.ulid}`)
+  writeBlock(disk, source, rows, original)
+  await exportForPrometheus(source, source, io)
+  expect(await samplesIn(source)).toEqual(written)
+})
+
+it('does not claim success while a dense block that it cannot open locks Prometheus out', async () => {
+  const { source, dense } = mixedSnapshot()
+  writeFileSync(`${source}/${dense.ulid}/index`, '')
+  await expect(exportForPrometheus(source, source, io)).rejects.toThrow(`away: ${dense.ulid}`)
+})
+
+it.each([0, 1])('completes an export that lacks part %d of a split block', async (lacking) => {
+  const { path, original } = mixedSnapshot()
+  const [source, target] = [`${path}/parts`, `${path}/target`]
+  const compaction = newCompaction(original.ulid)
+  for (const part of [rows.slice(0, 2), rows.slice(2)])
+    makeDense(disk, source, writeBlock(disk, source, part, { compaction }).ulid)
+  await exportForPrometheus(source, target, io)
+  deleteBlock(disk, target, blockNames(disk, target)[lacking]!)
+
+  await exportForPrometheus(source, target, io)
+  expect(await samplesIn(target)).toEqual(rows.map(({ samples }) => samples))
+})
+
+it('names the size limit that the blocks need, if some were dense', async () => {
+  const { source } = mixedSnapshot()
+  for (const expected of [/^The blocks now take 1 MB.*retention\.size/, /^Prometheus can open/]) {
+    const print = vi.fn()
+    await exportForPrometheus(source, source, { ...io, print })
+    expect(print.mock.lastCall![0]).toMatch(expected)
+  }
 })
 
 it('restores dense blocks with the mark that locks older releases out', async () => {

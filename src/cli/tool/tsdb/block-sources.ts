@@ -12,6 +12,12 @@ export function hasSourcesOf(whole: BlockMeta, part: BlockMeta): boolean {
   return new Set(sourcesOf(whole)).isSupersetOf(new Set(sourcesOf(part)))
 }
 
+/** The sources that identify no block, because several have them. So it is with the parts of a split block. */
+export function sharedSources(blocks: readonly BlockMeta[]): Set<string> {
+  const uses = Map.groupBy(blocks.flatMap(sourcesOf), (source) => source)
+  return new Set(uses.keys().filter((source) => uses.get(source)!.length > 1))
+}
+
 /** The blocks of a directory that a server may be changing. Leaves out damaged and renamed ones. */
 export function readableMetas(disk: Disk, directory: string): BlockMeta[] {
   const metas = new Map<string, BlockMeta>()

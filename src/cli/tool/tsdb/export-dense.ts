@@ -7,6 +7,7 @@ import { hintsWithKey } from '../../../tsdb/block/key.ts'
 import { readMeta, writeMeta, type BlockMeta } from '../../../tsdb/block/meta.ts'
 import { PageCache } from '../../../tsdb/block/pages.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
+import { isIntactBlock } from '../../../tsdb/block/verify.ts'
 import { renamedMeta } from './exported-meta.ts'
 import { preparePlainCopy } from './plain-copies.ts'
 
@@ -61,10 +62,13 @@ function describeCopy(copy: BlockMeta, { meta, isDamaged }: BlockReader, isInPla
 
 /**
  * Removes the blocks that a crash has left beside their replacements. A dense one would lock other programs out, and
- * the parent of a dense one would count again once that is gone.
+ * the parent of a dense one would count again once that is gone. As in a server, the parents of a damaged block stay.
  */
 export function removeReplacedBlocks(disk: Disk, directory: string): void {
   const { blocks, obsolete } = openBlocks(disk, new PageCache(0), directory)
   for (const block of blocks) block.close()
-  for (const ulid of obsolete) deleteBlock(disk, directory, ulid)
+  for (const ulid of obsolete) {
+    const replacements = blocks.filter(({ meta }) => meta.compaction.parents.some((parent) => parent.ulid === ulid))
+    if (replacements.every(({ path }) => isIntactBlock(disk, path))) deleteBlock(disk, directory, ulid)
+  }
 }

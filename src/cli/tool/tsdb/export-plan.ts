@@ -4,9 +4,9 @@ import { finishSteps } from '../../../base/steps.ts'
 import type { Disk } from '../../../ports/disk.ts'
 import { isDense, type BlockMeta } from '../../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
-import { verifyBlock } from '../../../tsdb/block/verify.ts'
+import { isIntactBlock } from '../../../tsdb/block/verify.ts'
 import { plainBytes } from '../../../tsdb/compact/plain-size.ts'
-import { hasSourcesOf, readableMetas, sourcesOf } from './block-sources.ts'
+import { hasSourcesOf, readableMetas, sharedSources, sourcesOf } from './block-sources.ts'
 import { exportedName } from './exported-meta.ts'
 import { preparedDirectory } from './plain-copies.ts'
 
@@ -18,9 +18,11 @@ const assumedGrowth = 5
 
 /** The blocks whose samples `target` lacks, or has only in dense form. */
 export function planExport(disk: Disk, blocks: readonly BlockReader[], target: string): PlannedBlock[] {
-  const present = readableMetas(disk, target).filter((meta) => !isDense(meta))
-  const isIntact = ({ ulid }: BlockMeta): boolean =>
-    ifUsable(() => finishSteps(verifyBlock(disk, `${target}/${ulid}`))) !== null
+  const ambiguous = sharedSources(blocks.map(({ meta }) => meta))
+  const present = readableMetas(disk, target).filter(
+    (meta) => !isDense(meta) && !sourcesOf(meta).some((source) => ambiguous.has(source)),
+  )
+  const isIntact = ({ ulid }: BlockMeta): boolean => isIntactBlock(disk, `${target}/${ulid}`)
 
   return blocks.flatMap((block) => {
     const name = exportedName(disk, block, target)

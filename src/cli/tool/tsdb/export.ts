@@ -26,6 +26,7 @@ import { encodeChunks } from '../../../tsdb/chunks/encode.ts'
 import { checkSpaceForPlain } from '../../../tsdb/compact/plain-size.ts'
 import { hasHead } from '../../../tsdb/wal-import/import-head.ts'
 import { newUlid, toolPorts, type ToolIo } from '../tool-io.ts'
+import { readableMetas } from './block-sources.ts'
 import { canShareFiles, copyBlock } from './copy.ts'
 import { openAllBlocks, ToolDatabase } from './database.ts'
 import { exportDenseBlock, removeReplacedBlocks, type Export } from './export-dense.ts'
@@ -49,6 +50,7 @@ export async function exportForPrometheus(
 ): Promise<void> {
   const { source, target } = directoriesOf(from, to)
   const earlierBlocks = new Set(blockNames(disk, target))
+  const wasDense = hasDenseBlocks(disk, source)
   const locks: DiskLock[] = []
   try {
     // No server uses a snapshot or backup, which may be read-only
@@ -68,7 +70,32 @@ export async function exportForPrometheus(
   const newBlocks = blocks.filter((ulid) => !earlierBlocks.has(ulid))
   if (newBlocks.some((ulid) => readMeta(disk, `${target}/${ulid}`).stats.numHistogramSamples > 0))
     io.printError(histogramWarning)
+
+  const left = denseNames(target)
+  if (left.length > 0)
+    throw new PromhiveError(
+      'STORAGE_CORRUPT',
+      `Prometheus cannot open ${to} until you move these dense blocks away: ${left.join(' ')}`,
+    )
   io.print(`Prometheus can open ${to}. New blocks: ${newBlocks.length}.`)
+  if (wasDense) io.print(growthNotice(target))
+}
+
+function denseNames(directory: string): string[] {
+  return readableMetas(disk, directory)
+    .filter(isDense)
+    .map(({ ulid }) => ulid)
+}
+
+/** A size limit that was enough for the dense blocks would now cost most of the history. */
+function growthNotice(directory: string): string {
+  const blocks = openAllBlocks(disk, directory, () => {})
+  const bytes = blocks.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+  for (const block of blocks) block.close()
+  return (
+    `The blocks now take ${Math.ceil(bytes / 1e6)} MB. ` +
+    'If --storage.tsdb.retention.size leaves them less, raise it, or the next server deletes the oldest ones.'
+  )
 }
 
 /** Does the slow part of a later export, while servers may run on both directories. */

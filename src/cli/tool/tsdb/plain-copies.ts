@@ -3,12 +3,11 @@
 //   dense block ── rewritten and compared ──▶ ‹target›/promhive-export/ ── export ──▶ ‹target›/
 //
 // Years of samples take hours. No server reads that folder, so `export --prepare` can fill it while they still run.
-import { ifUsable } from '../../../base/file-errors.ts'
 import { finishSteps } from '../../../base/steps.ts'
 import { makeDurableDirectory, type Disk } from '../../../ports/disk.ts'
 import { segmentBytesDefault } from '../../../tsdb/block/chunk-segments.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
-import { verifyBlock } from '../../../tsdb/block/verify.ts'
+import { isIntactBlock } from '../../../tsdb/block/verify.ts'
 import { mergedSeries } from '../../../tsdb/compact/merge.ts'
 import { writeReplacement } from '../../../tsdb/compact/replacement.ts'
 import { plainName } from './exported-meta.ts'
@@ -20,7 +19,7 @@ export function preparePlainCopy(disk: Disk, block: BlockReader, target: string)
   const directory = preparedDirectory(target)
   const name = plainName(disk, block)
   const path = `${directory}/${name}`
-  if (disk.exists(path) && ifUsable(() => finishSteps(verifyBlock(disk, path))) !== null) return path
+  if (disk.exists(path) && isIntactBlock(disk, path)) return path
 
   makeDurableDirectory(disk, directory)
   const { minTime, maxTime, compaction, shard } = block.meta
