@@ -1,11 +1,11 @@
 // Decides whether `promhive migrate --finish` may remove a block of Prometheus. Promhive's copy of it changes its name
 // when it is merged or made dense, so the absence of that name says nothing.
+import { smallest } from '../../base/extremes.ts'
 import { ifUsable } from '../../base/file-errors.ts'
-import { finishSteps } from '../../base/steps.ts'
 import { expiredUntilMs } from '../../retention/expiry-record.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { readMeta, type BlockMeta } from '../../tsdb/block/meta.ts'
-import { verifyBlock } from '../../tsdb/block/verify.ts'
+import { isIntactBlock } from '../../tsdb/block/verify.ts'
 import { hasSourcesOf, readableMetas } from '../tool/tsdb/block-sources.ts'
 
 /**
@@ -17,8 +17,7 @@ export function dispensableTest(disk: Disk, old: string, own: string): (ulid: st
   const verified = new Map<string, boolean>()
   // Reads it all, because a block with damaged chunks still opens
   const isIntact = ({ ulid }: BlockMeta): boolean => {
-    if (!verified.has(ulid))
-      verified.set(ulid, ifUsable(() => finishSteps(verifyBlock(disk, `${own}/${ulid}`))) !== null)
+    if (!verified.has(ulid)) verified.set(ulid, isIntactBlock(disk, `${own}/${ulid}`))
     return verified.get(ulid)!
   }
 
@@ -33,6 +32,20 @@ export function dispensableTest(disk: Disk, old: string, own: string): (ulid: st
     // The server may have replaced the block while it was read
     return failed === undefined || (!disk.exists(`${own}/${failed.ulid}`) && isDispensable(ulid))
   }
+}
+
+/**
+ * The blocks in `old` that end before all in `own`, and have left no trace there. Release 0.7 did not record an expiry,
+ * and a full disk may prevent the record, so only the operator can tell whether they have expired.
+ */
+export function probablyExpired(disk: Disk, old: string, own: string): string[] {
+  const fromMs = smallest(readableMetas(disk, own).map(({ minTime }) => minTime))
+  if (fromMs === Infinity) return []
+
+  const names = disk.list(own)
+  return readableMetas(disk, old)
+    .filter(({ ulid, maxTime }) => maxTime <= fromMs && !names.some((name) => name.endsWith(ulid)))
+    .map(({ ulid }) => ulid)
 }
 
 function successorsOf(original: BlockMeta, blocks: readonly BlockMeta[], isHive: boolean): BlockMeta[] {

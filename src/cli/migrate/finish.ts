@@ -3,7 +3,7 @@
 import { migrationSourceFile } from '../../data-directory/migration-source.ts'
 import { isRunning } from '../../ports/systemd.ts'
 import type { Context } from './context.ts'
-import { dispensableTest } from './copies.ts'
+import { dispensableTest, probablyExpired } from './copies.ts'
 import { formerPrefix, ownDirectories } from './directories.ts'
 import { entryOf, isAmong, sampleFolders } from './old-data.ts'
 import { inferCopied } from './older-records.ts'
@@ -31,6 +31,12 @@ export async function finish(context: Context, migration: Migration | null, opti
   if (kept.length > 0)
     say(
       `Promhive may lack the samples in these folders of ${old}, so they stay (${mebibytes(sizeOf(old, kept))}): ${kept.join(', ')}`,
+    )
+  const expired = probablyExpired(disk, old, own).filter((name) => unchanged.includes(name) && kept.includes(name))
+  if (expired.length > 0)
+    say(
+      "These are older than all of Promhive's blocks, so they have probably expired. " +
+        `If you no longer need them, remove them by hand: ${expired.join(' ')}`,
     )
   for (const name of disk.list(own).filter((one) => one.startsWith(formerPrefix)))
     say(`${own}/${name} is from an earlier attempt, and stays (${mebibytes(sizeOf(own, [name]))}).`)

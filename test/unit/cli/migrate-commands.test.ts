@@ -228,6 +228,15 @@ describe('--finish', () => {
     },
   )
 
+  it('keeps a block whose expiry was not recorded, and says what to do', async () => {
+    const { root, host, migrate, oldDirectory } = await monitoredMachine()
+    const { ulid } = writeBlock(host.disk, oldDirectory, [{ labels: { a: 'b' }, samples: [[1, 1]] }], { minTime: 0 })
+    await migrate()
+    rmSync(`${root}/var/lib/promhive/${ulid}`, { recursive: true })
+    expect(await migrate(finish)).toMatch(new RegExp(`probably expired.*: ${ulid}$`, 'm'))
+    expect(readdirSync(oldDirectory)).toEqual([ulid])
+  })
+
   it.each([true, false])('keeps a block only if its separate copy has a changed byte: %s', async (isChanged) => {
     const { root, systemd, migrate, oldDirectory, block } = await movedMachine()
     await systemd.shutDown()
