@@ -17,6 +17,8 @@ type Amount = Readonly<{ blocks: number; bytes: number }>
 export type ConversionStatus = Readonly<{
   /** 0 if no blocks are converted. */
   afterMs: number
+  /** False in about the first minute after a start, in which the amounts are 0. */
+  knowsBlocks: boolean
   dense: Amount
   /** The plain blocks that are old enough, including those that are held. */
   pending: Amount
@@ -53,6 +55,7 @@ export class DenseConversion {
   readonly #held = new Map<string, Readonly<{ hold: ConversionHold; retryMs: number }>>()
   readonly #totals = { converted: 0, failures: 0, savedBytes: 0 }
   #current: string | null = null
+  #knowsBlocks = false
   #isRunning = false
   #isStopped = false
 
@@ -67,6 +70,7 @@ export class DenseConversion {
     const byReason = Map.groupBy(holds, ({ reason }) => reason)
     return {
       afterMs: this.#afterMs,
+      knowsBlocks: this.#knowsBlocks,
       dense: amountOf(this.#dense()),
       pending: amountOf(pending),
       current: this.#current,
@@ -77,6 +81,7 @@ export class DenseConversion {
 
   /** Takes the blocks of all workers. */
   observe(blocks: readonly BlockSize[]): void {
+    this.#knowsBlocks = true
     this.#blocks = new Map(blocks.map((block) => [block.meta.ulid, block]))
     this.forget([...this.#held.keys()].filter((ulid) => !this.#blocks.has(ulid)))
   }

@@ -75,6 +75,13 @@ it('changes nothing without the flag', async () => {
   expect([metasOf(disk), layoutOf(disk).version]).toEqual([[original], 1])
 })
 
+it('does not report the end of the conversion before it knows the blocks', async () => {
+  const { metric, maintain } = await begin()
+  expect(await metric('promhive_dense_pending_blocks')).toEqual([])
+  await maintain()
+  expect(await metric('promhive_dense_pending_blocks')).toMatchObject([{ value: 0 }])
+})
+
 it('converts the old blocks of all workers, one at a time', async () => {
   const blocks = { ...smallWorld.blocks, maxBlockMs: 0 }
   const setting = await begin({ shards: 4, workers: 4, blocks, denseAfterMs: 600_000 })

@@ -44,14 +44,16 @@ function familiesOf(storage: Storage, workers: readonly WorkerStatus[]): MetricF
   ]
 }
 
-function conversionMetrics({ dense, pending, holds, converted, failures }: ConversionStatus): MetricFamily[] {
+function conversionMetrics(status: ConversionStatus): MetricFamily[] {
+  const { afterMs, knowsBlocks, dense, pending, holds, converted, failures } = status
   return [
     gauge('promhive_dense_blocks', 'Number of dense blocks.', dense.blocks),
     gauge('promhive_dense_blocks_bytes', 'Size of the dense blocks.', dense.bytes),
     gauge(
       'promhive_dense_pending_blocks',
       'Number of blocks that are older than --storage.dense-after and not dense yet.',
-      pending.blocks,
+      // A 0 would say that the conversion is complete
+      knowsBlocks || afterMs === 0 ? pending.blocks : [],
     ),
     gauge(
       'promhive_dense_held_blocks',
