@@ -95,8 +95,11 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const passOn: BlockDeletionsDependencies['passOn'] = (given) => send({ kind: 'foreignDeletions', deletions: given })
   const isInHive = setup.hive !== undefined
   const deletions = new BlockDeletions({ ...commonDeps, isInHive, blocks, manifests, damage, passOn, hasCutsAhead })
+  const queryPool = new MemoryPool(setup.queryPool ?? newPoolSetup(memoryBudget(Infinity), setup.worker + 1))
+  const memory = new ThreadMemory(queryPool, ports.collectGarbage, ports.bufferBytes)
   const compaction = new BlockCompaction({
     ...commonDeps,
+    memory,
     blocks,
     deletions,
     damage,
@@ -136,7 +139,6 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   })
 
   // What the request handlers work with
-  const queryPool = new MemoryPool(setup.queryPool ?? newPoolSetup(memoryBudget(Infinity), setup.worker + 1))
   const state: WorkerState = {
     setup,
     head,
@@ -151,7 +153,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     ports,
     log,
     pages: new SharedPages(responsePagesMax, () => dispatcher.tasks.tookPage()),
-    queryMemory: new ThreadMemory(queryPool, ports.collectGarbage, ports.bufferBytes),
+    queryMemory: memory,
     queried: new QueriedMetrics(clock, setup.inherited?.queried),
     manifests,
     damage,
@@ -171,7 +173,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     send,
     damage,
     hinted,
-    memory: state.queryMemory,
+    memory,
     takeMessages: () => {
       try {
         for (let message = port.take(); message !== undefined; message = port.take()) hear(message as ToWorker, true)

@@ -6,6 +6,7 @@
 //
 // A query never waits for memory while it holds some. It fails, and the queue (src/storage/main/memory-queue.ts) runs
 // it again when enough is free. Queries of rules have priority over those of clients, which come from the HTTP API.
+import { stepsWhile, type Steps } from '../steps.ts'
 import { PromhiveError } from '../errors.ts'
 import { threadCaches } from '../memory/thread-caches.ts'
 import { QueryBursts } from './bursts.ts'
@@ -69,7 +70,19 @@ export class ThreadMemory {
    * of megabytes.
    */
   limitBuffers(): void {
-    if (!this.pool.isShort) return
+    if (this.pool.isShort) this.#limitBufferGrowth()
+  }
+
+  /** For steps that read a whole block. They cannot wait for a shortage, which is measured only while queries run. */
+  *limitingBuffers<T>(steps: Steps<T>): Steps<T> {
+    const result = yield* stepsWhile(steps, () => {
+      this.#limitBufferGrowth()
+      return true
+    })
+    return result!.value
+  }
+
+  #limitBufferGrowth(): void {
     const bytes = this.#bufferBytes()
     this.#leastBufferBytes = Math.min(this.#leastBufferBytes, bytes)
     if (this.#exceedsShare(bytes - this.#leastBufferBytes)) this.#collectNow()

@@ -3,10 +3,12 @@
 // together (src/retention/maintenance.ts).
 import type { Logger } from '../../base/logger.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { ThreadMemory } from '../../base/query-memory/account.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { keepingReserve, lacksRoom } from '../../ports/disk-reserve.ts'
 import type { Disk } from '../../ports/disk.ts'
+import { mergedFormat } from '../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { compactBlocks, type SeriesFilter } from '../../tsdb/compact/merge.ts'
 import { blockGroups, blockRanges, planCompaction } from '../../tsdb/compact/plan.ts'
@@ -31,6 +33,7 @@ export type BlockCompactionDependencies = Readonly<{
   disk: Disk
   clock: Clock
   jobs: WorkerJobs
+  memory: ThreadMemory
   setup: WorkerSetup
   log: Logger
   metrics: BlockMetrics
@@ -133,8 +136,8 @@ export class BlockCompaction {
       'blocks of different shards or generations are merged',
     )
     assert(plan.length === 1 || !plan.some(({ isDamaged }) => isDamaged), 'a damaged block is merged with others')
-    const { disk, setup } = this.#deps
-    const merging = compactBlocks(
+    const { disk, setup, memory } = this.#deps
+    const writing = compactBlocks(
       disk,
       setup.dataDirectory,
       plan,
@@ -143,6 +146,8 @@ export class BlockCompaction {
       undefined,
       this.#filterFor(plan[0]!),
     )
+    // A dense result is read back and compared, which leaves many more dead buffers
+    const merging = mergedFormat(plan) === 'dense' ? memory.limitingBuffers(writing) : writing
     const steps =
       cause === 'ordered' ? merging : keepingReserve(disk, setup.dataDirectory, this.#bytesOf(plan), merging)
     this.#deps.metrics.writing++

@@ -3,6 +3,7 @@
 import { messageOf } from '../../base/errors.ts'
 import { isShortage } from '../../base/file-errors.ts'
 import type { Logger } from '../../base/logger.ts'
+import type { ThreadMemory } from '../../base/query-memory/account.ts'
 import type { Steps } from '../../base/steps.ts'
 import { checkRoom, keepingReserve, lacksRoom } from '../../ports/disk-reserve.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -20,6 +21,7 @@ import type { BlockDamage } from './repair/block-damage.ts'
 export type BlockConversionDependencies = Readonly<{
   disk: Disk
   jobs: WorkerJobs
+  memory: ThreadMemory
   setup: WorkerSetup
   log: Logger
   metrics: BlockMetrics
@@ -73,10 +75,10 @@ export class BlockConversion {
   }
 
   start(ulid: string): void {
-    const { blocks, jobs } = this.#deps
+    const { blocks, jobs, memory } = this.#deps
     const isManaged = blocks.get(ulid) !== undefined
     this.state = { kind: isManaged ? 'running' : 'idle' }
-    if (isManaged) jobs.start('conversion', this.#steps(ulid), { urgent: false })
+    if (isManaged) jobs.start('conversion', memory.limitingBuffers(this.#steps(ulid)), { urgent: false })
   }
 
   *#steps(ulid: string): Steps {

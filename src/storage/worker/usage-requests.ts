@@ -21,7 +21,8 @@ const bytesPerSeries = 16
 export function usageRequests(state: WorkerState): UsageHandlers {
   return {
     usage: (_, context) => inSlices(usage(state), context),
-    sampleBlock: ({ ulid, ...options }, context) => inSlices(sample(state, ulid, options, context), context),
+    sampleBlock: ({ ulid, ...options }, context) =>
+      inSlices(state.queryMemory.limitingBuffers(sample(state, ulid, options, context)), context),
   }
 }
 

@@ -15,6 +15,8 @@ export class SectionStream {
   /** File offset of the cursor's first byte. */
   #base: number
   #crc = 0
+  /** Reused, because V8 would let the dead buffers of a large index exceed a small memory limit. */
+  #buffer = new Uint8Array(0)
   /** Reads the bytes [start, end) of a file. */
   constructor(file: PagedFile, start: number, end: number) {
     file.need(start, end - start)
@@ -31,26 +33,24 @@ export class SectionStream {
   get remaining(): number {
     return this.#end - this.position
   }
-  /** Makes `count` bytes, or all remaining ones, available through the cursor. Views of earlier bytes stay valid. */
+  /** Makes `count` bytes, or all remaining ones, available through the cursor. May overwrite earlier bytes. */
   ensure(count: number): Cursor {
     const { cursor } = this
     if (cursor.remaining >= count || this.#next === this.#end) return cursor
     const rest = cursor.bytes.subarray(cursor.at, cursor.end)
-    const more = Math.min(this.#end - this.#next, Math.max(stepBytes, count - rest.length))
-    const read = this.#file.readDirect(this.#next, more)
-    this.#crc = crc32c(read, 0, read.length, this.#crc)
-    let bytes = read
-    if (rest.length > 0) {
-      bytes = new Uint8Array(rest.length + more)
-      bytes.set(rest)
-      bytes.set(read, rest.length)
-    }
+    const more = Math.min(this.#end - this.#next, Math.max(stepBytes, count) - rest.length)
+    const length = rest.length + more
+    if (length > this.#buffer.length) this.#buffer = new Uint8Array(length)
+    const bytes = this.#buffer.subarray(0, length)
+    bytes.set(rest)
+    this.#file.readInto(bytes.subarray(rest.length), this.#next)
+    this.#crc = crc32c(bytes, rest.length, length, this.#crc)
     this.#base = this.#next - rest.length
     this.#next += more
     cursor.reset(bytes, this.#file.path, this.#base)
     return cursor
   }
-  /** Reads a length, then returns as many bytes. */
+  /** Reads a length, then returns as many bytes, which are valid until the next read. */
   blob(): Uint8Array {
     const head = this.ensure(10)
     const before = head.at

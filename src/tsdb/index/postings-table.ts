@@ -57,20 +57,20 @@ export class PostingsTable {
       const keys = stream.ensure(1).u8()
       if (keys !== 2) throw corrupt(file.path, position, `a postings table entry has ${keys} keys`)
       const name = stream.blob()
-      const value = stream.blob()
-      const offsetOfList = stream.ensure(10).uvarint()
-
       if (compareBytes(name, lastName) !== 0) {
         const text = tableText(stream.cursor, name)
-        lastName = name
+        lastName = name.slice()
         entry = this.#names.get(text) ?? { places: [], count: 0, bytes: 0 }
         this.#names.set(text, entry)
       }
 
+      const valueBytes = stream.blob()
+      const value = this.#unsorted === null ? '' : tableText(stream.cursor, valueBytes)
+      const offsetOfList = stream.ensure(10).uvarint()
       if (this.#unsorted !== null) {
-        const text = tableText(stream.cursor, name)
+        const text = tableText(stream.cursor, lastName)
         const values = this.#unsorted.get(text) ?? new Map<string, number>()
-        this.#unsorted.set(text, values.set(tableText(stream.cursor, value), offsetOfList))
+        this.#unsorted.set(text, values.set(value, offsetOfList))
       } else if (entry.count % stride === 0) entry.places.push(position)
       entry.count++
       entry.bytes += stream.position - position
@@ -131,8 +131,8 @@ export class PostingsTable {
       // Skips the number of keys and the name
       stream.ensure(1).u8()
       stream.blob()
-      const value = stream.blob()
-      yield [tableText(stream.cursor, value), stream.ensure(10).uvarint()]
+      const value = tableText(stream.cursor, stream.blob())
+      yield [value, stream.ensure(10).uvarint()]
     }
   }
 

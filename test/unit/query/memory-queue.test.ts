@@ -5,6 +5,7 @@ import { QuerySlots } from '../../../src/query/query-slots.ts'
 import { Cancel } from '../../../src/base/cancel.ts'
 import { ThreadMemory, youngGarbageBytes } from '../../../src/base/query-memory/account.ts'
 import { MemoryPool, newPoolSetup, priorities } from '../../../src/base/query-memory/pool.ts'
+import { finishSteps } from '../../../src/base/steps.ts'
 import { ReservedBody } from '../../../src/ports/reserved-body.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
@@ -211,4 +212,22 @@ it.each([
   pool.setRoom(roomMib * MiB)
   for (let i = 0; i < 40; i++, deadBytes += MiB) account.reserve(MiB / 4)
   expect(collections).toBe(expected)
+})
+
+it('collects the buffers that the reading of a block drops, without a measured shortage', () => {
+  let deadBytes = 0
+  const thread = new ThreadMemory(
+    rig().pool,
+    () => (deadBytes = 0),
+    () => 200 * MiB + deadBytes,
+  )
+  function* reading() {
+    let peakBytes = 0
+    for (let i = 0; i < 100; i++) {
+      peakBytes = Math.max(peakBytes, (deadBytes += MiB))
+      yield
+    }
+    return peakBytes
+  }
+  expect(finishSteps(thread.limitingBuffers(reading()))).toBeLessThan(15 * MiB)
 })
