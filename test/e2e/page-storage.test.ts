@@ -74,6 +74,14 @@ describe.skipIf(missing)(`the page Storage ${missing}`, { timeout: 120_000 }, ()
     await screenshot(page, 'storage-disk')
   })
 
+  it('opens at the series limits for a link to them', async () => {
+    const page = await browser.newPage({ extraHTTPHeaders: bearer('admin'), viewport: { width: 1000, height: 500 } })
+    await page.goto(`${url}/status`)
+    await page.getByRole('link', { name: 'Series limits' }).click()
+    await eventually(() => page.innerText('main')).toMatch(/Space in use[^]*shop_seconds[^]*Series limits/)
+    await eventually(() => page.evaluate(() => scrollY)).toBeGreaterThan(0)
+  })
+
   it('shows a tenant only its own series', async () => {
     expect(await (await get('storage/contents', 'admin')).text()).toContain('blog')
     expect(await (await get('storage/contents', 'user')).json()).toMatchObject({

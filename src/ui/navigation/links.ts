@@ -36,7 +36,18 @@ export function restoreScrolling(): void {
   const { scrollY: top = 0, ...state } = (history.state ?? {}) as Readonly<{ scrollY?: number }>
   if (top === 0) return
   history.replaceState(state, '')
-  const observer = new ResizeObserver(() => scrollTo(0, top))
+  scrollWhileLoading(() => scrollTo(0, top))
+}
+
+/** A ref for an element that a link may name after `#`. The browser looks for it before it has been loaded. */
+export function scrollIfLinked(element: HTMLElement | null): void {
+  if (element !== null && location.hash === `#${element.id}`)
+    scrollWhileLoading(() => element.scrollIntoView({ block: 'center' }))
+}
+
+/** Scrolls again whenever the page grows, until the user takes over. */
+function scrollWhileLoading(scroll: () => void): void {
+  const observer = new ResizeObserver(scroll)
   observer.observe(document.querySelector('main')!)
   const own = new AbortController()
   const end = (): void => (observer.disconnect(), own.abort())

@@ -1,6 +1,7 @@
 // Shows the memory budget of this node, and the limits of its series with what they have refused.
 import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import type { LimitsResponse, LimitUse, TenantLimitsResponse } from '../../../protocols/http/limit-responses.ts'
+import { scrollIfLinked } from '../navigation/links.ts'
 import { useApi } from '../server/load.ts'
 import { agoText, countText, durationText, quoted } from '../text.ts'
 import { Table } from '../design/table.tsx'
@@ -48,7 +49,7 @@ export function MemoryBudget() {
       <p class="hint small">
         Queries may use {bytesText(queries.limitBytes)} now, including what the head does not need. Waiting for memory:{' '}
         {countText(queries.waiting)}. Refused since the start: {countText(queries.refusals)}.{' '}
-        <a href="tsdb-status">Series limits</a>
+        <a href="tsdb-status#series-limits">Series limits</a>
       </p>
     </section>
   )
@@ -65,7 +66,9 @@ export function SeriesLimits() {
   if (limits.length + refusals.length === 0) return null
   return (
     <section>
-      <h2>Series limits</h2>
+      <h2 id="series-limits" ref={scrollIfLinked}>
+        Series limits
+      </h2>
       {refusals.slice(0, limitsShown).map(({ by, value, samples, lastMs, message, metric }) => (
         <Notice key={`${by} ${value}`} manual={manualTopics.seriesRefused}>
           <b>{countText(samples)} samples refused</b>, most recently {agoText(lastMs)}: <Long text={message} />.{' '}
