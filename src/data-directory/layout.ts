@@ -2,6 +2,7 @@
 // order.
 import { utf8Text } from '../base/bytes.ts'
 import { PromhiveError } from '../base/errors.ts'
+import { ifUsable } from '../base/file-errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { count, fail, flag, integer, object, text, withDefault } from '../base/shape.ts'
 import type { Disk } from '../ports/disk.ts'
@@ -47,12 +48,16 @@ export const reshardingDirectory = (dataDirectory: string): string => `${dataDir
 /** All that layout.json says in a snapshot or a restored directory with dense blocks, until a storage opens it. */
 export const layoutStub = JSON.stringify(denseLayout)
 
+/** Also true of a used data directory into which such a snapshot has been copied. */
+export function hasLayoutStub(disk: Disk, dataDirectory: string): boolean {
+  const path = `${dataDirectory}/promhive/layout.json`
+  return ifUsable(() => utf8Text(disk.read(path))) === layoutStub
+}
+
 /** Whether a storage has opened this directory before. */
 export function hasLayout(disk: Disk, dataDirectory: string): boolean {
-  const path = `${dataDirectory}/promhive/layout.json`
-  if (!disk.exists(path)) return false
-  // A snapshot that is copied into a data directory replaces its layout by the stub
-  return disk.exists(`${dataDirectory}/promhive/shards`) || utf8Text(disk.read(path)) !== layoutStub
+  if (!disk.exists(`${dataDirectory}/promhive/layout.json`)) return false
+  return disk.exists(`${dataDirectory}/promhive/shards`) || !hasLayoutStub(disk, dataDirectory)
 }
 
 /** The number of shards in a data directory; null if it is new or its layout is damaged. */

@@ -1,9 +1,12 @@
 // Dense blocks in a hive: when it may write them, and how they travel between its nodes.
 import { expect, it, onTestFinished } from 'vitest'
 import { decodeTable, denseTableFormat, encodeTable, tableFormat } from '../../protocols/bus/cluster-table.ts'
+import { utf8Bytes } from '../../src/base/bytes.ts'
 import { finishSteps } from '../../src/base/steps.ts'
+import { layoutStub } from '../../src/data-directory/layout.ts'
+import { replaceFile } from '../../src/ports/disk.ts'
 import { deleteBlock } from '../../src/tsdb/block/directory.ts'
-import { isDense, readMeta } from '../../src/tsdb/block/meta.ts'
+import { isDense, readMeta, writeMeta } from '../../src/tsdb/block/meta.ts'
 import { PageCache } from '../../src/tsdb/block/pages.ts'
 import { BlockReader } from '../../src/tsdb/block/reader.ts'
 import { convertBlock } from '../../src/tsdb/compact/convert.ts'
@@ -44,9 +47,10 @@ async function stopAsOlder(hive, name) {
 function backfillDense(hive, name) {
   const disk = hive.world.disk(name)
   const block = BlockReader.open(disk, new PageCache(0), hive.backfill(name))
-  finishSteps(convertBlock(disk, '/data', block))
+  const dense = finishSteps(convertBlock(disk, '/data', block))
   block.close()
   deleteBlock(disk, '/data', block.meta.ulid)
+  return dense
 }
 
 it('waits for an older member, also while it is down, and then raises the format of the table', async () => {
@@ -110,3 +114,16 @@ it.each([
     expect(hive.world.node('a').membership.table.format).toBe(hasOlder ? tableFormat : denseTableFormat)
   },
 )
+
+it.each([false, true])('imports the snapshot of a single server; it has replaced layout.json: %s', async (replaces) => {
+  const hive = await hiveOf('ab', { shards: 2, denseAfterMs: 0 })
+  const disk = hive.world.disk('a')
+  hive.world.crash('a')
+  const meta = backfillDense(hive, 'a')
+  writeMeta(disk, `/data/${meta.ulid}`, { ...meta, shard: { shard: 0, generation: 1 } })
+  if (replaces) replaceFile(disk, '/data/promhive/layout.json', utf8Bytes(layoutStub))
+
+  await hive.start('a')
+  await hive.settle()
+  expect(await hive.readReplicas()).toMatchObject(equal)
+})

@@ -31,6 +31,7 @@ import type { StorageProblems } from './storage-notices.ts'
 import { RetainedLog } from './retained-log.ts'
 import {
   hasLayout,
+  hasLayoutStub,
   neededFor,
   openLayout,
   reshardingDirectory,
@@ -367,6 +368,7 @@ function beginLayout(
   if (isNew) takeOrigin(disk, dataDirectory, dataDirectory)
   noteStart({ disk, dataDirectory }, clock.nowMs(), logger)
 
+  const hasSnapshotBlocks = hasLayoutStub(disk, dataDirectory)
   const found = openLayout(disk, ownDirectory, shards, logger, hive !== undefined)
   // The salt makes block names unique for a Thanos sidecar. A replay finds its blocks by their names, so only a new
   // directory can get one
@@ -386,7 +388,9 @@ function beginLayout(
     )
 
   warnOfEarlierDeletions(disk, dataDirectory, layout, logger)
-  hive?.prepareBlocks(found.layout)
+  // A copied snapshot has erased the hive's identity from the layout. Without that, the node would take the snapshot's
+  // blocks for those of its own shards, and not import them
+  hive?.prepareBlocks(hasSnapshotBlocks ? known : found.layout)
   disk.remove(`${ownDirectory}/layout.json.tmp`)
   // Left by a failed attempt to found a hive. Its hard links would keep blocks beyond their retention
   disk.remove(reshardingDirectory(dataDirectory))
