@@ -1,6 +1,6 @@
 // The package of release 0.7.0 migrates a machine, and is then upgraded. Alone: npm run test:debian -- migrated-upgrade
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { startSite, type Site } from './migration-site.ts'
+import { soon, startSite, type Site } from './migration-site.ts'
 
 async function upgradedSite(name: string): Promise<Site> {
   const site = await startSite(name, undefined, './0.7.0')
@@ -20,6 +20,9 @@ async function upgradedSite(name: string): Promise<Site> {
   expect(await site.upTimes()).toEqual(expect.arrayContaining(times))
   return site
 }
+
+const untilLogged = (site: Site, text: string): Promise<boolean> =>
+  soon(text, async () => (await site.shell('journalctl --unit=promhive')).includes(text))
 
 async function expectWayBack(site: Site): Promise<void> {
   const times = await site.upTimes()
@@ -41,7 +44,7 @@ describe.skipIf(process.env['DEBIAN_MACHINES'] === undefined)(
       await expectWayBack(await upgradedSite('returning'))
     })
 
-    it('blocks the old units without a restart, finishes, and can still go back', async () => {
+    it('blocks the old units without a restart, finishes, and can still go back from dense blocks', async () => {
       const site = await upgradedSite('finishing')
       const mainPid = () => site.shell('systemctl show -p MainPID promhive')
       const before = await mainPid()
@@ -49,8 +52,13 @@ describe.skipIf(process.env['DEBIAN_MACHINES'] === undefined)(
       await expect(site.shell('systemctl start prometheus')).rejects.toThrow('Assertion failed')
       expect(await mainPid()).toBe(before)
 
+      const flags = '--storage.dense-after=1h --storage.tsdb.block-reload-interval=2s'
+      await site.shell(`sed -i 's/^ARGS="/&${flags} /' /etc/promhive/promhive.env; systemctl restart promhive`)
+      await untilLogged(site, 'reason=links')
+
       expect(await site.shell('promhive migrate --finish --yes')).toContain('is finished')
       expect(await site.shell('ls /var/lib/prometheus/metrics2')).not.toMatch(/^(0|wal)/m)
+      await untilLogged(site, 'is converted to a dense one')
       await expectWayBack(site)
     })
   },
