@@ -199,7 +199,7 @@ export class NodeMembership implements Membership {
   }
 
   isTakenOver(node: NodeId): boolean {
-    return !this.#assigner.nodes.works(node)
+    return !this.#assigner.nodes.isUp(node)
   }
 
   get isAdmitted(): boolean {
@@ -557,7 +557,7 @@ export class NodeMembership implements Membership {
   #describeLiveNodes(): string {
     return this.table.nodes
       .filter(({ number }) => this.isAlive(number))
-      .map(({ number }) => `${number}:${this.#assigner.nodes.works(number)}`)
+      .map(({ number }) => `${number}:${this.#assigner.nodes.isUp(number)}`)
       .join()
   }
 

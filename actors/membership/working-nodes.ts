@@ -1,5 +1,8 @@
 // Knows which nodes take work (the candidates), why each other node does not, and since when. All reasons for which a
 // whole node loses its work meet here. For single jobs, see offered-jobs.ts.
+//
+// A node is idle if it is no candidate, for whatever reason. The `idleMs` of `liveness` and `unreached` is narrower: it
+// measures only for how long a node has been unresponsive or shutting down.
 import { candidatesOf, mayHoldSlots, type Absence, type NodeCondition } from '../../cluster/placement/node-facts.ts'
 import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
 import { hasLeft } from '../../protocols/http/node-states.ts'
@@ -76,21 +79,21 @@ export class WorkingNodes {
 
   /**
    * The checksum of this node's configuration; '' if it takes no work, because it is starting, is fenced or has a wrong
-   * clock.
+   * clock. work-assigner.ts also sends '' in the heartbeats of a node that is idle because of a full disk.
    */
   get ownChecksum(): string {
     return this.#node.fence !== null || this.#deps.liveness.clocks.problem !== null ? '' : this.appliedChecksum
   }
 
-  /** Whether a node is neither dead nor shutting down. */
-  works(node: NodeId): boolean {
+  /** Whether a node is neither dead nor shutting down. It may still be idle for another reason. */
+  isUp(node: NodeId): boolean {
     return !this.#deps.unreached.has(node) && this.#deps.liveness.idleMs(node) <= unresponsiveMs
   }
 
   #absenceOf(node: ClusterNode): Absence | undefined {
     const { number } = node
     if (hasLeft(node)) return 'left'
-    if (!this.works(number)) return 'down'
+    if (!this.isUp(number)) return 'down'
 
     const checksum = this.configurationOf(number)
     // A node without a heartbeat so far is assumed to take work, unless this node receives no heartbeats at all
@@ -117,6 +120,7 @@ export class WorkingNodes {
   /** Why the new samples of a node do not reach the hive's rules; undefined if they do, or if that is unknown. */
   idleReasonOf(node: ClusterNode): IdleReason | undefined {
     const { full, backlogged } = this.#deps
+    // `#absenceOf` misses a full node whose checksum is not empty, such as this node itself
     if (this.#idleSinceMs.has(node.number)) return full.has(node.number) ? 'full' : this.#absenceOf(node)
     return backlogged.has(node.number) ? 'backlogged' : undefined
   }

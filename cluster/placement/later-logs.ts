@@ -116,7 +116,7 @@ export function goneBehind(
  * Reduces the recorded loss when a replica of a lost log returns with records up to `offset`. Null if that changes
  * nothing.
  */
-export function withReturned(
+export function withReducedLoss(
   row: TableRow,
   log: Offset,
   { offset, newestMs, isTorn }: Pick<BaseReplica, 'offset' | 'newestMs' | 'isTorn'>,
@@ -139,7 +139,7 @@ export function withReturned(
 }
 
 /** Records that a node has written all samples that it owed to the shard's log. Null if it owed none. */
-export function withBrought(row: TableRow, node: NodeId): TableRow | null {
+export function withNothingOwedBy(row: TableRow, node: NodeId): TableRow | null {
   if (!owes(row, node)) return null
 
   const without = <T extends Readonly<{ nodes: readonly NodeId[] }>>(list: T | undefined): T | undefined => {

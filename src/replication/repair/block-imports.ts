@@ -39,6 +39,12 @@ const rememberMs = 4 * requestDeadlineMs
 const idleMs = 60_000
 const noAnnouncements = { blocks: [], deletions: [] }
 
+type Polling =
+  /** The next poll exchanges states. Set whenever the state of any node, even this one, has blocks or deletions. */
+  | Readonly<{ kind: 'active' }>
+  /** The last poll found no import, so polls may be skipped until this monotonic time. */
+  | Readonly<{ kind: 'idle'; untilMs: number }>
+
 export class BlockImports {
   readonly #deps: BlockImportsDependencies
   /** The newest state of each node, including this one. */
@@ -47,8 +53,7 @@ export class BlockImports {
   readonly #blocks = new Map<NodeId, ReadonlyMap<string, readonly ForeignBlock[]>>()
   /** By key of an imported or pending block: since when no member has had the block. */
   #goneSinceMs = new Map<string, number>()
-  /** The end of the last pause (`idleMs`), or 'active' if the next poll must exchange states in any case. */
-  #idleUntilMs: number | 'active' = 'active'
+  #polling: Polling = { kind: 'active' }
   readonly #room: ImportRoom
   readonly #sizes: MeasuredSizes
   /** By shard: why its last attempt to import or repair has lacked disk space. replica-repair.ts keeps it current. */
@@ -137,16 +142,17 @@ export class BlockImports {
   async presentBlocks(): Promise<Required<Pick<BatchDeletion, 'imports' | 'arrivedBeforeMs'>>> {
     const arrivedBeforeMs = Math.floor(this.#deps.clock.nowMs()) - toleranceMs
     const states = await this.#exchangeWithLive([])
-    const held = this.#others.flatMap((node) => this.#states.get(node)?.blocks.map(({ key }) => key) ?? [])
+    // Nodes that have not responded may still have the blocks that they last announced
+    const lastAnnounced = this.#others.flatMap((node) => this.#states.get(node)?.blocks.map(({ key }) => key) ?? [])
     return {
-      imports: [...new Set([...states.flatMap(keysOf), ...held])].filter((key) => !this.isGone(key)),
+      imports: [...new Set([...states.flatMap(keysOf), ...lastAnnounced])].filter((key) => !this.isGone(key)),
       arrivedBeforeMs,
     }
   }
 
   /**
-   * Passes deletions to the live nodes, so that backups include the deletions at once, even on nodes that follow no
-   * log.
+   * Passes deletions directly to the live nodes. A node may have foreign blocks but follow no log, and a backup made
+   * there would otherwise still have the deleted samples.
    */
   async announce(deletions: readonly BatchDeletion[]): Promise<void> {
     await this.#exchangeWithLive(deletions)
@@ -190,7 +196,7 @@ export class BlockImports {
       Map.groupBy(state.blocks, ({ key }) => key),
     )
     for (const { key } of state.blocks) this.#goneSinceMs.delete(key)
-    if (state.blocks.length + state.deletions.length > 0) this.#idleUntilMs = 'active'
+    if (state.blocks.length + state.deletions.length > 0) this.#polling = { kind: 'active' }
   }
 
   /** Exchanges states with all members, forgets blocks that are gone, and removes this node's fully imported blocks. */
@@ -200,14 +206,14 @@ export class BlockImports {
 
     // A drain waits until the node is known to have no blocks, so do not pause then
     if (membership.table.nodes.some(({ number, state }) => state === 'draining' && this.mayHaveBlocks(number)))
-      this.#idleUntilMs = 'active'
+      this.#polling = { kind: 'active' }
     if (!this.isOn || this.#isPaused) return
 
-    const wasActive = this.#idleUntilMs === 'active'
+    const wasActive = this.#polling.kind === 'active'
     const state = await this.#updateWorkers(noAnnouncements)
     void this.#sizes.measure(state.blocks)
     const keys = new Set(keysOf(state))
-    this.#idleUntilMs = keys.size === 0 ? clock.monotonicMs() + idleMs : 'active'
+    this.#polling = keys.size === 0 ? { kind: 'idle', untilMs: clock.monotonicMs() + idleMs } : { kind: 'active' }
     // Before a pause, one last exchange tells the others that this node has no blocks
     if (keys.size === 0 && !wasActive) return
 
@@ -229,11 +235,12 @@ export class BlockImports {
 
   get #isPaused(): boolean {
     const { membership, workers, clock } = this.#deps
-    if (this.#idleUntilMs === 'active') return false
+    if (this.#polling.kind === 'active') return false
 
+    // Replicas report a new foreign block as a loss. A node without replicas finds such a block only by polling.
     const hasReplicas = membership.table.rows.some((_, shard) => workers.holds(shard))
     const hasImports = workers.losses.all.some(({ isImport }) => isImport)
-    return hasReplicas && !hasImports && clock.monotonicMs() < this.#idleUntilMs
+    return hasReplicas && !hasImports && clock.monotonicMs() < this.#polling.untilMs
   }
 
   /** Whether this node is draining, and has already given up all its replicas and work. */

@@ -8,7 +8,7 @@
 // `workers.hold` opens a replica, and `workers.holds` says whether one is open.
 import { diskSpaceOf } from '../../../actors/membership/membership.ts'
 import { busyPollMs, requestDeadlineMs, slowRetryMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
-import { divergenceOf, owes, withBrought, withReturned } from '../../../cluster/placement/later-logs.ts'
+import { divergenceOf, owes, withNothingOwedBy, withReducedLoss } from '../../../cluster/placement/later-logs.ts'
 import { logOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -27,8 +27,8 @@ const dateMsMax = 8.64e15
 type BeforeCopy = Readonly<{
   /** There is no replica, or only one without the shard's history. */
   isNew: boolean
-  /** It has skipped records that the log no longer had. */
-  isPartial: boolean
+  /** It has skipped records that the log no longer had, whether or not the table lists it as partial. */
+  hasSkipped: boolean
   isOutdated: boolean
   /** It has recorded the time ranges of the records that it has missed. */
   hasGaps: boolean
@@ -131,14 +131,14 @@ export class ReplicaWork {
     const startMs = clock.monotonicMs()
     const replica = this.#local.of(shard)
     const { isOutdated } = replica
-    const isPartial = await this.#hasSkippedRecords(shard)
+    const hasSkipped = await this.#hasSkippedRecords(shard)
     const gaps = gapsIn(workers.losses.all, shard)
     const isNew = !workers.holds(shard) || beginsWithGap(gaps)
 
     // The offset that a downloaded replica must reach
     let sourceOffset = 0
-    if (isNew || isPartial || isOutdated)
-      sourceOffset = await this.#download(shard, { isNew, isPartial, isOutdated, hasGaps: gaps.length > 0 })
+    if (isNew || hasSkipped || isOutdated)
+      sourceOffset = await this.#download(shard, { isNew, hasSkipped, isOutdated, hasGaps: gaps.length > 0 })
     else await this.#catchUp(shard)
 
     // If the log was replaced or the shard has split since the copy began, this replica must not become an in-sync one.
@@ -174,7 +174,7 @@ export class ReplicaWork {
    * Fetches the files of an in-sync replica, and opens them in place of the local one. Returns the offset up to which
    * the source had received the log.
    */
-  async #download(shard: ShardId, { isNew, isPartial, isOutdated, hasGaps }: BeforeCopy): Promise<Offset> {
+  async #download(shard: ShardId, { isNew, hasSkipped, isOutdated, hasGaps }: BeforeCopy): Promise<Offset> {
     const { membership, workers, fetcher, peers, log } = this.#deps
     const replica = this.#local.of(shard)
 
@@ -191,14 +191,14 @@ export class ReplicaWork {
       // `hold` waits until the new replica has caught up with the known end of the log, so update that end. If NATS
       // has failed during the download, the old replica stays.
       await log.refresh(shard)
-      if (isPartial && !isOutdated) await this.#dropper.checkLogHasRecords(shard)
+      if (hasSkipped && !isOutdated) await this.#dropper.checkLogHasRecords(shard)
       if (workers.holds(shard)) await this.#dropper.drop(shard, { kind: 'replaced' })
       replica.isOutdated = false
       replica.isHandedOver = false
     }
 
-    // If a partial replica has not recorded its gaps, any of its blocks may lack samples
-    const reusesBlocks = !isPartial || hasGaps
+    // If the replica has skipped records without recording the gaps, any of its blocks may lack samples
+    const reusesBlocks = !hasSkipped || hasGaps
     const fetched = await fetcher.make(shard, source, dropOldReplica, reusesBlocks)
     try {
       await workers.hold(shard)
@@ -254,26 +254,26 @@ export class ReplicaWork {
     const diverged = divergenceOf(this.#row(shard), membership.number)
     const lastShared = Math.min(sharedUntil(this.#row(shard), position), diverged?.from ?? Infinity)
     const hasOwnRecords = lastShared < position.offset
+    // An earlier attempt may have handed them over. That is not enough while the table says that this node owes samples
     const isHandOverDue = !replica.isHandedOver || owes(this.#row(shard), membership.number)
     if (hasOwnRecords && isHandOverDue) {
       const isWanted = (): boolean => !this.#local.isStopped() && workers.holds(shard)
       const { samples, fromMs, toMs } = await handOver(shard, lastShared, isWanted)
       if (this.#local.isStopped()) return
 
-      // The table may count these records as permanently lost. Correct that for each log that they came from.
+      // For each lost log, the table counts the records that no replica was known to have. Subtract those just sent.
       const returned = { offset: position.offset, newestMs: toMs, isTorn: isTorn(shard, position.offset) }
-      await membership.changeRow(shard, (row) => withReturned(row, position.log, returned))
+      await membership.changeRow(shard, (row) => withReducedLoss(row, position.log, returned))
       if (diverged !== null)
         await membership.changeRow(shard, (row) =>
-          withReturned(row, diverged.log, { ...returned, offset: diverged.to }),
+          withReducedLoss(row, diverged.log, { ...returned, offset: diverged.to }),
         )
 
       const from = new Date(Math.max(0, Math.min(fromMs, dateMsMax))).toISOString()
       logger.info({ shard, samples, from }, 'Samples that only this node had were sent to the other replicas')
     }
 
-    // Take this node off the list of those that owe samples
-    await membership.changeRow(shard, (row) => withBrought(row, membership.number))
+    await membership.changeRow(shard, (row) => withNothingOwedBy(row, membership.number))
     replica.isHandedOver = true
 
     const { learning, partial = [] } = this.#row(shard)

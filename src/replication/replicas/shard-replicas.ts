@@ -13,7 +13,7 @@ import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts
 import { messageOf } from '../../base/errors.ts'
 import { firstModulusOf, modulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import { every } from '../../ports/clock.ts'
-import { divergenceOf, owes, withBrought } from '../../../cluster/placement/later-logs.ts'
+import { divergenceOf, owes, withNothingOwedBy } from '../../../cluster/placement/later-logs.ts'
 import { isMarkedLost, withoutLostMark } from '../../../cluster/placement/lost-replicas.ts'
 import { LifeCycle } from '../../../actors/runtime/life-cycle.ts'
 import { endsAtBase } from './log-changes.ts'
@@ -338,7 +338,7 @@ export class ShardReplicas {
     const hasResent = (row: TableRow): boolean => hiveLog.writer(shard).hasResent(logOf(row))
     // If the records are still on their way, only wait: the poll that follows calls this method again
     const attempt = hasResent(membership.table.rows[shard]!)
-      ? membership.changeRow(shard, (row) => (hasResent(row) ? withBrought(row, membership.number) : null))
+      ? membership.changeRow(shard, (row) => (hasResent(row) ? withNothingOwedBy(row, membership.number) : null))
       : clock.sleep(retryMs)
     attempt
       .catch(() => clock.sleep(slowRetryMs))

@@ -265,28 +265,30 @@ export class ShardSender {
   async #takeOver(): Promise<void> {
     const { shard, membership, workers, log, value, file, remoteWrite } = this.#deps
     const { clock, logger } = remoteWrite
-    const stored = await readSent(value)
+    const inNats = await readSent(value)
     const logStart = logOf(membership.table.rows[shard]!)
     const isLaterLog = logStart > 1
 
     // 1. Find the latest progress. NATS may have lost it together with a log, and then the nodes are asked.
-    const collected = stored === null && isLaterLog ? await this.#collectProgress() : null
+    const fromNodes = inNats === null && isLaterLog ? await this.#collectProgress() : null
     // This node's unsaved progress is newer, unless another sender has written since.
-    const isUnsavedNewer = stored !== null && stored.version === this.#unsaved?.version
-    const known = isUnsavedNewer ? this.#unsaved : (stored ?? collected?.sent ?? (await this.#initialProgress()))
-    const sent = known === null ? null : withoutLostRequests(known, logStart)
+    const isUnsavedNewer = inNats !== null && inNats.version === this.#unsaved?.version
+    const latest = isUnsavedNewer ? this.#unsaved : (inNats ?? fromNodes?.sent ?? (await this.#initialProgress()))
+    // Requests that were in flight cannot be repeated if their records were in a lost log.
+    const progress = latest === null ? null : withoutLostRequests(latest, logStart)
 
     // 2. Wait for a node that is still sending, or that has not responded and may remember later progress.
-    const owner = stored === null ? noOwner : sent!.owner
+    // A sender owns the shard through its entry in NATS. Without that entry, a remembered owner does not count.
+    const owner = inNats === null ? noOwner : progress!.owner
     const isSentByOther = owner !== noOwner && owner !== membership.number && membership.isAlive(owner)
-    if (isSentByOther || collected?.haveAllResponded === false) {
+    if (isSentByOther || fromNodes?.haveAllResponded === false) {
       const sinceMs = this.#state.kind === 'waiting' ? this.#state.sinceMs : clock.monotonicMs()
       this.#state = { kind: 'waiting', sinceMs }
       if (clock.monotonicMs() - sinceMs < (isSentByOther ? takeOverMs : absentPeerMs)) return
     }
 
     // 3. Decide where endpoints without a position start, and get a base from which the log can be read.
-    const startInLostLog = sent === null && isLaterLog ? this.#startInLostLog(logStart) : undefined
+    const startInLostLog = progress === null && isLaterLog ? this.#startInLostLog(logStart) : undefined
     await log.refresh(shard)
     // A log that ends before the replica's last record has been lost by NATS. Wait until a new log replaces it.
     if (log.end(shard) < workers.appliedTo(shard)) return
@@ -294,7 +296,9 @@ export class ShardSender {
     // A failed attempt must not make new endpoints skip the records that have arrived since
     const startOfFirstAttempt = this.#startOfFirstAttempt(logStart)
     this.#firstAttempt ??= { logStart, end: log.end(shard) }
-    const firstNeeded = startInLostLog === undefined ? neededBy(sent, logStart) : logStart
+
+    // The samples of a lost log are read from storage. Sending then continues at the start of the current log.
+    const firstNeeded = startInLostLog === undefined ? neededBy(progress, logStart) : logStart
     await this.#bases.ensureBefore(firstNeeded, owner)
 
     // 4. Become the owner of the progress by compare-and-set, and start.
@@ -302,7 +306,7 @@ export class ShardSender {
     const onLost = (): void => void this.poll()
     const positions = await SentPositions.take(
       { shard, node: membership.number, epoch: membership.epoch, value, file, clock, allows, onLost },
-      sent,
+      progress,
     )
     if (positions === null) return
 
@@ -432,6 +436,7 @@ export class ShardSender {
     if (this.known !== null) known.push(this.known)
     const farthest = known.sort((a, b) => neededOf(b) - neededOf(a))[0]
     return {
+      // Version 0 lets the compare-and-set succeed only while NATS still has no progress
       sent: farthest === undefined ? null : { ...farthest, version: 0 },
       haveAllResponded: responses.every(({ status }) => status === 'fulfilled'),
     }

@@ -6,9 +6,9 @@ import {
   owedUntilMs,
   divergenceOf,
   withBase,
-  withBrought,
+  withNothingOwedBy,
   withNewLog,
-  withReturned,
+  withReducedLoss,
 } from '../../../cluster/placement/later-logs.ts'
 
 const first = { ready: [1, 2], learning: [] }
@@ -93,9 +93,9 @@ it('keeps it in the table until a node comes back that has it', () => {
   expect(row).toEqual({ ready: [2], learning: [1], logs: [{ first: 1_000, base: 50, gone }] })
   expect(withNewLog(row, 1, 1, { first: 1_500, base: 50 })).toBe(null)
   expect(goneOf({ rows: [first, row, row] })).toEqual({ records: 20, fromMs: 5_000, toMs: 9_000, shards: 2 })
-  const after = (offset, isTorn) => withReturned(row, 1, { offset, newestMs: 6_000, isTorn })?.logs[0].gone
-  expect(withReturned(row, 1, { offset: 50, newestMs: 6_000, isTorn: false })).toBe(null)
-  expect(withReturned(row, 1_000, { offset: 1_005, newestMs: 6_000, isTorn: false })).toBe(null)
+  const after = (offset, isTorn) => withReducedLoss(row, 1, { offset, newestMs: 6_000, isTorn })?.logs[0].gone
+  expect(withReducedLoss(row, 1, { offset: 50, newestMs: 6_000, isTorn: false })).toBe(null)
+  expect(withReducedLoss(row, 1_000, { offset: 1_005, newestMs: 6_000, isTorn: false })).toBe(null)
   expect(after(54, false)).toEqual({ records: 6, fromMs: 6_000, toMs: 9_000 })
   expect(after(60, false)).toBe(undefined)
   expect(after(60, true)).toEqual({ records: 0, fromMs: 6_000, toMs: 9_000 })
@@ -120,14 +120,18 @@ it('waits for what nodes have yet to give to a new log, until they have or have 
   ])
   const less = withBase(row, 1, { first: 1_000, base: 45, ...owed([3], 9_500) })
   expect(less.logs[0].owed).toEqual({ nodes: [2, 3], toMs: 9_500 })
-  const one = withBrought(less, 2)
-  expect([one.logs[0].owed.nodes, untilMs(withBrought(one, 3)), withBrought(one, 2)]).toEqual([[3], -Infinity, null])
+  const one = withNothingOwedBy(less, 2)
+  expect([one.logs[0].owed.nodes, untilMs(withNothingOwedBy(one, 3)), withNothingOwedBy(one, 2)]).toEqual([
+    [3],
+    -Infinity,
+    null,
+  ])
 })
 
 it('remembers replicas that began a log with more records than the replica from which it is continued', () => {
   const row = withBase(withNewLog(first, 2, 1, { first: 1_000, base: 50 }), 1, { first: 1_000, base: 45 })
   expect([divergenceOf(row, 1), divergenceOf(row, 2)]).toEqual([null, { log: 1, from: 45, to: 50 }])
-  expect(divergenceOf(withBrought(row, 2), 2)).toBe(null)
+  expect(divergenceOf(withNothingOwedBy(row, 2), 2)).toBe(null)
 })
 
 it('changes the base only of the newest log, and keeps what else its entry says', () => {
@@ -143,7 +147,7 @@ it('changes the base only of the newest log, and keeps what else its entry says'
 it('names the log in which a replica has diverged, until it has written its samples', () => {
   const row = withBase(twice, 1, { first: 2_000, base: 1_005 })
   expect(divergenceOf(row, 2)).toEqual({ log: 1_000, from: 1_005, to: 1_009 })
-  expect(withBrought(row, 2).logs).toEqual([later.logs[0], { first: 2_000, base: 1_005 }])
+  expect(withNothingOwedBy(row, 2).logs).toEqual([later.logs[0], { first: 2_000, base: 1_005 }])
 })
 
 it.each([
@@ -157,7 +161,7 @@ it.each([
     gone: { records: 10, fromMs: 0, toMs: 9 },
   }))
   expect(
-    withReturned({ logs }, log, { offset, newestMs: 5, isTorn: false })?.logs.map(({ gone }) => gone.records),
+    withReducedLoss({ logs }, log, { offset, newestMs: 5, isTorn: false })?.logs.map(({ gone }) => gone.records),
   ).toEqual(lost)
 })
 
