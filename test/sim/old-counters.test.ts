@@ -87,9 +87,9 @@ it.each([1, 2 ** 31 - 1, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 5.8 * 2 ** 32])(
   },
 )
 
-it.each([true, false])('a partial replica can begin in a log of any length that is in use: %s', (isInUse) => {
-  const others = { isPartial: () => true, isInUse: () => isInUse }
-  expect(isLogLost(others, 0, { log: 1, offset: 0 }, { kind: 'truncated', first: 2 ** 33 })).toBe(!isInUse)
+it.each([true, false])('a partial replica can begin in a log of any length that is in use: %s', (isCurrentLog) => {
+  const others = { isPartial: () => true, isCurrentLog: () => isCurrentLog }
+  expect(isLogLost(others, 0, { log: 1, offset: 0 }, { kind: 'truncated', first: 2 ** 33 })).toBe(!isCurrentLog)
 })
 
 it.each(boundaries)('the log and the caches of receivers keep numbers around %d', (number) => {

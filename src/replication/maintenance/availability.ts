@@ -19,7 +19,7 @@ import type { HiveLog } from '../writing/hive-log.ts'
 
 export type AvailabilityDependencies = Readonly<{
   membership: Membership
-  replicas: Pick<ShardReplicas, 'status' | 'isMoving' | 'isInUse'>
+  replicas: Pick<ShardReplicas, 'status' | 'isMoving' | 'matchesTable'>
   own: Pick<OwnReplicas, 'prepare'>
   hiveLog: Pick<HiveLog, 'status'>
   peers: Pick<Peers, 'request'>
@@ -150,7 +150,7 @@ export class Availability {
     const { membership, replicas } = this.#deps
     const { table, number } = membership
     if (diskSpaceOf(membership).isFull(number)) return false
-    if (!replicas.isMoving(shard)) return replicas.isInUse(shard)
+    if (!replicas.isMoving(shard)) return replicas.matchesTable(shard)
     return table.rows[shard]!.ready.some((node) => node !== number && membership.isAlive(node))
   }
 

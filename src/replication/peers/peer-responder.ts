@@ -50,7 +50,7 @@ export type PeerResponderDependencies = Readonly<{
   workers: StorageWorkers
   /** `hidden` lists this node's unfinished appends, which the queries of other nodes must not see either. */
   appender: Pick<LogAppender, 'hidden'>
-  replicas: Pick<ShardReplicas, 'isInUse'>
+  replicas: Pick<ShardReplicas, 'matchesTable'>
   /** Reads this node's replicas, once they have applied their logs up to a request's `offsets`. */
   own: OwnReplicas
   membership: Membership
@@ -254,7 +254,7 @@ export class PeerResponder {
    */
   async #transferShard(shard: ShardId, withManifest: boolean): Promise<ShardTransfer> {
     const { workers, replicas } = this.#deps
-    if (!replicas.isInUse(shard))
+    if (!replicas.matchesTable(shard))
       throw new PromhiveError('UNAVAILABLE', `cannot copy shard ${shard}: this node has no current replica`, { shard })
 
     const until = workers.receivedTo(shard)

@@ -59,7 +59,7 @@ export interface OwnReplicas {
 }
 
 export type ReplicaResponderDependencies = Readonly<{
-  replicas: Pick<ShardReplicas, 'isInUse' | 'isSplitting' | 'isSwitching' | 'isMoving' | 'movesOf' | 'dropsOf'>
+  replicas: Pick<ShardReplicas, 'matchesTable' | 'isSplitting' | 'isSwitching' | 'isMoving' | 'movesOf' | 'dropsOf'>
   workers: StorageWorkers
   membership: Membership
   hiveLog: HiveLog
@@ -133,7 +133,7 @@ export class ReplicaResponder implements OwnReplicas {
     if (shards.some((shard) => hiveLog.writer(shard).hasHints || replicas.isSplitting(shard))) return null
 
     const isSteady = (shard: ShardId): boolean =>
-      replicas.isInUse(shard) && !replicas.isMoving(shard) && workers.isFollowing(shard)
+      replicas.matchesTable(shard) && !replicas.isMoving(shard) && workers.isFollowing(shard)
     const led = shards.filter(
       (shard) => table.rows[shard]!.ready[0] === number && isSteady(shard) && !this.#mayLackAckedRecords(shard),
     )
@@ -249,7 +249,7 @@ export class ReplicaResponder implements OwnReplicas {
     const { replicas, workers, membership } = this.#deps
     const { ready, partial = [] } = membership.table.rows[shard] ?? { ready: [] as number[] }
     const isListed = ready.includes(membership.number) || (isPartial && partial.includes(membership.number))
-    if (!isListed || !replicas.isInUse(shard) || replicas.isMoving(shard))
+    if (!isListed || !replicas.matchesTable(shard) || replicas.isMoving(shard))
       throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no in-sync replica`, {
         shard,
       })

@@ -35,7 +35,7 @@ export type ReplicaRepairDependencies = BlockImportsDependencies &
   ReplicaComparisonDependencies &
   Readonly<{
     imports: BlockImports
-    replicas: Pick<ShardReplicas, 'isInUse' | 'isMoving' | 'movesOf'>
+    replicas: Pick<ShardReplicas, 'matchesTable' | 'isMoving' | 'movesOf'>
     fetcher: Pick<ReplicaFetcher, 'fetchTransfer'>
     responder: Pick<PeerResponder, 'extract' | 'take'>
     disk: Disk
@@ -136,7 +136,7 @@ export class ReplicaRepair {
   #isInSync(shard: ShardId): boolean {
     const { membership, replicas } = this.#deps
     const isListed = membership.table.rows[shard]?.ready.includes(membership.number) === true
-    return !this.#isStopped && isListed && replicas.isInUse(shard) && !replicas.isMoving(shard)
+    return !this.#isStopped && isListed && replicas.matchesTable(shard) && !replicas.isMoving(shard)
   }
 
   /** The other live nodes with an in-sync replica that can serve a repair. */

@@ -64,7 +64,7 @@ export type LocalReplicas = Readonly<{
   /** What this node holds of the shard: nothing, or a current, former or outdated replica. */
   held: (shard: ShardId) => Held
   /** Whether the replica follows the shard's current log, and is not in the middle of a split. */
-  isInUse: (shard: ShardId) => boolean
+  matchesTable: (shard: ShardId) => boolean
   /** Whether an outdated replica must continue, because the shard has no better one. */
   isLastResort: (shard: ShardId) => boolean
   /** Whether a replica that the table does not list should be deleted. */

@@ -89,7 +89,7 @@ export class ReplicaDropper {
     const { workers, hiveLog } = this.#deps
     const { end } = await hiveLog.status.refresh(shard)
     // Offsets prove nothing about a replica that follows a former log, or is in the middle of a split
-    const isCoveredByLog = end >= workers.receivedTo(shard) && this.#local.isInUse(shard)
+    const isCoveredByLog = end >= workers.receivedTo(shard) && this.#local.matchesTable(shard)
     if (!isCoveredByLog)
       throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that this node has`, { shard })
   }

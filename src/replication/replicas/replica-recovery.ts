@@ -78,15 +78,15 @@ export class ReplicaRecovery implements OtherReplicas {
   }
 
   /** Finds where a replica continues after its log was lost or replaced; null if it cannot continue. */
-  continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null> {
-    return this.#logChanges.continueLog(shard, replica, isOver)
+  continueLog(shard: ShardId, replica: ReplicaPosition, isDropped: () => boolean): Promise<ReplicaPosition | null> {
+    return this.#logChanges.continueLog(shard, replica, isDropped)
   }
 
   /**
    * Called if the log lacks records that a replica needs. Starts to replace the replica by a copy from another node,
    * and returns true. The only in-sync replica has no source to copy from: false makes it skip the records.
    */
-  isCopiedAnew(shard: ShardId): boolean {
+  replaceIfPossible(shard: ShardId): boolean {
     const { membership, logger } = this.#deps
     if (isAlone(membership.table.rows[shard]!, membership.number)) return false
     logger.warn({ shard }, 'A replica has missed records that NATS no longer has: it will be copied from another node')
@@ -120,7 +120,7 @@ export class ReplicaRecovery implements OtherReplicas {
   }
 
   /** Whether `log` is the shard's current log. */
-  isInUse(shard: ShardId, log: Offset): boolean {
+  isCurrentLog(shard: ShardId, log: Offset): boolean {
     return this.isListed(shard) && logOf(this.#deps.membership.table.rows[shard]!) === log
   }
 

@@ -142,7 +142,7 @@ export class ReplicaWork {
     else await this.#catchUp(shard)
 
     // If the log was replaced or the shard has split since the copy began, this replica must not become an in-sync one.
-    if (!this.#local.isInUse(shard) || replica.isOutdated) return
+    if (!this.#local.matchesTable(shard) || replica.isOutdated) return
 
     // The sources may have failed meanwhile, and a partial replica reaches the end of the log by skipping records.
     const isListedAsPartial = this.#row(shard).partial?.includes(membership.number) === true

@@ -43,7 +43,7 @@ export class ShardReplicas {
     this.#work = new ReplicaWork(deps, {
       of: (shard) => this.#of(shard),
       held: (shard) => this.#held(shard),
-      isInUse: (shard) => this.isInUse(shard),
+      matchesTable: (shard) => this.matchesTable(shard),
       isLastResort: (shard) => this.#isLastResort(shard),
       mayDrop: (shard) => this.#mayDrop(shard),
       isStopped: () => this.#stopped,
@@ -97,7 +97,7 @@ export class ShardReplicas {
    * Whether this node has a replica that follows the shard's current log and has the modulus that the table gives to
    * the shard.
    */
-  isInUse(shard: ShardId): boolean {
+  matchesTable(shard: ShardId): boolean {
     const { table } = this.#deps.membership
     if (!this.followsLog(shard)) return false
     return this.#deps.workers.modulusOf(shard) === modulusOf(shard, table.rows.length)
@@ -110,7 +110,7 @@ export class ShardReplicas {
   isSplitting(shard: ShardId): boolean {
     const { membership, workers } = this.#deps
     const { rows, split } = membership.table
-    if (split === undefined || this.isInUse(shard) || this.#of(shard).isOutdated) return false
+    if (split === undefined || this.matchesTable(shard) || this.#of(shard).isOutdated) return false
     if (!workers.holds(shard)) return workers.awaitsSplit(shard)
 
     // A child waits for its row or its first log. A parent follows its log, and only its modulus differs from the
@@ -180,7 +180,7 @@ export class ShardReplicas {
   #held(shard: ShardId): Held {
     if (!this.#deps.workers.holds(shard)) return 'nothing'
     if (this.#of(shard).isOutdated) return 'outdated'
-    return this.isInUse(shard) ? 'current' : 'former'
+    return this.matchesTable(shard) ? 'current' : 'former'
   }
 
   /** Starts the work that the table requires. */
@@ -201,13 +201,13 @@ export class ShardReplicas {
     // A diverged replica may follow the current log, but has older samples that the other replicas lack. It is replaced
     // only if there is an in-sync replica to copy from. If two have diverged, the node with the higher number replaces
     // its own first, so that one remains.
-    if (divergenceOf(row, number) !== null && this.isInUse(shard)) {
+    if (divergenceOf(row, number) !== null && this.matchesTable(shard)) {
       const isSource = (node: NodeId): boolean => node < number || divergenceOf(row, node) === null
       if (row.ready.some(isSource)) this.#of(shard).isOutdated = true
       return
     }
 
-    const hasNothingToHandOver = !workers.holds(shard) || this.isInUse(shard)
+    const hasNothingToHandOver = !workers.holds(shard) || this.matchesTable(shard)
     if (owes(row, number) && hasNothingToHandOver) this.#clearOwed(shard)
   }
 

@@ -25,7 +25,7 @@ import type { ShardReplicas } from '../replicas/shard-replicas.ts'
 export type ShardSplitterDependencies = Readonly<{
   membership: Membership
   workers: Pick<StorageWorkers, 'modulusOf' | 'receivedTo' | 'isFollowing'>
-  replicas: Pick<ShardReplicas, 'isInUse' | 'followsLog'>
+  replicas: Pick<ShardReplicas, 'matchesTable' | 'followsLog'>
   log: Pick<SharedLog, 'append' | 'restart' | 'end'>
   clock: Clock
   logger: Logger
@@ -123,7 +123,9 @@ export class ShardSplitter {
   /** Whether this node leads the shard, with a replica that matches the table and is not recovering from a lost log. */
   #isWorkingLeader(shard: ShardId): boolean {
     const { membership, workers, replicas } = this.#deps
-    return leaderOf(membership, shard) === membership.number && replicas.isInUse(shard) && workers.isFollowing(shard)
+    return (
+      leaderOf(membership, shard) === membership.number && replicas.matchesTable(shard) && workers.isFollowing(shard)
+    )
   }
 
   async #poll(): Promise<void> {

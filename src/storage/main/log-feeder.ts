@@ -95,7 +95,7 @@ export class LogFeeder {
     if (held === undefined || !isStillHeld()) return
 
     // The hive has replaced the log that the snapshot belongs to. The caller does not wait for the recovery
-    if (this.#options.others?.isInUse(shard, held.log!) === false) {
+    if (this.#options.others?.isCurrentLog(shard, held.log!) === false) {
       send(owner, { kind: 'caughtUp', shard })
       return void this.#rejoinLog(owner, log, shard, held.applied)
     }
@@ -172,7 +172,7 @@ export class LogFeeder {
     const held = owner.shards.get(shard)
     if (held?.state.kind !== 'open' || held.replay !== null || held.splitsFrom !== null) return
 
-    const isCurrentLog = this.#options.others!.isInUse(shard, held.log!)
+    const isCurrentLog = this.#options.others!.isCurrentLog(shard, held.log!)
     const last = Math.max(held.applied, held.followedTo)
     if (!isCurrentLog) {
       unfollow(held)
@@ -302,7 +302,7 @@ export class LogFeeder {
       return
     }
     // The replica will be replaced by a copy from another node, so it stops following the log
-    if (why.kind === 'truncated' && others?.isCopiedAnew(shard) === true) {
+    if (why.kind === 'truncated' && others?.replaceIfPossible(shard) === true) {
       send(owner, { kind: 'stalled', shard })
       endReplay(held)
       return

@@ -16,7 +16,7 @@ export function isLogLost(
 ): boolean {
   if (why.kind !== 'truncated') return why.kind === 'regressed'
   // A new partial replica starts at the beginning of the log, however many records have followed
-  if (offset < log && others.isPartial(shard) && others.isInUse(shard, log)) return false
+  if (offset < log && others.isPartial(shard) && others.isCurrentLog(shard, log)) return false
   return isLaterLog(why.first, offset + 1)
 }
 
@@ -25,19 +25,19 @@ export interface OtherReplicas {
    * Called when the log no longer has a shard's next record. Returns true if the shard will be copied from another
    * node, and false if no node has it, in which case the gap is skipped.
    */
-  isCopiedAnew(shard: ShardId): boolean
+  replaceIfPossible(shard: ShardId): boolean
   /** Whether NATS fails to respond for a shard's log. Never rejects. */
   isLogDown(shard: ShardId): Promise<boolean>
   /** Whether the log that begins at this offset is the one that the hive writes to now. */
-  isInUse(shard: ShardId, log: Offset): boolean
+  isCurrentLog(shard: ShardId, log: Offset): boolean
   /**
    * Called when NATS has lost a replica's log or its tail, or when that log is no longer in use. Resolves with the
    * position from which the replica continues, in the same log or a new one. Null means that it has diverged from the
    * other replicas and will be replaced.
-   * @param isOver whether the replica has been dropped meanwhile. Its position is then meaningless, and the recovery
+   * @param isDropped whether the replica has been dropped meanwhile. Its position is then meaningless, and the recovery
    * must end.
    */
-  continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null>
+  continueLog(shard: ShardId, replica: ReplicaPosition, isDropped: () => boolean): Promise<ReplicaPosition | null>
   /**
    * Whether this is a partial replica: built only from what the log still contains, while the in-sync replicas are
    * down.

@@ -140,7 +140,7 @@ it('makes two replicas at a time, and waits after a failure', async () => {
   fetcher.make = async () => ({ release: async () => {} })
   await clock.advance(2_000)
   expect(moving()).toEqual([])
-  expect([0, 1, 2].map((shard) => replicas.isInUse(shard))).toEqual([true, true, true])
+  expect([0, 1, 2].map((shard) => replicas.matchesTable(shard))).toEqual([true, true, true])
 })
 
 it('gives no answer that lacks a replica which was dropped meanwhile', async () => {

@@ -41,7 +41,7 @@ it('removes a transfer that nobody reads', async () => {
   const disk = simulatedDisk(seededRng(1))
   const clock = simulatedClock()
   const workers = { receivedTo: () => 0, requestOwner: async () => [] }
-  const replicas = { isInUse: () => true }
+  const replicas = { matchesTable: () => true }
   const responder = new PeerResponder({
     workers,
     replicas,

@@ -89,8 +89,8 @@ async function started(
     onTrimmed: () => {},
     onApplied: () => {},
     others: {
-      isCopiedAnew: () => false,
-      isInUse: () => true,
+      replaceIfPossible: () => false,
+      isCurrentLog: () => true,
       continueLog: () => Promise.resolve(null),
       mayWait,
       received: async function* () {},

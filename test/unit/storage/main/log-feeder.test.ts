@@ -15,9 +15,9 @@ import { append, bodyOf, filledLog, segmentPath } from '../../../support/storage
 const yes = () => true
 const no = () => false
 const healthyHive = {
-  isInUse: yes,
+  isCurrentLog: yes,
   isPartial: no,
-  isCopiedAnew: no,
+  replaceIfPossible: no,
   isMoving: no,
   mayWait: no,
   saved() {},
@@ -181,8 +181,8 @@ describe('a gap in the log', () => {
     ['a damaged record is lost', damaged, undefined, ['2', 'skip 3 damage', '4'], [1, 1]],
     ['records that no node has are lost', trimmed, {}, ['skip 3 damage', '4'], [2, 0]],
     ['a partial replica begins where the log does', trimmed, { isPartial: yes }, ['skip 3 partialReplica', '4'], [0, 0]],
-    ['a replica that is copied anew stops', trimmed, { isCopiedAnew: yes }, ['stalled', 'caughtUp'], [0, 0]],
-    ['damage is a loss for these too', damaged, { isPartial: yes, isCopiedAnew: yes }, ['2', 'skip 3 damage', '4'], [1, 1]],
+    ['a replica that is copied anew stops', trimmed, { replaceIfPossible: yes }, ['stalled', 'caughtUp'], [0, 0]],
+    ['damage is a loss for these too', damaged, { isPartial: yes, replaceIfPossible: yes }, ['2', 'skip 3 damage', '4'], [1, 1]],
   ])('%s', async (_, fault, others, expected, losses) => {
     const world = await feeding({ records: 4, applied: 1, others })
     await fault(world)
@@ -279,14 +279,14 @@ describe('while NATS is down, a replica', () => {
 
 describe('a replica whose log is lost', () => {
   /** The replica has a snapshot up to 2 and its own copy up to 3. The test decides where it continues. */
-  async function joining(records, isInUse) {
+  async function joining(records, isCurrentLog) {
     const found = Promise.withResolvers()
     const reported = []
     const continueLog = (_, position) => (reported.push(position), found.promise)
     const world = await feeding({
       records,
       applied: 2,
-      others: { isInUse: () => isInUse, received: ownCopyUpTo(3), continueLog },
+      others: { isCurrentLog: () => isCurrentLog, received: ownCopyUpTo(3), continueLog },
     })
     await world.catchUp()
     expect([await world.received(), reported, world.held.state.kind]).toEqual([['caughtUp', '3'], [], 'joining'])
