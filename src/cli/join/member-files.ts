@@ -8,7 +8,7 @@ import { serviceDirectory } from '../../config/init-layout.ts'
 import { namedPaths } from '../../config/node/named-paths.ts'
 import type { Address } from '../../model/net/address.ts'
 import type { MemberClient } from '../../../cluster/nats/managed/member-client.ts'
-import { digestOf, isCopied, isElsewhere } from '../../server/hive/managed/service-files.ts'
+import { digestOf, isCopied, isOutside } from '../../server/hive/managed/service-files.ts'
 import { readEnvironmentFile, serviceArguments } from '../init/local-service.ts'
 import { flagsFile, variablesFile } from '../init/setup.ts'
 import type { MachineFiles } from './machine-files.ts'
@@ -43,7 +43,7 @@ export async function fetchFiles(
   const { files, skipped, elsewhere, named, outside = null } = await client.send(member, 'serviceFiles', null)
   const forbidden =
     files.find(({ path }) => !isCopied(path)) ??
-    outside?.files.find(({ path }) => path !== resolve(path) || !isElsewhere(path))
+    outside?.files.find(({ path }) => path !== resolve(path) || !isOutside(path))
   if (forbidden !== undefined) throw refusal(`the member has sent the forbidden path ${JSON.stringify(forbidden.path)}`)
 
   const flags = files.find(isFlagsFile)

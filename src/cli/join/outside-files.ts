@@ -6,7 +6,7 @@
 // directory but the usual ones needs the operator's consent, which --yes does not give.
 import { dirname, resolve } from 'node:path'
 import type { ServiceFile } from '../../../protocols/bus/member-messages.ts'
-import { isElsewhere } from '../../server/hive/managed/service-files.ts'
+import { isOutside } from '../../server/hive/managed/service-files.ts'
 import { contentOf, type MemberFiles } from './member-files.ts'
 import type { CommandDependencies } from './node-service.ts'
 
@@ -46,7 +46,7 @@ export async function planOutside(
   const differing = outside.files.filter((file) => !files.hasContent(file.path, contentOf(file)))
   const known = new Set([...outside.files.map(({ path }) => path), ...outside.skipped])
   const surplus = [...new Set(named.globs.flatMap((pattern) => files.glob(pattern)))]
-    .filter((path) => isElsewhere(path) && !known.has(path) && !isWithin(path, outside.skipped))
+    .filter((path) => isOutside(path) && !known.has(path) && !isWithin(path, outside.skipped))
     .filter((path) => files.entry(path)?.isDirectory() === false)
 
   const wanted = [...differing.map(({ path }) => path), ...surplus].filter((path) => isFree(path) || isOurs(path))

@@ -100,7 +100,7 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   get isSpooling(): boolean {
-    return !this.#deps.hiveLog.spool.isEmpty
+    return !this.#deps.hiveLog.spool.isAllSent
   }
 
   get hasBacklog(): boolean {

@@ -9,7 +9,7 @@ import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { ShardId } from '../../model/ids.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Isolation } from '../../storage/shared/isolation.ts'
-import { logSequenceOf } from '../writing/shard-writer.ts'
+import { logSequenceOf } from '../writing/log-sequences.ts'
 
 const waitMsMax = 2_000
 const pollMs = 50

@@ -17,7 +17,7 @@ import type { HintedRecord } from '../../storage/shared/operations.ts'
 import type { Spool } from '../spooling/spool.ts'
 
 export type SpoolSplitDependencies = Readonly<{
-  spool: Pick<Spool, 'unapplied' | 'keepCopy' | 'show'>
+  spool: Pick<Spool, 'unapplied' | 'appendCopy' | 'show'>
   /** Stores for the child the announcements that the copied records depend on (spooled-series.ts). */
   saveSeries: (parent: ShardId, child: ShardId) => Promise<void>
   clock: Clock
@@ -87,7 +87,7 @@ export class SpoolSplit {
 
       // Retry until the spool has room
       for (;;) {
-        const { kind } = await spool.keepCopy(child, record)
+        const { kind } = await spool.appendCopy(child, record)
         this.#isWaitingForDisk = kind !== 'ok'
         if (!this.#isWaitingForDisk) return
         await clock.sleep(retryMs)

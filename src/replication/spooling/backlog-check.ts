@@ -9,7 +9,7 @@ import { ViewPoller, type ViewPollerDependencies } from '../reading/view-poller.
 import type { Spool } from './spool.ts'
 
 export type BacklogCheckDependencies = ViewPollerDependencies &
-  Readonly<{ spool: Pick<Spool, 'hasBacklog' | 'isSettled'> }>
+  Readonly<{ spool: Pick<Spool, 'hasBacklog' | 'isApplied'> }>
 
 /** Returns the function that stops the checks. */
 export function checkBacklog(deps: BacklogCheckDependencies): () => void {
@@ -20,7 +20,7 @@ export function checkBacklog(deps: BacklogCheckDependencies): () => void {
 
   const check = async (): Promise<void> => {
     // A shard is settled when replicas have applied all its spooled records
-    const shards = [...membership.table.rows.keys()].filter((shard) => !spool.isSettled(shard))
+    const shards = [...membership.table.rows.keys()].filter((shard) => !spool.isApplied(shard))
     if (shards.length === 0) return
 
     const view = await poller.poll(shards, { onlyOwnSpool: true })

@@ -17,14 +17,14 @@ import { operations, type HintedRecord, type RecordId } from '../../storage/shar
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { nodesWithFiles, type Membership } from '../../../actors/membership/membership.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
-import { skippedBefore } from '../writing/shard-writer.ts'
+import { skippedBefore } from '../writing/log-sequences.ts'
 import { backlogRecordsMin, type Spool } from './spool.ts'
 import { pollEveryMs, replyMs, requestDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import { missingRecordsRequest } from '../peers/questions.ts'
 
 export type HintSenderDependencies = Readonly<{
-  spool: Pick<Spool, 'isSettled' | 'unapplied' | 'unappliedRange'>
+  spool: Pick<Spool, 'isApplied' | 'unapplied' | 'unappliedRange'>
   hiveLog: Pick<HiveLog, 'writer'>
   workers: Pick<StorageWorkers, 'requestOwner'>
   peers: Readonly<{ request: SendToPeer }>
@@ -115,7 +115,7 @@ export class HintSender {
   /** The shards with spooled records that replicas have yet to apply from the log. */
   #spooledShards(): number[] {
     const { membership, spool } = this.#deps
-    return [...membership.table.rows.keys()].filter((shard) => !spool.isSettled(shard))
+    return [...membership.table.rows.keys()].filter((shard) => !spool.isApplied(shard))
   }
 
   #spooledShardsOf(node: NodeId): number[] {

@@ -6,7 +6,9 @@
 // For each shard, the spool numbers its records by offsets of its own, which differ from those of the shared log (the
 // shard's log in NATS). Three spool offsets in ShardPosition divide the records, from oldest to newest:
 //
-//   removed (up to `trimmed`) │ acked (up to `applied`) │ accepted by NATS (up to `sent`) │ still to be sent
+//   removed (up to `trimmed`) │ applied (up to `applied`) │ accepted by NATS (up to `sent`) │ still to be sent
+//
+// A record counts as applied once its ack has arrived.
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -27,7 +29,7 @@ export type SpoolDependencies = Readonly<{
   /** Makes one attempt to append a record to the shared log. */
   send: Log['append']
   /**
-   * Makes a shard's spooled records visible to queries before NATS delivers them (hint-sender.ts). `keep` waits for
+   * Makes a shard's spooled records visible to queries before NATS delivers them (hint-sender.ts). `append` waits for
    * this.
    */
   show: (shard: ShardId) => Promise<void>
@@ -55,8 +57,8 @@ type ShardPosition = {
   /** Spool offset of the last record that was removed. */
   trimmed: Offset
   /**
-   * Number of records that `keep` is still writing to disk and that NATS has not accepted. They already count for
-   * `holds`.
+   * Number of records that `append` is still writing to disk and that NATS has not accepted. Newer records must not
+   * overtake them (see `isSpooling`).
    */
   writesInProgress: number
   /** The records between `applied` and `sent`, with their offsets in the shared log. */
@@ -68,15 +70,15 @@ type ShardPosition = {
   /** Incremented by `resend`, so that sends and timers that began earlier can tell that sending has started over. */
   generation: number
   /**
-   * The id of the last record for which `keep` or `keepCopy` has succeeded. After a start, the id of the last record on
-   * disk.
+   * The id of the last record for which `append` or `appendCopy` has succeeded. After a start, the id of the last record
+   * on disk.
    */
   newest: Promise<RecordId | null>
   readonly pace: SpoolPace
 }
 
 /** The id of a shard's last spooled record. Never rejects: an unreadable record is reported when it is sent. */
-async function lastOf(log: Log, shard: ShardId): Promise<RecordId | null> {
+async function lastRecordId(log: Log, shard: ShardId): Promise<RecordId | null> {
   try {
     for await (const { publisher, sequence } of log.read(shard, Math.max(log.first(shard), log.end(shard))))
       return { publisher, sequence }
@@ -96,13 +98,13 @@ export const whyTooBig = ({ length }: Uint8Array, bytesMax: number): string =>
 export class Spool {
   readonly #deps: SpoolDependencies
   readonly #positions: ShardPosition[] = []
-  /** The shards for which `#send` is running. */
-  readonly #sending = new Set<number>()
+  /** The shards for which `#sendAll` is running. */
+  readonly #sendingShards = new Set<number>()
   /** Why the last attempt to send failed. */
   #lastFailure = ''
   #hasWarned = false
   #isWarningScheduled = false
-  #stopped = false
+  #isStopped = false
 
   constructor(deps: SpoolDependencies) {
     this.#deps = deps
@@ -117,7 +119,7 @@ export class Spool {
     const { log } = this.#deps
     for (let next = this.#positions.length; next <= shard; next++) {
       const before = log.first(next) - 1
-      const newest = lastOf(log, next)
+      const newest = lastRecordId(log, next)
       this.#positions.push({
         sent: before,
         applied: before,
@@ -138,7 +140,7 @@ export class Spool {
    * Whether spooled records of a shard are still to be sent. Newer records must then be spooled too, so that they stay
    * in order.
    */
-  holds(shard: ShardId): boolean {
+  isSpooling(shard: ShardId): boolean {
     return this.#positionOf(shard).writesInProgress > 0 || this.#hasUnsent(shard)
   }
 
@@ -147,7 +149,7 @@ export class Spool {
   }
 
   /** Whether replicas have applied all spooled records of a shard. */
-  isSettled(shard: ShardId): boolean {
+  isApplied(shard: ShardId): boolean {
     return this.#positionOf(shard).applied === this.#deps.log.end(shard)
   }
 
@@ -157,7 +159,7 @@ export class Spool {
   }
 
   /** Whether NATS has accepted all records of all shards. They may still be on disk. */
-  get isEmpty(): boolean {
+  get isAllSent(): boolean {
     return !this.#positions.some((_, shard) => this.#hasUnsent(shard))
   }
 
@@ -167,7 +169,7 @@ export class Spool {
   }
 
   /** How many spooled records are still to be sent. */
-  get records(): number {
+  get unsentCount(): number {
     return this.#positions.reduce((sum, { sent }, shard) => sum + this.#deps.log.end(shard) - sent, 0)
   }
 
@@ -177,7 +179,7 @@ export class Spool {
    * @param sharedOffset the record's offset in the shared log, if NATS has already accepted it and the spooled copy is
    * only a backup.
    */
-  async keep(
+  async append(
     shard: ShardId,
     record: Uint8Array,
     id: Readonly<{ publisher: number; sequence: number }>,
@@ -215,7 +217,7 @@ export class Spool {
    * Spools a copy of a parent shard's record for its child (spool-split.ts). The size limit does not apply: the
    * parent's records are not removed until the copy is complete, so waiting for room could take forever.
    */
-  async keepCopy(shard: ShardId, { bytes, publisher, sequence }: HintedRecord): Promise<AppendOutcome> {
+  async appendCopy(shard: ShardId, { bytes, publisher, sequence }: HintedRecord): Promise<AppendOutcome> {
     const position = this.#positionOf(shard)
     const record = bytes.slice()
     markSpooled(record, lateWindowMs)
@@ -236,7 +238,7 @@ export class Spool {
    * have applied all.
    */
   async newest(shard: ShardId): Promise<RecordId | null> {
-    return this.isSettled(shard) ? null : this.#positionOf(shard).newest
+    return this.isApplied(shard) ? null : this.#positionOf(shard).newest
   }
 
   /** The spooled records that no replica has applied, limited to those after the spool offset `after`. */
@@ -255,11 +257,11 @@ export class Spool {
     position.sent = spoolOffset
     position.awaitingAck.push({ spoolOffset, sharedOffset })
     // The record's ack may have arrived before the response of NATS.
-    this.applied(shard, position.ackedSharedOffset)
+    this.ack(shard, position.ackedSharedOffset)
   }
 
   /** Handles an ack up to `offset` of the shared log, and trims the spool accordingly after `recentMs`. */
-  applied(shard: ShardId, offset: Offset): void {
+  ack(shard: ShardId, offset: Offset): void {
     const position = this.#positionOf(shard)
     const { awaitingAck } = position
     position.ackedSharedOffset = Math.max(position.ackedSharedOffset, offset)
@@ -271,7 +273,7 @@ export class Spool {
 
     const { applied, generation } = position
     this.#deps.clock.after(recentMs, () => {
-      if (position.generation === generation && !this.#stopped) void this.#trim(shard, applied)
+      if (position.generation === generation && !this.#isStopped) void this.#trim(shard, applied)
     })
   }
 
@@ -314,35 +316,35 @@ export class Spool {
     const { clock, logger } = this.#deps
     clock.after(logAfterMs, () => {
       this.#isWarningScheduled = false
-      if (this.isEmpty || this.#hasWarned || this.#stopped) return
+      if (this.isAllSent || this.#hasWarned || this.#isStopped) return
       this.#hasWarned = true
       logger.warn({ why: this.#lastFailure }, 'NATS accepts no records: this node spools new samples on its disk')
     })
   }
 
   #startSending(shard: ShardId): void {
-    if (this.#sending.has(shard)) return
-    this.#sending.add(shard)
-    this.#send(shard)
+    if (this.#sendingShards.has(shard)) return
+    this.#sendingShards.add(shard)
+    this.#sendAll(shard)
       .catch((thrown: unknown) =>
         this.#deps.logger.error({ shard, err: messageOf(thrown) }, 'Cannot send spooled records: they stay on disk'),
       )
       .finally(() => {
-        this.#sending.delete(shard)
-        if (!this.#hasWarned || !this.isEmpty) return
+        this.#sendingShards.delete(shard)
+        if (!this.#hasWarned || !this.isAllSent) return
         this.#hasWarned = false
         this.#deps.logger.info({}, 'NATS accepts records again, and all spooled records have been sent')
       })
   }
 
   /** Sends a shard's records in order, until NATS has accepted all of them. */
-  async #send(shard: ShardId): Promise<void> {
+  async #sendAll(shard: ShardId): Promise<void> {
     const { log } = this.#deps
     const position = this.#positionOf(shard)
     const { pace } = position
     pace.reset()
 
-    while (this.#hasUnsent(shard) && !this.#stopped) {
+    while (this.#hasUnsent(shard) && !this.#isStopped) {
       const { generation } = position
       const isCurrent = (): boolean => position.generation === generation
 
@@ -368,7 +370,7 @@ export class Spool {
     isCurrent: () => boolean,
   ): Promise<Offset | null> {
     const { send, clock } = this.#deps
-    while (isCurrent() && !this.#stopped) {
+    while (isCurrent() && !this.#isStopped) {
       // However long the record has waited, shards must still accept its samples until a day from now.
       extendLateWindow(bytes, clock.nowMs() + dayMs)
       const outcome = await send(shard, bytes, { publisher, sequence })
@@ -387,12 +389,12 @@ export class Spool {
       lastAcked: () => this.#positionOf(shard).applied,
       awaitsAck: () => this.#positionOf(shard).awaitingAck.length > 0,
       appliedHere: () => this.#deps.appliedHere?.(shard) ?? null,
-      isStopped: () => this.#stopped,
+      isStopped: () => this.#isStopped,
     })
   }
 
   async close(): Promise<void> {
-    this.#stopped = true
+    this.#isStopped = true
     await Promise.all(this.#positions.map(({ applied }, shard) => this.#trim(shard, applied)))
     await this.#deps.log.close()
   }

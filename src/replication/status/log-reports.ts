@@ -31,7 +31,7 @@ export function unsettledLogs(
     (_, shard) => workers.isFollowing(shard) === false && !replicas.isSplitting(shard),
   ).length
   const { outdated } = replicas
-  const recordsSpooled = hiveLog.spool.records
+  const recordsSpooled = hiveLog.spool.unsentCount
 
   return [
     ...(shardsWithoutLog === 0

@@ -13,17 +13,13 @@
 // resent from memory. Announcements of the node's open series go first, because the replica that a new log continues
 // from may not know their refs.
 //
-// A record's sequence in the log derives from the appender's sequence n:
-//
-//   2n           the record itself
-//   2n + 1       its spooled copy, which must not be dropped as a duplicate (see `append`)
-//   fractions    announcements that are repeated before a record (see `announcementsFor`)
+// Sequences in the log differ from those of the appender: see log-sequences.ts.
 //
 // A publisher is one run of a node, and its sequence numbers its records. It announces the labels of a series once, and
 // then uses only a number, the ref; open series are those whose refs are in use. Hints are spooled records that were
 // sent directly to the replicas. The type `HintedRecord` is simply a record with publisher and sequence.
 import type { AppendOutcome, SharedLog } from '../../../cluster/ports.ts'
-import { isRepeatable, type LimitsOf } from '../../../protocols/bus/write-batch.ts'
+import type { LimitsOf } from '../../../protocols/bus/write-batch.ts'
 import { assert } from '../../base/assert.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -33,6 +29,7 @@ import type { HintedRecord, RecordId } from '../../storage/shared/operations.ts'
 import type { SpoolSplit } from '../splitting/spool-split.ts'
 import { whyTooBig, type Spool } from '../spooling/spool.ts'
 import type { SpooledSeries } from '../spooling/spooled-series.ts'
+import { appenderSequenceOf, logSequenceOf, numberedBefore, spooledCopyOf } from './log-sequences.ts'
 import type { LogStatus } from './log-status.ts'
 import { RecentRecords, type SentRecord } from './recent-records.ts'
 import { UnackedRecords } from './unacked-records.ts'
@@ -41,9 +38,6 @@ import type { InvariantMonitor } from '../../../actors/membership/invariant-moni
 
 /** The first wait before an append is repeated. The wait doubles until the record is spooled. */
 const firstRetryMs = 50
-
-export const logSequenceOf = (appenderSequence: number): number => appenderSequence * 2
-const appenderSequenceOf = (logSequence: number): number => Math.floor(logSequence / 2)
 
 const justReplaced: AppendOutcome = { kind: 'unavailable', why: 'the log has just been replaced' }
 
@@ -76,17 +70,6 @@ export type ShardWriterDependencies = Readonly<{
   alias: () => number | null
 }>
 
-/**
- * For hint-sender.ts, which reads `record` after `known` in the spool. If the publisher wrote records in between, which
- * went straight to NATS, returns the id of the last of them; otherwise null.
- */
-export function skippedBefore(record: RecordId, known: RecordId | undefined): RecordId | null {
-  const { publisher } = record
-  const sequence = logSequenceOf(appenderSequenceOf(record.sequence) - 1)
-  const knownSequence = known?.publisher === publisher ? known.sequence : 0
-  return sequence > knownSequence ? { publisher, sequence } : null
-}
-
 export class ShardWriter {
   readonly #shard: ShardId
   readonly #deps: ShardWriterDependencies
@@ -103,8 +86,8 @@ export class ShardWriter {
    */
   #announcedPublisher: number | null = null
   /** The appender's sequence of the last record that was sent for an earlier run of this node; null if none was. */
-  #earlierSequence: number | null = null
-  #isWatching = false
+  #lastSequenceOfEarlierRun: number | null = null
+  #isAckCheckScheduled = false
 
   constructor(shard: ShardId, deps: ShardWriterDependencies) {
     this.#shard = shard
@@ -140,11 +123,12 @@ export class ShardWriter {
 
   /** Whether some records of this node may be known to replicas only as hints. */
   get hasHints(): boolean {
-    return this.#isSpooling || !this.#deps.spool.isSettled(this.#shard)
+    return this.#isSpoolingOrCopying || !this.#deps.spool.isApplied(this.#shard)
   }
 
-  get #isSpooling(): boolean {
-    return this.#deps.spool.holds(this.#shard) || this.#deps.spoolSplit.isPending(this.#shard)
+  /** Whether the spool has records to send, or is about to get copies of the parent shard's records. */
+  get #isSpoolingOrCopying(): boolean {
+    return this.#deps.spool.isSpooling(this.#shard) || this.#deps.spoolSplit.isPending(this.#shard)
   }
 
   /**
@@ -152,7 +136,7 @@ export class ShardWriter {
    * if there is none. 0 while the spool has records, because spooled records may be of any age.
    */
   get resendsFrom(): number {
-    if (!this.#deps.spool.isTrimmed(this.#shard) || this.#isSpooling) return 0
+    if (!this.#deps.spool.isTrimmed(this.#shard) || this.#isSpoolingOrCopying) return 0
 
     const firstUnacked = this.#unacked.all[0]?.record.sequence ?? Infinity
     return appenderSequenceOf(Math.min(this.#recent.firstSequence, firstUnacked))
@@ -170,26 +154,20 @@ export class ShardWriter {
    * spool, to keep their order.
    */
   async append(bytes: Uint8Array, { publisher, sequence }: RecordId): ReturnType<RecordLog['append']> {
-    const { log, status, spool, spoolSplit, clock } = this.#deps
+    const { log, spool, spoolSplit, clock } = this.#deps
     const shard = this.#shard
     if (spoolSplit.isPending(shard) && !(await spoolSplit.whenCopied(shard)))
       return { kind: 'full', why: 'spooled records wait for free space on this disk, because their shard has split' }
 
     const record = { publisher, sequence: logSequenceOf(sequence), bytes }
     const startMs = clock.monotonicMs()
-    for (let waitMs = firstRetryMs; !spool.holds(shard); waitMs *= 2) {
+    for (let waitMs = firstRetryMs; !spool.isSpooling(shard); waitMs *= 2) {
       const generation = this.#generation
       const outcome = await this.send(record)
       // The log was replaced meanwhile, and the record may have gone to the lost log.
       if (generation !== this.#generation) continue
 
-      if (outcome.kind === 'ok') {
-        // A replica that reaches this offset has all records from before `startMs`. The time of a retry would be too
-        // late, because NATS may return the offset that it gave to the first attempt.
-        status.confirmed.confirm(shard, outcome.offset, startMs)
-        this.#unacked.add({ record, offset: outcome.offset, sentMs: clock.monotonicMs() })
-        this.#watchUnacked()
-      }
+      if (outcome.kind === 'ok') this.#keepUntilAcked(record, outcome.offset, startMs)
       if (outcome.kind === 'ok' || outcome.kind === 'tooBig') return outcome
 
       if (clock.monotonicMs() + waitMs - startMs > spoolAfterMs) break
@@ -201,13 +179,18 @@ export class ShardWriter {
     // Older records must enter the spool first.
     void this.spoolUnacked()
 
-    // An attempt above may still reach the log, but so late that shards reject its samples as out of order. Shards
-    // accept late samples from a spool, so the spooled copy gets its own sequence number and is not dropped as a
-    // duplicate. Applying a sample twice is harmless. Applying a deletion twice is not, so records with deletions keep
-    // their number.
-    const copy = isRepeatable(bytes) ? { publisher, sequence: record.sequence + 1, bytes } : record
-    const spooled = await this.#spool(copy, null)
+    const spooled = await this.#spoolWithSeries(spooledCopyOf(record), null)
     return spooled.kind === 'ok' ? { kind: 'spooled' } : spooled
+  }
+
+  /** @param startMs when the first attempt to send the record began. */
+  #keepUntilAcked(record: HintedRecord, offset: Offset, startMs: number): void {
+    const { status, clock } = this.#deps
+    // A replica that reaches this offset has all records from before `startMs`. The time of a retry would be too
+    // late, because NATS may return the offset that it gave to the first attempt.
+    status.confirmed.confirm(this.#shard, offset, startMs)
+    this.#unacked.add({ record, offset, sentMs: clock.monotonicMs() })
+    this.#scheduleAckCheck()
   }
 
   /** Handles an ack: a replica has applied this node's records up to `offset`. */
@@ -217,7 +200,7 @@ export class ShardWriter {
     if (!invariants.check(mayDiscard, 'an ack would discard records that a new shard still needs')) return
 
     this.#unacked.ack(offset)
-    this.#deps.spool.applied(this.#shard, offset)
+    this.#deps.spool.ack(this.#shard, offset)
   }
 
   /** Sets the start of the shard's current log. If the start changes, a new log has replaced a lost log. */
@@ -235,7 +218,8 @@ export class ShardWriter {
 
   /**
    * Starts over in a new log, or under an alias. Marks the given recent records and all unacked records as lost, and
-   * spools them; the spool then resends them. They also become due: `send` puts them before any later record.
+   * spools them; the spool then resends them. They also become *due* (recent-records.ts): `send` puts them before any
+   * later record, even one that is ahead of them in the spool.
    */
   resend(recent: readonly SentRecord[] = []): Promise<void> {
     this.#generation++
@@ -254,7 +238,7 @@ export class ShardWriter {
 
   /** Whether NATS has accepted all records. Tries to send the lost records that did not fit into the spool. */
   async isFlushed(): Promise<boolean> {
-    if (this.#isSpooling) return false
+    if (this.#isSpoolingOrCopying) return false
     for (let lost = this.#unacked.nextLost; lost !== undefined; lost = this.#unacked.nextLost)
       if ((await this.send(lost)).kind !== 'ok') return false
     return true
@@ -269,14 +253,14 @@ export class ShardWriter {
     if (records.length === 0) return
 
     const offsets = records.map(({ state }) => (state.kind === 'lost' ? null : state.offset))
-    const outcomes = await Promise.all(records.map(({ record }, i) => this.#spool(record, offsets[i]!)))
+    const outcomes = await Promise.all(records.map(({ record }, i) => this.#spoolWithSeries(record, offsets[i]!)))
     this.#unacked.endSpooling(records, new Set(records.filter((_, i) => outcomes[i]!.kind === 'ok')))
 
     // Queries wait until their replica reaches `written`. They now get these records as hints, so lower it to the last
     // ack, unless a newer record was written meanwhile.
     const isNewestSpooled = this.#written === offsets.at(-1)
     if (isNewestSpooled) this.#written = this.ackedTo
-    this.#watchUnacked()
+    this.#scheduleAckCheck()
   }
 
   /**
@@ -306,7 +290,7 @@ export class ShardWriter {
     const unacked = this.#unacked.all
       .map(({ record }) => record)
       .filter(({ sequence }) => sequence < logSequenceOf(beforeSequence))
-    if (unacked.length === 0 && spool.isSettled(this.#shard) && !spoolSplit.isPending(this.#shard)) return null
+    if (unacked.length === 0 && spool.isApplied(this.#shard) && !spoolSplit.isPending(this.#shard)) return null
     return spoolSplit.copy(this.#shard, child.#shard, unacked)
   }
 
@@ -316,9 +300,10 @@ export class ShardWriter {
     for (;;) {
       // Send the due records (see `resend`) that precede `record`, one in each round, and then `record` itself
       const next = this.#recent.dueBefore(record) ?? record
-      const outcome = await this.#sendOne(next)
+      const outcome = await this.#announceAndAppend(next)
       const isDue = next !== record
-      if (outcome.kind === 'ok' && generation === this.#generation) this.#noteAccepted(next, outcome.offset, isDue)
+      if (outcome.kind === 'ok' && generation === this.#generation)
+        this.#updateResendProgress(next, outcome.offset, isDue)
       if (!isDue) return outcome
 
       // A due record that fails blocks `record`. The caller must not conclude that `record` itself is too big.
@@ -328,7 +313,8 @@ export class ShardWriter {
     }
   }
 
-  #noteAccepted(record: HintedRecord, offset: Offset, wasDue: boolean): void {
+  /** Called for each record that NATS has accepted. If the record was lost with a log, it now counts as resent. */
+  #updateResendProgress(record: HintedRecord, offset: Offset, wasDue: boolean): void {
     const nowMs = this.#deps.clock.monotonicMs()
     const sent = { record, offset, sentMs: nowMs }
     this.#recent.accepted(record)
@@ -340,20 +326,13 @@ export class ShardWriter {
   }
 
   /** Appends one record to the log, after the announcements of its publisher if the log may lack them. */
-  async #sendOne(record: HintedRecord): Promise<AppendOutcome> {
+  async #announceAndAppend(record: HintedRecord): Promise<AppendOutcome> {
     const { log, status, clock, announcer, alias } = this.#deps
     const startMs = clock.monotonicMs()
     const isOfThisRun = record.publisher === announcer()?.publisher
     const publisher = isOfThisRun ? (alias() ?? record.publisher) : record.publisher
 
-    if (!isOfThisRun) {
-      // The record is from an earlier run. A gap in its sequences stands for records that went straight to NATS. These
-      // may have announced series, and have been lost with the log.
-      const sequence = appenderSequenceOf(record.sequence)
-      const hasSkipped = this.#earlierSequence !== null && sequence > this.#earlierSequence + 1
-      if (hasSkipped) this.announceAgain()
-      this.#earlierSequence = sequence
-    }
+    if (!isOfThisRun) this.#noteRecordOfEarlierRun(record)
 
     const isAnnounced = this.#announcedPublisher === record.publisher
     const failure = isAnnounced ? null : await this.#announce(record, publisher)
@@ -364,6 +343,17 @@ export class ShardWriter {
       status.onAppend(this.#shard, clock.monotonicMs() - startMs)
     if (outcome.kind === 'ok') this.#written = outcome.offset
     return outcome
+  }
+
+  /**
+   * A gap in the spooled sequences of an earlier run stands for records that went straight to NATS. These may have
+   * announced series, and have been lost with the log, so the series are announced again after each gap.
+   */
+  #noteRecordOfEarlierRun(record: RecordId): void {
+    const sequence = appenderSequenceOf(record.sequence)
+    const followsGap = this.#lastSequenceOfEarlierRun !== null && sequence > this.#lastSequenceOfEarlierRun + 1
+    if (followsGap) this.announceAgain()
+    this.#lastSequenceOfEarlierRun = sequence
   }
 
   /** Announces the series that were open before a record. Returns the failed outcome, or null to proceed. */
@@ -382,49 +372,45 @@ export class ShardWriter {
   /** Records that announce the series that were open before a record. */
   announcementsFor({ publisher, sequence }: RecordId): HintedRecord[] {
     const { log, series, clock, announcer } = this.#deps
-    const own = publisher === announcer()?.publisher ? announcer() : null
-    const open = own?.openSeries(this.#shard) ?? series.earlier(this.#shard, publisher)
+    const appender = publisher === announcer()?.publisher ? announcer() : null
+    const openSeries = appender?.openSeries(this.#shard) ?? series.earlier(this.#shard, publisher)
     // Announcements carry the series limits. Those of an earlier run have none, because the series that the run
     // exempted are not known.
     const records =
-      open?.recordsBefore(
+      openSeries?.recordsBefore(
         appenderSequenceOf(sequence),
         log.recordBytesMax / 2,
         clock.nowMs(),
-        own?.limitsOf(this.#shard),
+        appender?.limitsOf(this.#shard),
       ) ?? []
-
-    // A shard drops a record unless its sequence is above the publisher's last sequence. So the announcements get
-    // fractions just below the record's sequence: they are applied if the record is new to the replica, and dropped
-    // with the record otherwise.
-    return records.map((bytes, i) => ({ publisher, sequence: sequence - 1 + (i + 1) / (records.length + 1), bytes }))
+    return numberedBefore({ publisher, sequence }, records)
   }
 
   /**
    * Spools a record, together with the announcements that it depends on.
    * @param offset null if the current log lacks the record.
    */
-  async #spool(record: HintedRecord, offset: Offset | null): Promise<AppendOutcome> {
+  async #spoolWithSeries(record: HintedRecord, offset: Offset | null): Promise<AppendOutcome> {
     const { spool, series } = this.#deps
     const shard = this.#shard
     const announcer = this.#deps.announcer()
     assert(announcer !== null, 'a record is spooled without the appender that knows its series')
 
-    const isSpoolEmpty = spool.isTrimmed(shard) && !spool.holds(shard)
+    const isSpoolEmpty = spool.isTrimmed(shard) && !spool.isSpooling(shard)
     const saving = series.save(shard, announcer.publisher, announcer.openSeries(shard), isSpoolEmpty)
-    const [outcome] = await Promise.all([spool.keep(shard, record.bytes, record, offset), saving])
+    const [outcome] = await Promise.all([spool.append(shard, record.bytes, record, offset), saving])
     return outcome
   }
 
   /** While records are unacked, checks regularly whether the oldest has waited too long. */
-  #watchUnacked(): void {
+  #scheduleAckCheck(): void {
     const { clock } = this.#deps
-    if (this.#isWatching || this.#unacked.all.length === 0) return
-    this.#isWatching = true
+    if (this.#isAckCheckScheduled || this.#unacked.all.length === 0) return
+    this.#isAckCheckScheduled = true
     clock.after(unackedMs / 2, () => {
-      this.#isWatching = false
+      this.#isAckCheckScheduled = false
       if (this.#unacked.all.some(({ sentMs }) => sentMs < clock.monotonicMs() - unackedMs)) void this.spoolUnacked()
-      this.#watchUnacked()
+      this.#scheduleAckCheck()
     })
   }
 }

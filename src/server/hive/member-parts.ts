@@ -165,7 +165,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     availability,
     replicas,
     own,
-    recordsSpooled: () => hiveLog.spool.records,
+    recordsSpooled: () => hiveLog.spool.unsentCount,
     bring: (files, from) => receiveBrought(files, from).then(openBlocks),
     exchangeImports: (...args) => imports.exchange(...args),
   })

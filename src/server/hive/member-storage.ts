@@ -300,7 +300,7 @@ export class MemberStorage implements HivePart {
   }
 
   get recordsSpooled(): number {
-    return this.#records?.log.spool.records ?? 0
+    return this.#records?.log.spool.unsentCount ?? 0
   }
 
   warnings(): string[] {

@@ -23,7 +23,7 @@ function hive(recordBytes = 10) {
     clock,
     logger: silentLogger,
     spool: {
-      isSettled: () => world.isApplied || kept.length === 0,
+      isApplied: () => world.isApplied || kept.length === 0,
       unapplied: (_, after) => kept.slice(after),
       unappliedRange: () => ({ first: 1, last: kept.length }),
     },
@@ -101,7 +101,7 @@ it('sends the records of other shards although a node has no replica yet of one 
     clock,
     logger: silentLogger,
     spool: {
-      isSettled: () => false,
+      isApplied: () => false,
       unapplied: (_, after) => spooled.slice(after),
       unappliedRange: () => ({ first: 1, last: 3 }),
     },
@@ -138,7 +138,7 @@ function spooler(rows, sizes) {
     return world.lacking.splice(0)
   }
   const spool = {
-    isSettled: (shard) => sizes[shard].length === 0,
+    isApplied: (shard) => sizes[shard].length === 0,
     unapplied: (shard, after) => recordsOf(shard).slice(after),
     unappliedRange: (shard) => ({ first: 1, last: sizes[shard].length }),
   }

@@ -27,7 +27,7 @@ async function spooler(isDown = false) {
   const open = () => new Spool({ log, bytes: () => world.bytes, bytesMax: 1_000, shards: 2, send, show, clock, logger })
   const spool = open()
   const finish = async (work) => (await Promise.all([work, clock.advance(20)]))[0]
-  const keep = (sequence, taken?) => finish(spool.keep(0, record.slice(), idOf(sequence), taken))
+  const keep = (sequence, taken?) => finish(spool.append(0, record.slice(), idOf(sequence), taken))
   const unapplied = async (after = 0) =>
     (await Array.fromAsync(spool.unapplied(0, after))).map(({ sequence }) => sequence)
   return { clock, logger, log, world, open, spool, finish, keep, unapplied }
@@ -35,15 +35,15 @@ async function spooler(isDown = false) {
 
 it('holds a record from the start of its write until NATS has it, and resolves when queries see it', async () => {
   const { clock, world, spool } = await spooler()
-  const state = async () => [spool.holds(0), spool.records, spool.isEmpty, await spool.newest(0)]
+  const state = async () => [spool.isSpooling(0), spool.unsentCount, spool.isAllSent, await spool.newest(0)]
   expect(await state()).toEqual([false, 0, true, null])
-  const kept = spool.keep(0, record.slice(), idOf(1)).then(({ kind }) => [kind, world.shown])
+  const kept = spool.append(0, record.slice(), idOf(1)).then(({ kind }) => [kind, world.shown])
   expect(await state()).toEqual([true, 0, true, null])
   await clock.advance(20)
-  expect([await kept, await state(), spool.holds(1)]).toEqual([['ok', 1], [true, 1, false, idOf(1)], false])
+  expect([await kept, await state(), spool.isSpooling(1)]).toEqual([['ok', 1], [true, 1, false, idOf(1)], false])
   await clock.advance(100)
   expect(await state()).toEqual([false, 0, true, idOf(1)])
-  spool.applied(0, 101)
+  spool.ack(0, 101)
   expect(await state()).toEqual([false, 0, true, null])
 })
 
@@ -63,7 +63,7 @@ it('refuses records above its size limit, except the copies for a child', async 
   expect((await keep(1)).kind).toBe('ok')
   world.bytes++
   expect((await keep(2)).kind).toBe('full')
-  expect((await finish(spool.keepCopy(2, { bytes: record, ...idOf(3) }))).kind).toBe('ok')
+  expect((await finish(spool.appendCopy(2, { bytes: record, ...idOf(3) }))).kind).toBe('ok')
   await clock.advance(200)
   expect([world.accepted, await spool.newest(2), wasSpooled(record)]).toEqual([[1, 3], idOf(3), false])
 })
@@ -72,31 +72,31 @@ it('passes on a failure of its disk, and does not count the record', async () =>
   const { log, spool, finish, keep } = await spooler()
   await keep(1, 101)
   log.refusal = { kind: 'full', why: 'disk full' }
-  expect([await keep(2), await finish(spool.keepCopy(0, { bytes: record, ...idOf(3) }))]).toEqual([
+  expect([await keep(2), await finish(spool.appendCopy(0, { bytes: record, ...idOf(3) }))]).toEqual([
     log.refusal,
     log.refusal,
   ])
-  expect([spool.holds(0), await spool.newest(0)]).toEqual([false, idOf(1)])
+  expect([spool.isSpooling(0), await spool.newest(0)]).toEqual([false, idOf(1)])
 })
 
 it('removes a record ten seconds after its ack, and keeps the record after the acked offset', async () => {
   const { clock, log, spool, keep, unapplied } = await spooler()
   for (const sequence of [1, 2, 3]) await keep(sequence)
   await clock.advance(1_000)
-  spool.applied(0, 100)
+  spool.ack(0, 100)
   expect([await unapplied(), await unapplied(1)]).toEqual([
     [1, 2, 3],
     [2, 3],
   ])
-  spool.applied(0, 102)
+  spool.ack(0, 102)
   expect(await unapplied(1)).toEqual([3])
   await clock.advance(recentMs + 19)
   expect(log.first(0)).toBe(1)
   await clock.advance(1)
-  expect([log.first(0), spool.isSettled(0), spool.isTrimmed(0)]).toEqual([3, false, false])
-  spool.applied(0, 103)
+  expect([log.first(0), spool.isApplied(0), spool.isTrimmed(0)]).toEqual([3, false, false])
+  spool.ack(0, 103)
   await clock.advance(recentMs + 20)
-  expect([log.first(0), spool.isSettled(0), spool.isTrimmed(0)]).toEqual([4, true, true])
+  expect([log.first(0), spool.isApplied(0), spool.isTrimmed(0)]).toEqual([4, true, true])
 })
 
 it.each([
@@ -106,13 +106,13 @@ it.each([
   const { clock, log, world, spool, keep, unapplied } = await spooler()
   for (const sequence of [1, 2]) await keep(sequence)
   await clock.advance(1_000)
-  spool.applied(0, 101)
+  spool.ack(0, 101)
   world.accepted = []
   if (isLost) spool.unapply(0)
   spool.resend(0)
   await clock.advance(2 * recentMs)
   expect([world.accepted, await unapplied(), log.first(0)]).toEqual([resent, resent, 1])
-  spool.applied(0, 101)
+  spool.ack(0, 101)
   expect(await unapplied()).toEqual(resent.slice(1))
 })
 
@@ -133,14 +133,14 @@ it.each([false, true])(
 
 it('does not send the backup of a record that NATS has, unless an earlier record is waiting', async () => {
   const { clock, world, spool, keep } = await spooler()
-  const kept = spool.keep(0, record.slice(), idOf(1), 50)
-  expect(spool.holds(0)).toBe(false)
+  const kept = spool.append(0, record.slice(), idOf(1), 50)
+  expect(spool.isSpooling(0)).toBe(false)
   await Promise.all([kept, clock.advance(1_000)])
   const second = keep(2)
-  expect([world.accepted, spool.holds(0)]).toEqual([[], true])
+  expect([world.accepted, spool.isSpooling(0)]).toEqual([[], true])
   await second
   await keep(3, 51)
-  expect(spool.records).toBe(2)
+  expect(spool.unsentCount).toBe(2)
   await clock.advance(1_000)
   expect(world.accepted).toEqual([2, 3])
 })
@@ -158,7 +158,7 @@ it('removes applied records before it closes, and leaves the others to the next 
   const { clock, log, world, open, spool, keep } = await spooler(true)
   await keep(1, 50)
   for (const sequence of [2, 3]) await keep(sequence)
-  spool.applied(0, 50)
+  spool.ack(0, 50)
   const closed = spool.close().then(() => [log.first(0), log.isClosed])
   await clock.advance(100)
   expect(await closed).toEqual([2, true])
@@ -179,10 +179,10 @@ it('warns once for each outage that lasts ten seconds, and reports its end when 
     world.isDown = true
     await keep(sequence)
     expect([await after(logAfterMs - 11), await after(1)]).toEqual([[], [{ level: 'warn', why: 'no quorum' }]])
-    await finish(spool.keep(1, record.slice(), idOf(sequence + 1)))
+    await finish(spool.append(1, record.slice(), idOf(sequence + 1)))
     expect(await after(logAfterMs)).toEqual([])
     world.isDown = false
-    while (!spool.isEmpty) {
+    while (!spool.isAllSent) {
       expect(logger.lines).toEqual([])
       await clock.step()
     }
@@ -198,9 +198,9 @@ it('never takes a record that it has removed for an unapplied one', async () => 
   const { clock, spool, keep } = await spooler()
   await keep(1, 50)
   await keep(2, 51)
-  spool.applied(0, 50)
-  spool.applied(0, 51)
+  spool.ack(0, 50)
+  spool.ack(0, 51)
   await clock.advance(recentMs)
   spool.unapply(0)
-  expect(spool.isSettled(0)).toBe(true)
+  expect(spool.isApplied(0)).toBe(true)
 })

@@ -21,7 +21,7 @@ it.each([
         yield { offset, sequence: offset, bytes }
       }
     },
-    async keepCopy(_, { sequence }) {
+    async appendCopy(_, { sequence }) {
       copied.push(sequence)
       return { kind: 'ok' }
     },

@@ -77,10 +77,10 @@ it('is settled by an ack that overtakes the response of NATS', async () => {
   const { clock, nats, hiveLog, spool, write } = await writer()
   nats.isDown = true
   await write(100)
-  expect(spool.isSettled(0)).toBe(false)
+  expect(spool.isApplied(0)).toBe(false)
   Object.assign(nats, { isDown: false, beforeResponse: (offset) => hiveLog.writer(0).ack(offset) })
   await clock.advance(1_000)
-  expect(spool.isSettled(0)).toBe(true)
+  expect(spool.isApplied(0)).toBe(true)
 })
 
 it('is settled by an ack that arrives while its record is written to disk', async () => {
@@ -89,7 +89,7 @@ it('is settled by an ack that arrives while its record is written to disk', asyn
   const spooled = hiveLog.writer(0).spoolUnacked()
   hiveLog.writer(0).ack(1)
   await spooled
-  expect(spool.isSettled(0)).toBe(true)
+  expect(spool.isApplied(0)).toBe(true)
 })
 
 it.each([
@@ -114,9 +114,9 @@ it.each([
     logger: silentLogger,
     send,
   })
-  await spool.keep(0, new Uint8Array(100), { publisher: 1, sequence: 1 })
+  await spool.append(0, new Uint8Array(100), { publisher: 1, sequence: 1 })
   await clock.advance(1)
-  spool.applied(0, 1)
+  spool.ack(0, 1)
   await clock.advance(afterMs)
   expect(sent.splice(0)).toEqual([1])
   spool.unapply(0)
@@ -173,10 +173,10 @@ it('does not run ahead of a slow leader, but sends more than arrives', async () 
   }
   expect(nats.accepted).toHaveLength(4 * 16)
 
-  const unsent = hiveLog.spool.records
+  const unsent = hiveLog.spool.unsentCount
   for (let i = 0; i < 50; i++) await write(10)
   await clock.advance(10_000)
-  expect(hiveLog.spool.records).toBeLessThan(unsent)
+  expect(hiveLog.spool.unsentCount).toBeLessThan(unsent)
 })
 
 it.each([

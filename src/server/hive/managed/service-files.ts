@@ -31,7 +31,7 @@ export const isCopied = (path: string): boolean =>
   path.split('/').every((name) => /^[^.]/.test(name)) && !notCopied.some((other) => `${path}/`.startsWith(`${other}/`))
 
 /** Whether a file is outside the service's directory. */
-export const isElsewhere = (path: string): boolean => path !== '' && !resolve(path).startsWith(`${serviceDirectory}/`)
+export const isOutside = (path: string): boolean => path !== '' && !resolve(path).startsWith(`${serviceDirectory}/`)
 
 /** '' unless the path leads to a readable file. */
 export const digestOf = (path: string): string =>
@@ -49,7 +49,7 @@ export const configFilesBelow = (root: string): ConfigFiles => ({
 /** @param loadedFiles the main file of the configuration, and those with its jobs and rules. */
 export function readConfiguration(flags: ServeFlags, loadedFiles: readonly string[], root = ''): ServiceConfiguration {
   const elsewhere = [...loadedFiles, flags['alertmanager.config.file']]
-    .filter(isElsewhere)
+    .filter(isOutside)
     .map((path) => ({ path: resolve(path), digest: digestOf(root + path) }))
 
   const source = configFilesBelow(root)
@@ -59,9 +59,9 @@ export function readConfiguration(flags: ServeFlags, loadedFiles: readonly strin
   const paths = pathsToRead(named, {
     glob: (pattern) => source.glob(pattern, (_, path) => unreadableDirectories.push(path)),
   })
-  const { files, skipped } = readOutsideFiles(paths.filter(isElsewhere), root, outsideBytesMax)
+  const { files, skipped } = readOutsideFiles(paths.filter(isOutside), root, outsideBytesMax)
 
-  const outside = { files, skipped: [...skipped, ...unreadableDirectories.filter(isElsewhere)] }
+  const outside = { files, skipped: [...skipped, ...unreadableDirectories.filter(isOutside)] }
   return { ...readServiceFiles(root + serviceDirectory), elsewhere, named, outside }
 }
 
