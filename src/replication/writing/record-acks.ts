@@ -10,7 +10,9 @@
 //
 // A node *claims* the shards that it leads in its heartbeats. An ack passes three queues, which are normally empty:
 //
-//   applied ─▶ written to disk, if required ─▶ this node has heartbeats ─▶ no old leader claims the shard ─▶ delivered
+//   1. `#awaitingDisk`         until the record is on this node's disk, if the caller requires that
+//   2. `#awaitingHeartbeats`   briefly while this node is partitioned, so that heartbeats can show who leads
+//   3. `#awaitingOldLeader`    until no old leader claims the shard
 //
 // Two processes can run as the same node, for example on a cloned disk, and both receive that node's acks. So an ack
 // has the epoch of the node's newest incarnation that the replica has seen. An older incarnation learns from the epoch
@@ -74,17 +76,17 @@ export class RecordAcks {
   /**
    * Acks of records that were applied while this node was partitioned. They wait until heartbeats can show who leads.
    */
-  readonly #whilePartitioned: Ack[] = []
+  readonly #awaitingHeartbeats: Ack[] = []
   /**
    * By shard: acks that wait for an old leader to step down. They stay in order, because an ack also completes all
    * earlier records.
    */
-  readonly #held = new Map<number, Readonly<{ ack: Ack; sinceMs: number }>[]>()
+  readonly #awaitingOldLeader = new Map<number, Readonly<{ ack: Ack; sinceMs: number }>[]>()
   /**
    * By shard: the last ack that waits for a disk write. Acks are cumulative, so sending a later one first would hide
    * its rejections.
    */
-  readonly #afterWrite = new Map<number, Promise<void>>()
+  readonly #awaitingDisk = new Map<number, Promise<void>>()
   #onApplied: OnApplied = () => {}
 
   constructor(bus: Bus, membership: Membership, clock: Clock, log: Pick<LogStatus, 'sinceFailureMs' | 'sureMs'>) {
@@ -117,12 +119,12 @@ export class RecordAcks {
 
   /** Whether this node currently sends acks for a shard. */
   acknowledges(shard: ShardId): boolean {
-    return acknowledgerOf(this.#membership, shard) === this.#membership.number || this.#hasLedRecently(shard)
+    return this.#isActingLeader(shard) || this.#hasLedRecently(shard)
   }
 
   /**
-   * Called when a local replica has applied a record. Sends the ack, after `written`, if this node is responsible for
-   * it.
+   * Called when a local replica has applied a record. Sends the ack if this node is responsible for it.
+   * @param diskWrite the write of the record to this node's disk, if the ack must wait for it.
    */
   applied(
     shard: ShardId,
@@ -130,67 +132,61 @@ export class RecordAcks {
     refusals: Uint32Array | null,
     publisher: number,
     modulus = 1,
-    written?: Promise<void>,
+    diskWrite?: Promise<void>,
   ): void {
-    const previous = this.#afterWrite.get(shard)
-    if (written === undefined && previous === undefined)
-      return this.#whenConnected(shard, offset, refusals, publisher, modulus)
+    const record = { shard, offset, refusals, publisher, modulus }
+    const previous = this.#awaitingDisk.get(shard)
+    if (diskWrite === undefined && previous === undefined) return this.#queueForHeartbeats(record)
 
-    const passed: Promise<void> = Promise.all([previous, written]).then(() => {
-      if (this.#afterWrite.get(shard) === passed) this.#afterWrite.delete(shard)
-      this.#whenConnected(shard, offset, refusals, publisher, modulus)
+    const dequeued: Promise<void> = Promise.all([previous, diskWrite]).then(() => {
+      if (this.#awaitingDisk.get(shard) === dequeued) this.#awaitingDisk.delete(shard)
+      this.#queueForHeartbeats(record)
     })
-    this.#afterWrite.set(shard, passed)
+    this.#awaitingDisk.set(shard, dequeued)
   }
 
-  #whenConnected(
-    shard: ShardId,
-    offset: Offset,
-    refusals: Uint32Array | null,
-    publisher: number,
-    modulus: number,
-  ): void {
+  #queueForHeartbeats({ shard, offset, refusals, publisher, modulus }: Omit<Ack, 'isPartial'>): void {
     const { table, number } = this.#membership
     const isPartial = !table.rows[shard]!.ready.includes(number)
     const ack = { shard, offset, refusals, publisher, isPartial, modulus }
-    if (!this.#membership.isPartitioned && this.#whilePartitioned.length === 0) return this.#whenUnclaimed(ack)
+    if (!this.#membership.isPartitioned && this.#awaitingHeartbeats.length === 0) return this.#queueForOldLeader(ack)
 
     // Without heartbeats, this node cannot know whether it is the leader. After a reconnect, they arrive within a
     // second.
-    this.#whilePartitioned.push(ack)
-    if (this.#whilePartitioned.length === 1)
+    this.#awaitingHeartbeats.push(ack)
+    if (this.#awaitingHeartbeats.length === 1)
       this.#clock.after(heartbeatDueMs, () =>
-        this.#whilePartitioned.splice(0).forEach((one) => this.#whenUnclaimed(one)),
+        this.#awaitingHeartbeats.splice(0).forEach((one) => this.#queueForOldLeader(one)),
       )
   }
 
-  #whenUnclaimed(ack: Ack): void {
+  #queueForOldLeader(ack: Ack): void {
     const { shard } = ack
-    const held = this.#held.get(shard)
-    if (held === undefined && !this.#mustWait(shard)) return this.#deliver(ack)
+    const held = this.#awaitingOldLeader.get(shard)
+    if (held === undefined && !this.#mustWaitForOldLeader(shard)) return this.#deliverIfResponsible(ack)
 
     const one = { ack, sinceMs: this.#clock.monotonicMs() }
     if (held !== undefined) return void held.push(one)
-    this.#held.set(shard, [one])
+    this.#awaitingOldLeader.set(shard, [one])
     this.#releaseLater(shard)
   }
 
   /** Delivers the held acks once no old leader claims the shard, and each at the latest after `claimedMsMax`. */
   #releaseLater(shard: ShardId): void {
     this.#clock.after(busyPollMs, () => {
-      const held = this.#held.get(shard)!
+      const held = this.#awaitingOldLeader.get(shard)!
       const overdueUntilMs = this.#clock.monotonicMs() - claimedMsMax
       const overdueCount = held.findLastIndex(({ sinceMs }) => sinceMs <= overdueUntilMs) + 1
-      const due = held.splice(0, this.#mustWait(shard) ? overdueCount : held.length)
+      const due = held.splice(0, this.#mustWaitForOldLeader(shard) ? overdueCount : held.length)
 
       if (held.length > 0) this.#releaseLater(shard)
-      else this.#held.delete(shard)
-      for (const { ack } of due) this.#deliver(ack)
+      else this.#awaitingOldLeader.delete(shard)
+      for (const { ack } of due) this.#deliverIfResponsible(ack)
     })
   }
 
-  #mustWait(shard: ShardId): boolean {
-    return acknowledgerOf(this.#membership, shard) === this.#membership.number && this.#mayBeClaimed(shard)
+  #mustWaitForOldLeader(shard: ShardId): boolean {
+    return this.#isActingLeader(shard) && this.#mayBeClaimed(shard)
   }
 
   /**
@@ -205,33 +201,41 @@ export class RecordAcks {
     if (!hasNatsJustFailed) return false
 
     const { ready } = table.rows[shard]!
+    // The first in-sync replica leads whenever it is alive, so it may have led while it looked dead from here.
     const isPreferredLeader = ready[0] === number
     if (!isPreferredLeader) return true
 
     // A peer has replaced the preferred leader only if the outage was long, and then it still looks dead from here.
+    // `sureMs` is the time since the last long outage ended.
     const wasOutageLong = this.#logStatus.sureMs < unresponsiveMs
     return wasOutageLong && ready.some((node) => node !== number && !this.#membership.isAlive(node))
   }
 
-  #deliver(ack: Ack): void {
+  #deliverIfResponsible(ack: Ack): void {
     const { shard, offset, refusals, publisher, isPartial, modulus } = ack
     const { number, fence } = this.#membership
     // A fenced process leaves the hive with its replicas. Without an ack, writers keep their records for the next
     // leader.
     if (fence !== null) return
 
-    if (acknowledgerOf(this.#membership, shard) === number) this.#lastLedMs[shard] = this.#clock.monotonicMs()
+    if (this.#isActingLeader(shard)) this.#lastLedMs[shard] = this.#clock.monotonicMs()
     else if (!this.#hasLedRecently(shard)) return
 
     const writer = Math.floor(publisher / publisherEpochs)
     // If the replica has refused the record because of a newer incarnation, the ack has that incarnation's epoch.
     const epoch = supersededBy(refusals) || publisher % publisherEpochs
     if (writer === number) {
+      // As in `#receive`, a newer epoch fences this process, which must then ignore the ack.
       this.#membership.noteEpoch(epoch)
       if (this.#membership.fence === null) this.#onApplied(shard, offset, refusals, isPartial, modulus)
     } else if (writer !== nodeOutsideHive) {
       this.#addToBatch(writer, epoch, ack)
     }
+  }
+
+  /** Whether this node is the shard's leader, or the partial replica that sends acks while the leader is down. */
+  #isActingLeader(shard: ShardId): boolean {
+    return acknowledgerOf(this.#membership, shard) === this.#membership.number
   }
 
   #hasLedRecently(shard: ShardId): boolean {
@@ -242,8 +246,8 @@ export class RecordAcks {
   #addToBatch(writer: NodeId, epoch: number, { shard, offset, refusals, isPartial, modulus }: Ack): void {
     const batchedBytes =
       this.#batches.get(writer)?.refusals.reduce((sum, [, { byteLength }]) => sum + byteLength, 0) ?? 0
-    if (batchedBytes > 0 && batchedBytes + (refusals?.byteLength ?? 0) > batchBytesMax) this.#send()
-    if (this.#batches.size === 0) queueMicrotask(() => this.#send())
+    if (batchedBytes > 0 && batchedBytes + (refusals?.byteLength ?? 0) > batchBytesMax) this.#sendBatches()
+    if (this.#batches.size === 0) queueMicrotask(() => this.#sendBatches())
 
     const batch = this.#batches.get(writer) ?? { offsets: [], refusals: [] }
     this.#batches.set(writer, batch)
@@ -257,7 +261,7 @@ export class RecordAcks {
     if (modulus > 1) (batch.moduli ??= [])[index / 2] = modulus
   }
 
-  #send(): void {
+  #sendBatches(): void {
     for (const [writer, acks] of this.#batches) publish(this.#bus, subjects.acks(writer), acks)
     this.#batches.clear()
   }

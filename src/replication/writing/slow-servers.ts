@@ -10,8 +10,12 @@
 // moved as a trial, and the server counts as slow if that helps. If it does not, the streams stay with their new
 // leader, so leadership does not circle.
 //
-// Each shard's log is one stream. Every node watches its own appends, and announces its findings and trials to the
-// other nodes, so that they do not all move streams at once.
+//   suspect in two windows ─┬─ other streams are quick ──▶ finding; its streams move
+//                           └─ all are very slow ──▶ trial; its streams move ── appends become quick ──▶ finding
+//
+// A *finding* says that a server is slow. Each shard's log is one stream, and "leader" here is the stream's NATS
+// server, not the shard leader. Every node watches its own appends, and notifies the other nodes of its findings and
+// trials, so that they do not all move streams at once.
 import { publish, subscribe } from '../../../cluster/messaging.ts'
 import type { Bus, SharedLog } from '../../../cluster/ports.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
@@ -32,101 +36,109 @@ export type SlowServersDependencies = Readonly<{
 const windowMs = 4_000
 const lookupEveryMs = 60_000
 /**
- * A stream is slow if its quickest append of a window takes `slowMs`, and `slowFactor` times as long as the quickest of
- * all streams.
+ * A stream is slow if its quickest append of a window takes `slowAppendMs`, and `slowFactor` times as long as the
+ * quickest of all streams.
  */
-const slowMs = 250
+const slowAppendMs = 250
 const slowFactor = 4
-/** The limit for a server that leads all streams. */
-const soleLeaderSlowMs = 1_000
+/** If even the quickest append of a window takes longer, all streams count as slow. */
+const verySlowAppendMs = 1_000
 /** How long a trial that has not helped prevents the next one, unless appends become quick meanwhile. */
-const failedTrialMs = 3_600_000
+const waitAfterFailedTrialMs = 3_600_000
 /** After a server was found slow, no other one loses its streams for this long. */
-const nextServerMs = 60_000
+const waitForOtherServerMs = 60_000
 /** A trial has helped if appends become quick within this time. */
-const trialMs = nextServerMs
-/** After any node has asked for new leaders, no node does so for this long. */
-const pauseMs = windowMs
-/** Lets the announcement and the requests to step down go out before this node disconnects from a slow server. */
+const trialResultWithinMs = waitForOtherServerMs
+/** After any node has asked a server to step down, no node repeats that request for this long. */
+const waitForSameServerMs = windowMs
+/** Lets the notification and the requests to step down go out before this node disconnects from a slow server. */
 const leaveAfterMs = 1_000
 /** How long a server counts as slow. Without streams, nothing shows that it has recovered. */
-const rememberedMs = 600_000
+const countsAsSlowMs = 600_000
 
 /** A server that was slow in one window, with the shards whose streams it leads. */
 type Suspect = Readonly<{ server: string; shards: readonly ShardId[]; isSoleLeader: boolean }>
-/**
- * The latest trial by any node, which moved the streams away from `server`. `isWitnessed`: this node suspected the
- * server too. Only then do its quick appends afterwards show that the trial has helped.
- */
-type Trial = Readonly<{ server: string; atMs: number; isWitnessed: boolean }>
+/** An attempt by any node to make appends quick by moving all streams away from `server`. */
+type Trial = Readonly<{
+  server: string
+  atMs: number
+  /** This node suspected the server too. Only then do its quick appends afterwards show that the trial has helped. */
+  wasSuspectedHere: boolean
+}>
 
 export class SlowServers {
   readonly #deps: SlowServersDependencies
   readonly #unsubscribers: readonly (() => void)[]
   /** By shard: the quickest append of the current window. */
-  readonly #quickestMs = new Map<ShardId, number>()
+  readonly #quickestAppendMs = new Map<ShardId, number>()
   /** By shard: the last server that has responded as its leader. */
   readonly #leaders = new Map<ShardId, string>()
   /** Shards that were slow, and so may have changed their leader, until a later lookup succeeds. */
-  readonly #unconfirmed = new Set<ShardId>()
-  #lookedUpMs = -Infinity
+  readonly #mayHaveNewLeader = new Set<ShardId>()
+  #lastLookupMs = -Infinity
+  /** The suspect of the last window that was examined. */
   #suspect: Suspect | null = null
+  /** The latest trial. It stays until a window has only quick appends, so a trial that has not helped remains here. */
   #trial: Trial | null = null
   /** The last server that any node has found slow. */
-  #found = { server: '', atMs: -Infinity }
+  #lastFinding = { server: '', atMs: -Infinity }
   /** Set from the first append of a window until it has been examined. */
-  #timer: Timer | null = null
+  #windowTimer: Timer | null = null
   #isStopped = false
 
   constructor(deps: SlowServersDependencies) {
     this.#deps = deps
     this.#unsubscribers = [
-      subscribe(deps.bus, subjects.slowServer, (server) => this.#markSlow(server)),
+      subscribe(deps.bus, subjects.slowServer, (server) => this.#noteFinding(server)),
       subscribe(deps.bus, subjects.suspectedServer, (server) => this.#noteTrial(server)),
     ]
   }
 
   /** The name of the server that a node has recently found slow. */
   get server(): string | null {
-    return this.#deps.clock.monotonicMs() - this.#found.atMs < rememberedMs ? this.#found.server : null
+    return this.#deps.clock.monotonicMs() - this.#lastFinding.atMs < countsAsSlowMs ? this.#lastFinding.server : null
   }
 
   /** Notes an append that has succeeded or timed out. */
   note(shard: ShardId, durationMs: number): void {
     if (this.#isStopped) return
-    this.#quickestMs.set(shard, Math.min(durationMs, this.#quickestMs.get(shard) ?? Infinity))
-    this.#timer ??= this.#deps.clock.after(windowMs, () => void this.#endWindow())
+    this.#quickestAppendMs.set(shard, Math.min(durationMs, this.#quickestAppendMs.get(shard) ?? Infinity))
+    this.#windowTimer ??= this.#deps.clock.after(windowMs, () => void this.#endWindow())
   }
 
   stop(): void {
     this.#isStopped = true
-    this.#timer?.cancel()
+    this.#windowTimer?.cancel()
     for (const end of this.#unsubscribers) end()
   }
 
   async #endWindow(): Promise<void> {
-    const before = this.#suspect
+    const previousSuspect = this.#suspect
     const suspect = await this.#findSuspect()
     this.#suspect = suspect
     if (this.#isStopped) return
 
-    if (suspect !== null && suspect.server === before?.server)
+    if (suspect !== null && suspect.server === previousSuspect?.server)
       await (suspect.isSoleLeader ? this.#beginTrial(suspect) : this.#moveFromSlowServer(suspect))
-    else if (this.#quickestMs.values().every((durationMs) => durationMs <= slowMs)) this.#endTrial()
-    this.#quickestMs.clear()
-    this.#timer = null
+    else if (this.#quickestAppendMs.values().every((durationMs) => durationMs <= slowAppendMs)) this.#endTrial()
+    this.#quickestAppendMs.clear()
+    this.#windowTimer = null
+  }
+
+  /** The shards with appends in the current window, and the slow ones among them. */
+  #classifyShards(): Readonly<{ all: ShardId[]; slow: ShardId[]; areAllSlow: boolean }> {
+    const quickestMs = smallest([...this.#quickestAppendMs.values()])
+    const areAllSlow = quickestMs > verySlowAppendMs
+    const limitMs = areAllSlow ? verySlowAppendMs : Math.max(slowAppendMs, slowFactor * quickestMs)
+    const all = [...this.#quickestAppendMs.keys()]
+    const slow = all.filter((shard) => this.#quickestAppendMs.get(shard)! > limitMs)
+    return { all, slow, areAllSlow }
   }
 
   async #findSuspect(): Promise<Suspect | null> {
-    const quickestMs = smallest([...this.#quickestMs.values()])
-    const areAllSlow = quickestMs > soleLeaderSlowMs
-    const limitMs = areAllSlow ? soleLeaderSlowMs : Math.max(slowMs, slowFactor * quickestMs)
-    const all = [...this.#quickestMs.keys()]
-    const slow = all.filter((shard) => this.#quickestMs.get(shard)! > limitMs)
+    const { all, slow, areAllSlow } = this.#classifyShards()
 
-    const isLookupDue = this.#deps.clock.monotonicMs() - this.#lookedUpMs > lookupEveryMs
-    const mayHaveMoved = all.some((shard) => this.#unconfirmed.has(shard))
-    if (slow.length > 0 || isLookupDue || mayHaveMoved || this.#trial !== null) await this.#lookUpLeaders(all)
+    if (slow.length > 0 || this.#mayLeadersBeOutdated(all)) await this.#lookUpLeaders(all)
 
     // If the server was already slow when this node started, no lookup has returned its name. Wait longer for it
     const leaders = this.#leaders
@@ -134,7 +146,7 @@ export class SlowServers {
     if (isSlowLeaderUnknown) await this.#lookUpLeaders(slow, { waitsForSync: true })
 
     // Slow streams may get a new leader. Learn its name in the next window, while that server still responds
-    for (const shard of slow) if (leaders.has(shard)) this.#unconfirmed.add(shard)
+    for (const shard of slow) if (leaders.has(shard)) this.#mayHaveNewLeader.add(shard)
 
     // There is a suspect only if one server leads all slow streams, and leads no quick one
     const [server, ...others] = new Set(slow.flatMap((shard) => leaders.get(shard) ?? []))
@@ -143,41 +155,49 @@ export class SlowServers {
     return { server, shards, isSoleLeader: areAllSlow }
   }
 
+  #mayLeadersBeOutdated(shards: readonly ShardId[]): boolean {
+    const isLookupDue = this.#deps.clock.monotonicMs() - this.#lastLookupMs > lookupEveryMs
+    // A trial moves streams, and `#endTrial` must know whether they have left the suspect
+    return isLookupDue || shards.some((shard) => this.#mayHaveNewLeader.has(shard)) || this.#trial !== null
+  }
+
   /**
    * Returns the leader of each shard; null if it is unknown.
    * @param waitsForSync waits long enough for a server with a slow disk.
    */
   async #lookUpLeaders(shards: readonly ShardId[], { waitsForSync = false } = {}): Promise<(string | null)[]> {
-    this.#lookedUpMs = this.#deps.clock.monotonicMs()
+    this.#lastLookupMs = this.#deps.clock.monotonicMs()
     const servers = await Promise.all(shards.map((shard) => this.#deps.log.leaderOf(shard, waitsForSync)))
     for (const [i, server] of servers.entries()) {
       if (server === null) continue
       this.#leaders.set(shards[i]!, server)
-      this.#unconfirmed.delete(shards[i]!)
+      this.#mayHaveNewLeader.delete(shards[i]!)
     }
     return servers
   }
 
   async #beginTrial({ server, shards }: Suspect): Promise<void> {
-    const last = this.#trial
-    const sinceMs = this.#deps.clock.monotonicMs() - (last?.atMs ?? -Infinity)
+    const lastTrial = this.#trial
+    const sinceMs = this.#deps.clock.monotonicMs() - (lastTrial?.atMs ?? -Infinity)
     // If the last trial suspected another server, moving the streams has not helped, so wait much longer
-    if (sinceMs < (last?.server === server ? pauseMs : failedTrialMs)) return
+    if (sinceMs < (lastTrial?.server === server ? waitForSameServerMs : waitAfterFailedTrialMs)) return
 
     // Confirm that the suspect still leads. Appends also time out if it is dead, or its successor is just as slow
     const leaders = await this.#lookUpLeaders(shards, { waitsForSync: true })
-    const led = shards.filter((_, i) => leaders[i] === server)
+    const ledShards = shards.filter((_, i) => leaders[i] === server)
     // Another node may have begun a trial during the lookup
-    if (led.length === 0 || this.#trial !== last || this.#isStopped) return
+    if (ledShards.length === 0 || this.#trial !== lastTrial || this.#isStopped) return
 
     this.#noteTrial(server)
-    this.#announce(subjects.suspectedServer, server)
-    await this.#move(server, led, last === null ? 'warn' : 'debug')
+    this.#notifyOtherNodes(subjects.suspectedServer, server)
+    // A failure to move streams is worth a warning only in the first trial
+    await this.#askToStepDown(server, ledShards, lastTrial === null ? 'warn' : 'debug')
   }
 
   #noteTrial(server: string): void {
-    const isWitnessed = this.#suspect?.server === server || (this.#trial?.server === server && this.#trial.isWitnessed)
-    this.#trial = { server, atMs: this.#deps.clock.monotonicMs(), isWitnessed }
+    const wasSuspectedHere =
+      this.#suspect?.server === server || (this.#trial?.server === server && this.#trial.wasSuspectedHere)
+    this.#trial = { server, atMs: this.#deps.clock.monotonicMs(), wasSuspectedHere }
   }
 
   /**
@@ -186,28 +206,28 @@ export class SlowServers {
    */
   #endTrial(): void {
     if (this.#trial === null) return
-    const { server, atMs, isWitnessed } = this.#trial
+    const { server, atMs, wasSuspectedHere } = this.#trial
     this.#trial = null
-    const hasMoved = this.#quickestMs.keys().every((shard) => this.#leaders.get(shard) !== server)
-    if (!isWitnessed || !hasMoved || this.#deps.clock.monotonicMs() - atMs > trialMs) return
+    const hasMoved = this.#quickestAppendMs.keys().every((shard) => this.#leaders.get(shard) !== server)
+    if (!wasSuspectedHere || !hasMoved || this.#deps.clock.monotonicMs() - atMs > trialResultWithinMs) return
 
-    this.#markSlow(server)
-    this.#announce(subjects.slowServer, server)
+    this.#noteFinding(server)
+    this.#notifyOtherNodes(subjects.slowServer, server)
   }
 
   async #moveFromSlowServer({ server, shards }: Suspect): Promise<void> {
-    const sinceFoundMs = this.#deps.clock.monotonicMs() - this.#found.atMs
-    const waitMs = server === this.server ? pauseMs : nextServerMs
+    const sinceFoundMs = this.#deps.clock.monotonicMs() - this.#lastFinding.atMs
+    const waitMs = server === this.server ? waitForSameServerMs : waitForOtherServerMs
     if (sinceFoundMs < waitMs) return
 
     // Only the first failure to move streams is worth a warning
-    const level = this.server === null ? 'warn' : 'debug'
-    this.#markSlow(server)
-    this.#announce(subjects.slowServer, server)
-    await this.#move(server, shards, level)
+    const failureLogLevel = this.server === null ? 'warn' : 'debug'
+    this.#noteFinding(server)
+    this.#notifyOtherNodes(subjects.slowServer, server)
+    await this.#askToStepDown(server, shards, failureLogLevel)
   }
 
-  #announce(topic: typeof subjects.slowServer, server: string): void {
+  #notifyOtherNodes(topic: typeof subjects.slowServer, server: string): void {
     try {
       publish(this.#deps.bus, topic, server)
     } catch (thrown) {
@@ -215,17 +235,20 @@ export class SlowServers {
     }
   }
 
-  async #move(server: string, shards: readonly ShardId[], level: 'warn' | 'debug'): Promise<void> {
+  async #askToStepDown(server: string, shards: readonly ShardId[], failureLogLevel: 'warn' | 'debug'): Promise<void> {
     const { log, logger } = this.#deps
     try {
       await Promise.all(shards.map((shard) => log.stepDown(shard)))
     } catch (thrown) {
-      logger[level]({ server, err: messageOf(thrown) }, 'Cannot move the streams of a slow NATS server to others')
+      logger[failureLogLevel](
+        { server, err: messageOf(thrown) },
+        'Cannot move the streams of a slow NATS server to others',
+      )
     }
   }
 
   /** Records a finding of any node. If it is new, also makes this node's connection leave that server. */
-  #markSlow(server: string): void {
+  #noteFinding(server: string): void {
     const { log, clock, logger } = this.#deps
     if (server !== this.server) {
       logger.warn({ server }, 'A NATS server is much slower than the others')
@@ -234,6 +257,6 @@ export class SlowServers {
         if (!this.#isStopped) log.leaveServer?.(server)
       })
     }
-    this.#found = { server, atMs: clock.monotonicMs() }
+    this.#lastFinding = { server, atMs: clock.monotonicMs() }
   }
 }

@@ -66,9 +66,9 @@ export class MemberStorage implements HivePart {
   /** The time up to which all nodes delete blocks, for retention by size. */
   readonly horizon: RetentionHorizon
   readonly recovery: ReplicaRecovery
-  readonly #opened = Promise.withResolvers<MemberParts>()
+  readonly #partsStarted = Promise.withResolvers<MemberParts>()
   /** Resolves if this process may no longer act as a member, once its samples are safe and it should exit. */
-  readonly fenced = this.#opened.promise.then(({ fenced }) => fenced)
+  readonly fenced = this.#partsStarted.promise.then(({ fenced }) => fenced)
   readonly #deps: MemberStorageDependencies
   readonly #logStatus: LogStatus
   readonly #slowServers: SlowServers
@@ -82,14 +82,14 @@ export class MemberStorage implements HivePart {
   #workers: StorageWorkers | null = null
   #lastRunEndedCleanly = true
   /** The log with its spool, and the received records. Null until `openLog` has resolved. */
-  #records: LocalRecords | null = null
+  #localRecords: LocalRecords | null = null
   readonly #gossipHandlers: Partial<Record<GossipKind, Parameters<GossipHive['serve']>[0]>> = {}
   #remoteWrite: HiveRemoteWrite | null = null
   readonly #splitRequested = Promise.withResolvers<void>()
   /** Resolves once a split has been requested. */
   readonly whenSplit = this.#splitRequested.promise
   /** The handlers of parts that start after the storage. The defaults apply until then, or if a part does not run. */
-  #handlers: PeerHandlers = {
+  #peerHandlers: PeerHandlers = {
     obey: () => Promise.reject(new PromhiveError('UNAVAILABLE', 'this node is starting')),
     pushgateway: async () => ({ groups: null }),
   }
@@ -114,12 +114,13 @@ export class MemberStorage implements HivePart {
       logStatus: this.#logStatus,
       acks: this.#acks,
       request: this.requestPeer,
-      records: () => this.#records,
+      records: () => this.#localRecords,
       workers: () => this.#workers,
       parts: () => this.#parts,
       remoteWrite: () => this.#remoteWrite,
       hasCrashed: () => !this.#lastRunEndedCleanly,
-      onLogReplaced: (shard, first) => void this.#opened.promise.then((parts) => parts.onLogReplaced(shard, first)),
+      onLogReplaced: (shard, first) =>
+        void this.#partsStarted.promise.then((parts) => parts.onLogReplaced(shard, first)),
     })
     membership.attachStorage({ isLogUnresponsive: () => this.#logStatus.isUnresponsive })
 
@@ -145,14 +146,14 @@ export class MemberStorage implements HivePart {
   }
 
   /** Available once `openLog` has resolved. */
-  get #log(): HiveLog {
-    return this.#records!.log
+  get #hiveLog(): HiveLog {
+    return this.#localRecords!.log
   }
 
   /** Points each shard's writer at the log that the table names, and notes a requested split. */
   #followLogsOfTable(): void {
     const { rows, split } = this.#deps.membership.table
-    rows.forEach((row, shard) => this.#log.writer(shard).setLogStart(logOf(row)))
+    rows.forEach((row, shard) => this.#hiveLog.writer(shard).setLogStart(logOf(row)))
     if (split !== undefined) this.#splitRequested.resolve()
   }
 
@@ -161,12 +162,12 @@ export class MemberStorage implements HivePart {
   }
 
   async openLog(): Promise<HiveLog> {
-    this.#records = await openMemberLog(this.#deps, this.#logStatus, {
+    this.#localRecords = await openMemberLog(this.#deps, this.#logStatus, {
       // Sends spooled records directly to the replicas, so that queries see them
       show: (shard) => this.#parts?.hints.send(shard) ?? Promise.resolve(),
       appliedHere: (shard) => this.#appliedHere(shard),
     })
-    return this.#log
+    return this.#hiveLog
   }
 
   /** The offset up to which this node's replica has applied the log; null unless it has one that follows the log. */
@@ -189,10 +190,11 @@ export class MemberStorage implements HivePart {
 
   /** Called when a replica on this node has applied a record, whose writer may be waiting for an ack. */
   applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, modulus: number): void {
-    const deps = { membership: this.#deps.membership, acks: this.#acks, received: this.#records!.received }
+    const deps = { membership: this.#deps.membership, acks: this.#acks, received: this.#localRecords!.received }
     acknowledge(deps, { shard, offset, refusals, publisher, modulus })
   }
 
+  /** Whether the table lists this node first among the in-sync replicas. Heartbeats are not considered. */
   isLeader(shard: ShardId): boolean {
     const { membership } = this.#deps
     return membership.table.rows[shard]!.ready[0] === membership.number
@@ -208,7 +210,7 @@ export class MemberStorage implements HivePart {
   async beforeUnacked(shard: ShardId): Promise<void> {
     // Records that land after the split marker reach only the parent. This node must send them to the child too, even
     // after a crash.
-    if (nextToSplit(this.#deps.membership.table) === shard) await this.#log.writer(shard).spoolUnacked()
+    if (nextToSplit(this.#deps.membership.table) === shard) await this.#hiveLog.writer(shard).spoolUnacked()
   }
 
   /** Starts replication, once the local replicas are open. Returns the access to the series of all nodes. */
@@ -221,36 +223,8 @@ export class MemberStorage implements HivePart {
     const { membership } = this.#deps
     this.#lastRunEndedCleanly = hasEndedCleanly
     this.#workers = workers
-    this.#log.attachAppender(appender)
-    this.#followLogsOfTable()
-
-    // Acks and changes of the table reach the appender through this writer, which accounts for splits
-    const writer = new SplitWriter({ membership, appender, hiveLog: this.#log })
-    this.#acks.onAck(writer.onAck)
-    membership.onChange(() => {
-      writer.followTable()
-      this.#followLogsOfTable()
-    })
-
-    this.#parts = startMemberParts({
-      ...this.#deps,
-      workers,
-      appender,
-      hiveLog: this.#log,
-      spool: this.#log.spool,
-      writeTimer: this.#records!.received.writeTimer,
-      peers: this.#peers,
-      origins: this.#origins,
-      hasCrashed: !hasEndedCleanly,
-      outdated: this.recovery.outdatedAtStart,
-      isTorn: (...replica) => this.recovery.isTorn(...replica),
-      importsBlocks: () => this.importsBlocks,
-      limitBytes,
-      obey: (order) => this.#handlers.obey(order),
-      pushgateway: (request) => this.#handlers.pushgateway(request),
-      baseOf: (shard, before) => this.#remoteWrite?.baseOf(shard, before) ?? null,
-      sentOf: (shard) => this.#remoteWrite?.sentOf(shard) ?? null,
-    })
+    this.#connectAppender(appender)
+    this.#parts = this.#startParts(workers, appender, limitBytes)
 
     // A replica may defer records while another node acks them. If this node becomes the shard's leader, it must apply
     // them at once, because their writers are still waiting
@@ -259,13 +233,50 @@ export class MemberStorage implements HivePart {
       workers.sendDeferred(urgentShards)
     })
 
-    this.#opened.resolve(this.#parts)
+    this.#partsStarted.resolve(this.#parts)
     return this.#parts.holders
+  }
+
+  /** Connects the appender to the logs, to the acks of its records, and to changes of the table. */
+  #connectAppender(appender: LogAppender): void {
+    const { membership } = this.#deps
+    this.#hiveLog.attachAppender(appender)
+    this.#followLogsOfTable()
+
+    // Acks and changes of the table reach the appender through this writer, which accounts for splits
+    const writer = new SplitWriter({ membership, appender, hiveLog: this.#hiveLog })
+    this.#acks.onAck(writer.onAck)
+    membership.onChange(() => {
+      writer.followTable()
+      this.#followLogsOfTable()
+    })
+  }
+
+  #startParts(workers: StorageWorkers, appender: LogAppender, limitBytes: () => number): MemberParts {
+    return startMemberParts({
+      ...this.#deps,
+      workers,
+      appender,
+      hiveLog: this.#hiveLog,
+      spool: this.#hiveLog.spool,
+      writeTimer: this.#localRecords!.received.writeTimer,
+      peers: this.#peers,
+      origins: this.#origins,
+      hasCrashed: !this.#lastRunEndedCleanly,
+      outdated: this.recovery.outdatedAtStart,
+      isTorn: (...replica) => this.recovery.isTorn(...replica),
+      importsBlocks: () => this.importsBlocks,
+      limitBytes,
+      obey: (order) => this.#peerHandlers.obey(order),
+      pushgateway: (request) => this.#peerHandlers.pushgateway(request),
+      baseOf: (shard, before) => this.#remoteWrite?.baseOf(shard, before) ?? null,
+      sentOf: (shard) => this.#remoteWrite?.sentOf(shard) ?? null,
+    })
   }
 
   /** Begins to check, once the storage is open, whether this node is available. */
   watchAvailability(): void {
-    void this.#opened.promise.then(({ availability }) => availability.watch())
+    void this.#partsStarted.promise.then(({ availability }) => availability.watch())
   }
 
   whyNotAvailable(): string | null {
@@ -273,7 +284,7 @@ export class MemberStorage implements HivePart {
   }
 
   async nodeReports(): ReturnType<MemberParts['nodeReports']> {
-    return (await this.#opened.promise).nodeReports()
+    return (await this.#partsStarted.promise).nodeReports()
   }
 
   get repair(): MemberParts['repair'] | null {
@@ -282,7 +293,7 @@ export class MemberStorage implements HivePart {
 
   remoteWrite(workers: StorageWorkers, deps: RemoteWriteOfHive): HiveRemoteWrite {
     const request = this.requestPeer
-    this.#remoteWrite = new HiveRemoteWrite({ ...this.#deps, ...deps, workers, hiveLog: this.#log, request })
+    this.#remoteWrite = new HiveRemoteWrite({ ...this.#deps, ...deps, workers, hiveLog: this.#hiveLog, request })
     return this.#remoteWrite
   }
 
@@ -300,7 +311,7 @@ export class MemberStorage implements HivePart {
   }
 
   get recordsSpooled(): number {
-    return this.#records?.log.spool.unsentCount ?? 0
+    return this.#localRecords?.log.spool.unsentCount ?? 0
   }
 
   warnings(): string[] {
@@ -311,7 +322,7 @@ export class MemberStorage implements HivePart {
     const { membership } = this.#deps
     return logMetrics({
       recordsSpooled: this.recordsSpooled,
-      spoolRoomBytes: this.#records?.spoolRoomBytes(),
+      spoolRoomBytes: this.#localRecords?.spoolRoomBytes(),
       diskFreeBytes: membership.diskOf(membership.number)?.freeBytes,
       slowServer: this.#slowServers.server,
     })
@@ -336,17 +347,18 @@ export class MemberStorage implements HivePart {
   /** Resolves when this node's in-sync replicas have applied all acknowledged records. Throws UNAVAILABLE. */
   catchUp(): Promise<void> {
     // No offset is needed, because the replicas look up the ends of their logs themselves
-    return this.#applyTo(async () => 0)
+    return this.#waitUntilApplied(async () => 0)
   }
 
   /** Waits until the in-sync replicas have reached these offsets, by sending them a read whose result is ignored. */
-  async #applyTo(offsetOf: (shard: ShardId) => Promise<Offset>): Promise<void> {
+  async #waitUntilApplied(offsetOf: (shard: ShardId) => Promise<Offset>): Promise<void> {
     const { table, number } = this.#deps.membership
     const shards = table.rows.flatMap(({ ready }, shard) => (ready.includes(number) ? [shard] : []))
     const offsets = await Promise.all(shards.map(offsetOf))
-    // `isLookedUp` makes the replicas first fetch the ends of their logs from NATS, and reach these too
-    const about = { shards, total: totalOf(table), offsets, isLookedUp: true, isLastAttempt: true }
-    await this.#parts!.responder.respond(operationRequest(operations.lacking, null, about), new Cancel())
+    // `isLookedUp` makes the replicas first fetch the ends of their logs from NATS, and reach these too.
+    // `isLastAttempt` makes them wait longer. The operation does not matter: `lacking` is one that reads no samples
+    const readOptions = { shards, total: totalOf(table), offsets, isLookedUp: true, isLastAttempt: true }
+    await this.#parts!.responder.respond(operationRequest(operations.lacking, null, readOptions), new Cancel())
   }
 
   get isOpen(): boolean {
@@ -357,8 +369,8 @@ export class MemberStorage implements HivePart {
    * Applies the logs to their ends, even if they accept no more records, and writes these records to this node's disk.
    */
   async saveRecords(): Promise<void> {
-    await this.#applyTo(async (shard) => (await this.#deps.log.refresh(shard)).end)
-    await this.#records!.received.write()
+    await this.#waitUntilApplied(async (shard) => (await this.#deps.log.refresh(shard)).end)
+    await this.#localRecords!.received.write()
   }
 
   /** Writes blocks with all of the hive's samples in a window to a directory, for the bucket. See collectWindow. */
@@ -398,7 +410,7 @@ export class MemberStorage implements HivePart {
 
   /** Registers handlers for requests of other nodes. */
   serve(handlers: Partial<PeerHandlers>): void {
-    this.#handlers = { ...this.#handlers, ...handlers }
+    this.#peerHandlers = { ...this.#peerHandlers, ...handlers }
   }
 
   /** The path and handler for requests of other nodes. */
@@ -412,13 +424,13 @@ export class MemberStorage implements HivePart {
   }
 
   /** Answers another node, which must send the hive's secret. */
-  respond(secret: string, body: Uint8Array, gone: Cancellation): ReturnType<typeof respondToPeer> {
+  respond(secret: string, body: Uint8Array, requesterGone: Cancellation): ReturnType<typeof respondToPeer> {
     return respondToPeer(this.#deps, secret, body, (request) => {
       // These three have the same form, so their kind only selects the handler
       if (request.kind === 'gossip' || request.kind === 'rules' || request.kind === 'incidents')
         return this.#gossipHandlers[request.kind]?.({ ...request, kind: 'gossip' })
 
-      return this.#parts?.responder.respond(request, gone)
+      return this.#parts?.responder.respond(request, requesterGone)
     })
   }
 
@@ -442,7 +454,7 @@ export class MemberStorage implements HivePart {
 
   /** Makes the next record repeat the labels of this node's open series, for a replica that does not know them. */
   announceAgain(shard: ShardId): void {
-    this.#log.writer(shard).announceAgain()
+    this.#hiveLog.writer(shard).announceAgain()
   }
 
   /** Describes what this node still has to do for its replicas. */
@@ -452,7 +464,7 @@ export class MemberStorage implements HivePart {
 
   /** The sequence of the oldest record that this node may have to send to the shard again. */
   resendsFrom(shard: ShardId): number {
-    return this.#log.writer(shard).resendsFrom
+    return this.#hiveLog.writer(shard).resendsFrom
   }
 
   stop(): void {

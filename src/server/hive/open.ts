@@ -1,14 +1,9 @@
 // Opens a node of a hive: its membership, and the storage functions that differ from those of a single node.
 // Only loaded for a node of a hive.
 //
-// A node that brings samples into an existing hive first seals them: it writes them all as blocks that the hive can
-// import. `startOver` then resets the data directory to these blocks, and does nothing if it is not sealed.
-// A node that founds a hive keeps its shards. Only with --cluster.init can --cluster.shards change their number
-// (src/data-directory/founder-shards.ts).
+// Before the node founds or joins a hive, existing-data.ts prepares the samples that it already has.
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
-import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
-import { matchingSamples } from '../../history/service/kept-samples.ts'
 import type { Logger } from '../../base/logger.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
@@ -16,29 +11,23 @@ import { nodeHttp } from '../../ports/node/http/http.ts'
 import { nodeRandom } from '../../ports/node/random.ts'
 import { WebConfigFile } from '../../api/edge/web-security.ts'
 import { webFiles } from '../../config/node/web-files.ts'
-import { seal, startOver } from '../../replication/replicas/sealed-blocks.ts'
-import { operations } from '../../storage/shared/operations.ts'
+import { startOver } from '../../replication/replicas/sealed-blocks.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
-import { blockNames } from '../../tsdb/block/directory.ts'
 import { firstShardsOf } from '../../../protocols/bus/cluster-table.ts'
-import { finishResharding, prepareResharding } from '../../data-directory/founder-shards.ts'
-import { shardsOf } from '../../data-directory/layout.ts'
+import { finishResharding } from '../../data-directory/founder-shards.ts'
 import type { Storage } from '../storage/storage.ts'
 import { channels } from '../../../protocols/bus/control.ts'
 import type { ClusterBackend } from '../../api/prometheus/cluster-routes.ts'
 import type { BackendDependencies } from '../prometheus/backend.ts'
 import { clusterBackend } from './cluster-backend.ts'
-import { checkHiveFlags, joinHive, type Hive, type JoinDependencies } from './join.ts'
+import { prepareExistingData } from './existing-data.ts'
+import { checkHiveFlags, joinHive, type Hive } from './join.ts'
 import type { ManagedNode } from './managed/managed-node.ts'
 import { MemberStorage } from './member-storage.ts'
 import { podZone } from './pod-zone.ts'
 import { isScaledAway } from './scale-down.ts'
-import { sendRest } from './send-rest.ts'
 import type { SetupWarnings } from '../../replication/setup/setup-warnings.ts'
-import { originOf } from '../../data-directory/origin.ts'
-import { readOrigin } from '../../storage/shared/origin-file.ts'
-import { originFile } from '../../../protocols/http/backup-responses.ts'
 
 export type HiveNode = Readonly<{
   hive: Hive
@@ -67,7 +56,7 @@ export async function openHiveNode(
   const webConfig = flags['web.config.file']
   const web = webConfig === '' ? null : new WebConfigFile(webConfig, webFiles)
   checkHiveFlags(flags)
-  // The last run may have ended after sealing
+  // If the last run ended just after it had sealed its samples, reset the data directory to the sealed blocks
   startOver(deps.disk, dataDirectory)
 
   const managed =
@@ -75,82 +64,23 @@ export async function openHiveNode(
       ? await (await import('./managed/managed-node.ts')).ManagedNode.open(settings, deps)
       : null
 
-  // Null unless a storage has run in this directory
-  const shards = shardsOf(deps.disk, dataDirectory)
-  const isNewMember = !deps.disk.exists(`${dataDirectory}/promhive/member.json`)
-  // A failed --cluster.init or --cluster.join may have left this file, which marks a hive that runs NATS itself
-  if (isNewMember && managed === null) deps.disk.remove(`${dataDirectory}/cluster/roster.json`)
-
-  // A former single server has a log of its own. Opening its storage applies that log to the shards, and `sendRest`
-  // sends the backlog of remote write
-  if (isNewMember && shards !== null) {
-    const singleStorage = await openAlone()
-    await sendRest(settings, loaded, singleStorage, logger)
-    await singleStorage.close()
-  }
-
-  const isRestored =
-    blockNames(deps.disk, dataDirectory).length > 0 || deps.disk.exists(`${dataDirectory}/${originFile}`)
-  const hasData = isNewMember && (shards !== null || isRestored)
-
-  const { externalLabels } = loaded.config.global
-  // A backup may have samples that were deleted after it was taken. The bucket knows these deletions, which are applied
-  // before the restored blocks reach the hive
-  const bucketDeletions = hasData && settings.hasHistory ? await import('./missed-deletions.ts') : null
-  await bucketDeletions?.deleteInRestoredBlocks(externalLabels, settings, deps)
-
-  // The number of shards that the hive gets if this node founds it
-  let foundingShards = shards
-  const wantsOtherShards = settings.given.has('cluster.shards') && shards !== null && shards !== flags['cluster.shards']
-  if (managed?.mayFound === true && wantsOtherShards) {
-    const singleStorage = await openAlone()
-    try {
-      if (await prepareResharding(singleStorage.workers, { ...deps, dataDirectory }))
-        foundingShards = flags['cluster.shards']
-    } finally {
-      await singleStorage.close()
-    }
-  }
-
-  // `joinHive` calls `setDataAside` if the hive exists already, to seal this node's samples. Deletions in the bucket
-  // that still match some of these samples are not applied, but noted, so that the operator can be warned
-  let missedDeletions: readonly Deletion[] = []
-  const setDataAside = async (): Promise<void> => {
-    const singleStorage = await openAlone()
-    const writeBlocks = async (directory: string): Promise<void> => {
-      await singleStorage.workers.requestAll(operations.snapshotTo, { directory, skipHead: false })
-    }
-    // The origin identifies the storage, and lists the deletions that it has applied
-    const origin = (): ReturnType<typeof originOf> => originOf({ ...deps, dataDirectory }, singleStorage.workers)
-
-    try {
-      const storageOrigin = await origin()
-      if (bucketDeletions !== null && storageOrigin !== null && isIdentified(storageOrigin, dataDirectory, deps)) {
-        const unapplied = await bucketDeletions.missedDeletions(storageOrigin, externalLabels, settings, deps)
-        missedDeletions = await matchingSamples(singleStorage.workers, unapplied)
-      }
-      await seal({ ...deps, dataDirectory, origin }, writeBlocks)
-    } finally {
-      await singleStorage.close()
-    }
-    startOver(deps.disk, dataDirectory)
-  }
+  const existingData = await prepareExistingData({ settings, loaded, openAlone, managed, deps })
 
   const http = nodeHttp({ environment: {}, userAgent: 'promhive' })
   const statefulSet = flags['cluster.stateful-set']
   const kubeconfig = flags['kubernetes.monitors.kubeconfig-file']
-  const ports = { disk: deps.disk, http, environment: process.env, logger }
+  const kubernetesPorts = { disk: deps.disk, http, environment: process.env, logger }
   const hive = await joinHive(
     {
       flags,
       dataDirectory,
       routePrefix,
       managed,
-      zone: flags['cluster.zone'] || (await podZone(kubeconfig, ports)),
+      zone: flags['cluster.zone'] || (await podZone(kubeconfig, kubernetesPorts)),
       certificate: managed === null && web?.current().tls ? () => web.fingerprint() : null,
       headBytes: settings.memory.headBytes,
-      shards: foundingShards,
-      setDataAside: hasData ? setDataAside : null,
+      shards: existingData.foundingShards,
+      setDataAside: existingData.sealForImport,
     },
     deps,
   )
@@ -167,7 +97,8 @@ export async function openHiveNode(
   storage.watchAvailability()
 
   const leave = async (): Promise<void> => {
-    if (statefulSet === '' || !(await isScaledAway(statefulSet, flags['cluster.name'], kubeconfig, ports))) return
+    if (statefulSet === '' || !(await isScaledAway(statefulSet, flags['cluster.name'], kubeconfig, kubernetesPorts)))
+      return
     logger.info(
       { statefulSet },
       'The StatefulSet was scaled down: this node moves its replicas to other nodes, and then exits',
@@ -175,8 +106,19 @@ export async function openHiveNode(
     await hive.membership.leave()
   }
 
-  const backend: HiveNode['backend'] = (request, setupWarnings) => {
-    const common = clusterBackend(flags['cluster.hive'], hive.membership, () => request(channels.shardReplicas, null), {
+  const backend = apiBackendOf(flags['cluster.hive'], { hive, storage, managed })
+  const { clocks, table } = hive.membership
+  const otherNodeCount = currentNodes(table).length - 1
+  const clockChecked = clocks.whenCompared(otherNodeCount)
+  return { hive, storage, managed, backend, missedDeletions: existingData.missedDeletions(), clockChecked, leave }
+}
+
+function apiBackendOf(
+  hiveName: string,
+  { hive, storage, managed }: Pick<HiveNode, 'hive' | 'storage' | 'managed'>,
+): HiveNode['backend'] {
+  return (request, setupWarnings) => {
+    const common = clusterBackend(hiveName, hive.membership, () => request(channels.shardReplicas, null), {
       recordsSpooled: () => storage.recordsSpooled,
       unsettled: () => storage.unsettled(),
       natsFull: () => hive.natsFull(),
@@ -189,14 +131,4 @@ export async function openHiveNode(
     })
     return managed?.extend(common) ?? common
   }
-
-  const { clocks, table } = hive.membership
-  const otherNodeCount = currentNodes(table).length - 1
-  const clockChecked = clocks.whenCompared(otherNodeCount)
-  return { hive, storage, managed, backend, missedDeletions, clockChecked, leave }
-}
-
-/** A data directory of release 0.3 has neither an id nor an origin file, so its missed deletions are unknown. */
-function isIdentified(origin: StorageOrigin, dataDirectory: string, { disk, logger }: JoinDependencies): boolean {
-  return Boolean(origin.id) || readOrigin(disk, dataDirectory, logger) !== null
 }

@@ -21,7 +21,7 @@ import { nodeConfigFiles } from '../../prometheus/config-files.ts'
 /** Limits for the files inside and outside the directory. In base64, their sum fits into one response to a node. */
 const directoryBytesMax = 32 << 20
 const outsideBytesMax = 14 << 20
-const searchableByAll = 0o001
+const enterableByAll = 0o001
 const readableByAll = 0o004
 /** The hive's secret, the files for this machine only, and the targets, which running nodes exchange themselves. */
 const notCopied = [basename(serviceSecretFile), localDirectory, ...Object.values(targetDirectories)]
@@ -48,28 +48,32 @@ export const configFilesBelow = (root: string): ConfigFiles => ({
 
 /** @param loadedFiles the main file of the configuration, and those with its jobs and rules. */
 export function readConfiguration(flags: ServeFlags, loadedFiles: readonly string[], root = ''): ServiceConfiguration {
-  const elsewhere = [...loadedFiles, flags['alertmanager.config.file']]
+  const outsideDigests = [...loadedFiles, flags['alertmanager.config.file']]
     .filter(isOutside)
     .map((path) => ({ path: resolve(path), digest: digestOf(root + path) }))
 
+  const named = namedPaths(flags, configFilesBelow(root), processEnvironment)
+  const outside = readNamedOutside(named, root)
+  return { ...readServiceFiles(root + serviceDirectory), elsewhere: outsideDigests, named, outside }
+}
+
+/** Expands the patterns among the named paths, and reads the files that are outside the service's directory. */
+function readNamedOutside(named: ReturnType<typeof namedPaths>, root: string): ServiceFiles {
   const source = configFilesBelow(root)
-  const named = namedPaths(flags, source, processEnvironment)
   // The files in a directory that cannot be read must not count as removed
   const unreadableDirectories: string[] = []
   const paths = pathsToRead(named, {
     glob: (pattern) => source.glob(pattern, (_, path) => unreadableDirectories.push(path)),
   })
   const { files, skipped } = readOutsideFiles(paths.filter(isOutside), root, outsideBytesMax)
-
-  const outside = { files, skipped: [...skipped, ...unreadableDirectories.filter(isOutside)] }
-  return { ...readServiceFiles(root + serviceDirectory), elsewhere, named, outside }
+  return { files, skipped: [...skipped, ...unreadableDirectories.filter(isOutside)] }
 }
 
 /** Whether all users may enter the directories that lead to a file, after symbolic links are resolved. */
 function isReachableByAll(path: string, root = ''): boolean {
-  const isOpen = (directory: string): boolean =>
-    directory === '/' || ((statSync(root + directory).mode & searchableByAll) !== 0 && isOpen(dirname(directory)))
-  return isOpen(dirname(realpathSync(root + path)).slice(root.length) || '/')
+  const canAllEnter = (directory: string): boolean =>
+    directory === '/' || ((statSync(root + directory).mode & enterableByAll) !== 0 && canAllEnter(dirname(directory)))
+  return canAllEnter(dirname(realpathSync(root + path)).slice(root.length) || '/')
 }
 
 /** Leaves out directories. Files that cannot be read, or that do not fit into `roomBytes`, are listed as skipped. */
@@ -101,7 +105,7 @@ export function readServiceFiles(base: string): ServiceFiles {
   const skipped: string[] = []
   let bytes = 0
 
-  const visit = (directory: string, isPrivate: boolean): void => {
+  const visit = (directory: string, isInSecretDirectory: boolean): void => {
     const entries = ifUsable(() => readdirSync(join(base, directory), { withFileTypes: true }))
     if (entries === null) skipped.push(directory)
 
@@ -109,8 +113,8 @@ export function readServiceFiles(base: string): ServiceFiles {
       const path = join(directory, entry.name)
       if (!isCopied(path)) continue
       const stat = ifUsable(() => statSync(join(base, path)))
-      const isPrivateLink = stat !== null && entry.isSymbolicLink() && !isReachableByAll(join(base, path))
-      const isSecret = isPrivate || isPrivateLink || ((stat?.mode ?? 0) & readableByAll) === 0
+      const linksIntoSecretDirectory = stat !== null && entry.isSymbolicLink() && !isReachableByAll(join(base, path))
+      const isSecret = isInSecretDirectory || linksIntoSecretDirectory || ((stat?.mode ?? 0) & readableByAll) === 0
       if (entry.isDirectory()) {
         visit(path, isSecret)
         continue

@@ -1,0 +1,137 @@
+// Prepares the samples that a node has before it founds or joins a hive: those of a former single server, or of a
+// restored backup.
+//
+// A node that brings samples into an existing hive first seals them: it writes them all as blocks that the hive can
+// import. `startOver` then resets the data directory to these blocks, and does nothing if it is not sealed.
+// A node that founds a hive keeps its shards. Only with --cluster.init can --cluster.shards change their number
+// (src/data-directory/founder-shards.ts).
+import type { Deletion } from '../../../protocols/bus/history-messages.ts'
+import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
+import { matchingSamples } from '../../history/service/kept-samples.ts'
+import { seal, startOver } from '../../replication/replicas/sealed-blocks.ts'
+import { operations } from '../../storage/shared/operations.ts'
+import type { Settings } from '../prometheus/settings.ts'
+import type { Loaded } from '../prometheus/configuration.ts'
+import { blockNames } from '../../tsdb/block/directory.ts'
+import { prepareResharding } from '../../data-directory/founder-shards.ts'
+import { shardsOf } from '../../data-directory/layout.ts'
+import type { Storage } from '../storage/storage.ts'
+import type { JoinDependencies } from './join.ts'
+import type { ManagedNode } from './managed/managed-node.ts'
+import { sendRest } from './send-rest.ts'
+import { originOf } from '../../data-directory/origin.ts'
+import { readOrigin } from '../../storage/shared/origin-file.ts'
+import { originFile } from '../../../protocols/http/backup-responses.ts'
+
+type StartingNode = Readonly<{
+  settings: Settings
+  loaded: Loaded
+  /** Opens the storage as that of a single node. */
+  openAlone: () => Promise<Storage>
+  /** Null unless the hive runs NATS itself. */
+  managed: Pick<ManagedNode, 'mayFound'> | null
+  deps: JoinDependencies
+}>
+
+type ExistingData = Readonly<{
+  /** The number of shards that the hive gets if this node founds it; null unless a storage has run in the directory. */
+  foundingShards: number | null
+  /** Seals the samples. To be called if the hive exists already. Null if the node brings no samples. */
+  sealForImport: (() => Promise<void>) | null
+  /** The deletions in the bucket that match samples which `sealForImport` has sealed. */
+  missedDeletions: () => readonly Deletion[]
+}>
+
+/** Only loaded if the node has a bucket. */
+type BucketDeletions = typeof import('./missed-deletions.ts')
+
+export async function prepareExistingData(node: StartingNode): Promise<ExistingData> {
+  const { settings, loaded, managed, deps } = node
+  const { dataDirectory } = settings
+  const { disk } = deps
+  const storedShards = shardsOf(disk, dataDirectory)
+  const hasStorageRun = storedShards !== null
+  const isNewMember = !disk.exists(`${dataDirectory}/promhive/member.json`)
+
+  // A failed --cluster.init or --cluster.join may have left this file, which marks a hive that runs NATS itself
+  if (isNewMember && managed === null) disk.remove(`${dataDirectory}/cluster/roster.json`)
+  if (isNewMember && hasStorageRun) await finishSingleServerLog(node)
+
+  const isRestored = blockNames(disk, dataDirectory).length > 0 || disk.exists(`${dataDirectory}/${originFile}`)
+  const bringsSamples = isNewMember && (hasStorageRun || isRestored)
+
+  // A backup may have samples that were deleted after it was taken. The bucket knows these deletions, which are applied
+  // before the restored blocks reach the hive
+  const bucketDeletions = bringsSamples && settings.hasHistory ? await import('./missed-deletions.ts') : null
+  await bucketDeletions?.deleteInRestoredBlocks(loaded.config.global.externalLabels, settings, deps)
+
+  const foundingShards = hasStorageRun ? await prepareFoundingShards(node, storedShards) : null
+
+  let missedDeletions: readonly Deletion[] = []
+  const sealForImport = async (): Promise<void> => {
+    await sealSamples(node, bucketDeletions, (found) => (missedDeletions = found))
+    startOver(disk, dataDirectory)
+  }
+  return { foundingShards, sealForImport: bringsSamples ? sealForImport : null, missedDeletions: () => missedDeletions }
+}
+
+/**
+ * A former single server has a log of its own. Opening its storage applies that log to the shards, and `sendRest` sends
+ * the backlog of remote write.
+ */
+async function finishSingleServerLog({ settings, loaded, openAlone, deps }: StartingNode): Promise<void> {
+  const storage = await openAlone()
+  await sendRest(settings, loaded, storage, deps.logger)
+  await storage.close()
+}
+
+/** Prepares a founder's data for --cluster.shards, if that differs. Returns the number of shards for a new hive. */
+async function prepareFoundingShards(node: StartingNode, storedShards: number): Promise<number> {
+  const { flags, given, dataDirectory } = node.settings
+  const wantsOtherShards = given.has('cluster.shards') && storedShards !== flags['cluster.shards']
+  if (node.managed?.mayFound !== true || !wantsOtherShards) return storedShards
+
+  const storage = await node.openAlone()
+  try {
+    const isPrepared = await prepareResharding(storage.workers, { ...node.deps, dataDirectory })
+    return isPrepared ? flags['cluster.shards'] : storedShards
+  } finally {
+    await storage.close()
+  }
+}
+
+/**
+ * Writes all samples of the node as blocks.
+ * @param onMissed gets the deletions in the bucket that still match some of these samples. They are not applied, but
+ * the operator is warned.
+ */
+async function sealSamples(
+  { settings, loaded, openAlone, deps }: StartingNode,
+  bucketDeletions: BucketDeletions | null,
+  onMissed: (deletions: readonly Deletion[]) => void,
+): Promise<void> {
+  const { dataDirectory } = settings
+  const { externalLabels } = loaded.config.global
+  const storage = await openAlone()
+  const writeBlocks = async (directory: string): Promise<void> => {
+    await storage.workers.requestAll(operations.snapshotTo, { directory, skipHead: false })
+  }
+  // The origin identifies the storage, and lists the deletions that it has applied
+  const currentOrigin = (): ReturnType<typeof originOf> => originOf({ ...deps, dataDirectory }, storage.workers)
+
+  try {
+    const origin = await currentOrigin()
+    if (bucketDeletions !== null && origin !== null && isIdentified(origin, dataDirectory, deps)) {
+      const unapplied = await bucketDeletions.missedDeletions(origin, externalLabels, settings, deps)
+      onMissed(await matchingSamples(storage.workers, unapplied))
+    }
+    await seal({ ...deps, dataDirectory, origin: currentOrigin }, writeBlocks)
+  } finally {
+    await storage.close()
+  }
+}
+
+/** A data directory of release 0.3 has neither an id nor an origin file, so its missed deletions are unknown. */
+function isIdentified(origin: StorageOrigin, dataDirectory: string, { disk, logger }: JoinDependencies): boolean {
+  return Boolean(origin.id) || readOrigin(disk, dataDirectory, logger) !== null
+}
