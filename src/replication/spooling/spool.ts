@@ -70,8 +70,8 @@ type ShardPosition = {
   /** Incremented by `resend`, so that sends and timers that began earlier can tell that sending has started over. */
   generation: number
   /**
-   * The id of the last record for which `append` or `appendCopy` has succeeded. After a start, the id of the last record
-   * on disk.
+   * The id of the last record for which `append` or `appendCopy` has succeeded. After a start, the id of the last
+   * record on disk.
    */
   newest: Promise<RecordId | null>
   readonly pace: SpoolPace
