@@ -16,7 +16,7 @@ import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { untilMark, type Timer } from '../../src/ports/clock.ts'
 import type { LogReadFailure, LogRecord } from '../ports.ts'
 import { isNoResponse, type NatsLink } from './link.ts'
-import { refusal } from './problem.ts'
+import { withAdvice } from './rejections.ts'
 import { decodeRecord, recordMessageBytesMax } from './record.ts'
 import { pollRecords, type StoredRecord } from './record-polling.ts'
 import { errorCodeOf, streamNotFound } from './streams.ts'
@@ -87,7 +87,7 @@ type Consumer = {
   announcedOffset: number
   /** For how long the next record has been known to be stored, without being delivered. */
   missingMs: number
-  /** Releases this feed's permit to fetch a backlog (`link.catchingUp`), if it holds one. */
+  /** Releases this feed's permit to fetch a backlog (`link.backlogPermits`), if it holds one. */
   releasePermit: () => void
   /** The next check for a stall, or the delayed replacement of this consumer. */
   timer: Timer | null
@@ -117,7 +117,7 @@ export class Feed {
 
   cancel(): void {
     this.#isCancelled = true
-    this.#options.link.unread.delete(this.#options.stream)
+    this.#options.link.unreadableStreams.delete(this.#options.stream)
     this.#stop()
     this.#unsubscribe()
   }
@@ -161,7 +161,7 @@ export class Feed {
         const last = this.#lastDelivered
         const from = last !== null && last.offset >= first ? last.offset : this.#next
         const { name, num_pending } = await this.#addConsumer(from, run)
-        link.unread.delete(stream)
+        link.unreadableStreams.delete(stream)
         if (run === this.#run) this.#consume(name, num_pending)
         return
       } catch (thrown) {
@@ -207,20 +207,21 @@ export class Feed {
   }
 
   /**
-   * Logs why a stream cannot be read. A refusal is kept in `link.unread`, and logged as an error once for all streams.
+   * Logs why a stream cannot be read. A refusal is kept in `link.unreadableStreams`, and logged as an error
+   * once for all streams.
    * A timeout is only logged at debug level, because it is normal during a leader election.
    */
   #logFailure(thrown: unknown): void {
     const { link, stream } = this.#options
     const cause = thrown instanceof PromhiveError ? (thrown.cause ?? thrown) : thrown
-    const why = refusal(messageOf(cause))
+    const why = withAdvice(messageOf(cause))
     const code = errorCodeOf(cause)
     const isFromJetStream = code !== 0
     // A stream is missing after each move to new servers, and the next attempt reports it as lost
     const isRefused = isFromJetStream && code !== streamNotFound && !isNoResponse(cause)
 
-    const isKnown = [...link.unread.values()].includes(why)
-    if (isRefused) link.unread.set(stream, why)
+    const isKnown = [...link.unreadableStreams.values()].includes(why)
+    if (isRefused) link.unreadableStreams.set(stream, why)
     if (isRefused && !isKnown)
       link.options.logger.error({ stream, why }, 'NATS does not let this node read the log of the hive')
     else link.options.logger.debug({ stream, why }, 'Cannot read a stream yet')
@@ -305,7 +306,7 @@ export class Feed {
     const batch = consumer.isIdle ? 1 : Math.min(batchRecords, link.batchRecordsMax)
     // Only a few feeds may fetch a backlog at once, because NATS disconnects a client with too many unread messages
     if (consumer.backlog > batch / 4) {
-      const release = await link.catchingUp.take()
+      const release = await link.backlogPermits.take()
       if (this.#consumer !== consumer) return release()
       consumer.releasePermit = release
     }

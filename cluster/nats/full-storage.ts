@@ -2,7 +2,7 @@
 // NATS message, which needs no storage.
 import type { Msg, NatsConnection } from '@nats-io/transport-node'
 import type { Clock } from '../../src/ports/clock.ts'
-import { isFull } from './problem.ts'
+import { isOutOfStorage } from './rejections.ts'
 
 /** Rejected writes are retried every second or sooner. If none was rejected for this long, there is room again. */
 const expiryMs = 10_000
@@ -34,7 +34,7 @@ export class FullStorage {
 
   /** Call this with JetStream's description of any rejected request. Reasons other than lack of storage are ignored. */
   noteRejection(description: string): void {
-    if (!isFull(description)) return
+    if (!isOutOfStorage(description)) return
     this.#record(description)
 
     const hasJustNotified = this.#rejectedAtMs - this.#notifiedAtMs < notifyEveryMs

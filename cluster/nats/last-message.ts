@@ -6,8 +6,8 @@ import type { StreamConfig } from '@nats-io/jetstream'
 import type { PromhiveError } from '../../src/base/errors.ts'
 import type { TableValue, VersionedValue } from '../ports.ts'
 import type { NatsLink } from './link.ts'
-import { refusal } from './problem.ts'
-import { errorCodeOf, streamNotFound, unavailable, type Streams } from './streams.ts'
+import { unavailableError, withAdvice } from './rejections.ts'
+import { errorCodeOf, streamNotFound, type Streams } from './streams.ts'
 
 // JetStream's error codes
 const noMessage = 10037
@@ -42,14 +42,15 @@ export function lastMessage(
         return message === null ? null : { value: message.data, version: message.seq }
       } catch (thrown) {
         if ([noMessage, streamNotFound].includes(errorCodeOf(thrown))) return null
-        throw unavailable(`read ${what}`, thrown)
+        throw unavailableError(`read ${what}`, thrown)
       }
     },
     async write(value, expected) {
       const copy = value.slice()
-      const unknownOutcome = (thrown: unknown): PromhiveError => unavailable(`tell whether ${what} was written`, thrown)
+      const unknownOutcome = (thrown: unknown): PromhiveError =>
+        unavailableError(`tell whether ${what} was written`, thrown)
       if (!link.connected) throw unknownOutcome('there is no connection to NATS')
-      await streams.ensure(stream, config, bytesWhereRequired)
+      await streams.ensure(stream, config, { bytesWhereRequired })
 
       const condition = headers()
       condition.set(header, String(expected))
@@ -64,7 +65,7 @@ export function lastMessage(
       const { seq, error } = response
       if (error !== undefined && wrongLastSequence.has(error.err_code ?? 0)) return null
       if (seq === undefined || error !== undefined)
-        throw unknownOutcome(refusal(error?.description ?? 'the response of NATS cannot be read'))
+        throw unknownOutcome(withAdvice(error?.description ?? 'the response of NATS cannot be read'))
       return seq
     },
   }

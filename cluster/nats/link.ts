@@ -8,9 +8,7 @@ import { Semaphore } from '../../src/base/semaphore.ts'
 import { hedge } from './hedge.ts'
 import type { ManagedServers, NatsOptions } from './options.ts'
 import {
-  AuthorizationError,
   NoRespondersError,
-  PermissionViolationError,
   RequestError,
   TimeoutError,
   type Msg,
@@ -25,6 +23,7 @@ import { StoreResponses } from './responses.ts'
 import { FullStorage } from './full-storage.ts'
 import { hiveNames } from './names.ts'
 import { connectionProblem } from './problem.ts'
+import { watchRefusals } from './refusal-watch.ts'
 import { ServerChoice, serverNameAt } from './server-choice.ts'
 import { connectToNats } from './transport.ts'
 import { nextWaitMs } from '../../src/base/back-off.ts'
@@ -41,11 +40,7 @@ import { clientOptions } from './client-options.ts'
 import { checkedManager } from './server-check.ts'
 
 /** The pause between attempts to connect, until the first one succeeds. */
-const retryMs = 1000
-/** The wait before a subscription that NATS has refused is tried again. */
-const resubscribeMs = 3000
-/** How long a repeated refusal is left out of the log. */
-const refusalQuietMs = 60_000
+const connectRetryMs = 1000
 
 /** JetStream's response to a published message: its offset, or why it was rejected. */
 export type StoreResponse = Readonly<{ seq?: number; error?: Readonly<{ err_code?: number; description?: string }> }>
@@ -54,6 +49,7 @@ export class NatsLink {
   readonly options: NatsOptions
   /** Null until the first connection succeeds. The same object is then kept across reconnections. */
   connection: NatsConnection | null = null
+  /** The client of JetStream's API, with the timeout `requestMs`. It has nothing to do with managed servers. */
   #manager: JetStreamManager | null = null
   /** Like `#manager`, with the timeout `distantRequestMs`. It is used while `#isDistant`. */
   #distantManager: JetStreamManager | null = null
@@ -65,24 +61,24 @@ export class NatsLink {
   /**
    * Feeds with a large backlog take turns, because a server disconnects a client that has not read 64 MiB of messages.
    */
-  readonly catchingUp = new Semaphore(8)
+  readonly backlogPermits = new Semaphore(8)
   /** Limits the requests of feeds that have no consumer, because each response may be a megabyte. */
-  readonly polling = new Semaphore(4)
+  readonly pollPermits = new Semaphore(4)
   /**
    * The number of records that a feed may request at once. A server's limit (max_request_batch) is only learned by
    * exceeding it.
    */
   batchRecordsMax = Infinity
   /** The streams that NATS refuses to let this node read, with the reasons. */
-  readonly unread = new Map<string, string>()
+  readonly unreadableStreams = new Map<string, string>()
   /** Tracks whether JetStream is out of storage, and shares that with the other nodes. */
   readonly fullStorage: FullStorage
   readonly #connectionLog: ConnectionLog
   /** Publishes the messages of `store`, and matches JetStream's acks to them. */
-  #responses: StoreResponses | null = null
+  #storeResponses: StoreResponses | null = null
   readonly #connectionListeners = new Set<(connected: boolean) => void>()
   readonly #subscriptions = new Set<Readonly<{ subject: string; renew: () => void }>>()
-  #lastInfo: ServerInfo | undefined
+  #lastServerInfo: ServerInfo | undefined
 
   private constructor(options: NatsOptions) {
     this.options = options
@@ -151,24 +147,24 @@ export class NatsLink {
   }
 
   /** What the server has said about itself and this node. The client forgets that while it reconnects. */
-  get #info(): ServerInfo | undefined {
-    this.#lastInfo = this.connection?.info ?? this.#lastInfo
-    return this.#lastInfo
+  get #serverInfo(): ServerInfo | undefined {
+    this.#lastServerInfo = this.connection?.info ?? this.#lastServerInfo
+    return this.#lastServerInfo
   }
 
   /** Bytes of the largest message. */
   get payloadBytesMax(): number {
-    return this.#info?.max_payload ?? 1 << 20
+    return this.#serverInfo?.max_payload ?? 1 << 20
   }
 
   /** This node's IP address as the NATS server sees it; null if it is not known. */
   get clientAddress(): string | null {
-    return this.#info?.client_ip ?? null
+    return this.#serverInfo?.client_ip ?? null
   }
 
   /** Whether the NATS server is part of a cluster. */
   get clustered(): boolean {
-    return this.#info?.cluster !== undefined
+    return this.#serverInfo?.cluster !== undefined
   }
 
   /**
@@ -184,9 +180,9 @@ export class NatsLink {
   }
 
   /** Calls back whenever the connection is lost or restored. Returns a function that unsubscribes. */
-  onConnectionChange(task: (connected: boolean) => void): () => void {
-    this.#connectionListeners.add(task)
-    return () => this.#connectionListeners.delete(task)
+  onConnectionChange(listener: (connected: boolean) => void): () => void {
+    this.#connectionListeners.add(listener)
+    return () => this.#connectionListeners.delete(listener)
   }
 
   /**
@@ -198,7 +194,7 @@ export class NatsLink {
     const { clock } = this.options
     const startMs = clock.monotonicMs()
     for (let waitMs = 20; this.connected; waitMs = nextWaitMs(waitMs)) {
-      const response = await this.#responses!.request(subject, message, ackTimeoutMs, headers)
+      const response = await this.#storeResponses!.request(subject, message, ackTimeoutMs, headers)
       if (response !== null) {
         const result = response.json<StoreResponse>()
         if (result.error !== undefined) this.fullStorage.noteRejection(result.error.description ?? '')
@@ -211,11 +207,11 @@ export class NatsLink {
   }
 
   /** Calls back once the first connection exists, at once if it already does. */
-  whenConnected(task: (connection: NatsConnection) => void): void {
-    if (this.connection !== null) return task(this.connection)
+  whenConnected(listener: (connection: NatsConnection) => void): void {
+    if (this.connection !== null) return listener(this.connection)
     const unsubscribe = this.onConnectionChange(() => {
       unsubscribe()
-      task(this.connection!)
+      listener(this.connection!)
     })
   }
 
@@ -254,8 +250,8 @@ export class NatsLink {
 
   async #connect(): Promise<void> {
     const options = this.#currentOptions
-    const { managed } = options
-    const generationId = managed?.current().id ?? ''
+    // Read before connecting, so that a change of the generation during the attempt is noticed
+    const generationId = options.managed?.current().id ?? ''
     const connectOptions = clientOptions(options)
 
     // Lets `leaveServer` choose the server of the next reconnection
@@ -271,7 +267,7 @@ export class NatsLink {
       throw connectionProblem(thrown, options)
     }
 
-    void this.#watchRefusals(connection)
+    void watchRefusals(connection, options, (subject) => this.#resubscribe(subject))
     try {
       this.#manager = await checkedManager(connection, options)
       this.#distantManager = await jetstreamManager(connection, { timeout: distantRequestMs, checkAPI: false })
@@ -281,20 +277,21 @@ export class NatsLink {
     }
     if (this.#closed) return connection.close()
 
+    this.#adopt(connection, generationId)
+  }
+
+  /** Puts the first connection to use, after its server has passed the checks. */
+  #adopt(connection: NatsConnection, generationId: string): void {
+    const { hive, clock, managed } = this.options
     this.connection = connection
-    this.#lastInfo = connection.info
+    this.#lastServerInfo = connection.info
     this.fullStorage.attach(connection, this.subscribe.bind(this))
-    this.#responses = new StoreResponses(
-      connection,
-      this.subscribe.bind(this),
-      hiveNames(options.hive).inbox,
-      options.clock,
-    )
+    this.#storeResponses = new StoreResponses(connection, this.subscribe.bind(this), hiveNames(hive).inbox, clock)
     this.#setConnected(true)
     void this.#watchConnection(connection)
 
     if (managed === undefined) return
-    followServers(connection, managed, generationId)
+    followGenerations(connection, managed, generationId)
     // Received messages show that this node's own server is alive, so that it needs fewer probes
     managed.countMessagesBy((server) => (connection.info?.server_name === server ? connection.stats().inMsgs : 0))
   }
@@ -306,16 +303,16 @@ export class NatsLink {
   }
 
   async #connectInBackground(): Promise<void> {
-    let last = ''
+    let loggedWhy = ''
     while (!this.#closed && this.connection === null) {
-      await this.options.clock.sleep(retryMs)
+      await this.options.clock.sleep(connectRetryMs)
       try {
         await this.#connect()
         this.options.logger.info({}, 'Connected to NATS')
       } catch (thrown) {
         const why = messageOf(thrown)
-        if (why !== last) this.options.logger.warn({ why }, 'NATS cannot be reached yet')
-        last = why
+        if (why !== loggedWhy) this.options.logger.warn({ why }, 'NATS cannot be reached yet')
+        loggedWhy = why
       }
     }
   }
@@ -328,43 +325,15 @@ export class NatsLink {
     }
   }
 
-  /**
-   * Logs errors that the server reports, and retries refused subscriptions. Without the log, a user who lacks
-   * permission to receive responses would only see timeouts.
-   */
-  async #watchRefusals(connection: NatsConnection): Promise<void> {
-    const { clock, logger } = this.options
-    const logged = new Set<string>()
-    /** The subjects for which another attempt to subscribe is scheduled. */
-    const refused = new Set<string>()
-    for await (const status of connection.status()) {
-      // Rejected credentials end the connection, and are logged as the reason why reconnecting fails.
-      if (status.type !== 'error' || status.error instanceof AuthorizationError) continue
-      const { error } = status
-      if (
-        error instanceof PermissionViolationError &&
-        error.operation === 'subscription' &&
-        !refused.has(error.subject)
-      ) {
-        refused.add(error.subject)
-        clock.after(resubscribeMs, () => {
-          refused.delete(error.subject)
-          for (const { subject, renew } of this.#subscriptions) if (subject === error.subject) renew()
-        })
-      }
-
-      if (logged.has(error.message)) continue
-      logged.add(error.message)
-      clock.after(refusalQuietMs, () => logged.delete(error.message))
-      logger.error({ why: error.message }, 'NATS rejects a request of this node')
-    }
+  #resubscribe(refusedSubject: string): void {
+    for (const { subject, renew } of this.#subscriptions) if (subject === refusedSubject) renew()
   }
 
   #setConnected(connected: boolean): void {
     if (this.connected === connected) return
     this.connected = connected
-    if (!connected) this.#responses?.failAll()
-    for (const task of this.#connectionListeners) task(connected)
+    if (!connected) this.#storeResponses?.failAll()
+    for (const listener of this.#connectionListeners) listener(connected)
   }
 }
 
@@ -372,7 +341,7 @@ export class NatsLink {
  * Moves a connection to each new generation of servers.
  * @param firstId the generation with which the connection was begun.
  */
-function followServers(connection: NatsConnection, managed: ManagedServers, firstId: string): void {
+function followGenerations(connection: NatsConnection, managed: ManagedServers, firstId: string): void {
   let connectedId = firstId
   const follow = (): void => {
     const { id, addresses } = managed.current()

@@ -13,16 +13,15 @@ import { Feed } from './feed.ts'
 import type { NatsLink, StoreResponse } from './link.ts'
 import type { NatsCounts } from './metrics.ts'
 import type { HiveNames } from './names.ts'
-import { isFull, refusal } from './problem.ts'
+import { ReadAhead } from './read-ahead.ts'
 import { encodeRecord, recordHeadBytes, recordMessageBytesMax } from './record.ts'
+import { isOutOfStorage, unavailableError, withAdvice } from './rejections.ts'
 import { ResumedLogs } from './resumed-logs.ts'
-import { Streams, unavailable } from './streams.ts'
+import { Streams } from './streams.ts'
 import type { Offset, ShardId } from '../../src/model/ids.ts'
 
 /** How long a reader waits for the next record. */
-const readMs = 10_000
-/** Records that `read` may fetch before its caller wants them. */
-const aheadMax = 256
+const recordTimeoutMs = 10_000
 
 /** Opens the log. If there is a connection, reads the start and end of the existing streams. */
 export async function openNatsLog(link: NatsLink, names: HiveNames, counts: NatsCounts): Promise<SharedLog> {
@@ -41,7 +40,7 @@ class NatsLog implements SharedLog {
   /**
    * Shards whose log is known to have existed (`expect`). If such a stream is missing, only `restart` creates it again.
    */
-  readonly #expected = new Set<number>()
+  readonly #createdBefore = new Set<ShardId>()
   readonly #appendsInFlight = new Set<Promise<unknown>>()
   readonly #feeds = new Set<Feed>()
   /** Announces the first append after a pause to all nodes, because idle feeds get no heartbeats from NATS. */
@@ -88,16 +87,16 @@ class NatsLog implements SharedLog {
     if (this.#link.options.managed?.isRetiring() === true)
       return refuse({ kind: 'unavailable', why: 'NATS is moving to other nodes' })
 
-    const work = this.#append(shard, encodeRecord(record, id.publisher, id.sequence)).then((outcome) =>
+    const appending = this.#append(shard, encodeRecord(record, id.publisher, id.sequence)).then((outcome) =>
       this.#counts.count(outcome),
     )
-    this.#appendsInFlight.add(work)
-    return work.finally(() => this.#appendsInFlight.delete(work))
+    this.#appendsInFlight.add(appending)
+    return appending.finally(() => this.#appendsInFlight.delete(appending))
   }
 
   async #append(shard: ShardId, message: Uint8Array): Promise<AppendOutcome> {
     try {
-      await this.#ensure(shard)
+      await this.#ensureStream(shard)
     } catch (thrown) {
       return { kind: 'unavailable', why: messageOf(thrown) }
     }
@@ -109,7 +108,7 @@ class NatsLog implements SharedLog {
     }
 
     // If the record gets no higher offset than this, NATS has lost records and reuses their offsets
-    const highestKnown = this.#ends.highestDurable(shard)
+    const highestDurable = this.#ends.highestDurable(shard)
     let response: StoreResponse | null
     try {
       response = await this.#link.store(this.#names.logSubject(shard), message)
@@ -125,23 +124,23 @@ class NatsLog implements SharedLog {
     const { seq, error } = response
     if (seq !== undefined && error === undefined) {
       this.#resumed.noteAppend(shard, seq)
-      return this.#ends.noteAppend(shard, seq, highestKnown)
+      return this.#ends.noteAppend(shard, seq, highestDurable)
     }
     const why = error?.description ?? 'the response of NATS cannot be read'
-    return { kind: isFull(why) ? 'full' : 'unavailable', why: refusal(why) }
+    return { kind: isOutOfStorage(why) ? 'full' : 'unavailable', why: withAdvice(why) }
   }
 
   /**
    * Resolves when the stream exists. Writers and readers never recreate a lost stream, because it would be mistaken for
    * the old one.
    */
-  #ensure(shard: ShardId, mayCreate = !this.#expected.has(shard)): Promise<void> {
+  #ensureStream(shard: ShardId, { mayCreate = !this.#createdBefore.has(shard) } = {}): Promise<void> {
     const { streamBytesMax } = this.#link.options
     const config = {
       subjects: [this.#names.logSubject(shard)],
       ...(streamBytesMax === null ? {} : { max_bytes: streamBytesMax }),
     }
-    return this.#streams.ensure(this.#names.logStream(shard), config, undefined, mayCreate)
+    return this.#streams.ensure(this.#names.logStream(shard), config, { mayCreate })
   }
 
   async refresh(shard: ShardId): Promise<{ first: Offset; end: Offset }> {
@@ -169,12 +168,12 @@ class NatsLog implements SharedLog {
   }
 
   expect(shard: ShardId, first: Offset): void {
-    this.#expected.add(shard)
+    this.#createdBefore.add(shard)
     this.#ends.setLogStart(shard, first)
   }
 
   async restart(shard: ShardId, first: Offset): Promise<void> {
-    await this.#ensure(shard, true)
+    await this.#ensureStream(shard, { mayCreate: true })
     const { end } = await this.refresh(shard)
     // A purge beyond the end empties the stream, and makes `first` its next offset
     if (end + 1 < first) {
@@ -200,7 +199,7 @@ class NatsLog implements SharedLog {
     try {
       await this.#link.request(({ streams }) => streams.purge(name, { seq }))
     } catch (thrown) {
-      throw unavailable(`drop records below ${seq} of the stream ${name}`, thrown)
+      throw unavailableError(`drop records below ${seq} of the stream ${name}`, thrown)
     }
   }
 
@@ -218,16 +217,7 @@ class NatsLog implements SharedLog {
       stream: this.#names.logStream(shard),
       from,
       inbox: this.#names.inbox,
-      fetchEnds: async () => {
-        try {
-          await this.#ensure(shard)
-        } catch (thrown) {
-          if (!this.#expected.has(shard) || (await this.isThere(shard))) throw thrown
-          // An end of -1 tells the feed that the stream is lost
-          return { first: 1, end: -1 }
-        }
-        return this.refresh(shard)
-      },
+      fetchEnds: () => this.#fetchEndsForFeed(shard),
       end: () => this.#ends.end(shard),
       handler: (record) => {
         this.#ends.noteRecord(shard, record.offset)
@@ -246,6 +236,18 @@ class NatsLog implements SharedLog {
     }
   }
 
+  /** Like `refresh`, but creates a new shard's stream first, and reports a lost stream by an `end` of -1. */
+  async #fetchEndsForFeed(shard: ShardId): Promise<{ first: Offset; end: Offset }> {
+    try {
+      await this.#ensureStream(shard)
+    } catch (thrown) {
+      const isStreamLost = this.#createdBefore.has(shard) && !(await this.isThere(shard))
+      if (!isStreamLost) throw thrown
+      return { first: 1, end: -1 }
+    }
+    return this.refresh(shard)
+  }
+
   read(shard: ShardId, from: Offset): AsyncIterable<LogRecord> {
     return this.#read(shard, from, this.end(shard))
   }
@@ -261,44 +263,19 @@ class NatsLog implements SharedLog {
       if (from > end) return
     }
 
-    const { clock } = this.#link.options
-    const records: LogRecord[] = []
-    let failure: LogReadFailure | null = null
-    // `wake` resumes the loop below when it waits for a record, and `makeRoom` the feed when the queue was full
-    let wake = (): void => {}
-    let makeRoom = (): void => {}
-    const cancel = this.follow(
-      shard,
-      from,
-      (record) => {
-        records.push(record)
-        wake()
-      },
-      (why) => {
-        failure = why
-        wake()
-      },
-      () => (records.length < aheadMax ? Promise.resolve() : new Promise((resolve) => (makeRoom = resolve))),
-    )
+    const queue = new ReadAhead(this.#link.options.clock)
+    const cancel = this.follow(shard, from, queue.add, queue.fail, queue.waitForRoom)
     try {
       for (let next = from; next <= end; next++) {
-        if (records.length === 0 && failure === null) {
-          await new Promise<void>((resolve) => {
-            const timer = clock.after(readMs, resolve)
-            wake = () => {
-              timer.cancel()
-              resolve()
-            }
-          })
-        }
-        const record = records.shift()
-        if (records.length < aheadMax / 2) makeRoom()
+        if (queue.isEmpty && queue.failure === null) await queue.waitForFeed(recordTimeoutMs)
+
+        const record = queue.take()
         if (record !== undefined) yield record
-        else if (failure !== null) throw readFailed(shard, from, failure)
+        else if (queue.failure !== null) throw readFailed(shard, from, queue.failure)
         else
           throw new PromhiveError(
             'UNAVAILABLE',
-            `cannot read the log of shard ${shard}: no record ${next} within ${readMs} ms`,
+            `cannot read the log of shard ${shard}: no record ${next} within ${recordTimeoutMs} ms`,
             { shard },
           )
       }
@@ -310,6 +287,7 @@ class NatsLog implements SharedLog {
   end(shard: ShardId): Offset {
     return this.#ends.end(shard)
   }
+
   first(shard: ShardId): Offset {
     return this.#ends.first(shard)
   }

@@ -39,7 +39,7 @@ export class NatsCounts {
         'gauge',
         'promhive_cluster_streams_unread',
         'Streams that the NATS servers do not let this node read, because of limits of its account or for another reason that the log names.',
-        this.#link.unread.size,
+        this.#link.unreadableStreams.size,
       ),
       {
         name: 'promhive_cluster_log_appends_total',

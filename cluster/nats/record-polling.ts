@@ -35,8 +35,8 @@ export async function pollRecords(options: PollingOptions): Promise<void> {
   while (isNeeded()) {
     await room?.()
     try {
-      // `link.polling` is a semaphore that all feeds share
-      const hasFoundRecord = await link.polling.run(() => pollOnce(options))
+      // `link.pollPermits` is a semaphore that all feeds share
+      const hasFoundRecord = await link.pollPermits.run(() => pollOnce(options))
       if (hasFoundRecord) continue
     } catch (thrown) {
       logger.debug({ stream, why: messageOf(thrown) }, 'Cannot poll a stream')

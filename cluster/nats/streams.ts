@@ -12,7 +12,7 @@ import {
 } from '@nats-io/jetstream'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { isNoResponse, type NatsLink } from './link.ts'
-import { refusal } from './problem.ts'
+import { unavailableError } from './rejections.ts'
 import { nextWaitMs } from '../../src/base/back-off.ts'
 import { slowServerMs } from './timers.ts'
 
@@ -21,13 +21,13 @@ export const streamNotFound = 10059
 /** The error code if another stream has the subjects, or if two nodes create the same stream at the same time. */
 const subjectsOverlap = 10065
 /** The error codes of a cluster with fewer servers than the requested replicas. */
-const noPeers = new Set([10005, 10074])
+const tooFewServers = new Set([10005, 10074])
 
 /** Error code of an account that demands a size limit for each stream. */
-const bytesRequired = 10113
+const sizeLimitRequired = 10113
 
 /** How long `ensure` waits for a stream to exist and have a leader. */
-const makeMsMax = 5000
+const ensureMsMax = 5000
 /**
  * If the account demands a size limit and none is configured, each shard's log gets this share of its storage: 16
  * shards use half.
@@ -37,6 +37,13 @@ const logShare = 1 / 32
 const logBytesDefault = 1 << 30
 
 export type StreamWanted = Partial<StreamConfig> & Readonly<{ subjects: string[] }>
+
+export type EnsureOptions = Readonly<{
+  /** The stream's size limit in accounts that demand one; default: that of a shard's log. */
+  bytesWhereRequired?: number
+  /** False if the stream has existed before: a missing one is then lost, and is not created again. */
+  mayCreate?: boolean
+}>
 
 /** JetStream's code for an error; 0 if the error is not from JetStream. */
 export const errorCodeOf = (thrown: unknown): number => (thrown instanceof JetStreamApiError ? thrown.code : 0)
@@ -64,7 +71,7 @@ export class Streams {
         this.forget(name)
         return null
       }
-      throw unavailable(`ask for the stream ${name}`, thrown)
+      throw unavailableError(`ask for the stream ${name}`, thrown)
     }
   }
 
@@ -102,7 +109,7 @@ export class Streams {
     try {
       await this.#requestOnce(`STREAM.LEADER.STEPDOWN.${name}`)
     } catch (thrown) {
-      throw unavailable(`change the leader of the stream ${name}`, thrown)
+      throw unavailableError(`change the leader of the stream ${name}`, thrown)
     }
   }
 
@@ -113,14 +120,12 @@ export class Streams {
 
   /**
    * Resolves when the stream exists, and creates it if necessary.
-   * @param bytesWhereRequired its size limit in accounts that demand one; default: that of a shard's log.
-   * @param mayCreate false if the stream has existed before: a missing one is then lost, and is not created again.
    * @throws PromhiveError UNAVAILABLE
    */
-  ensure(name: string, config: StreamWanted, bytesWhereRequired?: number, mayCreate = true): Promise<void> {
+  ensure(name: string, config: StreamWanted, options: EnsureOptions = {}): Promise<void> {
     let ensured = this.#ensured.get(name)
     if (ensured === undefined) {
-      ensured = this.#make(name, config, bytesWhereRequired, mayCreate)
+      ensured = this.#findOrCreate(name, config, options)
       this.#ensured.set(name, ensured)
       ensured.catch(() => this.forget(name))
     }
@@ -132,11 +137,10 @@ export class Streams {
    * learn of a new stream at different times, none responds for it before the election, and of two nodes that create
    * it, one may get no response.
    */
-  async #make(
+  async #findOrCreate(
     name: string,
     wanted: StreamWanted,
-    bytesWhereRequired: number | undefined,
-    mayCreate: boolean,
+    { bytesWhereRequired, mayCreate = true }: EnsureOptions,
   ): Promise<void> {
     const { options, clustered } = this.#link
     const { clock } = options
@@ -147,7 +151,7 @@ export class Streams {
     try {
       for (let waitMs = 10; ; waitMs = nextWaitMs(waitMs, 250)) {
         const { streams } = this.#link.manager
-        const found = await orNull(streams.info(name))
+        const found = await nullIfMissingOrUnanswered(streams.info(name))
         if (found !== null && hasLeader(found)) {
           await this.#resize(found, wanted.max_bytes)
           await this.#addReplicas(found, replicas)
@@ -155,47 +159,54 @@ export class Streams {
           return
         }
 
-        if (clock.monotonicMs() - startMs > makeMsMax) throw lastFailure
+        if (clock.monotonicMs() - startMs > ensureMsMax) throw lastFailure
         if (found === null && !mayCreate) {
           // `found` is also null without a response, so make sure that the stream is missing
           if ((await this.state(name)) === null) throw new Error('NATS has lost it')
         } else if (found === null) {
-          const refused = await this.#add(name, config, replicas)
+          const refused = await this.#tryCreate(name, config, replicas)
           lastFailure = refused ?? lastFailure
-          if (errorCodeOf(refused) === bytesRequired)
-            config = { ...wanted, max_bytes: bytesWhereRequired ?? (await this.#logBytes(replicas)) }
+          if (errorCodeOf(refused) === sizeLimitRequired)
+            config = { ...wanted, max_bytes: bytesWhereRequired ?? (await this.#logSizeLimit(replicas)) }
         }
         await clock.sleep(waitMs)
       }
     } catch (thrown) {
-      // A cluster also finds no peers for a stream if the NATS servers are running but have no room.
-      if (noPeers.has(errorCodeOf(thrown)) && !messageOf(thrown).includes('insufficient storage'))
-        throw new PromhiveError(
-          'UNAVAILABLE',
-          `cannot make the stream ${name} with ${replicas} replicas: too few NATS servers are there; start the others, or lower --cluster.nats-replicas`,
-          { stream: name, replicas },
-          thrown,
-        )
-      this.#link.fullStorage.noteRejection(messageOf(thrown))
-      throw unavailable(`make the stream ${name}`, thrown)
+      this.#failCreation(name, replicas, thrown)
     }
+  }
+
+  /** Throws the error that tells an operator why there is no stream. */
+  #failCreation(name: string, replicas: number, thrown: unknown): never {
+    // NATS uses the same codes if enough servers are running, but have no room
+    if (tooFewServers.has(errorCodeOf(thrown)) && !messageOf(thrown).includes('insufficient storage'))
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        `cannot make the stream ${name} with ${replicas} replicas: too few NATS servers are there; start the others, or lower --cluster.nats-replicas`,
+        { stream: name, replicas },
+        thrown,
+      )
+    this.#link.fullStorage.noteRejection(messageOf(thrown))
+    throw unavailableError(`make the stream ${name}`, thrown)
   }
 
   /**
    * Asks once for a new stream. Returns the refusal if another attempt may succeed: the account demands a size limit,
-   * or another node is creating the same stream. Other refusals are thrown.
+   * or another node is creating the same stream. Other refusals are thrown. Null if there was no refusal.
    */
-  async #add(name: string, config: StreamWanted, replicas: number): Promise<unknown> {
+  async #tryCreate(name: string, config: StreamWanted, replicas: number): Promise<unknown> {
     const { manager, options } = this.#link
     const defaults = { storage: StorageType.File, retention: RetentionPolicy.Limits, discard: DiscardPolicy.New }
 
     try {
-      const added = await orNull(manager.streams.add({ name, ...defaults, num_replicas: replicas, ...config }))
+      const added = await nullIfMissingOrUnanswered(
+        manager.streams.add({ name, ...defaults, num_replicas: replicas, ...config }),
+      )
       if (added !== null) options.logger.debug({ stream: name, replicas }, 'Made a stream')
       return null
     } catch (thrown) {
       const code = errorCodeOf(thrown)
-      const lacksSizeLimit = code === bytesRequired && config.max_bytes === undefined
+      const lacksSizeLimit = code === sizeLimitRequired && config.max_bytes === undefined
       if (lacksSizeLimit || code === subjectsOverlap) return thrown
       throw thrown
     }
@@ -247,11 +258,11 @@ export class Streams {
    * The size limit of a shard's log in an account that demands one. Every replica of a stream counts against the
    * account's storage.
    */
-  async #logBytes(replicas: number): Promise<number> {
+  async #logSizeLimit(replicas: number): Promise<number> {
     const { limits, tiers } = await this.#link.manager.getAccountInfo()
     // An account may have separate limits for each number of replicas (tiers). Only positive values are limits
-    const { max_storage: room, storage_max_stream_bytes: streamMax } = tiers?.[`R${replicas}`]?.limits ?? limits
-    const share = room > 0 ? Math.floor((room * logShare) / replicas) : logBytesDefault
+    const { max_storage: accountMax, storage_max_stream_bytes: streamMax } = tiers?.[`R${replicas}`]?.limits ?? limits
+    const share = accountMax > 0 ? Math.floor((accountMax * logShare) / replicas) : logBytesDefault
     return streamMax > 0 ? Math.min(share, streamMax) : share
   }
 }
@@ -261,16 +272,11 @@ function hasLeader({ cluster }: StreamInfo): boolean {
   return cluster === undefined || (cluster.leader ?? '') !== ''
 }
 
-/** Returns null if no server responded, or the stream does not exist. */
-async function orNull<T>(request: Promise<T>): Promise<T | null> {
+async function nullIfMissingOrUnanswered<T>(request: Promise<T>): Promise<T | null> {
   try {
     return await request
   } catch (thrown) {
     if (errorCodeOf(thrown) === streamNotFound || isNoResponse(thrown)) return null
     throw thrown
   }
-}
-
-export function unavailable(what: string, thrown: unknown): PromhiveError {
-  return new PromhiveError('UNAVAILABLE', `cannot ${what}: ${refusal(messageOf(thrown))}`, {}, thrown)
 }

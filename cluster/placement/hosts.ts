@@ -1,4 +1,5 @@
 // The nodes that may hold replicas, with the load that each has so far in one step of planning (plan-shards.ts).
+// In a shard's row, `ready` lists the nodes with in-sync replicas, and `learning` those that are building one.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 import type { DiskSpace } from './disk-space.ts'
@@ -34,12 +35,13 @@ export class Hosts {
     this.#space = space
 
     rows.forEach(({ ready, learning }, shard) => {
-      for (const node of ready) this.#add(shard, node, { replicas: 1, learning: 0 })
-      for (const node of learning) this.#add(shard, node, { replicas: 1, learning: 1 })
+      for (const node of ready) this.#changeLoad(shard, node, { replicas: 1, learning: 0 })
+      for (const node of learning) this.#changeLoad(shard, node, { replicas: 1, learning: 1 })
     })
   }
 
-  #add(shard: ShardId, node: NodeId, { replicas, learning }: Pick<Load, 'replicas' | 'learning'>): void {
+  /** Adds to a node's counts, or subtracts from them. Ignores nodes that are not hosts. */
+  #changeLoad(shard: ShardId, node: NodeId, { replicas, learning }: Pick<Load, 'replicas' | 'learning'>): void {
     const load = this.#loads.get(node)
     if (load === undefined) return
     load.replicas += replicas
@@ -52,11 +54,12 @@ export class Hosts {
   readonly zoneOf = (node: NodeId): string | undefined => this.#zones.get(node)
   readonly isNearLimit = (node: NodeId): boolean => this.fillOf(node) > watermarks.high
 
+  /** Whether a node still has files of the shard, even if the table lists no replica there. */
   hasFiles(node: NodeId, shard: ShardId): boolean {
     return this.#space.hasFiles(node, shard)
   }
 
-  replicasOf(node: NodeId): number {
+  replicaCountOf(node: NodeId): number {
     return this.#loads.get(node)?.replicas ?? 0
   }
 
@@ -77,6 +80,7 @@ export class Hosts {
     return this.#space.fits(node, (this.#loads.get(node)?.bytes ?? 0) + this.#space.sizeOf(node, shard))
   }
 
+  /** Whether a node would stay well below its retention limit with a replica of this shard. */
   hasAmpleRoom(shard: ShardId, node: NodeId): boolean {
     return this.fillOf(node, shard) <= watermarks.low
   }
@@ -87,21 +91,22 @@ export class Hosts {
    */
   placeFor(shard: ShardId, row: TableRow, among = this.all): NodeId | undefined {
     const holders = [...row.ready, ...row.learning]
-    const taken = new Set(holders.filter(this.has).map(this.zoneOf))
-    const free = among.filter(
+    const usedZones = new Set(holders.filter(this.has).map(this.zoneOf))
+    const candidates = among.filter(
       (node) => !holders.includes(node) && this.#loads.get(node)!.learning < learningMax && this.fits(shard, node),
     )
 
-    const inZone = (node: NodeId): number => Number(taken.has(this.zoneOf(node)))
+    // In each ranking, the lower value wins
+    const sharesZone = (node: NodeId): number => Number(usedZones.has(this.zoneOf(node)))
     // All nodes below the low watermark rank equally
     const fill = (node: NodeId): number => Math.max(watermarks.low, this.fillOf(node, shard))
     const mustDownload = (node: NodeId): number => Number(!this.hasFiles(node, shard))
-    return free.sort(
+    return candidates.sort(
       (a, b) =>
-        inZone(a) - inZone(b) ||
+        sharesZone(a) - sharesZone(b) ||
         fill(a) - fill(b) ||
         mustDownload(a) - mustDownload(b) ||
-        this.replicasOf(a) - this.replicasOf(b) ||
+        this.replicaCountOf(a) - this.replicaCountOf(b) ||
         a - b,
     )[0]
   }
@@ -111,22 +116,27 @@ export class Hosts {
    * most shards.
    */
   mostDispensable(ready: readonly NodeId[]): NodeId {
-    const inZone = (node: NodeId): number => ready.filter((other) => this.zoneOf(other) === this.zoneOf(node)).length
+    const replicasInZone = (node: NodeId): number =>
+      ready.filter((other) => this.zoneOf(other) === this.zoneOf(node)).length
     // All nodes below the high watermark rank equally
     const fill = (node: NodeId): number => Math.max(watermarks.high, this.fillOf(node))
     return ready.toSorted(
-      (a, b) => inZone(b) - inZone(a) || fill(b) - fill(a) || this.replicasOf(b) - this.replicasOf(a) || b - a,
+      (a, b) =>
+        replicasInZone(b) - replicasInZone(a) ||
+        fill(b) - fill(a) ||
+        this.replicaCountOf(b) - this.replicaCountOf(a) ||
+        b - a,
     )[0]!
   }
 
   /** Adds a replica to a node's load, and returns the row with that node as a learner. */
-  learn(shard: ShardId, row: TableRow, node: NodeId): TableRow {
-    this.#add(shard, node, { replicas: 1, learning: 1 })
+  addLearner(shard: ShardId, row: TableRow, node: NodeId): TableRow {
+    this.#changeLoad(shard, node, { replicas: 1, learning: 1 })
     return { ...row, learning: [...row.learning, node] }
   }
 
   /** Subtracts an in-sync replica from a node's load. */
-  remove(shard: ShardId, node: NodeId): void {
-    this.#add(shard, node, { replicas: -1, learning: 0 })
+  removeReplica(shard: ShardId, node: NodeId): void {
+    this.#changeLoad(shard, node, { replicas: -1, learning: 0 })
   }
 }

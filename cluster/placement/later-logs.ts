@@ -21,13 +21,16 @@ import {
 import { largest, smallest } from '../../src/base/extremes.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
+/** The first offset of a shard's original log, which has no entry. `logOf` returns that of the current log. */
+const originalLog: Offset = 1
+
 /**
  * Adds a log that continues the replica on `node`, which becomes the only in-sync one. Null if the lost log was already
  * replaced.
- * @param lost the first offset of the lost log.
+ * @param lostLog the first offset of the lost log.
  */
-export function withNewLog(row: TableRow, node: NodeId, lost: number, next: LaterLog): TableRow | null {
-  if (logOf(row) !== lost) return null
+export function withNewLog(row: TableRow, node: NodeId, lostLog: Offset, next: LaterLog): TableRow | null {
+  if (logOf(row) !== lostLog) return null
   const others = [...row.ready, ...row.learning].filter((other) => other !== node)
   // A partial replica belongs to the lost log, so it is dropped. Its node writes its samples to the new log.
   return { ready: [node], learning: others, partial: undefined, logs: [...(row.logs ?? []), next] }
@@ -36,13 +39,14 @@ export function withNewLog(row: TableRow, node: NodeId, lost: number, next: Late
 /**
  * Rebases the newest log on the shorter replica of `node`, because the in-sync replicas are lost or down. These become
  * diverged, and the new losses are added to the recorded ones. Null if the log was replaced.
+ * This changes only the log's entry, and not the row's list of in-sync replicas.
  */
-export function withBase(row: TableRow, node: NodeId, rebased: LaterLog): TableRow | null {
+export function withRebasedLog(row: TableRow, node: NodeId, rebased: LaterLog): TableRow | null {
   const { first, base } = rebased
   if (logOf(row) !== first) return null
 
   const before = row.logs!.at(-1)!
-  const gone = before.gone && rebased.gone ? sumOf([before.gone, rebased.gone]) : (rebased.gone ?? before.gone)
+  const gone = before.gone && rebased.gone ? combinedLoss([before.gone, rebased.gone]) : (rebased.gone ?? before.gone)
   const owed = rebased.owed ? { ...rebased.owed, nodes: unionOf(before.owed?.nodes, rebased.owed.nodes) } : before.owed
 
   // The replicas that were in-sync have the previous log up to the old base, which is beyond the new one
@@ -67,14 +71,17 @@ export function divergenceOf(
   { logs = [] }: TableRow,
   node: NodeId,
 ): Readonly<{ log: Offset; from: number; to: number }> | null {
-  // The entry that lists the node follows the log that its records belong to. The original log, 1, has no entry.
+  // The entry that lists the node follows the log that its records belong to.
   const at = logs.findIndex(({ stray: diverged }) => diverged?.nodes.includes(node) === true)
-  return at < 0 ? null : { log: logs[at - 1]?.first ?? 1, from: logs[at]!.base, to: logs[at]!.stray!.base }
+  if (at < 0) return null
+
+  const { base, stray: diverged } = logs[at]!
+  return { log: logs[at - 1]?.first ?? originalLog, from: base, to: diverged!.base }
 }
 
 /** Counts the records up to an offset, across all logs. A log's records after the base of the next log do not count. */
 function recordsUntil(row: TableRow, offset: Offset): number {
-  const logs = [{ first: 1, base: 0 }, ...(row.logs ?? [])]
+  const logs = [{ first: originalLog, base: 0 }, ...(row.logs ?? [])]
   let records = 0
   let end = offset
   for (const { first, base } of logs.toReversed()) {
@@ -101,13 +108,16 @@ export type BaseReplica = Readonly<{
 }>
 
 /** The records that are lost if a new log continues from the given replica; undefined if no loss is known. */
-export function goneBehind(
+export function lossAfter(
   row: TableRow,
   { offset, newestMs, applied, isTorn, nowMs }: BaseReplica,
 ): GoneRecords | undefined {
-  const records = Math.max(0, recordsUntil(row, Math.max(offset, largest(applied))) - recordsUntil(row, offset))
+  const highestApplied = Math.max(offset, largest(applied))
+  const records = Math.max(0, recordsUntil(row, highestApplied) - recordsUntil(row, offset))
   // A torn replica lacks an unknown number of records, so even a count of 0 is recorded as a loss
   if (records === 0 && !isTorn) return undefined
+
+  // The loss lasts from the replica's newest sample until now. That sample may be missing, or lie in the future
   const toMs = Math.round(nowMs)
   return { records, fromMs: Math.max(0, Math.min(Math.floor(newestMs), toMs)), toMs }
 }
@@ -118,27 +128,31 @@ export function goneBehind(
  */
 export function withReducedLoss(
   row: TableRow,
-  log: Offset,
+  lostLog: Offset,
   { offset, newestMs, isTorn }: Pick<BaseReplica, 'offset' | 'newestMs' | 'isTorn'>,
 ): TableRow | null {
   const { logs = [] } = row
-  // The loss is recorded in the entry of the following log. The first log, which begins at 1, has no entry.
-  const at = log === 1 ? 0 : logs.findIndex(({ first }) => first === log) + 1
+  // The loss is recorded in the entry of the log that has replaced the lost one
+  const at = successorIndex(logs, lostLog)
   const next = logs[at]
-  const isUnknownLog = log !== 1 && at === 0
-  if (next?.gone === undefined || isUnknownLog || offset <= next.base) return null
+  if (next?.gone === undefined || offset <= next.base) return null
 
   const { records, fromMs, toMs } = next.gone
   // The returned records are no longer lost, and the remaining loss begins at the replica's newest sample
-  const left = Math.max(0, records - (offset - next.base))
+  const stillLost = Math.max(0, records - (offset - next.base))
   const gone =
-    left > 0 || isTorn
-      ? { records: left, fromMs: Math.min(toMs, Math.max(fromMs, Math.floor(newestMs))), toMs }
+    stillLost > 0 || isTorn
+      ? { records: stillLost, fromMs: Math.min(toMs, Math.max(fromMs, Math.floor(newestMs))), toMs }
       : undefined
   return { ...row, logs: logs.with(at, { ...next, gone }) }
 }
 
-/** Records that a node has written all samples that it owed to the shard's log. Null if it owed none. */
+/** The index of the entry that follows a log; -1 if the log is unknown, and past the end for the current log. */
+function successorIndex(logs: readonly LaterLog[], log: Offset): number {
+  return [originalLog, ...logs.map(({ first }) => first)].indexOf(log)
+}
+
+/** Notes that a node has written all samples that it owed to the shard's log. Null if it owed none. */
 export function withNothingOwedBy(row: TableRow, node: NodeId): TableRow | null {
   if (!owes(row, node)) return null
 
@@ -174,7 +188,7 @@ export function owedUntilMs(
   return largest(endsMs)
 }
 
-function sumOf(all: readonly GoneRecords[]): GoneRecords {
+function combinedLoss(all: readonly GoneRecords[]): GoneRecords {
   return {
     records: all.reduce((sum, { records }) => sum + records, 0),
     fromMs: smallest(all.map(({ fromMs }) => fromMs)),
@@ -183,9 +197,9 @@ function sumOf(all: readonly GoneRecords[]): GoneRecords {
 }
 
 /** Sums up the lost records of all shards; null if there are none. */
-export function goneOf({ rows }: Pick<ClusterTable, 'rows'>): (GoneRecords & Readonly<{ shards: number }>) | null {
+export function totalLossOf({ rows }: Pick<ClusterTable, 'rows'>): (GoneRecords & Readonly<{ shards: number }>) | null {
   const byShard = rows
     .map(({ logs = [] }) => logs.flatMap(({ gone }) => (gone === undefined ? [] : [gone])))
     .filter(({ length }) => length > 0)
-  return byShard.length === 0 ? null : { ...sumOf(byShard.flat()), shards: byShard.length }
+  return byShard.length === 0 ? null : { ...combinedLoss(byShard.flat()), shards: byShard.length }
 }

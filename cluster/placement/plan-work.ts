@@ -43,7 +43,7 @@ export function mixed(number: number): number {
 /** The costs of the rule groups and of the targets in each slot, as integers (slot-costs.ts). */
 export type SlotWeights = Readonly<{ groups: readonly number[]; targets: readonly number[] }>
 
-/** Each node's fraction of the total weight, from 0 to 1; of the slots if all are empty. */
+/** Each node's fraction of the total weight, from 0 to 1. If no slot has any weight, its fraction of the slots. */
 export function workShares({ work }: ClusterTable, weights: readonly number[]): ReadonlyMap<number, number> {
   const total = weights.reduce((sum, weight) => sum + weight, 0)
   const shares = new Map<number, number>()
@@ -55,8 +55,8 @@ export function workShares({ work }: ClusterTable, weights: readonly number[]): 
 
 /**
  * Reassigns the slots of nodes that are down or draining. Then balances the rule groups, the targets, and the number of
- * slots, which decides where new work lands. Each step leaves the slots of the earlier ones alone, so targets that come
- * and go never move a rule group.
+ * slots, which decides where new work lands. A step moves no slot that has weight in an earlier step, so targets that
+ * come and go never move a rule group.
  * @param mayHoldSlots false for nodes that are down or slow.
  * @param uneven the fraction by which a node's load may differ from the average.
  * @param pinned slots that do not move for the sake of balance.
@@ -76,12 +76,13 @@ export function planWork(
   // The node that already stands in for an absent owner gets the slot, so that the work does not move twice.
   const work = table.work.map((node, slot) => (nodes.includes(node) ? node : standIn(slot, nodes)))
 
-  let free = [...work.keys()].filter((slot) => !pinned.has(slot))
+  // The slots that the next step may still move
+  let remaining = [...work.keys()].filter((slot) => !pinned.has(slot))
   const onePerSlot = work.map(() => 1)
   for (const weights of [groups, targets, onePerSlot]) {
-    const movable = free.filter((slot) => weights[slot]! > 0)
+    const movable = remaining.filter((slot) => weights[slot]! > 0)
     balance(work, nodes, { weights, movable, uneven })
-    free = free.filter((slot) => weights[slot] === 0)
+    remaining = remaining.filter((slot) => weights[slot] === 0)
   }
   return work.every((node, slot) => node === table.work[slot]) ? table.work : work
 }

@@ -31,6 +31,7 @@ import type { NodeId } from '../model/ids.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import { randomId, type Random } from '../ports/random.ts'
 import type { Membership } from '../../actors/membership/membership.ts'
+import { DocumentLocks } from './document-locks.ts'
 
 export type ReplicationDependencies = Readonly<{
   /** This node's documents of one kind. Its `repair` reconciles files and history after a crash or a full disk. */
@@ -47,28 +48,22 @@ const pollEveryMs = 30_000
 const pollSoonMs = 2_000
 const deadlineMs = 5_000
 const pullDeadlineMs = 15_000
-/** A lock ends by itself after this time, in case its release is lost. */
-const leaseMs = 30_000
 const lockWaitMs = 10_000
 const lockRetryMs = 50
 
 export class DocumentReplication implements Sharing {
   readonly folder: DocumentFolder
   readonly #deps: ReplicationDependencies
-  /**
-   * The locks that this node has granted, by their names. A lock's `uid` is its name, and `token` identifies a save.
-   */
-  readonly #locks = new Map<string, DocumentLock & Readonly<{ untilMs: number }>>()
+  readonly #locks: DocumentLocks
   readonly #unsubscribers: readonly (() => void)[]
-  #timer: Timer | null = null
-  /** When the next poll is due; Infinity if none is scheduled. */
-  #pollAtMs = Infinity
+  #nextPoll: Readonly<{ dueMs: number; timer: Timer }> | null = null
   #isStopped = false
 
   constructor(deps: ReplicationDependencies) {
     const { folder, membership } = deps
     this.#deps = deps
     this.folder = folder
+    this.#locks = new DocumentLocks(deps.clock, (node) => this.#liveNodes().includes(node))
     this.#unsubscribers = [...this.#serveRequests(), membership.onChange(() => this.#pollWithin(pollSoonMs))]
     folder.repair()
     this.#pollWithin(0)
@@ -77,18 +72,20 @@ export class DocumentReplication implements Sharing {
   /** Responds to the other nodes. Returns the functions that unsubscribe. */
   #serveRequests(): (() => void)[] {
     const { folder, membership, bus } = this.#deps
-    const own = this.#subjectsOf(membership.number)
+    const subjects = this.#subjectsOf(membership.number)
     return [
       // The request has a hash of all the caller's digests. If this node has the same, the list is not needed
-      serveBytes(bus, own.digests, (all) => encodeJsonBytes(all === digestOf(this.#digests()) ? [] : this.#digests())),
-      serveBytes(bus, own.versions, (uid) => encodeJsonBytes(folder.history.versions(uid))),
-      serveBytes(bus, own.text, ({ uid, hash }) => folder.history.read(uid, hash)),
-      serveBytes(bus, own.lock, (lock) => encodeJsonBytes(this.#grant(lock))),
-      serveBytes(bus, own.unlock, (lock) => {
-        this.#release(lock)
+      serveBytes(bus, subjects.digests, (all) =>
+        encodeJsonBytes(all === digestOf(this.#digests()) ? [] : this.#digests()),
+      ),
+      serveBytes(bus, subjects.versions, (uid) => encodeJsonBytes(folder.history.versions(uid))),
+      serveBytes(bus, subjects.text, ({ uid, hash }) => folder.history.read(uid, hash)),
+      serveBytes(bus, subjects.lock, (lock) => encodeJsonBytes(this.#locks.grant(lock))),
+      serveBytes(bus, subjects.unlock, (lock) => {
+        this.#locks.release(lock)
         return encodeJsonBytes(null)
       }),
-      serveBytes(bus, own.pull, async ({ uid, from }) => {
+      serveBytes(bus, subjects.pull, async ({ uid, from }) => {
         this.#checkMember(from)
         await this.#pull(uid, from)
         return encodeJsonBytes(null)
@@ -98,8 +95,8 @@ export class DocumentReplication implements Sharing {
 
   stop(): void {
     this.#isStopped = true
-    this.#timer?.cancel()
-    for (const end of this.#unsubscribers) end()
+    this.#nextPoll?.timer.cancel()
+    for (const unsubscribe of this.#unsubscribers) unsubscribe()
   }
 
   /**
@@ -112,38 +109,50 @@ export class DocumentReplication implements Sharing {
     this.#checkMember(membership.number)
     const nodes = this.#liveNodes()
     try {
-      // Nodes that do not respond are left out of the save, and get the new version by a later poll
-      const others: NodeId[] = []
-      for (const node of nodes) {
-        const isLocked = await this.#lock(node, lock)
-        if (isLocked && node !== membership.number) others.push(node)
-      }
-      if (others.length === 0 && this.#members().length > 1)
-        throw new PromhiveError(
-          'UNAVAILABLE',
-          `cannot change the ${this.folder.kind.noun}: no other node of the hive responds, and two nodes must store it`,
-        )
-
+      const others = await this.#lockAll(nodes, lock)
       await Promise.all(others.map((node) => this.#pull(uid, node)))
       const result = await change()
-
-      // The save succeeds if at least one other node has pulled the new version
-      const acks = await Promise.allSettled(
-        others.map((node) =>
-          this.#request(this.#subjectsOf(node).pull, { uid, from: membership.number }, pullDeadlineMs),
-        ),
-      )
-      if (others.length > 0 && acks.every(({ status }) => status === 'rejected'))
-        throw new PromhiveError(
-          'UNAVAILABLE',
-          `cannot confirm the change of the ${this.folder.kind.noun}: so far only this node has stored it. Try again`,
-        )
+      await this.#replicateTo(others, uid)
       return result
     } finally {
-      this.#release(lock)
+      this.#locks.release(lock)
       for (const node of nodes)
         if (node !== membership.number) this.#request(this.#subjectsOf(node).unlock, lock).catch(() => {})
     }
+  }
+
+  /**
+   * Locks the nodes in order, and returns those that have responded, except this one. The rest are left out of the
+   * save, and get the new version by a later poll.
+   */
+  async #lockAll(nodes: readonly NodeId[], lock: DocumentLock): Promise<NodeId[]> {
+    const { membership } = this.#deps
+    const others: NodeId[] = []
+    for (const node of nodes) {
+      const isLocked = await this.#lock(node, lock)
+      if (isLocked && node !== membership.number) others.push(node)
+    }
+    if (others.length === 0 && this.#members().length > 1)
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        `cannot change the ${this.folder.kind.noun}: no other node of the hive responds, and two nodes must store it`,
+      )
+    return others
+  }
+
+  /** Makes the other nodes pull a document from this one. Throws if all of them fail. */
+  async #replicateTo(others: readonly NodeId[], uid: string): Promise<void> {
+    const { membership } = this.#deps
+    const acks = await Promise.allSettled(
+      others.map((node) =>
+        this.#request(this.#subjectsOf(node).pull, { uid, from: membership.number }, pullDeadlineMs),
+      ),
+    )
+    if (others.length > 0 && acks.every(({ status }) => status === 'rejected'))
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        `cannot confirm the change of the ${this.folder.kind.noun}: so far only this node has stored it. Try again`,
+      )
   }
 
   /** Waits for the lock of a node. False if the node does not respond. Throws if another save keeps the lock. */
@@ -151,36 +160,21 @@ export class DocumentReplication implements Sharing {
     const { clock, membership } = this.#deps
     const untilMs = clock.monotonicMs() + lockWaitMs
     while (clock.monotonicMs() < untilMs) {
-      // False: another save holds the lock. Null: no response
-      const isGranted =
+      const granted =
         node === membership.number
-          ? this.#grant(lock)
+          ? this.#locks.grant(lock)
           : await this.#request(this.#subjectsOf(node).lock, lock)
               .then(decodeJsonBytes)
-              .catch(() => null)
-      if (isGranted !== false) return isGranted === true
+              .catch(() => 'no-response' as const)
+      if (granted === 'no-response') return false
+      if (granted) return true
+
       await clock.sleep(lockRetryMs)
     }
     throw new PromhiveError(
       'UNAVAILABLE',
       `cannot change the ${this.folder.kind.noun}: another node is changing it. Try again`,
     )
-  }
-
-  /** Grants this node's lock unless another save holds it. First drops expired locks, and those of dead nodes. */
-  #grant(lock: DocumentLock): boolean {
-    const nowMs = this.#deps.clock.monotonicMs()
-    for (const [uid, { holder, untilMs }] of this.#locks)
-      if (untilMs < nowMs || !this.#liveNodes().includes(holder)) this.#locks.delete(uid)
-
-    const held = this.#locks.get(lock.uid)
-    if (held !== undefined && held.token !== lock.token) return false
-    this.#locks.set(lock.uid, { ...lock, untilMs: nowMs + leaseMs })
-    return true
-  }
-
-  #release({ uid, token }: DocumentLock): void {
-    if (this.#locks.get(uid)?.token === token) this.#locks.delete(uid)
   }
 
   /** Fetches the versions and texts of a document that this node lacks, and merges them into its history. */
@@ -208,13 +202,16 @@ export class DocumentReplication implements Sharing {
   /** Schedules a poll, unless one is due sooner. */
   #pollWithin(delayMs: number): void {
     const { clock } = this.#deps
-    if (this.#isStopped || this.#pollAtMs <= clock.monotonicMs() + delayMs) return
-    this.#timer?.cancel()
-    this.#pollAtMs = clock.monotonicMs() + delayMs
-    this.#timer = clock.after(delayMs, () => {
-      this.#pollAtMs = Infinity
+    const dueMs = clock.monotonicMs() + delayMs
+    const isDueSooner = this.#nextPoll !== null && this.#nextPoll.dueMs <= dueMs
+    if (this.#isStopped || isDueSooner) return
+
+    this.#nextPoll?.timer.cancel()
+    const timer = clock.after(delayMs, () => {
+      this.#nextPoll = null
       void this.#poll().then(() => this.#pollWithin(pollEveryMs))
     })
+    this.#nextPoll = { dueMs, timer }
   }
 
   async #poll(): Promise<void> {

@@ -28,7 +28,7 @@ import type { MetricsRegistry } from '../base/metrics.ts'
 import type { HistoryOverview, HistoryWork } from '../../protocols/http/history-responses.ts'
 import { nodeOf } from '../../protocols/bus/cluster-table.ts'
 import { taskItem } from '../../cluster/placement/work-item.ts'
-import { collectingBytes } from '../replication/bucket/window-collector.ts'
+import { freeBytesForWindow } from '../replication/bucket/window-collector.ts'
 import { printSpan } from '../storage/shared/losses.ts'
 import { BlockChecks } from '../history/service/block-checks.ts'
 import { HistoryClient } from '../history/service/client.ts'
@@ -295,7 +295,7 @@ async function startParts(
 
   // Uploads, and the checks of uploaded blocks that precede the expiry of local ones
   const freeBytes = (): number =>
-    membership === null ? disk.space(dataDirectory).freeBytes : collectingBytes(membership)
+    membership === null ? disk.space(dataDirectory).freeBytes : freeBytesForWindow(membership)
   const checks = new BlockChecks({ ...shared, check: (request) => client.call('check', request) })
   const shipping = new Shipping({
     ...shared,

@@ -17,8 +17,10 @@ import type { Peers } from '../peers/peers.ts'
 import { Cancel } from '../../base/cancel.ts'
 import { operations, type ResponseOf } from '../../storage/shared/operations.ts'
 
+type HiveMembership = Pick<Membership, 'number' | 'table' | 'isAlive' | 'diskOf'>
+
 export type WindowCollectorDependencies = Readonly<{
-  membership: Pick<Membership, 'number' | 'table' | 'isAlive' | 'diskOf'>
+  membership: HiveMembership
   peers: Pick<Peers, 'request'>
   fetcher: Pick<ReplicaFetcher, 'fetchTransfer'>
   /** Serves this node's own shards without HTTP. */
@@ -40,96 +42,103 @@ export async function collectWindow(
   disk.remove(directory)
   makeDurableDirectory(disk, directory)
 
-  const found: string[] = []
-  const total = membership.table.rows.length
+  const blockPaths: string[] = []
+  const shardCount = membership.table.rows.length
   for (const [node, shards] of shardsByNode(membership, startMs)) {
-    const request: WindowRequest = { kind: 'window', shards, total, startMs, endMs }
-    const target = `${directory}/${node}`
+    const request: WindowRequest = { kind: 'window', shards, total: shardCount, startMs, endMs }
+    const nodeDirectory = `${directory}/${node}`
     let files: FileTransfer['files']
     if (node === membership.number) {
       const transfer = await own.window(request)
       // Moves the files instead of downloading them. `copy` is the transfer's id; without shards there is no transfer.
-      if (shards.length > 0) own.take(transfer.copy, target)
+      if (shards.length > 0) own.take(transfer.copy, nodeDirectory)
       files = transfer.files
     } else {
       const transfer = await peers.request(node, request, transferDeadlineMs)
       try {
-        await fetcher.fetchTransfer(node, transfer, target)
+        await fetcher.fetchTransfer(node, transfer, nodeDirectory)
       } finally {
+        // Lets the other node delete the files of the transfer
         await peers.request(node, { kind: 'release', copy: transfer.copy }, requestDeadlineMs).catch(() => {})
       }
       files = transfer.files
     }
     // A file's name begins with the directory of its block
-    appendAll(found, new Set(files.map(({ name }) => `${node}/${name.split('/')[0]}`)))
+    appendAll(blockPaths, new Set(files.map(({ name }) => `${node}/${name.split('/')[0]}`)))
   }
-  return found
+  return blockPaths
 }
 
 export type BlockLists = ResponseOf<typeof operations.blocks>[]
 
 /**
  * Lists the blocks of the replicas that `collectWindow` would read. Other replicas do not count, because they may cut a
- * block before these do. Throws as `collectWindow`.
+ * block before these do. Throws if a shard has no live in-sync replica, or a request fails.
  */
 export async function collectedBlocks({
   membership,
   peers,
   own,
 }: Pick<WindowCollectorDependencies, 'membership' | 'peers' | 'own'>): Promise<BlockLists> {
-  // `isLookedUp`: each replica first catches up with the end of its log
+  // `isLookedUp`: each replica first catches up with the end of its log, so the request names no offsets (0)
   const readOptions = { total: membership.table.rows.length, isLookedUp: true, isLastAttempt: false }
-  const done = new Cancel()
+  // Ends this node's own work early if another node fails
+  const ownRequest = new Cancel()
   const lists = Array.from(shardsByNode(membership, Infinity), async ([node, shards]) => {
     if (shards.length === 0) return []
     const request = operationRequest(operations.blocks, null, { shards, offsets: shards.map(() => 0), ...readOptions })
-    return node === membership.number ? own.respond(request, done) : peers.request(node, request, requestDeadlineMs)
+    return node === membership.number
+      ? own.respond(request, ownRequest)
+      : peers.request(node, request, requestDeadlineMs)
   })
-  return (await Promise.all(lists).finally(() => done.cancel())).flat()
+  return (await Promise.all(lists).finally(() => ownRequest.cancel())).flat()
 }
 
 /**
  * The disk space for collecting a window: for each shard, the most free bytes on a live in-sync replica; and of those,
  * the minimum. Shards without a report do not count.
  */
-export function collectingBytes(membership: WindowCollectorDependencies['membership']): number {
+export function freeBytesForWindow(membership: HiveMembership): number {
   return smallest(
     membership.table.rows.map(({ ready }) => mostFreeBytes(membership, ready)).filter((bytes) => bytes >= 0),
   )
 }
 
 /** −∞ if none of the live nodes has reported its disk. */
-function mostFreeBytes(membership: WindowCollectorDependencies['membership'], nodes: readonly number[]): number {
+function mostFreeBytes(membership: HiveMembership, nodes: readonly number[]): number {
   return largest(
     nodes.filter((node) => membership.isAlive(node)).flatMap((node) => membership.diskOf(node)?.freeBytes ?? []),
   )
 }
 
 /**
- * Chooses a node for each shard, and returns the shards of each node. This node is preferred, unless another has far
- * more disk space. The remaining live nodes get an empty list, and a request too, because a node fails the request
- * while it has spooled records, which may have samples of the window.
+ * Chooses a node for each shard, and returns the shards of each node. The remaining live nodes get an empty list, and
+ * a request too, because a node fails the request while it has spooled records, which may have samples of the window.
+ * @param startMs the start of the window, from which on no samples may be owed; Infinity skips that check.
  */
-function shardsByNode(
-  membership: WindowCollectorDependencies['membership'],
-  startMs: number,
-): ReadonlyMap<number, number[]> {
-  const { number: own, table } = membership
-  const shares = new Map<number, number[]>()
+function shardsByNode(membership: HiveMembership, startMs: number): ReadonlyMap<number, number[]> {
+  const { number: ownNumber, table } = membership
+  const byNode = new Map<number, number[]>()
   for (const node of table.nodes)
-    if (node.number === own || (!hasLeft(node) && membership.isAlive(node.number))) shares.set(node.number, [])
+    if (node.number === ownNumber || (!hasLeft(node) && membership.isAlive(node.number))) byNode.set(node.number, [])
 
   table.rows.forEach(({ ready }, shard) => {
-    const live = ready.filter((one) => shares.has(one))
-    const roomy = live.filter(
-      (one) => (membership.diskOf(one)?.freeBytes ?? Infinity) >= mostFreeBytes(membership, live) / 2,
+    const node = chooseSource(
+      membership,
+      ready.filter((one) => byNode.has(one)),
     )
-    const node = roomy.includes(own) ? own : roomy[0]
     // After a lost log, even in-sync replicas may lack samples of the window until other nodes have appended them to
     // the new log.
     if (node === undefined || owedUntilMs(membership, shard) > startMs)
       throw new PromhiveError('UNAVAILABLE', `no live node has all samples of shard ${shard}`, { shard })
-    shares.get(node)!.push(shard)
+    byNode.get(node)!.push(shard)
   })
-  return shares
+  return byNode
+}
+
+/** The node that writes a shard's window: preferably this one, unless another has far more free disk space. */
+function chooseSource(membership: HiveMembership, liveInSync: readonly number[]): number | undefined {
+  const freeBytesMin = mostFreeBytes(membership, liveInSync) / 2
+  const withRoom = liveInSync.filter((node) => (membership.diskOf(node)?.freeBytes ?? Infinity) >= freeBytesMin)
+  return withRoom.includes(membership.number) ? membership.number : withRoom[0]
 }

@@ -6,7 +6,7 @@
 // them.
 import type { Logger } from '../../base/logger.ts'
 import { every, type Clock } from '../../ports/clock.ts'
-import { goneOf } from '../../../cluster/placement/later-logs.ts'
+import { totalLossOf } from '../../../cluster/placement/later-logs.ts'
 import type { ClusterTable } from '../../../protocols/bus/cluster-table.ts'
 import type { GoneStatus } from '../../../protocols/http/cluster-responses.ts'
 import { isPlanner, type Membership } from '../../../actors/membership/membership.ts'
@@ -22,7 +22,7 @@ const standbyChecks = 3
 
 /** Starts watching the table. Returns a function that stops watching. */
 export function logDataLoss({ membership, clock, logger }: DataLossLoggerDependencies): () => void {
-  const newestLossMs = (): number => goneOf(membership.table)?.toMs ?? 0
+  const newestLossMs = (): number => totalLossOf(membership.table)?.toMs ?? 0
   let loggedMs = newestLossMs()
   let seenMs = loggedMs
   // The number of checks in a row that have found no newer loss
@@ -42,7 +42,7 @@ export function logDataLoss({ membership, clock, logger }: DataLossLoggerDepende
 }
 
 export function goneStatus(table: ClusterTable): GoneStatus | null {
-  const gone = goneOf(table)
+  const gone = totalLossOf(table)
   if (gone === null) return null
   const { records, shards, fromMs, toMs } = gone
   return {

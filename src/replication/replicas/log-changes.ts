@@ -20,7 +20,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { Rng } from '../../base/rng.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
-import { goneBehind, withBase, withNewLog } from '../../../cluster/placement/later-logs.ts'
+import { lossAfter, withRebasedLog, withNewLog } from '../../../cluster/placement/later-logs.ts'
 import { withChild, withWantedShards } from '../../../cluster/placement/plan-splits.ts'
 import { firstModulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import {
@@ -231,7 +231,9 @@ export class LogChanges {
     }
     await membership.changeRow(shard, (newest) => {
       if (isDropped()) return null
-      return isRebased ? withBase(newest, membership.number, next) : withNewLog(newest, membership.number, first, next)
+      return isRebased
+        ? withRebasedLog(newest, membership.number, next)
+        : withNewLog(newest, membership.number, first, next)
     })
     logger.warn(
       { shard, behind: replica.offset },
@@ -298,7 +300,7 @@ export class LogChanges {
     const isNewLog = previousBase === 0
     // Offsets that some replica is known to have reached
     const applied = isNewLog ? [discardedTo(shard), ...others.discarded] : [previousBase]
-    return goneBehind(row, {
+    return lossAfter(row, {
       offset,
       applied,
       newestMs: await newestMs(shard),

@@ -1,7 +1,7 @@
 // The state of the hive as metrics, from this node's membership. Released names call replicas "copies", unavailable
 // shards "away", and a partitioned node "cut off".
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
-import { goneOf } from '../../../cluster/placement/later-logs.ts'
+import { totalLossOf } from '../../../cluster/placement/later-logs.ts'
 import type { ClusterNode, ClusterTable } from '../../../protocols/bus/cluster-table.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
@@ -57,9 +57,11 @@ export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
     gauge(
       'records_gone',
       'Permanently lost records, because the NATS servers have lost them and no node has them. This is the minimum number.',
-      [[[], goneOf(table)?.records ?? 0]],
+      [[[], totalLossOf(table)?.records ?? 0]],
     ),
-    gauge('shards_with_gone_records', 'Shards that have permanently lost records.', [[[], goneOf(table)?.shards ?? 0]]),
+    gauge('shards_with_gone_records', 'Shards that have permanently lost records.', [
+      [[], totalLossOf(table)?.shards ?? 0],
+    ]),
     singleMetric(
       'counter',
       'promhive_cluster_failed_invariants_total',

@@ -1,11 +1,11 @@
 // What is gone for good where a log begins behind the best replica that is left.
 import { expect, it } from 'vitest'
 import {
-  goneBehind,
-  goneOf,
+  lossAfter,
+  totalLossOf,
   owedUntilMs,
   divergenceOf,
-  withBase,
+  withRebasedLog,
   withNothingOwedBy,
   withNewLog,
   withReducedLoss,
@@ -79,12 +79,12 @@ it.each([
     records: 20,
   },
 ])('counts what is gone: $name', ({ row, offset, applied, isTorn, records }) => {
-  const gone = goneBehind(row, { offset, applied, isTorn, newestMs: 5_000.5, nowMs: 9_000 })
+  const gone = lossAfter(row, { offset, applied, isTorn, newestMs: 5_000.5, nowMs: 9_000 })
   expect(gone).toEqual(records === undefined ? undefined : { records, fromMs: 5_000, toMs: 9_000 })
 })
 
 it('says that all there was is gone where a replica has no samples', () => {
-  expect(goneBehind(first, { offset: 0, applied: [3], isTorn: true, newestMs: -Infinity, nowMs: 9_000 }).fromMs).toBe(0)
+  expect(lossAfter(first, { offset: 0, applied: [3], isTorn: true, newestMs: -Infinity, nowMs: 9_000 }).fromMs).toBe(0)
 })
 
 it('keeps it in the table until a node comes back that has it', () => {
@@ -92,14 +92,14 @@ it('keeps it in the table until a node comes back that has it', () => {
   const row = withNewLog(first, 2, 1, { first: 1_000, base: 50, gone })
   expect(row).toEqual({ ready: [2], learning: [1], logs: [{ first: 1_000, base: 50, gone }] })
   expect(withNewLog(row, 1, 1, { first: 1_500, base: 50 })).toBe(null)
-  expect(goneOf({ rows: [first, row, row] })).toEqual({ records: 20, fromMs: 5_000, toMs: 9_000, shards: 2 })
+  expect(totalLossOf({ rows: [first, row, row] })).toEqual({ records: 20, fromMs: 5_000, toMs: 9_000, shards: 2 })
   const after = (offset, isTorn) => withReducedLoss(row, 1, { offset, newestMs: 6_000, isTorn })?.logs[0].gone
   expect(withReducedLoss(row, 1, { offset: 50, newestMs: 6_000, isTorn: false })).toBe(null)
   expect(withReducedLoss(row, 1_000, { offset: 1_005, newestMs: 6_000, isTorn: false })).toBe(null)
   expect(after(54, false)).toEqual({ records: 6, fromMs: 6_000, toMs: 9_000 })
   expect(after(60, false)).toBe(undefined)
   expect(after(60, true)).toEqual({ records: 0, fromMs: 6_000, toMs: 9_000 })
-  const less = withBase(row, 1, { first: 1_000, base: 45, gone: { records: 5, fromMs: 4_000, toMs: 9_500 } })
+  const less = withRebasedLog(row, 1, { first: 1_000, base: 45, gone: { records: 5, fromMs: 4_000, toMs: 9_500 } })
   expect(less.logs).toMatchObject([{ first: 1_000, base: 45, gone: { records: 15, fromMs: 4_000, toMs: 9_500 } }])
 })
 
@@ -118,7 +118,7 @@ it('waits for what nodes have yet to give to a new log, until they have or have 
     9_000,
     -Infinity,
   ])
-  const less = withBase(row, 1, { first: 1_000, base: 45, ...owed([3], 9_500) })
+  const less = withRebasedLog(row, 1, { first: 1_000, base: 45, ...owed([3], 9_500) })
   expect(less.logs[0].owed).toEqual({ nodes: [2, 3], toMs: 9_500 })
   const one = withNothingOwedBy(less, 2)
   expect([one.logs[0].owed.nodes, untilMs(withNothingOwedBy(one, 3)), withNothingOwedBy(one, 2)]).toEqual([
@@ -129,7 +129,7 @@ it('waits for what nodes have yet to give to a new log, until they have or have 
 })
 
 it('remembers replicas that began a log with more records than the replica from which it is continued', () => {
-  const row = withBase(withNewLog(first, 2, 1, { first: 1_000, base: 50 }), 1, { first: 1_000, base: 45 })
+  const row = withRebasedLog(withNewLog(first, 2, 1, { first: 1_000, base: 50 }), 1, { first: 1_000, base: 45 })
   expect([divergenceOf(row, 1), divergenceOf(row, 2)]).toEqual([null, { log: 1, from: 45, to: 50 }])
   expect(divergenceOf(withNothingOwedBy(row, 2), 2)).toBe(null)
 })
@@ -137,15 +137,18 @@ it('remembers replicas that began a log with more records than the replica from 
 it('changes the base only of the newest log, and keeps what else its entry says', () => {
   const gone = { records: 1, fromMs: 0, toMs: 9 }
   const rebased = (before, change) =>
-    withBase({ ready: [1], logs: [{ first: 1_000, base: 50, ...before }] }, 1, { first: 1_000, base: 45, ...change })
-      .logs[0]
-  expect(withBase(twice, 1, { first: 1_000, base: 30 })).toBe(null)
+    withRebasedLog({ ready: [1], logs: [{ first: 1_000, base: 50, ...before }] }, 1, {
+      first: 1_000,
+      base: 45,
+      ...change,
+    }).logs[0]
+  expect(withRebasedLog(twice, 1, { first: 1_000, base: 30 })).toBe(null)
   expect(rebased({ gone, splitMs: 7 }, {})).toEqual({ first: 1_000, base: 45, gone, splitMs: 7 })
   expect(rebased({}, { gone })).toEqual({ first: 1_000, base: 45, gone })
 })
 
 it('names the log in which a replica has diverged, until it has written its samples', () => {
-  const row = withBase(twice, 1, { first: 2_000, base: 1_005 })
+  const row = withRebasedLog(twice, 1, { first: 2_000, base: 1_005 })
   expect(divergenceOf(row, 2)).toEqual({ log: 1_000, from: 1_005, to: 1_009 })
   expect(withNothingOwedBy(row, 2).logs).toEqual([later.logs[0], { first: 2_000, base: 1_005 }])
 })
@@ -165,4 +168,4 @@ it.each([
   ).toEqual(lost)
 })
 
-it('reports no loss for logs that lack nothing', () => expect(goneOf({ rows: [first, twice] })).toBe(null))
+it('reports no loss for logs that lack nothing', () => expect(totalLossOf({ rows: [first, twice] })).toBe(null))

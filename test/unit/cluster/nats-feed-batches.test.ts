@@ -14,10 +14,10 @@ function server(clock) {
   const link = {
     options: { clock, logger: silentLogger },
     connected: true,
-    unread: new Map(),
+    unreadableStreams: new Map(),
     batchRecordsMax: Infinity,
     payloadBytesMax: 1 << 20,
-    catchingUp: new Semaphore(8),
+    backlogPermits: new Semaphore(8),
     onConnectionChange: () => () => {},
     hedgedRequest: async () => ({ name: 'c', num_pending: end }),
     connection: {

@@ -16,7 +16,7 @@ it('leaves a server that stays behind', async () => {
   const link = {
     options: { clock, logger: silentLogger },
     connected: true,
-    unread: new Map(),
+    unreadableStreams: new Map(),
     batchRecordsMax: 256,
     payloadBytesMax: 1 << 20,
     onConnectionChange: () => () => {},

@@ -28,10 +28,10 @@ it('a cancelled feed asks for no more consumers or records', async () => {
   const link = {
     options: { clock },
     connected: true,
-    polling: new Semaphore(1),
+    pollPermits: new Semaphore(1),
     connection: { rtt: async () => 1 },
     manager: { streams: { getMessage } },
-    unread: new Map(),
+    unreadableStreams: new Map(),
     onConnectionChange: () => () => {},
     hedgedRequest: (request) => hedge(clock, 700, async () => request({ consumers: { add } })),
   }

@@ -26,8 +26,8 @@ function follow(stream, options = {}) {
   const link = {
     options: { clock, logger: silentLogger },
     connected: true,
-    unread: new Map(),
-    polling: new Semaphore(1),
+    unreadableStreams: new Map(),
+    pollPermits: new Semaphore(1),
     batchRecordsMax: Infinity,
     onConnectionChange: () => () => {},
     hedgedRequest: () => consumer.promise,
@@ -158,5 +158,5 @@ it.each([
   const { clock, link } = follow({ seconds: [] })
   link.hedgedRequest = () => Promise.reject(new JetStreamApiError({ code: 400, ...error }))
   await clock.advance(100)
-  expect(link.unread.size).toBe(refusals)
+  expect(link.unreadableStreams.size).toBe(refusals)
 })
