@@ -1,7 +1,6 @@
 // Handles HTTP requests from other nodes (protocols/bus/peer-message.ts). Most are passed on to other parts of the
-// node, but file transfers are served here. A transfer is a directory under ‹data›/promhive/outgoing with hard links to
-// a replica's files, or with a block to upload. The other node gets the transfer's id and list of files, reads the
-// files in pieces, and then releases the transfer, which removes the directory.
+// node. A request for files is served here: the files are written or linked, and offered as a transfer, which the other
+// node then downloads (outgoing-transfers.ts).
 //
 // Some names on the wire differ: `ask` runs a storage operation, `early` brings hinted records, `look` requests this
 // node's view of shards, and the field `copy` is a transfer's id. `total` is the number of shards that the requesting
@@ -9,8 +8,8 @@
 // log before it is read.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import { every, type Clock } from '../../ports/clock.ts'
-import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Disk } from '../../ports/disk.ts'
 import type { Random } from '../../ports/random.ts'
 import type {
   AdminOrder,
@@ -23,7 +22,6 @@ import type {
   ShardTransfer,
   WindowRequest,
 } from '../../../protocols/bus/peer-message.ts'
-import { randomHex } from '../../../actors/membership/joining.ts'
 import { operations, type Operation } from '../../storage/shared/operations.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
@@ -35,7 +33,6 @@ import { questionOf } from '../reading/shard-isolation.ts'
 import type { ShardReplicas } from '../replicas/shard-replicas.ts'
 import { copiedBytes } from '../../base/query-memory/estimate.ts'
 import { priorities } from '../../base/query-memory/pool.ts'
-import { abandonedMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
 import { repairOperations } from '../../storage/shared/repair-operations.ts'
 import type { ExtractRequest, ImportState, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
@@ -45,6 +42,7 @@ import { foreignBlocksWorker } from '../../storage/shared/worker-protocol.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { totalOf } from '../../../protocols/bus/cluster-table.ts'
 import type { Base, PeerResponse } from '../../../protocols/bus/peer-responses.ts'
+import { OutgoingTransfers } from './outgoing-transfers.ts'
 
 export type PeerResponderDependencies = Readonly<{
   workers: StorageWorkers
@@ -83,18 +81,8 @@ export type PeerResponderDependencies = Readonly<{
 /** The other kinds are handled elsewhere; gossip, for example, must work before the storage is open. */
 type StorageRequest = Exclude<PeerRequest, { kind: 'gossip' | 'rules' | 'incidents' }>
 
-type OpenTransfer = {
-  readonly directory: string
-  /** The files that may be read. */
-  readonly names: ReadonlySet<string>
-  /** Whether the transfer is removed when nobody has read it for `abandonedMs`. */
-  readonly expires: boolean
-  /** When the transfer was created or last read. */
-  usedMs: number
-}
-
 /** Read options that make a replica catch up with the end of its log first. */
-const caughtUp = { isLookedUp: true, isLastAttempt: false }
+const catchUpFirst = { isLookedUp: true, isLastAttempt: false }
 
 /** Operations that other nodes may request. */
 export const peerOperations = new Map<string, Operation<unknown, unknown>>(
@@ -132,32 +120,22 @@ const heldBytesMin = 1 << 20
 
 export class PeerResponder {
   readonly #deps: PeerResponderDependencies
-  readonly #transfers = new Map<string, OpenTransfer>()
+  readonly #transfers: OutgoingTransfers
   readonly #startMs: number
-  readonly stop: () => void
 
   constructor(deps: PeerResponderDependencies) {
     this.#deps = deps
     this.#startMs = deps.clock.monotonicMs()
-    deps.disk.remove(this.#root)
-    // Remove abandoned transfers, because their hard links would keep deleted blocks on the disk.
-    this.stop = every(deps.clock, abandonedMs, () => {
-      for (const [transferId, { expires, usedMs }] of this.#transfers)
-        if (expires && deps.clock.monotonicMs() - usedMs > abandonedMs) this.#release(transferId)
-    })
+    this.#transfers = new OutgoingTransfers(deps)
   }
 
-  /**
-   * Offers existing files as a transfer with the given id. Unlike other transfers, it never expires: the caller removes
-   * the directory.
-   */
+  stop(): void {
+    this.#transfers.stop()
+  }
+
+  /** Offers existing files as a transfer that never expires. */
   give(transferId: string, directory: string, files: readonly CopiedFile[]): void {
-    const names = new Set(files.map(({ name }) => name))
-    this.#transfers.set(transferId, { directory, names, expires: false, usedMs: this.#deps.clock.monotonicMs() })
-  }
-
-  get #root(): string {
-    return `${this.#deps.dataDirectory}/promhive/outgoing`
+    this.#transfers.offerExisting(transferId, directory, files)
   }
 
   /** @param finished fires when the response has been sent, or the requesting node has disconnected. */
@@ -188,9 +166,9 @@ export class PeerResponder {
       case 'window':
         return this.window(request)
       case 'read':
-        return this.#read(request)
+        return this.#transfers.read(request)
       case 'release':
-        this.#release(request.copy)
+        this.#transfers.release(request.copy)
         return null
       case 'bring':
         await this.#deps.bring(request.files, request.from)
@@ -258,12 +236,10 @@ export class PeerResponder {
       throw new PromhiveError('UNAVAILABLE', `cannot copy shard ${shard}: this node has no current replica`, { shard })
 
     const until = workers.receivedTo(shard)
-    return {
-      ...(await this.#newTransfer((directory) =>
-        workers.requestOwner(shard, operations.linkShard, { shard, directory, withManifest }),
-      )),
-      until,
-    }
+    const transfer = await this.#transfers.create((directory) =>
+      workers.requestOwner(shard, operations.linkShard, { shard, directory, withManifest }),
+    )
+    return { ...transfer, until }
   }
 
   /**
@@ -280,8 +256,8 @@ export class PeerResponder {
     // An empty transfer gets no directory, because the disk may be full
     if (shards.length === 0) return Promise.resolve({ copy: '', files: [] })
 
-    return this.#newTransfer(async (directory) => {
-      const options = { shards, total, offsets: shards.map(() => 0), ...caughtUp }
+    return this.#transfers.create(async (directory) => {
+      const options = { shards, total, offsets: shards.map(() => 0), ...catchUpFirst }
       await own.request(operations.writeWindow, { directory, startMs, endMs }, options)
       return transferredFiles(disk, directory)
     })
@@ -294,7 +270,7 @@ export class PeerResponder {
   async extract({ shard, total, offset, span, key }: ExtractRequest): Promise<ExtractResponse> {
     const { own, workers, disk, membership } = this.#deps
     let lacking: readonly TimeSpan[] = []
-    const transfer = await this.#newTransfer(async (directory) => {
+    const transfer = await this.#transfers.create(async (directory) => {
       // The block may use the dense format only if the releases of all members can read that format.
       const mayBeDense = allRead(membership.table, recordFormats.denseBlocks)
       const extraction = { shard, modulus: modulusOf(shard, total), span, directory, mayBeDense }
@@ -303,16 +279,13 @@ export class PeerResponder {
           shards: [shard],
           total,
           offsets: [offset],
-          ...caughtUp,
+          ...catchUpFirst,
         })
         // If no worker has returned a result, the whole range is lacking
         lacking = responses.find((one) => one !== null) ?? [span]
       } else {
-        // A foreign block gets its deletions from the log of any replica on this node. So first let one replica catch
-        // up, by a request whose result is not needed.
-        const { table, number } = membership
-        const shards = [...table.rows.keys()].filter((one) => table.rows[one]!.ready.includes(number)).slice(0, 1)
-        await own.request(operations.lacking, null, { shards, total: totalOf(table), offsets: [0], ...caughtUp })
+        // A foreign block gets its deletions from the log of any replica on this node.
+        await this.#catchUpOneReplica()
         lacking = await workers.request(foreignBlocksWorker, repairOperations.extractForeign, { ...extraction, key })
       }
       return transferredFiles(disk, directory)
@@ -320,53 +293,16 @@ export class PeerResponder {
     return { ...transfer, lacking }
   }
 
-  /**
-   * Ends a transfer by moving its files to `directory`. This replaces the download when this node has requested the
-   * transfer itself.
-   */
+  /** Every operation makes its replicas catch up, so this runs a cheap one, whose result does not matter. */
+  #catchUpOneReplica(): Promise<unknown> {
+    const { own, membership } = this.#deps
+    const { table, number } = membership
+    const shards = [...table.rows.keys()].filter((one) => table.rows[one]!.ready.includes(number)).slice(0, 1)
+    return own.request(operations.lacking, null, { shards, total: totalOf(table), offsets: [0], ...catchUpFirst })
+  }
+
+  /** Moves the files of a transfer that this node has requested from itself to `directory`. */
   take(transferId: string, directory: string): void {
-    this.#deps.disk.rename(this.#transfers.get(transferId)!.directory, directory)
-    this.#transfers.delete(transferId)
-  }
-
-  async #newTransfer(write: (directory: string) => Promise<readonly CopiedFile[]>): Promise<FileTransfer> {
-    const { disk, random, clock } = this.#deps
-    const transferId = randomHex(random, 8)
-    const directory = `${this.#root}/${transferId}`
-    makeDurableDirectory(disk, directory)
-    const files = await write(directory).catch((thrown: unknown) => {
-      disk.remove(directory)
-      throw thrown
-    })
-    this.#transfers.set(transferId, {
-      directory,
-      names: new Set(files.map(({ name }) => name)),
-      expires: true,
-      usedMs: clock.monotonicMs(),
-    })
-    return { copy: transferId, files }
-  }
-
-  #read({ copy: transferId, name, position, bytesMax }: Extract<PeerRequest, { kind: 'read' }>): Uint8Array {
-    const { disk, clock } = this.#deps
-    const transfer = this.#transfers.get(transferId)
-    if (transfer === undefined || !transfer.names.has(name))
-      throw new PromhiveError('NOT_FOUND', `the transfer has no file ${name}`, { copy: transferId })
-    transfer.usedMs = clock.monotonicMs()
-
-    const file = disk.open(`${transfer.directory}/${name}`, 'read')
-    try {
-      const bytes = new Uint8Array(Math.min(bytesMax, file.size() - position))
-      return bytes.subarray(0, file.read(bytes, position))
-    } finally {
-      file.close()
-    }
-  }
-
-  #release(transferId: string): void {
-    const transfer = this.#transfers.get(transferId)
-    if (transfer === undefined) return
-    this.#transfers.delete(transferId)
-    this.#deps.disk.remove(transfer.directory)
+    this.#transfers.moveTo(transferId, directory)
   }
 }

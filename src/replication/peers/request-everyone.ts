@@ -4,17 +4,15 @@
 // A channel is one kind of request. Orders, such as to scrape now, also go to all nodes, because any of them may own
 // the target or group.
 import { otherNodes } from '../../../protocols/http/node-states.ts'
-import { targetKey } from '../../api/prometheus/target-selection.ts'
 import { appendAll } from '../../base/append-all.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import { compareText, labelsKey } from '../../model/labels.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import { channels, statusSubject, type Channel } from '../../../protocols/bus/control.ts'
 import { encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
-import type { ActiveTarget, RuleGroupStatus, TargetCount } from '../../../protocols/bus/status.ts'
 import { requestPieces, servePieces } from '../../../cluster/messaging.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
+import { mergeRuleGroups, mergeTargetCounts, mergeTargets, type NodeLists } from './status-merging.ts'
 
 /** Asks only this node. */
 export type RequestOwn = <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A>
@@ -32,96 +30,38 @@ export type EveryoneDependencies = Readonly<{
 const pieceBytesMax = 128 << 10
 
 /** A channel whose response is a list, with the function that merges the lists of all nodes. */
-type Merged<Q, Item> = Readonly<{
+type HiveChannel<Q, Item> = Readonly<{
   channel: Channel<Q, readonly Item[]>
-  merge: (lists: Lists<Item>) => readonly Item[]
+  merge: (lists: NodeLists<Item>) => readonly Item[]
 }>
-type Lists<Item> = readonly (readonly Item[])[]
 
-function merged<Q, Item>(
+/** An entry of `hiveChannels`. By default, the lists are concatenated. */
+function channelEntry<Q, Item>(
   channel: Channel<Q, readonly Item[]>,
-  merge = (lists: Lists<Item>): readonly Item[] => lists.flat(),
+  merge = (lists: NodeLists<Item>): readonly Item[] => lists.flat(),
 ) {
   // The table below holds channels of different types
-  return [channel.name, { channel, merge } as Merged<unknown, unknown>] as const
+  return [channel.name, { channel, merge } as HiveChannel<unknown, unknown>] as const
 }
 
 /** By name: the channels on which nodes respond to each other. */
 const hiveChannels = new Map([
-  merged(channels.activeTargets, targetsOfAll),
-  merged(channels.targetCounts, countsOfAll),
-  merged(channels.metadata),
-  merged(channels.jobMetadata),
-  merged(channels.writtenMetadata),
-  merged(channels.ruleGroups, groupsOfAll),
-  merged(channels.scrapeNow, targetsOfAll),
-  merged(channels.evaluateNow, groupsOfAll),
-  merged(channels.pauseTargets, targetsOfAll),
-  merged(channels.pauseGroup, groupsOfAll),
-  merged(channels.pauses),
-  merged(channels.routes),
-  merged(channels.flushGroup),
-  merged(channels.shardReplicas),
-  merged(channels.historyWork),
+  channelEntry(channels.activeTargets, mergeTargets),
+  channelEntry(channels.targetCounts, mergeTargetCounts),
+  channelEntry(channels.metadata),
+  channelEntry(channels.jobMetadata),
+  channelEntry(channels.writtenMetadata),
+  channelEntry(channels.ruleGroups, mergeRuleGroups),
+  channelEntry(channels.scrapeNow, mergeTargets),
+  channelEntry(channels.evaluateNow, mergeRuleGroups),
+  channelEntry(channels.pauseTargets, mergeTargets),
+  channelEntry(channels.pauseGroup, mergeRuleGroups),
+  channelEntry(channels.pauses),
+  channelEntry(channels.routes),
+  channelEntry(channels.flushGroup),
+  channelEntry(channels.shardReplicas),
+  channelEntry(channels.historyWork),
 ])
-
-/** While a target moves to another node, two nodes have it: the most recent scrape is used. */
-function targetsOfAll(lists: Lists<ActiveTarget>): ActiveTarget[] {
-  return newest(lists.flat(), targetKey, ({ lastScrapeMs }) => lastScrapeMs).sort(
-    (a, b) => compareText(a.scrapePool, b.scrapePool) || compareText(a.scrapeUrl, b.scrapeUrl),
-  )
-}
-
-/**
- * A target that moves between nodes may be on both. So nodes leave it out of their sums and report it singly, with
- * `moving`. Only the newest report of each such target counts.
- */
-function countsOfAll(lists: Lists<TargetCount>): TargetCount[] {
-  const counts = lists.flat()
-  const sums = counts.filter(({ moving }) => !moving)
-  const movingTargets = newest(
-    counts.filter(({ moving }) => moving),
-    ({ moving }) => moving!.key,
-    ({ moving }) => moving!.lastScrapeMs,
-  )
-  return sums.concat(movingTargets)
-}
-
-/** Several nodes may report the same rule group: the most recent evaluation is used. */
-function groupsOfAll(lists: Lists<RuleGroupStatus>): RuleGroupStatus[] {
-  return newest(
-    lists.flatMap(keyed),
-    ({ key }) => key,
-    ({ group }) => group.lastEvaluationMs,
-  )
-    .map(({ group }) => group)
-    .sort((a, b) => compareText(a.file, b.file) || compareText(a.name, b.name))
-}
-
-/**
- * Adds keys that are the same on all nodes. Directories may differ, so a key has only the names of file and group, and
- * a counter for equal names. Files with the same name are in the same order on all nodes.
- */
-function keyed(groups: readonly RuleGroupStatus[]): { key: string; group: RuleGroupStatus }[] {
-  const seen = new Map<string, number>()
-  return groups.map((group) => {
-    const name = labelsKey([group.file.slice(group.file.lastIndexOf('/') + 1), group.name])
-    const nth = seen.get(name) ?? 0
-    seen.set(name, nth + 1)
-    return { key: `${name}\xff${nth}`, group }
-  })
-}
-
-/** Keeps the newest item for each key. */
-function newest<T>(items: readonly T[], keyOf: (item: T) => string, timeOf: (item: T) => number): T[] {
-  const found = new Map<string, T>()
-  for (const item of items) {
-    const key = keyOf(item)
-    const known = found.get(key)
-    if (known === undefined || timeOf(item) > timeOf(known)) found.set(key, item)
-  }
-  return [...found.values()]
-}
 
 function* piecesOf(items: readonly unknown[]): Iterable<unknown[]> {
   let piece: unknown[] = []
@@ -146,12 +86,12 @@ function* piecesOf(items: readonly unknown[]): Iterable<unknown[]> {
 export function requestEveryone({
   bus,
   membership,
-  request,
+  request: requestOwn,
   logger,
 }: EveryoneDependencies): Readonly<{ request: RequestAll; close(): void }> {
   const unsubscribers = Array.from(hiveChannels.values(), ({ channel }) =>
     servePieces(bus, statusSubject(membership.number, channel), async (payload) =>
-      piecesOf(await request(channel, payload)),
+      piecesOf(await requestOwn(channel, payload)),
     ),
   )
 
@@ -180,21 +120,21 @@ export function requestEveryone({
 
   return {
     async request<Q, A>(channel: Channel<Q, A>, payload: Q, onMissing?: OnMissing): Promise<A> {
-      const shared = hiveChannels.get(channel.name)
-      if (shared === undefined) return request(channel, payload)
+      const hiveChannel = hiveChannels.get(channel.name)
+      if (hiveChannel === undefined) return requestOwn(channel, payload)
 
       const members = otherNodes(membership.table, membership.number)
-      const others = members.filter(({ number }) => membership.isAlive(number))
-      for (const member of members) if (!others.includes(member)) onMissing?.(member.name, false)
+      const alive = members.filter(({ number }) => membership.isAlive(number))
+      for (const member of members) if (!alive.includes(member)) onMissing?.(member.name, false)
 
-      const own = request(shared.channel, payload)
-      const ofOthers = others.map(({ number, name }) =>
-        requestOther(number, shared.channel, payload, () => onMissing?.(name, true)),
+      const own = requestOwn(hiveChannel.channel, payload)
+      const ofOthers = alive.map(({ number, name }) =>
+        requestOther(number, hiveChannel.channel, payload, () => onMissing?.(name, true)),
       )
-      return shared.merge(await Promise.all([own, ...ofOthers])) as A
+      return hiveChannel.merge(await Promise.all([own, ...ofOthers])) as A
     },
     close() {
-      for (const end of unsubscribers) end()
+      for (const unsubscribe of unsubscribers) unsubscribe()
     },
   }
 }

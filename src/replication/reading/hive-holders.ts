@@ -21,7 +21,6 @@
 // - Follower: an in-sync replica other than the leader's.
 // - Spooled record: one that waits on its writer's disk for NATS. Replicas may get a backlog of these late.
 // - Owed samples: those of a lost log that some node has yet to append to the new log.
-// - `quietMs`: for how long JetStream has not responded to this node.
 import { appendAll } from '../../base/append-all.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -57,21 +56,23 @@ import { ResponseTimes } from './response-times.ts'
 /** The delay before the poll for the last attempt. Most broken connections are restored within this time. */
 const lastAttemptDelayMs = 250
 /** How long a query waits for the check whether NATS responds. */
-const probeMs = 500
+const probeWaitMs = 500
 
-/** The shards to request from one node. */
-type Share = {
+/** The shards that one attempt requests from one node, and how that node must read them. */
+type Assignment = {
   readonly node: NodeId
   readonly shards: ShardId[]
   /** Whether the node must fetch the end of each log from NATS, and catch up with it, before it responds. */
-  isLookedUp: boolean
+  fetchesLogEnd: boolean
   /** Whether, for some shard, the node was preferred to a leader that could have responded. */
   bypassesLeader?: boolean
   /** Losses that the query tolerates. A replica refuses the request if it has another loss in the query's range. */
-  accepted?: Loss[]
+  acceptedLosses?: Loss[]
   /** If set, the node catches up to this read index, and need not ask NATS. */
   index?: ReadIndex | undefined
 }
+
+type Choice = Readonly<{ node: NodeId; isSafest: boolean }>
 
 type Attempt = Readonly<{
   /** What the nodes have reported for a last attempt; null in other attempts. */
@@ -106,8 +107,8 @@ export class HiveHolders implements SeriesHolders {
    * others work, so later queries begin with the poll.
    */
   #hasFailedWhileSpooling = false
-  #probedMs = -Infinity
-  #probing: Promise<void> = Promise.resolve()
+  /** The latest check whether NATS responds. */
+  #lastProbe = { startMs: -Infinity, finished: Promise.resolve() }
 
   constructor(
     deps: Readonly<{
@@ -145,9 +146,9 @@ export class HiveHolders implements SeriesHolders {
     return this.#own.hasBacklog
   }
 
-  /** Notes that another node may have such a backlog. */
-  noteBacklog(forMs?: number): void {
-    this.#poller.noteBacklog(forMs)
+  /** Notes that another node has such a backlog, or is assumed to have one for some time. */
+  noteBacklog(assumedForMs?: number): void {
+    this.#poller.noteBacklog(assumedForMs)
   }
 
   /** Whether this node has an in-sync replica of every shard, and is not known to be slow. */
@@ -163,7 +164,7 @@ export class HiveHolders implements SeriesHolders {
   async prepareLocal({ isolation, index }: Visibility): Promise<LocalRead | null> {
     const membership = this.#membership
     if (index === undefined || !this.#unsentSpools.isEmpty) return null
-    if (this.#own.quietMs > partitionedMs) await this.#probe()
+    if (this.#isNatsQuiet) await this.#probeNats()
 
     const shards = [...membership.table.rows.keys()]
     const isNothingOwed = (shard: ShardId): boolean => owedUntilMs(membership, shard) === -Infinity
@@ -181,7 +182,7 @@ export class HiveHolders implements SeriesHolders {
       return { shards, verify }
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
-      this.#leadersOnlyUntilMs = this.#clock.monotonicMs() + absentPeerMs
+      this.#avoidFollowers()
       return null
     }
   }
@@ -209,7 +210,7 @@ export class HiveHolders implements SeriesHolders {
     }
 
     // Decide whether even the first attempt needs a poll.
-    if (this.#own.quietMs > partitionedMs && !this.#isNatsUnusable) await this.#probe()
+    if (this.#isNatsQuiet && !this.#isNatsUnusable) await this.#probeNats()
     const needsView = this.#isNatsUnusable || (gaps !== undefined && (await this.#needsViewForSpooled()))
 
     // Clients are warned if local replicas lack records in the spool of a node that is down. Rules do without them.
@@ -229,7 +230,7 @@ export class HiveHolders implements SeriesHolders {
       // Any of these polls may have brought a table with more shards.
       if (query.hasMissedSplit) continue
 
-      const { shares, withoutReplica } = this.#assignShards(query, index, signal)
+      const { assignments, withoutReplica } = this.#assignShards(query, index, signal)
       if (withoutReplica.length > 0) {
         unreadableError = this.#unreadableError(withoutReplica[0]!, query.failures)
         if (gaps === undefined) throw unreadableError
@@ -238,25 +239,21 @@ export class HiveHolders implements SeriesHolders {
       }
 
       const attempt = { view: query.view, signal }
-      const outcomes = await this.#sendAll(shares, (share) => this.#request(share, operation, request, attempt))
+      const outcomes = await this.#sendAll(assignments, (assignment) =>
+        this.#requestFromNode(assignment, operation, request, attempt),
+      )
       query.pending = []
       for (const [i, outcome] of outcomes.entries()) {
-        const share = shares[i]!
+        const assignment = assignments[i]!
         if (outcome.status === 'rejected') {
-          this.#noteFailure(share, outcome.reason, query, signal)
-          appendAll(query.pending, share.shards)
+          this.#noteFailure(assignment, outcome.reason, query, signal)
+          appendAll(query.pending, assignment.shards)
           continue
         }
 
-        const stillReadable = this.#noteOwedSamples(share.shards, gaps)
-        if (stillReadable.length < share.shards.length) {
-          // NATS has lost a log during the request, so a shard must be skipped. Its series cannot be removed from the
-          // response, so the other shards are requested again.
-          appendAll(query.pending, share.shards)
-        } else {
-          this.#noteResponse(share, query, gaps, lackingUnsent)
-          appendAll(responses, outcome.value)
-        }
+        const isAccepted = this.#acceptResponse(assignment, query, gaps, lackingUnsent)
+        if (isAccepted) appendAll(responses, outcome.value)
+        else appendAll(query.pending, assignment.shards)
       }
     }
 
@@ -265,10 +262,7 @@ export class HiveHolders implements SeriesHolders {
     if (gaps !== undefined && query.unreadable.length > 0)
       appendAll(responses, await this.#requestPartial(query.unreadable, operation, request, gaps, signal))
 
-    // A fenced process must not answer: a newer incarnation of its node may have more samples. No poll would reveal
-    // those samples, because both processes have the same node number.
-    if (this.#membership.fence !== null)
-      throw new PromhiveError('UNAVAILABLE', `cannot read samples: ${this.#membership.fence.why}`)
+    this.#throwIfFenced()
     if (responses.length === 0)
       throw (
         unreadableError ?? new PromhiveError('UNAVAILABLE', 'cannot read any shard: no node with a replica responds')
@@ -276,24 +270,42 @@ export class HiveHolders implements SeriesHolders {
     return responses
   }
 
-  /** Records that a node has read its shards, and adds what its replicas may lack to `gaps`. */
-  #noteResponse(
-    { node, shards }: Share,
+  /**
+   * A fenced process must not answer: a newer incarnation of its node may have more samples. No poll would reveal those
+   * samples, because both processes have the same node number.
+   */
+  #throwIfFenced(): void {
+    const { fence } = this.#membership
+    if (fence !== null) throw new PromhiveError('UNAVAILABLE', `cannot read samples: ${fence.why}`)
+  }
+
+  /**
+   * Records that a node has read its shards, and adds what its replicas may lack to `gaps`. Returns false instead if
+   * the response must be discarded.
+   */
+  #acceptResponse(
+    { node, shards }: Assignment,
     query: QueryProgress,
     gaps: Gaps | undefined,
     lackingUnsent: readonly ShardId[],
-  ): void {
+  ): boolean {
+    // If NATS has lost a log during the request, a shard may have to be skipped. Its series cannot be removed from the
+    // response, so the other shards must be requested again.
+    const stillReadable = this.#noteOwedSamples(shards, gaps)
+    if (stillReadable.length < shards.length) return false
+
     for (const shard of shards) {
       query.markRead(shard)
       if (gaps === undefined) continue
       if (node === this.#membership.number && lackingUnsent.includes(shard)) gaps.lacksSpooled(shard)
       query.view?.noteGaps(gaps, shard, node)
     }
+    return true
   }
 
   /** Records a failed request for the next attempt. Rethrows an error that another replica would not avoid. */
   #noteFailure(
-    { node, bypassesLeader = false }: Share,
+    { node, bypassesLeader = false }: Assignment,
     reason: unknown,
     { failures, losses }: QueryProgress,
     signal: Cancellation | undefined,
@@ -306,7 +318,7 @@ export class HiveHolders implements SeriesHolders {
     // Older releases fail with STORAGE_CORRUPT instead of reporting a loss.
     if (!['UNAVAILABLE', 'STORAGE_CORRUPT'].includes(reason.code)) throw reason
 
-    if (bypassesLeader) this.#leadersOnlyUntilMs = this.#clock.monotonicMs() + absentPeerMs
+    if (bypassesLeader) this.#avoidFollowers()
 
     // `node` in the error's detail means that the request itself failed (peers.ts), rather than a replica refusing it.
     const isUnreached = 'node' in reason.detail
@@ -316,15 +328,18 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /** Sends the requests of one attempt, and notes which nodes are slow. */
-  async #sendAll<A>(shares: readonly Share[], send: (share: Share) => Promise<A>): Promise<PromiseSettledResult<A>[]> {
+  async #sendAll<A>(
+    assignments: readonly Assignment[],
+    send: (assignment: Assignment) => Promise<A>,
+  ): Promise<PromiseSettledResult<A>[]> {
     const startMs = this.#clock.monotonicMs()
     const timings: { node: NodeId; shards: number; ms: number }[] = []
-    const timed = async (share: Share): Promise<A> => {
-      const response = await send(share)
-      timings.push({ node: share.node, shards: share.shards.length, ms: this.#clock.monotonicMs() - startMs })
+    const timed = async (assignment: Assignment): Promise<A> => {
+      const response = await send(assignment)
+      timings.push({ node: assignment.node, shards: assignment.shards.length, ms: this.#clock.monotonicMs() - startMs })
       return response
     }
-    return Promise.allSettled(shares.map(timed)).finally(() => this.#responseTimes.note(timings))
+    return Promise.allSettled(assignments.map(timed)).finally(() => this.#responseTimes.note(timings))
   }
 
   /** Whether a split is pending, so that another node may already have a table with more shards. */
@@ -334,15 +349,15 @@ export class HiveHolders implements SeriesHolders {
 
   /**
    * Sends NATS a request after a long time without a response, which may only mean that this node is idle. A response
-   * resets `quietMs`, so that leaders are trusted again. One probe serves all queries of the next few seconds.
+   * ends `#isNatsQuiet`, so that leaders are trusted again. One probe serves all queries of the next few seconds.
    */
-  #probe(): Promise<void> {
+  #probeNats(): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
-    if (nowMs - this.#probedMs > partitionedMs) {
-      this.#probedMs = nowMs
-      this.#probing = Promise.race([this.#own.probe(), this.#clock.sleep(probeMs)])
+    if (nowMs - this.#lastProbe.startMs > partitionedMs) {
+      const finished = Promise.race([this.#own.probe(), this.#clock.sleep(probeWaitMs)])
+      this.#lastProbe = { startMs: nowMs, finished }
     }
-    return this.#probing
+    return this.#lastProbe.finished
   }
 
   /**
@@ -376,7 +391,11 @@ export class HiveHolders implements SeriesHolders {
       asked: Operation<R, B>,
       body: R,
     ): Promise<B[]> =>
-      this.#request({ node, shards, isLookedUp: true }, asked, body, { view: null, signal, partial: { total, kind } })
+      this.#requestFromNode({ node, shards, fetchesLogEnd: true }, asked, body, {
+        view: null,
+        signal,
+        partial: { total, kind },
+      })
 
     return this.#partialReads.read(unreadable, {
       gaps,
@@ -386,8 +405,8 @@ export class HiveHolders implements SeriesHolders {
     })
   }
 
-  #request<Q, A>(
-    { node, shards, isLookedUp, accepted, index }: Share,
+  #requestFromNode<Q, A>(
+    { node, shards, fetchesLogEnd, acceptedLosses, index }: Assignment,
     operation: Operation<Q, A>,
     request: Q,
     { view, signal, partial }: Attempt,
@@ -402,12 +421,12 @@ export class HiveHolders implements SeriesHolders {
       shards,
       ...(total !== undefined && { total }),
       offsets,
-      isLookedUp,
+      isLookedUp: fetchesLogEnd,
       isIndexed: index !== undefined,
       isLastAttempt: view !== null,
       isPartial: partial !== undefined,
       ...(partial?.kind === 'stale' && { isStale: true }),
-      ...(accepted !== undefined && { accepted }),
+      ...(acceptedLosses !== undefined && { accepted: acceptedLosses }),
     }
 
     if (node === this.#membership.number) return this.#own.request(operation, request, options, signal)
@@ -440,7 +459,12 @@ export class HiveHolders implements SeriesHolders {
    */
   async #needsViewForSpooled(): Promise<boolean> {
     if (!this.#own.isSpooling) this.#hasFailedWhileSpooling = false
-    return this.#hasFailedWhileSpooling || (this.#poller.mayLackSpooled && (await this.#poller.lacksSpooled()))
+    return this.#hasFailedWhileSpooling || (this.#poller.suspectsBacklog && (await this.#poller.pollForBacklog()))
+  }
+
+  /** Whether JetStream has not responded for some seconds: it may be down, or this node may be idle. */
+  get #isNatsQuiet(): boolean {
+    return this.#own.quietMs > partitionedMs
   }
 
   /** Whether this node cannot use NATS now. */
@@ -448,51 +472,64 @@ export class HiveHolders implements SeriesHolders {
     return this.#membership.isPartitioned || this.#own.areLogsDown
   }
 
-  /** Chooses a node for each shard. `withoutReplica` lists the shards whose in-sync replicas have all failed. */
+  /** Divides the pending shards among the nodes. `withoutReplica`: those whose in-sync replicas have all failed. */
   #assignShards(
     query: QueryProgress,
     index: ReadIndex | undefined,
     signal: Cancellation | undefined,
-  ): Readonly<{ shares: Share[]; withoutReplica: ShardId[] }> {
+  ): Readonly<{ assignments: Assignment[]; withoutReplica: ShardId[] }> {
     const { pending, failures, losses, view } = query
     // Only an undisturbed first attempt may prefer a quicker follower to the leader.
     const mayBypassLeader = view === null && failures.size === 0 && this.#mayReadFollowers
     const isIndexed = mayBypassLeader && this.#leaders.isValidIndex(index, pending)
 
+    // Rules ask few nodes. Clients stay with the leaders, because more nodes finish a large query sooner.
+    const wantsFewNodes = isIndexed && reservationOf(signal)?.rank.priority === priorities.rule
+    const choices = this.#chooseNodes(query, { mayBypassLeader, wantsFewNodes })
+
+    const assignments = new Map<NodeId, Assignment>()
+    for (const [shard, { node, isSafest }] of choices) {
+      const assignment: Assignment = assignments.get(node) ?? { node, shards: [], fetchesLogEnd: false }
+      assignments.set(node, assignment)
+
+      // `accept` reports the replica's losses as gaps. It returns null if the query must leave out the shard instead.
+      const accepted = losses.accept(shard, node)
+      if (accepted === null) continue
+      if (accepted.length > 0) assignment.acceptedLosses = [...(assignment.acceptedLosses ?? []), ...accepted]
+      assignment.shards.push(shard)
+      if (!isSafest) assignment.bypassesLeader = true
+
+      // Decide how the replica catches up. A settled leader need not. Nor is NATS asked again after a poll that accepts
+      // gaps: the poll has just asked, and a missing response is reported as a gap.
+      if (this.#leaders.isLeader(shard, node) || view?.acceptsGaps === true) continue
+      if (isIndexed) assignment.index = index
+      else assignment.fetchesLogEnd = true
+    }
+    return { assignments: [...assignments.values()], withoutReplica: pending.filter((shard) => !choices.has(shard)) }
+  }
+
+  /** The node to read for each pending shard that has a replica left. The safest node is usually the leader. */
+  #chooseNodes(
+    query: QueryProgress,
+    { mayBypassLeader, wantsFewNodes }: Readonly<{ mayBypassLeader: boolean; wantsFewNodes: boolean }>,
+  ): Map<ShardId, Choice> {
     const safestNodes = new Map<ShardId, NodeId>()
     const quickestNodes = new Map<ShardId, readonly NodeId[]>()
-    for (const shard of pending) {
+    for (const shard of query.pending) {
       const ranking = this.#rank(shard, query)
       if (ranking === null) continue
       safestNodes.set(shard, ranking.safest)
       if (mayBypassLeader) quickestNodes.set(shard, ranking.quickest)
     }
 
-    // Rules ask few nodes. Clients stay with the leaders, because more nodes finish a large query sooner.
-    const wantsFewNodes = isIndexed && reservationOf(signal)?.rank.priority === priorities.rule
     const fewest = wantsFewNodes ? onFewestNodes(quickestNodes, this.#membership.number) : null
-
-    const shares = new Map<NodeId, Share>()
+    const choices = new Map<ShardId, Choice>()
     for (const [shard, safest] of safestNodes) {
       // Take the first choice that exists: for few requests, for speed, or for completeness.
       const node = fewest?.get(shard) ?? quickestNodes.get(shard)?.[0] ?? safest
-      const share: Share = shares.get(node) ?? { node, shards: [], isLookedUp: false }
-      shares.set(node, share)
-
-      // `accept` reports the replica's losses as gaps. It returns null if the query must leave out the shard instead.
-      const accepted = losses.accept(shard, node)
-      if (accepted === null) continue
-      if (accepted.length > 0) share.accepted = [...(share.accepted ?? []), ...accepted]
-      share.shards.push(shard)
-      if (node !== safest) share.bypassesLeader = true
-
-      // Decide how the replica catches up. A settled leader need not. Nor is NATS asked again after a poll that accepts
-      // gaps: the poll has just asked, and a missing response is reported as a gap.
-      if (this.#leaders.isLeader(shard, node) || view?.acceptsGaps === true) continue
-      if (isIndexed) share.index = index
-      else share.isLookedUp = true
+      choices.set(shard, { node, isSafest: node === safest })
     }
-    return { shares: [...shares.values()], withoutReplica: pending.filter((shard) => !safestNodes.has(shard)) }
+    return choices
   }
 
   #unreadableError(shard: ShardId, failures: ReadonlyMap<number, string>): PromhiveError {
@@ -514,7 +551,7 @@ export class HiveHolders implements SeriesHolders {
       isLocal: node === number,
       hasLoss: losses.has(shard, node),
       isAlive: membership.isAlive(node),
-      isReachable: this.#poller.isReached(node),
+      isReachable: this.#poller.isReachable(node),
       isSlow: membership.slowPartOf(node) !== undefined || this.#responseTimes.isSlow(node),
       isInSameZone: zone !== '' && nodeOf(table, node)?.zone === zone,
       polled: view?.replica(shard, node) ?? null,
@@ -524,12 +561,14 @@ export class HiveHolders implements SeriesHolders {
     return rankReplicas(nodes.map(factsOf), membership.isPartitioned)
   }
 
+  #avoidFollowers(): void {
+    this.#leadersOnlyUntilMs = this.#clock.monotonicMs() + absentPeerMs
+  }
+
   /** False while NATS may be down, because only a leader can respond without NATS. */
   get #mayReadFollowers(): boolean {
     return (
-      !this.#membership.isPartitioned &&
-      this.#own.quietMs <= partitionedMs &&
-      this.#clock.monotonicMs() >= this.#leadersOnlyUntilMs
+      !this.#membership.isPartitioned && !this.#isNatsQuiet && this.#clock.monotonicMs() >= this.#leadersOnlyUntilMs
     )
   }
 }

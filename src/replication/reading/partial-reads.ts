@@ -57,18 +57,18 @@ export class PartialReads {
     const unread = new Set(shards)
 
     for (const kind of ['partial', 'stale'] as const) {
-      const readNode = async ([node, share]: [NodeId | undefined, ShardId[]]): Promise<void> => {
+      const tryNode = async ([node, itsShards]: [NodeId | undefined, ShardId[]]): Promise<void> => {
         if (node === undefined) return
         try {
-          responses.push(await this.#readNode(node, share, kind, query))
-          for (const shard of share) unread.delete(shard)
+          responses.push(await this.#readNode(node, itsShards, kind, query))
+          for (const shard of itsShards) unread.delete(shard)
         } catch (thrown) {
           const isUnavailable = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
           if (query.signal?.aborted === true || !isUnavailable) throw thrown
         }
       }
-      const shares = Map.groupBy(unread, (shard) => this.#nodeFor(shard, kind))
-      await Promise.all(Array.from(shares, readNode))
+      const shardsByNode = Map.groupBy(unread, (shard) => this.#nodeFor(shard, kind))
+      await Promise.all(Array.from(shardsByNode, tryNode))
     }
 
     for (const shard of unread) query.gaps.lacksAll(shard)
@@ -87,22 +87,13 @@ export class PartialReads {
     const nodes = nodesWithFiles(membership, shard).filter(
       (node) => responds(node) && (node === membership.number || !ready.includes(node)),
     )
+    // Prefer a partial replica, which has followed the log, and then the local one, which needs no request.
     return nodes.find((node) => partial.includes(node)) ?? nodes.find((node) => node === membership.number) ?? nodes[0]
   }
 
   async #readNode<A>(node: NodeId, shards: ShardId[], kind: ReplicaKind, query: PartialRead<A>): Promise<A[]> {
     const { gaps } = query
-
-    // A stale replica may lack samples of any time. Only rules trust it, and only once it gets all new samples.
-    const untrusted = new Set<ShardId>()
-    if (kind === 'stale') {
-      for (const shard of shards) {
-        const otherHolders = this.#otherHolders(shard, node)
-        this.#trackGone(otherHolders)
-        const isTrusted = gaps.isOfRule && this.#areGoneForWarmUp(otherHolders)
-        if (!isTrusted) untrusted.add(shard)
-      }
-    }
+    const untrusted = kind === 'stale' ? this.#untrustedStaleShards(node, shards, gaps) : new Set<ShardId>()
 
     // A query that needs its whole range skips the replicas that lack a part of it.
     let readable = shards
@@ -123,6 +114,18 @@ export class PartialReads {
     return responses
   }
 
+  /** A stale replica may lack samples of any time. Only rules trust it, and only once it gets all new samples. */
+  #untrustedStaleShards(node: NodeId, shards: readonly ShardId[], gaps: Gaps): Set<ShardId> {
+    const untrusted = new Set<ShardId>()
+    for (const shard of shards) {
+      const otherHolders = this.#otherHolders(shard, node)
+      this.#trackGone(otherHolders)
+      const isTrusted = gaps.isOfRule && this.#areGoneForWarmUp(otherHolders)
+      if (!isTrusted) untrusted.add(shard)
+    }
+    return untrusted
+  }
+
   /** By shard: the time before which the node's replica lacks samples, unless the query may ignore that. */
   async #requestCompleteFrom(
     node: NodeId,
@@ -130,14 +133,14 @@ export class PartialReads {
     kind: ReplicaKind,
     { gaps, lacking }: PartialRead<unknown>,
   ): Promise<ReadonlyMap<ShardId, number>> {
-    const ends = new Map<ShardId, number>()
+    const completeFromMs = new Map<ShardId, number>()
     for (const [shard, untilMs, hasOlderSamples = false] of await lacking(node, shards, kind)) {
-      // `#readNode` checks the warm-up of a stale replica.
+      // `#untrustedStaleShards` checks the warm-up of a stale replica.
       const isWarm = kind === 'stale' || this.#deps.clock.nowMs() - untilMs >= warmUpMs
       const mayIgnore = gaps.isOfRule && hasOlderSamples && isWarm
-      if (!mayIgnore) ends.set(shard, untilMs)
+      if (!mayIgnore) completeFromMs.set(shard, untilMs)
     }
-    return ends
+    return completeFromMs
   }
 
   /** The other nodes that could ack the shard's records. While all are gone, `node` gets new records as hints. */

@@ -7,20 +7,15 @@
 // A read has three steps: `prepare` waits, the storage workers read, and `verify` checks that no replica was replaced
 // or split meanwhile. In the table, `ready` lists a shard's in-sync replicas, the leader first. Spooled records wait on
 // their writer's disk for NATS, and reach replicas early as hints. A view is what a node knows about the logs.
-import { encodeTable, firstShardsOf, logOf } from '../../../protocols/bus/cluster-table.ts'
+import { firstShardsOf } from '../../../protocols/bus/cluster-table.ts'
 import type { PeerView, ReadOptions, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { SharedLog } from '../../../cluster/ports.ts'
-import type { Membership } from '../../../actors/membership/membership.ts'
 import { operations, type LocalRead, type Operation } from '../../storage/shared/operations.ts'
-import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { addHints } from '../spooling/hint-sender.ts'
-import type { HiveLog } from '../writing/hive-log.ts'
 import type { ShardReplicas } from '../replicas/shard-replicas.ts'
-import { appliedWaitMs, busyPollMs, replyMs, settledMs } from '../../../actors/membership/timers.ts'
+import { appliedWaitMs, busyPollMs, settledMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
 import { affecting, isGap, refuseLosses, spansOf } from '../../storage/shared/losses.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
@@ -29,6 +24,7 @@ import type { Isolation } from '../../storage/shared/isolation.ts'
 import { isolationOf } from './shard-isolation.ts'
 import { UnackedWait } from './unacked-wait.ts'
 import { missingRecordsRequest } from '../peers/questions.ts'
+import { ownView, type OwnViewDependencies } from './own-view.ts'
 
 /** This node's own replicas, and its knowledge of the logs. */
 export interface OwnReplicas {
@@ -58,16 +54,10 @@ export interface OwnReplicas {
   view(shards: readonly ShardId[], revision: number): Promise<PeerView>
 }
 
-export type ReplicaResponderDependencies = Readonly<{
-  replicas: Pick<ShardReplicas, 'matchesTable' | 'isSplitting' | 'isSwitching' | 'isMoving' | 'movesOf' | 'dropsOf'>
-  workers: StorageWorkers
-  membership: Membership
-  hiveLog: HiveLog
-  log: SharedLog
-  clock: Clock
-  /** Whether the last run of this node ended without saving what it had received. */
-  hasCrashed: boolean
-}>
+export type ReplicaResponderDependencies = OwnViewDependencies &
+  Readonly<{
+    replicas: Pick<ShardReplicas, 'matchesTable' | 'isSplitting' | 'isSwitching' | 'isMoving' | 'movesOf' | 'dropsOf'>
+  }>
 
 /** Replaces `appliedWaitMs` in the caller's last attempt, unless this node is partitioned. */
 const lastAttemptWaitMs = 5 * appliedWaitMs
@@ -75,7 +65,7 @@ const lastAttemptWaitMs = 5 * appliedWaitMs
  * If a replica lags the known end of its log by more records than this, a query waits for it to catch up, except in the
  * last attempt.
  */
-const behindMax = 20
+const behindRecordsMax = 20
 const appliedPollMs = 5
 
 export class ReplicaResponder implements OwnReplicas {
@@ -179,11 +169,9 @@ export class ReplicaResponder implements OwnReplicas {
     return responses
   }
 
-  async prepare(
-    { shards, total, offsets, isLookedUp, isLastAttempt, isIndexed = false, isPartial = false }: ReadOptions,
-    isolation: Isolation,
-  ): Promise<LocalRead> {
-    const { replicas, workers, membership, log } = this.#deps
+  async prepare(options: ReadOptions, isolation: Isolation): Promise<LocalRead> {
+    const { replicas, workers, membership } = this.#deps
+    const { shards, isLastAttempt } = options
     const { isPartitioned } = membership
     // A partitioned node misses other nodes' writes, so its replicas are used only in the caller's last attempt.
     if (isPartitioned && !isLastAttempt) throw new PromhiveError('UNAVAILABLE', 'this node is partitioned from NATS')
@@ -201,40 +189,15 @@ export class ReplicaResponder implements OwnReplicas {
     // Received records are normally held back to be applied in a batch. Pass them to the workers now
     workers.sendDeferred(shards)
 
-    // The offset that each replica must reach.
-    const needed = await Promise.all(
-      shards.map(async (shard, i) => {
-        this.#checkReadable(shard, isPartial, isLastAttempt)
-
-        const knownEnd = log.end(shard)
-        const isBehind = !isLastAttempt && knownEnd - received[i]! > behindMax
-        const offset = isBehind ? Math.max(offsets[i]!, knownEnd) : offsets[i]!
-
-        // Fetch the end from NATS if the caller demands it (`isLookedUp`), or if acked records may lie beyond `offset`.
-        // The caller's offsets are enough if they come from a read index, or from the poll before its last attempt.
-        const trustsOffsets = isIndexed || isLastAttempt
-        const needsEnd = isLookedUp || (!trustsOffsets && this.#mayLackAckedRecords(shard))
-        if (!needsEnd || isPartitioned) return offset
-        return Math.max(offset, await this.#endOf(shard, isLastAttempt))
-      }),
-    )
+    const needed = await this.#neededOffsets(options, received, isPartitioned)
     await this.#untilApplied(shards, needed, waitMs)
     await this.#unacked.wait(isolation, shards)
 
     const verify = async (): Promise<void> => {
-      // If a replica was dropped or replaced during the query, the result may be incomplete.
-      const moved = shards.find((shard, i) => replicas.movesOf(shard) !== moves[i])
-      if (moved !== undefined)
-        throw new PromhiveError('UNAVAILABLE', `the replica of shard ${moved} was moved in the meantime`, {
-          shard: moved,
-        })
+      this.#checkNotMoved(shards, moves)
 
-      // The caller's number of shards (`total`) determines which series it expects in each shard. A replica with
-      // another modulus has other series, because of a split. The caller learns of the split from the table, and then
-      // requests both parent and child.
-      const split = shards.find(
-        (shard) => workers.modulusOf(shard) !== modulusOf(shard, total ?? firstShardsOf(membership.table)),
-      )
+      // The caller learns of a split from the table, and then requests both parent and child.
+      const split = shards.find((shard) => !this.#hasExpectedSeries(shard, options.total))
       if (split !== undefined) {
         // Let the split finish first, so that the caller's next attempt finds the child in the table.
         await this.#waitWhile(isSplitting, waitMs)
@@ -242,6 +205,50 @@ export class ReplicaResponder implements OwnReplicas {
       }
     }
     return { shards, verify }
+  }
+
+  /**
+   * The offset that each replica must apply before it is read. Rejects if this node may not answer for a shard.
+   * @param received the offset that each replica has received so far.
+   */
+  #neededOffsets(
+    { shards, offsets, isLookedUp, isLastAttempt, isIndexed = false, isPartial = false }: ReadOptions,
+    received: readonly Offset[],
+    isPartitioned: boolean,
+  ): Promise<Offset[]> {
+    return Promise.all(
+      shards.map(async (shard, i) => {
+        this.#checkReadable(shard, isPartial, isLastAttempt)
+
+        const knownEnd = this.#deps.log.end(shard)
+        const isBehind = !isLastAttempt && knownEnd - received[i]! > behindRecordsMax
+        const offset = isBehind ? Math.max(offsets[i]!, knownEnd) : offsets[i]!
+
+        // Fetch the end from NATS if the caller demands it (`isLookedUp`), or if acked records may lie beyond `offset`.
+        // The caller's offsets are enough if they come from a read index, or from the poll before its last attempt.
+        const trustsOffsets = isIndexed || isLastAttempt
+        const needsEnd = isLookedUp || (!trustsOffsets && this.#mayLackAckedRecords(shard))
+        if (!needsEnd || isPartitioned) return offset
+        return Math.max(offset, await this.#fetchLogEnd(shard, isLastAttempt))
+      }),
+    )
+  }
+
+  /** If a replica was dropped or replaced during a read, the result may be incomplete. */
+  #checkNotMoved(shards: readonly ShardId[], movesBefore: readonly number[]): void {
+    const shard = shards.find((one, i) => this.#deps.replicas.movesOf(one) !== movesBefore[i])
+    if (shard !== undefined)
+      throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} was moved in the meantime`, { shard })
+  }
+
+  /**
+   * The caller's number of shards determines which series it expects in each shard. A replica with another modulus has
+   * other series, because of a split.
+   * @param total that number; undefined if the caller knows of no split.
+   */
+  #hasExpectedSeries(shard: ShardId, total: number | undefined): boolean {
+    const { workers, membership } = this.#deps
+    return workers.modulusOf(shard) === modulusOf(shard, total ?? firstShardsOf(membership.table))
   }
 
   /** Throws UNAVAILABLE unless this node may answer for a shard. */
@@ -262,12 +269,13 @@ export class ReplicaResponder implements OwnReplicas {
 
   /** Like `prepare`, for replicas that cannot catch up. They stay readable while their replacement is downloaded. */
   #prepareStale({ shards, total }: ReadOptions): LocalRead {
-    const { replicas, workers, membership } = this.#deps
+    const { replicas, workers } = this.#deps
+    // Unlike `movesOf`, this count stays the same during that download
     const drops = shards.map((shard) => replicas.dropsOf(shard))
     const isReadable = (shard: ShardId, i: number): boolean =>
       workers.positionOf(shard) !== null &&
       replicas.dropsOf(shard) === drops[i] &&
-      workers.modulusOf(shard) === modulusOf(shard, total ?? firstShardsOf(membership.table))
+      this.#hasExpectedSeries(shard, total)
     const check = (): void => {
       const shard = shards.find((one, i) => !isReadable(one, i))
       if (shard !== undefined)
@@ -285,69 +293,8 @@ export class ReplicaResponder implements OwnReplicas {
     while (condition() && clock.monotonicMs() < endMs) await clock.sleep(busyPollMs)
   }
 
-  /**
-   * Reports the state of this node's replicas and logs of some shards, with its table if that is newer than `revision`.
-   * Nodes compare these views when NATS is down or has lost a log. If NATS does not confirm the end of a log, the
-   * highest offset known here is reported.
-   */
-  async view(shards: readonly ShardId[], revision: number): Promise<PeerView> {
-    const { membership, workers, hiveLog, clock, hasCrashed } = this.#deps
-    const { table, isPartitioned } = membership
-    const spooled = await hiveLog.newestSpooled(shards)
-    const ends = shards.map((shard) => this.#endForView(shard, table, isPartitioned))
-
-    const { here } = membership
-    const found = await Promise.all(ends)
-    return {
-      isCutOff: isPartitioned,
-      ...(membership.fullNodes.has(membership.number) && { isFull: true }),
-      ends: found.map(({ end }) => end),
-      // Only while NATS lacks the hive's table: the members whose heartbeats still arrive
-      ...(here !== undefined && { here }),
-      places: shards.map((shard) => workers.positionOf(shard)),
-      // Of this node's own records: the last that it no longer keeps for resending, and the last that was acked
-      applied: shards.map((shard) => hiveLog.writer(shard).discardedTo),
-      acked: shards.map((shard) => hiveLog.writer(shard).ackedTo),
-      isSure: found.map(({ isSure }) => isSure),
-      isLost: shards.map((shard) => !workers.isFollowing(shard)),
-      // After a crash, this node may not know its last records until NATS confirms the end of the log
-      isForgotten: shards.map((shard) => hasCrashed && hiveLog.status.confirmed.firstEnd(shard) === undefined),
-      // Converted from monotonic time to wall time
-      completeMs: shards.map((shard) =>
-        Math.max(0, clock.nowMs() - clock.monotonicMs() + hiveLog.status.confirmed.completeMs(shard)),
-      ),
-      kept: spooled,
-      table: table.revision > revision ? encodeTable(table) : null,
-    }
-  }
-
-  /** The end of a log. `isSure`: NATS has confirmed it in time; otherwise it is the highest offset known here. */
-  async #endForView(
-    shard: ShardId,
-    table: Membership['table'],
-    isPartitioned: boolean,
-  ): Promise<{ end: Offset; isSure: boolean }> {
-    const { workers, hiveLog, log, clock } = this.#deps
-    const received = workers.holds(shard) ? workers.receivedTo(shard) : 0
-    const knownHere = {
-      end: Math.max(this.written(shard), received, hiveLog.status.confirmed.firstEnd(shard) ?? 0),
-      isSure: false,
-    }
-    if (isPartitioned) return knownHere
-
-    const confirm = async (): Promise<typeof knownHere> => {
-      const end = await hiveLog.status.endOf(shard)
-      // NATS reports a lost log as short or empty, and this node may have no replica that would notice the loss. So
-      // trust the end only if the log exists, and reaches its start in the table (`logOf`) and all offsets known here.
-      const row = table.rows[shard]
-      const endOfEmptyLog = row === undefined ? 0 : logOf(row) - 1
-      const isLongEnough = end >= Math.max(knownHere.end, endOfEmptyLog)
-      const isIntact = isLongEnough && (end > 0 || (await log.isThere(shard)))
-      return isIntact && workers.isFollowing(shard) ? { end, isSure: true } : knownHere
-    }
-
-    const confirmed = confirm().catch(() => knownHere)
-    return Promise.race([confirmed, clock.sleep(replyMs).then(() => knownHere)])
+  view(shards: readonly ShardId[], revision: number): Promise<PeerView> {
+    return ownView(this.#deps, shards, revision)
   }
 
   /**
@@ -373,7 +320,7 @@ export class ReplicaResponder implements OwnReplicas {
    * Fetches the end of a shard's log. On failure, throws so that another replica is tried, or returns 0 in the last
    * attempt.
    */
-  async #endOf(shard: ShardId, isLastAttempt: boolean): Promise<number> {
+  async #fetchLogEnd(shard: ShardId, isLastAttempt: boolean): Promise<number> {
     const { hiveLog } = this.#deps
     try {
       return await hiveLog.status.endOf(shard)

@@ -10,7 +10,7 @@
 // A node that does not respond is asked less and less:
 //
 //   the node has failed                         later queries   later polls
-//   a query (`isReached` is false)              avoid it        include it, with a short timeout
+//   a query (`isReachable` is false)            avoid it        include it, with a short timeout
 //   a poll too                                  avoid it        include it every few seconds
 //   a poll, and others do its work (`isGone`)   leave it out    only ping it in the background
 import type { Membership } from '../../../actors/membership/membership.ts'
@@ -32,9 +32,16 @@ import { missingRecordsRequest, viewRequest } from '../peers/questions.ts'
 
 export type ViewPollerDependencies = Readonly<{ membership: Membership; own: OwnReplicas; peers: Peers; clock: Clock }>
 
+/** What this node knows about spooled records that replicas lack. */
+type Backlog =
+  | Readonly<{ kind: 'none' }>
+  /** There is no report yet, as after this node's start. */
+  | Readonly<{ kind: 'assumed'; untilMs: number }>
+  /** Lasts until a poll finds that no responding replica lacks such records. */
+  | Readonly<{ kind: 'reported' }>
+
 export class ViewPoller {
-  /** Until when replicas may lack spooled records. Infinity: until a poll finds that no responding replica does. */
-  #mayLackUntilMs = -Infinity
+  #backlog: Backlog = { kind: 'none' }
   readonly #deps: ViewPollerDependencies
   /** By shard. Updated on every change of the table, to record when a replica is removed. */
   readonly #replicas: InSyncReplicas[] = []
@@ -52,7 +59,7 @@ export class ViewPoller {
   }
 
   /** False for `absentPeerMs` after a query failed to reach the node, unless it has responded to a poll since. */
-  isReached(node: NodeId): boolean {
+  isReachable(node: NodeId): boolean {
     return this.#deps.clock.monotonicMs() > (this.#avoidedUntilMs.get(node) ?? -Infinity)
   }
 
@@ -65,20 +72,26 @@ export class ViewPoller {
     return this.#pollFailedMs.has(node) && this.#deps.membership.isTakenOver(node)
   }
 
-  /** Notes that another node may have so many spooled records that replicas need long to get them. */
-  noteBacklog(forMs = Infinity): void {
-    this.#mayLackUntilMs = this.#deps.clock.monotonicMs() + forMs
+  /**
+   * Notes that another node has so many spooled records that replicas need long to get them. With `assumedForMs`, this
+   * is only assumed, and for that long.
+   */
+  noteBacklog(assumedForMs?: number): void {
+    if (assumedForMs === undefined) this.#backlog = { kind: 'reported' }
+    else this.#backlog = { kind: 'assumed', untilMs: this.#deps.clock.monotonicMs() + assumedForMs }
   }
 
-  /** Whether a query has reason to call `lacksSpooled`, which costs a poll. */
-  get mayLackSpooled(): boolean {
-    return this.#deps.clock.monotonicMs() < this.#mayLackUntilMs || this.#deps.own.hasBacklog
+  /** Whether a query has reason to call `pollForBacklog`. */
+  get suspectsBacklog(): boolean {
+    const { clock, own } = this.#deps
+    const isAssumed = this.#backlog.kind === 'assumed' && clock.monotonicMs() < this.#backlog.untilMs
+    return isAssumed || this.#backlog.kind === 'reported' || own.hasBacklog
   }
 
-  /** Polls the nodes for whether a responding replica lacks spooled records, and updates `mayLackSpooled`. */
-  async lacksSpooled(): Promise<boolean> {
+  /** Returns whether a responding replica lacks spooled records, and updates `suspectsBacklog`. */
+  async pollForBacklog(): Promise<boolean> {
     const view = await this.poll([...this.#deps.membership.table.rows.keys()])
-    this.#mayLackUntilMs = view.lacksSpooled ? Infinity : -Infinity
+    this.#backlog = { kind: view.lacksSpooled ? 'reported' : 'none' }
     return view.lacksSpooled
   }
 
@@ -129,7 +142,7 @@ export class ViewPoller {
     if (this.isGone(node)) return false
 
     const sinceFailedPollMs = clock.monotonicMs() - (this.#pollFailedMs.get(node) ?? -Infinity)
-    return this.isReached(node) || sinceFailedPollMs > pollAbsentPeerMs
+    return this.isReachable(node) || sinceFailedPollMs > pollAbsentPeerMs
   }
 
   async #requestView(node: NodeId, shards: readonly ShardId[]): Promise<PeerView> {
@@ -137,7 +150,7 @@ export class ViewPoller {
     const { revision } = membership.table
     if (node === membership.number) return own.view(shards, revision)
 
-    const deadlineMs = this.isReached(node) && !membership.isTakenOver(node) ? viewDeadlineMs : shortViewDeadlineMs
+    const deadlineMs = this.isReachable(node) && !membership.isTakenOver(node) ? viewDeadlineMs : shortViewDeadlineMs
     const view = await peers.request(node, viewRequest(shards, revision), deadlineMs).catch((thrown: unknown) => {
       this.#pollFailedMs.set(node, clock.monotonicMs())
       throw thrown

@@ -16,6 +16,9 @@ import { setAsideUnreadBlocks } from '../older-releases/foreign-tombstones.ts'
 
 export type BlockOriginsDependencies = Readonly<{ disk: Disk; logger: Logger; dataDirectory: string; hive: string }>
 
+/** The sizes and times of some files, as a string that is easy to compare. */
+type Stamp = string
+
 const scanEveryMs = 10_000
 
 /**
@@ -29,16 +32,10 @@ export function claimBlocks(disk: Disk, directory: string, hive: string): void {
 
 export class BlockOrigins {
   readonly #deps: BlockOriginsDependencies
-  /**
-   * The size and time of the meta.json of each block that needs no conversion, so that the file is read again only if
-   * it is replaced.
-   */
-  #checked = new Map<string, string>()
-  /**
-   * For blocks to convert: the sizes and times of their files, and the number of consecutive scans that found them
-   * unchanged.
-   */
-  #toConvert = new Map<string, Readonly<{ files: string; scans: number }>>()
+  /** For each block that needs no conversion: the stamp of its meta.json, which is read again only if it changes. */
+  #checked = new Map<string, Stamp>()
+  /** For each block to convert: the stamp of its files, and the number of consecutive scans that found it unchanged. */
+  #toConvert = new Map<string, Readonly<{ stamp: Stamp; unchangedScans: number }>>()
 
   constructor(deps: BlockOriginsDependencies) {
     this.#deps = deps
@@ -85,33 +82,37 @@ export class BlockOrigins {
 
     let hasConverted = false
     for (const name of unlessUnreadable(() => blockNames(disk, dataDirectory)) ?? []) {
-      const files = unlessUnreadable(() => this.#inspect(name, checkedBefore.get(name)))
-      if (files === null) continue
+      const block = unlessUnreadable(() => this.#inspect(name, checkedBefore.get(name)))
+      if (block === null) continue
+      const { needsConversion, stamp } = block
+      if (!needsConversion) {
+        this.#checked.set(name, stamp)
+        continue
+      }
 
       const before = toConvertBefore.get(name)
-      const scans = before?.files === files ? before.scans + 1 : 0
-      this.#toConvert.set(name, { files, scans })
-      if (scans < unchangedScansMin) continue
+      const unchangedScans = before?.stamp === stamp ? before.unchangedScans + 1 : 0
+      this.#toConvert.set(name, { stamp, unchangedScans })
+      if (unchangedScans < unchangedScansMin) continue
 
-      const isConverted = this.#convert(name, scans === unchangedScansMin)
+      const isFirstAttempt = unchangedScans === unchangedScansMin
+      const isConverted = this.#convert(name, isFirstAttempt)
       hasConverted ||= isConverted
     }
     return hasConverted
   }
 
-  /** For a block of another storage, returns the sizes and times of its files. Notes any other block as checked. */
-  #inspect(name: string, checkedVersion: string | undefined): string | null {
+  /** The stamp covers all files of a block that needs conversion, and only the meta.json of any other. */
+  #inspect(name: string, checkedStamp: Stamp | undefined): Readonly<{ needsConversion: boolean; stamp: Stamp }> {
     const { disk, dataDirectory, hive } = this.#deps
     const path = `${dataDirectory}/${name}`
-    const version = JSON.stringify(disk.stat(`${path}/meta.json`))
-    if (version === checkedVersion || !isOfOtherStorage(readMeta(disk, path), hive)) {
-      this.#checked.set(name, version)
-      return null
-    }
+    const metaStamp = JSON.stringify(disk.stat(`${path}/meta.json`))
+    if (metaStamp === checkedStamp || !isOfOtherStorage(readMeta(disk, path), hive))
+      return { needsConversion: false, stamp: metaStamp }
 
     const stats = (directory: string): unknown[] =>
       disk.list(directory).map((file) => disk.stat(`${directory}/${file}`))
-    return JSON.stringify([stats(path), stats(`${path}/chunks`)])
+    return { needsConversion: true, stamp: JSON.stringify([stats(path), stats(`${path}/chunks`)]) }
   }
 
   /** Returns whether the block has become a foreign one. Only the first failure is logged. */
@@ -131,7 +132,7 @@ export class BlockOrigins {
 
   /** The blocks whose conversion keeps failing: otherwise their first unchanged scan would have renamed them. */
   get failed(): string[] {
-    return [...this.#toConvert].filter(([, { scans }]) => scans > 1).map(([name]) => name)
+    return [...this.#toConvert].filter(([, { unchangedScans }]) => unchangedScans > 1).map(([name]) => name)
   }
 }
 

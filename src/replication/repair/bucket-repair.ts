@@ -49,6 +49,11 @@ export type BucketRepairDependencies = Readonly<{
   logger: Logger
 }>
 
+type NextAttempt =
+  | Readonly<{ kind: 'scheduled'; atMs: number }>
+  /** The bucket lacks samples, which another download is unlikely to bring. */
+  | Readonly<{ kind: 'onlyIfUrgent' }>
+
 /** How long to wait for a repair from another replica, which is cheaper than one from the bucket. */
 const replicaFirstMs = 20_000
 const attemptEveryMs = 5 * 60_000
@@ -56,8 +61,8 @@ const attemptEveryMs = 5 * 60_000
 export class BucketRepair {
   readonly #deps: BucketRepairDependencies
   readonly #serial = new Serial()
-  /** By damaged block: the time of the next attempt. */
-  #dueMs = new Map<string, number>()
+  /** By damaged block. */
+  #nextAttempts = new Map<string, NextAttempt>()
   #isStopped = false
 
   constructor(deps: BucketRepairDependencies) {
@@ -67,26 +72,35 @@ export class BucketRepair {
 
   /** Makes the attempts that are due, or all attempts if `isUrgent`. A failure is logged, and its loss remains. */
   run(isUrgent: boolean): Promise<void> {
-    const { clock } = this.#deps
     return this.#serial.run(async () => {
       if (this.#isStopped) return
       await this.#recordUploads().catch((thrown: unknown) => this.#warn(thrown))
 
       const damaged = this.#damaged()
-      const firstMs = clock.monotonicMs() + (this.#isSingleServer ? 0 : replicaFirstMs)
-      this.#dueMs = new Map(damaged.map(({ ulid }) => [ulid, this.#dueMs.get(ulid) ?? firstMs]))
+      const first = this.#attemptAfter(this.#isSingleServer ? 0 : replicaFirstMs)
+      this.#nextAttempts = new Map(damaged.map(({ ulid }) => [ulid, this.#nextAttempts.get(ulid) ?? first]))
 
       for (const block of damaged) {
-        if (this.#isStopped || (!isUrgent && clock.monotonicMs() < this.#dueMs.get(block.ulid)!)) continue
+        if (this.#isStopped || (!isUrgent && !this.#isDue(block))) continue
         const outcome = await this.#repair(block).catch((thrown: unknown) => this.#warn(thrown, block.ulid))
-        // Another download would not bring samples that the bucket lacks, so only an urgent run tries that again
-        this.#dueMs.set(block.ulid, outcome === 'incomplete' ? Infinity : clock.monotonicMs() + attemptEveryMs)
+        const next: NextAttempt =
+          outcome === 'incomplete' ? { kind: 'onlyIfUrgent' } : this.#attemptAfter(attemptEveryMs)
+        this.#nextAttempts.set(block.ulid, next)
       }
     })
   }
 
   stop(): void {
     this.#isStopped = true
+  }
+
+  #attemptAfter(waitMs: number): NextAttempt {
+    return { kind: 'scheduled', atMs: this.#deps.clock.monotonicMs() + waitMs }
+  }
+
+  #isDue({ ulid }: UploadedBlock): boolean {
+    const next = this.#nextAttempts.get(ulid)!
+    return next.kind === 'scheduled' && this.#deps.clock.monotonicMs() >= next.atMs
   }
 
   get #isSingleServer(): boolean {
@@ -109,20 +123,20 @@ export class BucketRepair {
   /** Adds an entry to `state.uploaded` for each newly uploaded block, and drops those of blocks that are gone. */
   async #recordUploads(): Promise<void> {
     const { workers, state, status, selectUploaded } = this.#deps
-    const deletions = state.deletions.length
+    const deletionCount = state.deletions.length
     const metas = (await workers.requestAll(operations.blocks, null)).flat() as WrittenMeta[]
-    const needed = new Set([...metas.map(({ ulid }) => ulid), ...workers.losses.all.map(({ id }) => id)])
-    const known = new Set(state.uploaded.map(({ ulid }) => ulid))
+    const storedOrDamaged = new Set([...metas.map(({ ulid }) => ulid), ...workers.losses.all.map(({ id }) => id)])
+    const recorded = new Set(state.uploaded.map(({ ulid }) => ulid))
 
     // After a compaction, the entries of its inputs stay until the new block has an entry, which inherits their sources
-    const unrecorded = metas.filter(({ ulid }) => !known.has(ulid)).map(rangeOf)
+    const unrecordedRanges = metas.filter(({ ulid }) => !recorded.has(ulid)).map(rangeOf)
     const kept = state.uploaded.filter(
-      ({ ulid, ranges }) => needed.has(ulid) || ranges.some((range) => touches(unrecorded, range)),
+      ({ ulid, ranges }) => storedOrDamaged.has(ulid) || ranges.some((range) => touches(unrecordedRanges, range)),
     )
 
     const inBucket = union(status().ownBlocks.map(rangeOf))
     const added = selectUploaded(metas.map((meta) => ({ ...meta, shard: meta.promhive ?? null })))
-      .filter(({ ulid }) => !known.has(ulid))
+      .filter(({ ulid }) => !recorded.has(ulid))
       // Skip times in which the bucket has samples that the storage lacks. Release 0.2 deleted samples only locally, so
       // a repair could bring them back.
       .filter((meta) => !touches(state.coverage.uncovered, rangeOf(meta)))
@@ -134,8 +148,9 @@ export class BucketRepair {
         ranges: intersection([rangeOf(meta)], inBucket),
         hasGaps: difference([rangeOf(meta)], inBucket).length > 0,
         sources: this.#sourcesEver(rangeOf(meta)),
+        // The count includes deleted samples, so it is of no use if there are tombstones
         samples: (meta.stats.numTombstones ?? 0) > 0 ? null : (meta.stats.numSamples ?? null),
-        deletions,
+        deletions: deletionCount,
       }))
 
     if (added.length > 0 || kept.length < state.uploaded.length) state.noteUploaded([...kept, ...added])
@@ -192,13 +207,14 @@ export class BucketRepair {
    * since, which looks like a time without samples. Comparing the sample counts reveals that. But deletions and splits
    * lower the count too. After these, the bucket must instead still have all sources, which compactions preserve.
    */
-  #isComplete({ shard, ranges, hasGaps, sources = [], samples, deletions }: UploadedBlock, copied: number): boolean {
+  #isComplete(damaged: UploadedBlock, copied: number): boolean {
+    const { shard, ranges, hasGaps, sources = [], samples, deletions: earlierDeletionCount } = damaged
     const { state, status, workers, firstShards } = this.#deps
     if (samples !== null && copied >= samples) return true
 
     // `generation` is the shard's modulus when it wrote the block, or 1 if it had never split
     const hasSplit = shard !== null && workers.modulusOf(shard.shard) !== Math.max(firstShards, shard.generation)
-    const hasDeleted = state.deletions.slice(deletions).some((deletion) => touches(ranges, deletion))
+    const hasDeleted = state.deletions.slice(earlierDeletionCount).some((deletion) => touches(ranges, deletion))
     const present = new Set(rawBlocks(status().ownBlocks).flatMap((block) => [...block.sources]))
     const hasAllBlocks = !hasGaps && sources.every((source) => present.has(source))
     const isCountUnreliable = samples === null || hasSplit || hasDeleted

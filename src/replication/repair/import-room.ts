@@ -23,35 +23,46 @@ type ImportRoomDependencies = MeasuredSizesDependencies &
  */
 type AddedSize = Readonly<{ kind: 'measured' | 'estimated' | 'bound'; bytes: number }>
 
+/** How the pending imports compare with the room for them. */
+type Fit =
+  /** Also if there is no limit. */
+  | Readonly<{ kind: 'fits' }>
+  /** The answer depends on sizes that are not known yet. */
+  | Readonly<{ kind: 'measuring' }>
+  /** The imports alone exceed the room, so they come from a larger hive. They wait without a deadline. */
+  | Readonly<{ kind: 'tooLarge' }>
+  /**
+   * Retention would delete older samples. This wait has a deadline, because a hive whose history is limited by size is
+   * always nearly full. `remainingMs` is negative after the deadline.
+   */
+  | Readonly<{ kind: 'displacesSamples'; remainingMs: number }>
+
 /** How long imports that would displace older samples wait for the next node to join. */
-const growingMs = 15 * 60_000
+const joinWaitMs = 15 * 60_000
 /**
  * The share of the size limit that may be full after measured imports. The rest lets the head grow until more nodes
- * have joined: a node that keeps a day of samples gains 1 % in `growingMs`.
+ * have joined: a node that keeps a day of samples gains 1 % in `joinWaitMs`.
  */
-const limitShare = 0.99
+const measuredFillMax = 0.99
 /** Shards differ in size, so an estimate needs more room. */
-const estimateShare = 0.9
+const estimatedFillMax = 0.9
 /**
  * Imports above this multiple of the room come from a larger hive. It exceeds 1 because the backup of a full hive is a
  * little larger than its limit: its heads have become blocks with an index.
  */
-const excessShare = 1.05
+const largerHiveFactor = 1.05
 
 export class ImportRoom {
   /** The keys of the blocks that an operator wants imported although they do not fit. */
   readonly forcedKeys = new Set<string>()
   readonly #deps: ImportRoomDependencies
   /** The number of nodes in the table, and when it last rose. */
-  #grown = { nodes: 0, atMs: -Infinity }
+  #lastJoin = { nodes: 0, atMs: -Infinity }
   #waitMs = 0
   /** Whether a warning about the present wait has been logged. */
   #hasWarned = false
-  /**
-   * The last decision that the imports fit: the limit at that time, and in `parts` a key for each replica and each
-   * pending import that it covers.
-   */
-  #fitting = { limitBytes: 0, parts: new Set<string>() }
+  /** The last decision that the imports fit, with the limit, replicas and imports that it was made for. */
+  #approved: Readonly<{ limitBytes: number; shards: Set<ShardId>; imports: Set<string> }> | null = null
 
   constructor(deps: ImportRoomDependencies) {
     this.#deps = deps
@@ -62,20 +73,21 @@ export class ImportRoom {
     return this.#waitMs
   }
 
-  /** To be called regularly. Each new node restarts the wait of `growingMs`. */
+  /** To be called regularly. Each new node restarts the wait of `joinWaitMs`. */
   noteJoins(): void {
     const { membership, clock } = this.#deps
     const { length: nodes } = membership.table.nodes
-    if (nodes > this.#grown.nodes) this.#grown = { nodes, atMs: clock.monotonicMs() }
+    if (nodes > this.#lastJoin.nodes) this.#lastJoin = { nodes, atMs: clock.monotonicMs() }
   }
 
   /** Whether the imports must wait until their sizes are measured, or more nodes have joined. */
   async mustWait(): Promise<boolean> {
-    const waitMs = await this.#remainingMs()
-    if (waitMs === 'measuring') return true
+    const fit = await this.#checkFit()
+    if (fit.kind === 'measuring') return true
 
-    this.#logWait(waitMs)
-    this.#waitMs = this.#deps.isOn() ? Math.max(0, waitMs) : 0
+    const waitMs = waitMsOf(fit)
+    this.#logWait(fit)
+    this.#waitMs = this.#deps.isOn() ? waitMs : 0
     return waitMs > 0
   }
 
@@ -91,9 +103,9 @@ export class ImportRoom {
   }
 
   /** Warns once when a wait begins, and once if it runs out. */
-  #logWait(waitMs: number): void {
+  #logWait(fit: Fit): void {
     const { isOn, logger } = this.#deps
-    const isWaiting = isOn() && waitMs > 0
+    const isWaiting = isOn() && waitMsOf(fit) > 0
     if (!isWaiting) this.#hasWarned = false
 
     // While replicas move, the room is not known yet
@@ -105,32 +117,30 @@ export class ImportRoom {
       )
     }
 
-    const hasRunOut = waitMs < 0 && this.#waitMs > 0
+    const wasWaiting = this.#waitMs > 0
+    const hasRunOut = wasWaiting && fit.kind === 'displacesSamples' && fit.remainingMs < 0
     if (hasRunOut) logger.warn({}, 'No node has joined: foreign blocks are imported, and retention deletes the oldest')
   }
 
-  /**
-   * The remaining time to wait for room:
-   * - 0 if the imports fit, or there is no limit;
-   * - `measuring` if that depends on sizes that are not known yet;
-   * - Infinity if the imports alone exceed the room, so that they must come from a larger hive;
-   * - otherwise the rest of `growingMs` since the last node joined, negative once it has passed. This wait must end,
-   * because a hive whose history is limited by size is always nearly full.
-   */
-  async #remainingMs(): Promise<number | 'measuring'> {
+  async #checkFit(): Promise<Fit> {
     const { membership, workers, clock } = this.#deps
     const limitBytes = this.#deps.limitBytes()
     const pending = this.#deps.pending().filter(({ id }) => !this.forcedKeys.has(id))
     if (pending.length === 0 || limitBytes === 0) {
-      this.#fitting.parts.clear()
-      return 0
+      this.#approved = null
+      return { kind: 'fits' }
     }
 
-    const held = [...membership.table.rows.keys()].filter((shard) => workers.holds(shard))
-    const parts = new Set([...held.map(String), ...pending.map(({ shard, id }) => `${shard} ${id}`)])
+    const shards = new Set(membership.table.rows.keys().filter((shard) => workers.holds(shard)))
+    const imports = new Set(pending.map(({ shard, id }) => `${shard} ${id}`))
     // The decision stands until all imports have ended, because in between the samples that two blocks share would
     // count as both stored and pending.
-    if (limitBytes >= this.#fitting.limitBytes && parts.isSubsetOf(this.#fitting.parts)) return 0
+    const isApproved =
+      this.#approved !== null &&
+      limitBytes >= this.#approved.limitBytes &&
+      shards.isSubsetOf(this.#approved.shards) &&
+      imports.isSubsetOf(this.#approved.imports)
+    if (isApproved) return { kind: 'fits' }
 
     const added = pending.map((loss) => this.#addedBy(loss))
     const addedBytes = added.reduce((sum, { bytes }) => sum + bytes, 0)
@@ -138,14 +148,15 @@ export class ImportRoom {
     const ownBytes = sizes.reduce((sum, [, size]) => sum + size, 0)
 
     const roomBytes = this.#roomBytes(limitBytes, sizes.length)
-    const usableShare = added.every(({ kind }) => kind === 'measured') ? limitShare : estimateShare
-    if (ownBytes + addedBytes <= usableShare * roomBytes) {
-      this.#fitting = { limitBytes, parts }
-      return 0
+    const fillMax = added.every(({ kind }) => kind === 'measured') ? measuredFillMax : estimatedFillMax
+    if (ownBytes + addedBytes <= fillMax * roomBytes) {
+      this.#approved = { limitBytes, shards, imports }
+      return { kind: 'fits' }
     }
 
-    if (added.some(({ kind }) => kind === 'bound')) return 'measuring'
-    return addedBytes > excessShare * roomBytes ? Infinity : this.#grown.atMs + growingMs - clock.monotonicMs()
+    if (added.some(({ kind }) => kind === 'bound')) return { kind: 'measuring' }
+    if (addedBytes > largerHiveFactor * roomBytes) return { kind: 'tooLarge' }
+    return { kind: 'displacesSamples', remainingMs: this.#lastJoin.atMs + joinWaitMs - clock.monotonicMs() }
   }
 
   /**
@@ -176,4 +187,9 @@ export class ImportRoom {
     if (sizes?.shards !== shards) return { kind: 'bound', bytes }
     return { kind: 'measured', bytes: sizes.bytes.find(([its]) => its === shard)?.[1] ?? 0 }
   }
+}
+
+function waitMsOf(fit: Fit): number {
+  if (fit.kind === 'tooLarge') return Infinity
+  return fit.kind === 'displacesSamples' ? Math.max(0, fit.remainingMs) : 0
 }

@@ -10,36 +10,31 @@
 // Before the planner removes a replica, it asks the others for a verification, by an empty list `verified` in the
 // shard's row. Each node adds itself to the list once its replica has passed these steps.
 import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
-import type { ExtractResponse } from '../../../protocols/bus/peer-message.ts'
-import type { ExtractRequest, ForeignBlock, Loss, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { ForeignBlock, Loss, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
+import { messageOf } from '../../base/errors.ts'
 import { largest, smallest } from '../../base/extremes.ts'
 import { Serial } from '../../base/serial.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import { every } from '../../ports/clock.ts'
-import { checkRoom, lacksRoom } from '../../ports/disk-reserve.ts'
-import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import { lacksRoom } from '../../ports/disk-reserve.ts'
+import { makeDurableDirectory } from '../../ports/disk.ts'
 import { blockNames } from '../../tsdb/block/directory.ts'
-import type { PeerResponder } from '../peers/peer-responder.ts'
-import type { ReplicaFetcher } from '../replicas/replica-fetcher.ts'
 import type { ShardReplicas } from '../replicas/shard-replicas.ts'
-import { pollEveryMs, requestDeadlineMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
+import { pollEveryMs } from '../../../actors/membership/timers.ts'
 import { isGap, overlaps, printSpan } from '../../storage/shared/losses.ts'
 import { repairOperations } from '../../storage/shared/repair-operations.ts'
 import type { BlockImports, BlockImportsDependencies } from './block-imports.ts'
 import { ReplicaComparison, type ReplicaComparisonDependencies } from './replica-comparison.ts'
 import { repairingNodes } from '../../../protocols/bus/older-members.ts'
 import { doubledWaitMs } from '../../base/back-off.ts'
+import { RepairDownloads, type RepairDownloadsDependencies } from './repair-downloads.ts'
 
 export type ReplicaRepairDependencies = BlockImportsDependencies &
   ReplicaComparisonDependencies &
+  RepairDownloadsDependencies &
   Readonly<{
     imports: BlockImports
     replicas: Pick<ShardReplicas, 'matchesTable' | 'isMoving' | 'movesOf'>
-    fetcher: Pick<ReplicaFetcher, 'fetchTransfer'>
-    responder: Pick<PeerResponder, 'extract' | 'take'>
-    disk: Disk
-    dataDirectory: string
   }>
 
 /** A node that may have the samples of a loss: in a foreign block, or else in its replica. */
@@ -49,8 +44,8 @@ type Source = Readonly<{ node: NodeId; block: ForeignBlock | null }>
 class Progress {
   readonly serial = new Serial()
   isBusy = false
-  /** The replica's `movesOf` at its last scrub. A new copy has the damage of its source. */
-  scrubbedMoves = 0
+  /** The replica's `movesOf` at its last scrub. A new replica may have copied damage from its source. */
+  movesAtLastScrub = 0
   /** Whether the replica was scrubbed since the planner requested a verification. */
   isScrubbedForPlanner = false
   /** The number of attempts in a row that have failed or left losses, and the time of the next one. */
@@ -59,9 +54,7 @@ class Progress {
   /** What the last attempt depended on. If the inputs change, the next attempt need not wait. */
   inputs = ''
   /** By loss: the sources from which all available samples were fetched, each with its state at that time. */
-  readonly exhausted = new Map<string, Set<string>>()
-  /** By loss: the size of a download that did not fit, so that its source does not prepare it again in vain. */
-  readonly refusedBytes = new Map<string, number>()
+  readonly triedSources = new Map<string, Set<string>>()
 }
 
 /** For temporary files. It is emptied at each start. */
@@ -69,6 +62,8 @@ export const repairDirectory = (dataDirectory: string): string => `${dataDirecto
 
 export const compareEveryMs = 5 * 60_000
 const retryMsMax = 30_000
+/** The first attempts often fail only because a replica is starting or moving. */
+const attemptsBeforeWarning = 4
 
 export class ReplicaRepair {
   readonly imports: BlockImports
@@ -76,8 +71,7 @@ export class ReplicaRepair {
   readonly #comparison: ReplicaComparison
   readonly #progress: Progress[] = []
   readonly #stops: readonly (() => void)[]
-  /** The size of the running downloads of all shards. */
-  #downloadingBytes = 0
+  readonly #downloads: RepairDownloads
   #isPollingImports = false
   #isStopped = false
 
@@ -85,6 +79,7 @@ export class ReplicaRepair {
     this.#deps = deps
     this.imports = deps.imports
     this.#comparison = new ReplicaComparison(deps)
+    this.#downloads = new RepairDownloads(deps)
     deps.disk.remove(this.#root)
     this.#stops = [
       every(deps.clock, pollEveryMs, this.#poll),
@@ -140,7 +135,7 @@ export class ReplicaRepair {
   }
 
   /** The other live nodes with an in-sync replica that can serve a repair. */
-  #othersOf(shard: ShardId): NodeId[] {
+  #otherReplicasOf(shard: ShardId): NodeId[] {
     const { membership } = this.#deps
     const { table, number } = membership
     return repairingNodes(table, table.rows[shard]!.ready).filter((node) => node !== number && membership.isAlive(node))
@@ -171,14 +166,14 @@ export class ReplicaRepair {
   #inputsOf(shard: ShardId, verified: TableRow['verified']): string {
     const { membership, replicas } = this.#deps
     const losses = this.#lossesOf(shard).map(({ id }) => `${id} ${this.imports.holders(id).length}`)
-    const isVerificationDue = verified?.includes(membership.number) === false
+    const awaitsThisNode = verified?.includes(membership.number) === false
     return JSON.stringify([
       losses,
-      isVerificationDue,
+      awaitsThisNode,
       // Any change of the table may offer a new source for a loss
       losses.length > 0 && membership.table.revision,
       replicas.movesOf(shard),
-      this.#othersOf(shard).sort((a, b) => a - b),
+      this.#otherReplicasOf(shard).sort((a, b) => a - b),
     ])
   }
 
@@ -200,8 +195,7 @@ export class ReplicaRepair {
       await progress.serial.run(() => this.#runSteps(shard))
       isDone = this.#lossesOf(shard).length === 0 && membership.table.rows[shard]!.verified === undefined
     } catch (thrown) {
-      // The first attempts often fail only because a replica is starting or moving.
-      logger[progress.attempts < 4 ? 'debug' : 'warn'](
+      logger[progress.attempts < attemptsBeforeWarning ? 'debug' : 'warn'](
         { shard, err: messageOf(thrown) },
         'Cannot verify or repair a replica now: retrying',
       )
@@ -218,19 +212,19 @@ export class ReplicaRepair {
     const { membership, workers, replicas } = this.#deps
     const progress = this.#progressOf(shard)
     const moves = replicas.movesOf(shard)
-    const isVerificationDue = membership.table.rows[shard]!.verified !== undefined
-    const isNewCopy = progress.scrubbedMoves !== moves
-    if (isNewCopy || (isVerificationDue && !progress.isScrubbedForPlanner)) {
+    const isVerificationRequested = membership.table.rows[shard]!.verified !== undefined
+    const isNewReplica = progress.movesAtLastScrub !== moves
+    if (isNewReplica || (isVerificationRequested && !progress.isScrubbedForPlanner)) {
       await workers.requestOwner(shard, repairOperations.scrub, { shard })
-      if (isNewCopy) progress.exhausted.clear()
-      progress.scrubbedMoves = moves
-      progress.isScrubbedForPlanner = isVerificationDue
+      if (isNewReplica) progress.triedSources.clear()
+      progress.movesAtLastScrub = moves
+      progress.isScrubbedForPlanner = isVerificationRequested
     }
 
     // Withdraw an earlier verification first, because the repair may take long or fail
     if (!(await this.#mayBeVerified(shard))) await this.#markVerified(shard, false)
-    await this.#repair(shard)
-    for (const node of this.#othersOf(shard)) await this.#compare(shard, node)
+    await this.#repairLosses(shard)
+    for (const node of this.#otherReplicasOf(shard)) await this.#compareAndRepair(shard, node)
 
     const isVerified =
       (await this.#mayBeVerified(shard)) && progress.isScrubbedForPlanner && replicas.movesOf(shard) === moves
@@ -248,7 +242,7 @@ export class ReplicaRepair {
   }
 
   /** Repairs one range after the other, so that the disk holds the duplicate samples of only one range at a time. */
-  async #compare(shard: ShardId, node: NodeId): Promise<void> {
+  async #compareAndRepair(shard: ShardId, node: NodeId): Promise<void> {
     const { membership, workers, replicas, logger } = this.#deps
     const moves = replicas.movesOf(shard)
     for await (const { span, own, other } of this.#comparison.lacks(shard, node)) {
@@ -257,7 +251,7 @@ export class ReplicaRepair {
       const cause = `it has ${own} samples where ${nodeOf(membership.table, node)!.name} has ${other}`
       logger.error({ shard, range: printSpan(span), cause }, 'A replica lacks samples that another one has')
       await workers.requestOwner(shard, repairOperations.addLoss, { shard, span, cause })
-      await this.#repair(shard)
+      await this.#repairLosses(shard)
     }
   }
 
@@ -268,29 +262,29 @@ export class ReplicaRepair {
   async #markVerified(shard: ShardId, isVerified: boolean): Promise<void> {
     const { membership } = this.#deps
     const { number } = membership
-    const step = ({ verified, ...row }: TableRow): TableRow | null => {
+    const changed = ({ verified, ...row }: TableRow): TableRow | null => {
       if (verified === undefined || verified.includes(number) === isVerified) return null
       return { ...row, verified: isVerified ? [...verified, number] : verified.filter((node) => node !== number) }
     }
-    if (!this.#isStopped && step(membership.table.rows[shard]!) !== null) await membership.changeRow(shard, step)
+    if (!this.#isStopped && changed(membership.table.rows[shard]!) !== null) await membership.changeRow(shard, changed)
   }
 
   /** Tries all sources for all losses, and then throws the last error. A lack of disk space is only reported. */
-  async #repair(shard: ShardId): Promise<void> {
-    const { exhausted, refusedBytes } = this.#progressOf(shard)
+  async #repairLosses(shard: ShardId): Promise<void> {
+    const { triedSources } = this.#progressOf(shard)
     let failure: unknown = null
     let diskWait: string | null = null
 
     for (const { id, isImport = false } of this.#lossesOf(shard)) {
-      const tried = exhausted.get(id) ?? new Set()
-      exhausted.set(id, tried)
+      const tried = triedSources.get(id) ?? new Set()
+      triedSources.set(id, tried)
       // If no node has the foreign block any more, the replicas that have imported it are the sources
       const isFromBlock = isImport && !this.imports.isGone(id)
       if (isFromBlock && (await this.imports.awaitsRoom())) continue
 
       const sources: readonly Source[] = isFromBlock
         ? this.imports.holders(id)
-        : this.#othersOf(shard).map((node) => ({ node, block: null }))
+        : this.#otherReplicasOf(shard).map((node) => ({ node, block: null }))
       for (const source of sources) {
         const loss = this.#lossesOf(shard).find((one) => one.id === id)
         if (loss === undefined || !this.#isInSync(shard)) break
@@ -303,11 +297,16 @@ export class ReplicaRepair {
       }
     }
 
-    // Forget the losses that have ended.
-    for (const byLoss of [exhausted, refusedBytes])
-      for (const id of byLoss.keys()) if (!this.#lossesOf(shard).some((loss) => loss.id === id)) byLoss.delete(id)
+    this.#forgetEndedLosses(shard)
     this.#noteDiskWait(shard, diskWait)
     if (failure !== null) throw failure
+  }
+
+  #forgetEndedLosses(shard: ShardId): void {
+    const { triedSources } = this.#progressOf(shard)
+    const remainingIds = new Set(this.#lossesOf(shard).map(({ id }) => id))
+    for (const id of triedSources.keys()) if (!remainingIds.has(id)) triedSources.delete(id)
+    this.#downloads.forgetEndedLosses(shard, remainingIds)
   }
 
   /** A source that is incomplete itself is used only once, until its state changes. `tried` records such uses. */
@@ -335,12 +334,13 @@ export class ReplicaRepair {
     const span = { startMs, endMs }
     const directory = `${this.#root}/${shard}`
 
-    // Catch up with the log first. Otherwise older deletions in the log would apply to a block that arrived after them
+    // Before an import, catch up with the log, which is a side effect of `summary`. Otherwise older deletions in the
+    // log would apply to a block that arrived after them.
     if (key !== undefined) await this.#comparison.summary(shard, membership.number)
     const position = { shard, total: membership.table.rows.length, offset: workers.appliedTo(shard) }
     makeDurableDirectory(disk, this.#root)
     try {
-      const { lacking } = await this.#download(
+      const { lacking } = await this.#downloads.download(
         id,
         node,
         { kind: 'extract', ...position, span, ...(key !== undefined && { key }) },
@@ -365,38 +365,6 @@ export class ReplicaRepair {
       else if (key === undefined) logger.info(fields, 'A replica is repaired')
     } finally {
       if (!this.#isStopped) disk.remove(directory)
-    }
-  }
-
-  /** Has `node` write the samples for the loss `id` as a block, and brings that block into `directory`. */
-  async #download(id: string, node: NodeId, request: ExtractRequest, directory: string): Promise<ExtractResponse> {
-    const { membership, peers, fetcher, responder, disk, dataDirectory } = this.#deps
-    if (node === membership.number) {
-      const extract = await responder.extract(request)
-      // Moves the files. `copy` is the transfer's id
-      responder.take(extract.copy, directory)
-      return extract
-    }
-
-    const { refusedBytes } = this.#progressOf(request.shard)
-    checkRoom(disk, dataDirectory, this.#downloadingBytes + (refusedBytes.get(id) ?? 0))
-    const extract = await peers.request(node, request, transferDeadlineMs).catch((thrown: unknown) => {
-      if (!lacksRoom(thrown)) throw thrown
-      throw new PromhiveError('STORAGE_FULL', `on ${nodeOf(membership.table, node)!.name}, ${thrown.message}`)
-    })
-
-    const bytes = extract.files.reduce((sum, file) => sum + file.bytes, 0)
-    // The entry remains only if `checkRoom` throws
-    refusedBytes.set(id, bytes)
-    this.#downloadingBytes += bytes
-    try {
-      checkRoom(disk, dataDirectory, this.#downloadingBytes)
-      refusedBytes.delete(id)
-      await fetcher.fetchTransfer(node, extract, directory)
-      return extract
-    } finally {
-      this.#downloadingBytes -= bytes
-      await peers.request(node, { kind: 'release', copy: extract.copy }, requestDeadlineMs).catch(() => {})
     }
   }
 }

@@ -1,0 +1,65 @@
+// Merges the targets and rule groups that the nodes report (request-everyone.ts), so that each appears once.
+import { targetKey } from '../../api/prometheus/target-selection.ts'
+import { compareText, labelsKey } from '../../model/labels.ts'
+import type { ActiveTarget, RuleGroupStatus, TargetCount } from '../../../protocols/bus/status.ts'
+
+/** One list from each node. */
+export type NodeLists<Item> = readonly (readonly Item[])[]
+
+/** While a target moves to another node, two nodes have it: the most recent scrape is used. */
+export function mergeTargets(lists: NodeLists<ActiveTarget>): ActiveTarget[] {
+  return newest(lists.flat(), targetKey, ({ lastScrapeMs }) => lastScrapeMs).sort(
+    (a, b) => compareText(a.scrapePool, b.scrapePool) || compareText(a.scrapeUrl, b.scrapeUrl),
+  )
+}
+
+/**
+ * A target that moves between nodes may be on both. So nodes leave it out of their sums and report it singly, with
+ * `moving`. Only the newest report of each such target counts.
+ */
+export function mergeTargetCounts(lists: NodeLists<TargetCount>): TargetCount[] {
+  const counts = lists.flat()
+  const sums = counts.filter(({ moving }) => !moving)
+  const movingTargets = newest(
+    counts.filter(({ moving }) => moving),
+    ({ moving }) => moving!.key,
+    ({ moving }) => moving!.lastScrapeMs,
+  )
+  return sums.concat(movingTargets)
+}
+
+/** Several nodes may report the same rule group: the most recent evaluation is used. */
+export function mergeRuleGroups(lists: NodeLists<RuleGroupStatus>): RuleGroupStatus[] {
+  return newest(
+    lists.flatMap(withKeys),
+    ({ key }) => key,
+    ({ group }) => group.lastEvaluationMs,
+  )
+    .map(({ group }) => group)
+    .sort((a, b) => compareText(a.file, b.file) || compareText(a.name, b.name))
+}
+
+/**
+ * Adds keys that are the same on all nodes. Directories may differ, so a key has only the names of file and group, and
+ * a counter for equal names. Files with the same name are in the same order on all nodes.
+ */
+function withKeys(groups: readonly RuleGroupStatus[]): { key: string; group: RuleGroupStatus }[] {
+  const seen = new Map<string, number>()
+  return groups.map((group) => {
+    const name = labelsKey([group.file.slice(group.file.lastIndexOf('/') + 1), group.name])
+    const nth = seen.get(name) ?? 0
+    seen.set(name, nth + 1)
+    return { key: `${name}\xff${nth}`, group }
+  })
+}
+
+/** Keeps the newest item for each key. */
+function newest<T>(items: readonly T[], keyOf: (item: T) => string, timeOf: (item: T) => number): T[] {
+  const found = new Map<string, T>()
+  for (const item of items) {
+    const key = keyOf(item)
+    const known = found.get(key)
+    if (known === undefined || timeOf(item) > timeOf(known)) found.set(key, item)
+  }
+  return [...found.values()]
+}

@@ -1,0 +1,88 @@
+// Builds this node's view: the state of its replicas and logs of some shards. Nodes compare their views when NATS is
+// down or has lost a log (hive-view.ts). If NATS does not confirm the end of a log, the view has the highest offset
+// known here. The fields keep their released names, which `PeerView` explains.
+import { encodeTable, logOf } from '../../../protocols/bus/cluster-table.ts'
+import type { PeerView } from '../../../protocols/bus/peer-message.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { SharedLog } from '../../../cluster/ports.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import type { HiveLog } from '../writing/hive-log.ts'
+import { replyMs } from '../../../actors/membership/timers.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
+
+export type OwnViewDependencies = Readonly<{
+  workers: StorageWorkers
+  membership: Membership
+  hiveLog: HiveLog
+  log: SharedLog
+  clock: Clock
+  /** Whether the last run of this node ended without saving what it had received. */
+  hasCrashed: boolean
+}>
+
+/** Includes this node's table if that is newer than `revision`. */
+export async function ownView(
+  deps: OwnViewDependencies,
+  shards: readonly ShardId[],
+  revision: number,
+): Promise<PeerView> {
+  const { membership, workers, hiveLog, clock, hasCrashed } = deps
+  const { table, isPartitioned } = membership
+  const spooled = await hiveLog.newestSpooled(shards)
+  const pendingEnds = shards.map((shard) => endOfLog(deps, shard, table, isPartitioned))
+
+  const { here } = membership
+  const ends = await Promise.all(pendingEnds)
+  return {
+    isCutOff: isPartitioned,
+    ...(membership.fullNodes.has(membership.number) && { isFull: true }),
+    ends: ends.map(({ end }) => end),
+    // Only while NATS lacks the hive's table: the members whose heartbeats still arrive
+    ...(here !== undefined && { here }),
+    places: shards.map((shard) => workers.positionOf(shard)),
+    // Of this node's own records: the last that it no longer keeps for resending, and the last that was acked
+    applied: shards.map((shard) => hiveLog.writer(shard).discardedTo),
+    acked: shards.map((shard) => hiveLog.writer(shard).ackedTo),
+    isSure: ends.map(({ isSure }) => isSure),
+    isLost: shards.map((shard) => !workers.isFollowing(shard)),
+    // After a crash, this node may not know its last records until NATS confirms the end of the log
+    isForgotten: shards.map((shard) => hasCrashed && hiveLog.status.confirmed.firstEnd(shard) === undefined),
+    // Converted from monotonic time to wall time
+    completeMs: shards.map((shard) =>
+      Math.max(0, clock.nowMs() - clock.monotonicMs() + hiveLog.status.confirmed.completeMs(shard)),
+    ),
+    kept: spooled,
+    table: table.revision > revision ? encodeTable(table) : null,
+  }
+}
+
+/** The end of a log. `isSure`: NATS has confirmed it in time; otherwise it is the highest offset known here. */
+async function endOfLog(
+  deps: OwnViewDependencies,
+  shard: ShardId,
+  table: Membership['table'],
+  isPartitioned: boolean,
+): Promise<{ end: Offset; isSure: boolean }> {
+  const { workers, hiveLog, log, clock } = deps
+  const received = workers.holds(shard) ? workers.receivedTo(shard) : 0
+  const knownHere = {
+    end: Math.max(hiveLog.writer(shard).written, received, hiveLog.status.confirmed.firstEnd(shard) ?? 0),
+    isSure: false,
+  }
+  if (isPartitioned) return knownHere
+
+  const confirm = async (): Promise<typeof knownHere> => {
+    const end = await hiveLog.status.endOf(shard)
+    // NATS reports a lost log as short or empty, and this node may have no replica that would notice the loss. So
+    // trust the end only if the log exists, and reaches its start in the table (`logOf`) and all offsets known here.
+    const row = table.rows[shard]
+    const endOfEmptyLog = row === undefined ? 0 : logOf(row) - 1
+    const isLongEnough = end >= Math.max(knownHere.end, endOfEmptyLog)
+    const isIntact = isLongEnough && (end > 0 || (await log.isThere(shard)))
+    return isIntact && workers.isFollowing(shard) ? { end, isSure: true } : knownHere
+  }
+
+  const confirmed = confirm().catch(() => knownHere)
+  return Promise.race([confirmed, clock.sleep(replyMs).then(() => knownHere)])
+}
