@@ -21,6 +21,7 @@ import { seriesTest, type DeletedTimes } from '../../history/deletions.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
 import { overlaps } from '../../storage/shared/losses.ts'
 import { descendsFrom, sparingLaterSamples } from './lost-deletions.ts'
+import type { LedgerEntry } from '../../storage/shared/manifest-file.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import type { TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 
@@ -48,11 +49,12 @@ export type HandedOver = Readonly<{ samples: number; fromMs: number; toMs: numbe
  * current log. Resolves when all are durable. Retries failed appends, and stops early once `isWanted` returns false.
  */
 export async function handOver(
-  { workers, holders, appender, clock, logger }: HandOverDependencies,
+  deps: HandOverDependencies,
   shard: ShardId,
   offset: Offset,
   isWanted: () => boolean,
 ): Promise<HandedOver> {
+  const { workers, holders, appender, clock } = deps
   // The time range of the samples that arrived after the offset
   const span = await workers.requestOwner(shard, operations.since, { shard, offset })
 
@@ -66,54 +68,27 @@ export async function handOver(
   // Repeat the deletions that the current log lacks, shortened so that they spare samples that were written later
   for (const entry of ownLedger)
     if (entry.offset > offset && entry.request !== undefined)
-      await appender.appendDeletion(
-        await sparingLaterSamples(entry, { shard, offset }, { holders, logger }),
-        isTargetShard,
-      )
+      await appender.appendDeletion(await sparingLaterSamples(entry, { shard, offset }, deps), isTargetShard)
 
-  // The deletions that this replica's samples already reflect. The ledger marks an entry whose record was lost with a
-  // log by the offset Infinity, and such an entry does not count
-  const applied = requestsOf(ownLedger.filter((entry) => entry.offset < Infinity))
   const handles = new Map<string, SeriesHandle>()
   let samples = 0
-
-  /** Appends series, without the samples of deletions that the hive's `ledger` has and this replica has missed. */
-  const write = async (
-    series: readonly SeriesColumns[],
-    times: TimeSpan,
-    ledger: readonly BatchDeletion[],
-  ): Promise<void> => {
-    const requests = requestsOf([...ownLedger, ...ledger].filter((entry) => overlaps(entry, times)))
-    const missed = requests.filter((request) => !applied.some((one) => implies(one, request)))
-    const deleted: DeletedTimes = (labels) => missed.filter((request) => seriesTest(request)(labels))
-    // A deletion may reach the log after the ledger was read, and before these samples, which would survive it. So a
-    // guard entry follows the samples: it makes the shard repeat all deletions in this range, except the `known` ones
-    const guard = reapplying({ ...times, known: requests.map(({ id }) => id) })
-
-    while (isWanted()) {
-      try {
-        // Allow samples as old as the start of the range, with a margin
-        const lateMs = clock.nowMs() - span.fromMs + readRangeMs
-        await Promise.all([
-          append(appender, handles, series, deleted, lateMs),
-          appender.appendDeletion(guard, isTargetShard),
-        ])
-        return
-      } catch (thrown) {
-        if (!(thrown instanceof PromhiveError)) throw thrown
-        await clock.sleep(retryMs)
-      }
-    }
-  }
-
   try {
     for (let startMs = span.fromMs; startMs <= span.toMs && isWanted(); startMs += readRangeMs) {
       const times = { startMs, endMs: startMs + readRangeMs - 1 }
-      const range = { matchers: everything, ...times, samplesMax: Infinity }
-      const responses = (await workers.requestAbout([shard], operations.samples, range)).flat()
-      const ledger = responses.length === 0 ? [] : await readLedgers(holders)
-      for (const batch of batchesOf(responses)) {
-        await write(batch.series, times, ledger)
+      const query = { matchers: everything, ...times, samplesMax: Infinity }
+      const series = (await workers.requestAbout([shard], operations.samples, query)).flat()
+      if (series.length === 0) continue
+
+      const { missed, guard } = deletionsIn(times, ownLedger, await readLedgers(holders))
+      for (const batch of batchesOf(series)) {
+        await retryWhile(isWanted, clock, () => {
+          // Allow samples as old as the oldest of this hand-over, with a margin
+          const lateMs = clock.nowMs() - span.fromMs + readRangeMs
+          return Promise.all([
+            append(appender, handles, batch.series, missed, lateMs),
+            appender.appendDeletion(guard, isTargetShard),
+          ])
+        })
         samples += batch.samples
       }
     }
@@ -121,6 +96,46 @@ export async function handOver(
     for (const handle of handles.values()) appender.release(handle)
   }
   return { samples, ...span }
+}
+
+/** What keeps a hand-over from bringing deleted samples back. */
+type Deletions = Readonly<{
+  /** The times of a series that the hive has deleted, but this replica has not. Their samples are left out. */
+  missed: DeletedTimes
+  /**
+   * Is appended after the samples, and makes the shard repeat the deletions in their time range that were not known
+   * here. Otherwise the samples would survive a deletion that reaches the log just after the ledgers were read.
+   */
+  guard: BatchDeletion
+}>
+
+function deletionsIn(
+  times: TimeSpan,
+  ownLedger: readonly LedgerEntry[],
+  hiveLedger: readonly LedgerEntry[],
+): Deletions {
+  const known = requestsOf([...ownLedger, ...hiveLedger].filter((entry) => overlaps(entry, times)))
+  // The offset Infinity marks an entry whose record was lost with a log. It does not count as applied
+  const appliedHere = requestsOf(ownLedger.filter((entry) => entry.offset < Infinity))
+  const missed = known.filter((request) => !appliedHere.some((applied) => implies(applied, request)))
+
+  return {
+    missed: (labels) => missed.filter((request) => seriesTest(request)(labels)),
+    guard: reapplying({ ...times, known: known.map(({ id }) => id) }),
+  }
+}
+
+/** Repeats an attempt until it succeeds or is no longer wanted. */
+async function retryWhile(isWanted: () => boolean, clock: Clock, attempt: () => Promise<unknown>): Promise<void> {
+  while (isWanted()) {
+    try {
+      await attempt()
+      return
+    } catch (thrown) {
+      if (!(thrown instanceof PromhiveError)) throw thrown
+      await clock.sleep(retryMs)
+    }
+  }
 }
 
 /** Divides series into batches of about `samplesPerBatch` samples. */

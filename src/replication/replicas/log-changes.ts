@@ -38,6 +38,13 @@ import type { Offset, ShardId } from '../../model/ids.ts'
 import { isFailedAssertion } from '../../../actors/membership/invariant-monitor.ts'
 import { owingNodes, requestReports, type ReplicaReports } from './replica-reports.ts'
 
+/**
+ * The state of this node's replica of the shard from which a child splits. `split`: it has split, and follows its
+ * current log. `outdated`: it is gone, or has split and is being replaced. `waiting`: it has yet to split or to follow
+ * its current log.
+ */
+export type ParentState = 'split' | 'outdated' | 'waiting'
+
 export type LogChangesDependencies = Readonly<{
   membership: Membership
   log: SharedLog
@@ -63,22 +70,26 @@ export type LogChangesDependencies = Readonly<{
   /** Replaces a replica, because its records differ from those of the current log. */
   renew: (shard: ShardId) => void
   /** Called before the replica continues in the log that begins at `first`. */
-  begins: (shard: ShardId, first: Offset) => Promise<void>
-  /**
-   * The state of this node's replica of the shard from which `child` splits. `split`: it has split, and follows its
-   * current log. `outdated`: it is gone, or has split and is being replaced. `waiting`: it has yet to split or to
-   * follow its current log.
-   */
-  parentOf: (child: ShardId) => 'split' | 'outdated' | 'waiting'
+  beforeSwitch: (shard: ShardId, first: Offset) => Promise<void>
   /** Called after the replica has switched to the new log. */
-  joined: (shard: ShardId) => void
+  afterSwitch: (shard: ShardId) => void
+  parentStateOf: (child: ShardId) => ParentState
 }>
 
-/**
- * `polls` and `waitedMs`: the number of attempts and their total time. Both stay 0 while this node is partitioned or
- * the table lacks the shard. `isDropped`: see `continueLog`.
- */
-type Attempt = Readonly<{ polls: number; waitedMs: number; isDropped: () => boolean }>
+/** One poll of `continueLog`, with its arguments. */
+type Attempt = Readonly<{
+  shard: ShardId
+  replica: ReplicaPosition
+  isDropped: () => boolean
+  /** False while this node is partitioned or the table lacks the shard: it cannot tell then whether a log is lost. */
+  canJudgeLog: boolean
+  /** The number of polls and the time since this node can judge the log. */
+  polls: number
+  waitedMs: number
+}>
+
+/** The result of `continueLog`, or `undecided` if another poll must follow. */
+type Decision = ReplicaPosition | null | 'undecided'
 
 /** A log counts as lost only after this many polls, because NATS may not know all its streams right after a start. */
 const pollsMin = 3
@@ -108,16 +119,18 @@ export class LogChanges {
 
     let sinceMs = clock.monotonicMs()
     for (let polls = 1; !this.#stopped && !isDropped(); polls++) {
-      if (membership.isPartitioned || !isListed()) {
+      const canJudgeLog = !membership.isPartitioned && isListed()
+      if (!canJudgeLog) {
         polls = 0
         sinceMs = clock.monotonicMs()
       }
 
       try {
-        if (!isListed()) await this.#addShard(shard, replica, isDropped)
+        if (!isListed()) await this.#addChild(shard, replica, isDropped)
         if (isListed() && !isDropped()) {
-          const next = await this.#poll(shard, replica, { polls, waitedMs: clock.monotonicMs() - sinceMs, isDropped })
-          if (next !== 'undecided') return next
+          const waitedMs = clock.monotonicMs() - sinceMs
+          const decision = await this.#poll({ shard, replica, isDropped, canJudgeLog, polls, waitedMs })
+          if (decision !== 'undecided') return decision
         }
       } catch (thrown) {
         if (isFailedAssertion(thrown)) membership.invariants.report(thrown)
@@ -134,42 +147,46 @@ export class LogChanges {
     return null
   }
 
+  /** Tries to add the child of a split to the table. */
+  async #addChild(child: ShardId, replica: ReplicaPosition, isDropped: () => boolean): Promise<void> {
+    const { membership, logger } = this.#deps
+    const change = (table: ClusterTable): Partial<ClusterTable> | null =>
+      isDropped() ? null : this.#changeForChild(table, child, replica)
+
+    if (membership.isPartitioned || change(membership.table) === null) return
+    await membership.addShard(change)
+    if (child < membership.table.rows.length) logger.info({ shard: parentOf(child), child }, 'A shard has split')
+  }
+
   /**
-   * Adds the child of a split to the table, if this node's replica of the parent is in-sync and has split, or is
-   * outdated.
+   * The next change of the table that a child needs; null if this node must wait. It adds the child if its replica of
+   * the parent is in-sync and has split, or is outdated.
+   * @param replica where the child's replica has stopped in the parent's log.
    */
-  async #addShard(shard: ShardId, replica: ReplicaPosition, isDropped: () => boolean): Promise<void> {
-    const { membership, clock, logger } = this.#deps
-    const step = (table: ClusterTable): Partial<ClusterTable> | null => {
-      const { rows, split } = table
-      if (isDropped()) return null
+  #changeForChild(table: ClusterTable, child: ShardId, replica: ReplicaPosition): Partial<ClusterTable> | null {
+    const { membership, clock, parentStateOf } = this.#deps
+    const { rows, split } = table
 
-      // Shards are added in the order of their numbers, so this child must wait for all earlier ones. If the table does
-      // not even ask for this many shards, NATS must have lost that change. Request the split again.
-      const isRequested = shard < (split?.to ?? 0)
-      if (shard > rows.length && !isRequested) return withWantedShards(table, firstModulusOf(shard))
-      if (shard !== rows.length) return null
+    // Shards are added in the order of their numbers, so this child must wait for all earlier ones. If the table does
+    // not even ask for this many shards, NATS must have lost that change. Request the split again.
+    const isRequested = child < (split?.to ?? 0)
+    if (child > rows.length && !isRequested) return withWantedShards(table, firstModulusOf(child))
+    if (child !== rows.length) return null
 
-      const row = rows[parentOf(shard)]!
-      const parent = this.#deps.parentOf(shard)
-      const log = {
-        first: this.#nextLog(Math.max(replica.offset, logOf(row))),
-        splitMs: Math.max(0, Math.round(clock.nowMs())),
-      }
-      // This node's replica of the parent is outdated, so the offset at which the in-sync replicas split is unknown
-      // here. No replica ends at base 0, so no replica will switch to the child's log at first, and `#poll` chooses a
-      // base as it does for a lost log.
-      if (parent === 'outdated') return withChild(table, { ...log, base: 0 })
-
-      if (parent === 'waiting' || !row.ready.includes(membership.number)) return null
-      // The child's log may continue from this replica only if the parent's current log agrees with all its records
-      const isBase = sharedUntil(row, replica) === replica.offset
-      return isBase ? withChild(table, { ...log, base: replica.offset }) : null
+    const parentRow = rows[parentOf(child)]!
+    const parentState = parentStateOf(child)
+    const childLog = {
+      first: this.#chooseLogStart(Math.max(replica.offset, logOf(parentRow))),
+      splitMs: Math.max(0, Math.round(clock.nowMs())),
     }
+    // An outdated parent does not show at which offset the in-sync replicas have split. No replica ends at base 0, so
+    // none will switch to the child's log at first, and `#poll` chooses a base as it does for a lost log.
+    if (parentState === 'outdated') return withChild(table, { ...childLog, base: 0 })
+    if (parentState === 'waiting' || !parentRow.ready.includes(membership.number)) return null
 
-    if (membership.isPartitioned || step(membership.table) === null) return
-    await membership.addShard(step)
-    if (shard < membership.table.rows.length) logger.info({ shard: parentOf(shard), child: shard }, 'A shard has split')
+    // The child's log may continue from this replica only if the parent's current log agrees with all its records
+    const agreesWithParent = sharedUntil(parentRow, replica) === replica.offset
+    return agreesWithParent ? withChild(table, { ...childLog, base: replica.offset }) : null
   }
 
   /**
@@ -181,18 +198,13 @@ export class LogChanges {
    *   - Otherwise the replica with the most records starts a new log, or becomes the new base of the current one if
    *     that is intact.
    */
-  async #poll(
-    shard: ShardId,
-    replica: ReplicaPosition,
-    { polls, waitedMs, isDropped }: Attempt,
-  ): Promise<ReplicaPosition | null | 'undecided'> {
-    const { membership, clock, logger, save, renew } = this.#deps
+  async #poll(attempt: Attempt): Promise<Decision> {
+    const { membership, renew } = this.#deps
+    const { shard, replica, isDropped, canJudgeLog, polls, waitedMs } = attempt
     const row = membership.table.rows[shard]!
     const first = logOf(row)
-    const base = row.logs?.at(-1)?.base
     if (endsAtBase(row, replica) && (await this.#mayFollow(shard, row))) return this.#switchTo(shard, first, isDropped)
-    // `polls` stays 0 while this node is partitioned, and so cannot tell whether the log is lost
-    if (polls === 0) return 'undecided'
+    if (!canJudgeLog) return 'undecided'
 
     const others = await requestReports(this.#deps, shard, row)
     const isInCurrentLog = replica.log === first
@@ -213,6 +225,23 @@ export class LogChanges {
     }
 
     if (!this.#mayBecomeBase(row, replica, others, waitedMs)) return 'undecided'
+    return this.#becomeBase(attempt, row, others, isIntact)
+  }
+
+  /**
+   * Records in the table that the shard continues from this node's replica, and switches the replica to that log.
+   * @param isIntact whether the current log of `row` is intact.
+   */
+  async #becomeBase(
+    { shard, replica, isDropped, waitedMs }: Attempt,
+    row: TableRow,
+    others: ReplicaReports,
+    isIntact: boolean,
+  ): Promise<Decision> {
+    const { membership, clock, logger, save } = this.#deps
+    const first = logOf(row)
+    const base = row.logs?.at(-1)?.base
+
     // Save the replica first, because the new log will not contain its records. A full disk must not block forever.
     const isSaved = await save(shard)
     if (!isSaved && waitedMs < 2 * takeOverMs) return 'undecided'
@@ -224,7 +253,7 @@ export class LogChanges {
     const owed = nodes.length > 0 ? { nodes, toMs: Math.round(clock.nowMs()) } : undefined
 
     const next = {
-      first: isRebased ? first : this.#nextLog(Math.max(replica.offset, first)),
+      first: isRebased ? first : this.#chooseLogStart(Math.max(replica.offset, first)),
       base: replica.offset,
       gone,
       owed,
@@ -267,19 +296,19 @@ export class LogChanges {
   }
 
   /** Chooses the first offset of a new log: far above `offset`, and random, so that no two nodes choose the same. */
-  #nextLog(offset: Offset): Offset {
+  #chooseLogStart(offset: Offset): Offset {
     return (this.#deps.nextLog ?? nextLog)(offset, this.#deps.random.next())
   }
 
   /** Switches the replica to the new log that begins at `first`. */
   async #switchTo(shard: ShardId, first: Offset, isDropped: () => boolean): Promise<ReplicaPosition | null> {
-    const { clock, log, begins, joined } = this.#deps
+    const { clock, log, beforeSwitch, afterSwitch } = this.#deps
     // Creates the log's stream if it is missing
     await log.restart(shard, first)
     if (isDropped()) return null
-    await begins(shard, first)
+    await beforeSwitch(shard, first)
     // Deferred, so that the caller has stored the new position by then
-    clock.after(0, () => joined(shard))
+    clock.after(0, () => afterSwitch(shard))
     return { log: first, offset: first - 1 }
   }
 

@@ -1,26 +1,25 @@
 // Downloads files from other nodes at a limited rate, mainly those of a replica. The source node offers them as a
 // transfer: a list of files that stay readable until the transfer is released (peer-responder.ts). A replica's files go
-// to a staging directory and are then moved into place, the shard's directory last. After an interruption, files that
+// to a staging directory, from which replica-installer.ts moves them into place. After an interruption, files that
 // are already complete there are not fetched again.
 //
 //   ‹data›/promhive/incoming/‹shard›/{blocks/‹ULID›/…, shard/{snapshot-…, chunks/…}}  ─▶  ‹data›/‹ULID›/…, ‹data›/promhive/shards/‹shard›/
 //
-// A transfer's id is called `copy` in messages. In the methods, `directory` is the download's staging directory.
+// A transfer's id is called `copy` in messages.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
-import { blockNames, isDamaged, setAsideBlock } from '../../tsdb/block/directory.ts'
+import { isDamaged } from '../../tsdb/block/directory.ts'
 import type { CopiedFile, FileTransfer } from '../../../protocols/bus/peer-message.ts'
 import { isBlockOf, removeReplicaFiles, shardDirectory } from '../../storage/shared/shard-files.ts'
 import type { Peers } from '../peers/peers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import { loadManifest, readManifest, type Manifest } from '../../storage/shared/manifest-file.ts'
-import { isGap, overlaps, spanOf } from '../../storage/shared/losses.ts'
-import { repairOperations } from '../../storage/shared/repair-operations.ts'
-import { readMeta } from '../../tsdb/block/meta.ts'
+import { isGap, overlaps } from '../../storage/shared/losses.ts'
 import { claimBlocks } from '../repair/block-origins.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { mergeTombstones } from '../older-releases/foreign-tombstones.ts'
+import { ReplicaInstaller } from './replica-installer.ts'
 
 export type ReplicaFetcherDependencies = Readonly<{
   peers: Peers
@@ -34,8 +33,16 @@ export type ReplicaFetcherDependencies = Readonly<{
   workers: StorageWorkers
 }>
 
-/** The name of a block with its files. */
-type BlockFiles = readonly [block: string, files: CopiedFile[]]
+/** The source of a download, and the directory to which its files go. */
+type Download = Readonly<{ from: NodeId; transferId: string; staging: string }>
+
+type OfferedBlock = Readonly<{
+  name: string
+  files: readonly CopiedFile[]
+  /** The intact block of this name on this node. A foreign one belongs to all shards, so it may be here already. */
+  local: 'none' | 'ofOldReplica' | 'foreign'
+}>
+
 /** The files of the shard's own directory, mainly its head, are grouped like a block with this name. */
 const headGroup = ''
 
@@ -46,6 +53,7 @@ const emptyTombstonesBytes = 9
 
 export class ReplicaFetcher {
   readonly #deps: ReplicaFetcherDependencies
+  readonly #installer: ReplicaInstaller
   /** The monotonic time at which the bytes fetched so far would have arrived at the permitted rate. */
   #permittedAtMs = 0
   /** By shard: the progress of the running download, in bytes. */
@@ -53,6 +61,7 @@ export class ReplicaFetcher {
 
   constructor(deps: ReplicaFetcherDependencies) {
     this.#deps = deps
+    this.#installer = new ReplicaInstaller(deps)
   }
 
   /**
@@ -64,53 +73,41 @@ export class ReplicaFetcher {
    * @param reusesBlocks whether local blocks may be used instead of downloading those of the same names. Pass false for
    * a replica whose blocks may lack samples outside of its recorded gaps.
    */
-  async make(
+  async fetchReplica(
     shard: ShardId,
     from: NodeId,
     dropOld: () => Promise<void>,
     reusesBlocks = true,
   ): Promise<{ release: () => Promise<void>; until: Offset }> {
-    const { peers, disk, dataDirectory } = this.#deps
-    const directory = `${dataDirectory}/promhive/incoming/${shard}`
+    const { peers, disk, dataDirectory, hive } = this.#deps
+    const staging = `${dataDirectory}/promhive/incoming/${shard}`
     const request = { kind: 'copy', shard, withManifest: true } as const
-    const { copy: transferId, files: all, until } = await peers.request(from, request, deadlineMs)
-
-    const offered = [...Map.groupBy(all, ({ name }) => blockOf(name))]
-    const pathOf = (block: string): string => `${dataDirectory}/${block}`
-    const intactHere = offered.filter(
-      ([block]) => block !== headGroup && disk.exists(pathOf(block)) && !isDamaged(disk, pathOf(block)),
-    )
-    // A foreign block belongs to all shards, so it may be here already.
-    const foreignHere = intactHere.filter(([block]) => !isBlockOf(disk, pathOf(block), shard))
+    const { copy: transferId, files: offeredFiles, until } = await peers.request(from, request, deadlineMs)
+    const download = { from, transferId, staging }
+    const offered = this.#groupByBlock(shard, offeredFiles)
 
     const release = async (): Promise<void> =>
       void (await peers.request(from, { kind: 'release', copy: transferId }, deadlineMs).catch(() => {}))
     const progress = { fetched: 0, all: 0 }
     this.progress.set(shard, progress)
     try {
-      makeDurableDirectory(disk, `${directory}/shard/chunks`)
-      makeDurableDirectory(disk, `${directory}/blocks`)
-      const manifest = await this.#fetchManifest(directory, transferId, all, from)
+      makeDurableDirectory(disk, `${staging}/shard/chunks`)
+      makeDurableDirectory(disk, `${staging}/blocks`)
+      const manifest = await this.#fetchManifest(download, offeredFiles)
 
-      const blocks = offered.filter((one) => !foreignHere.includes(one) && this.#isNeeded(one, manifest))
-      const files = filesOf(blocks)
+      const needed = offered.filter((block) => this.#isNeeded(block, manifest))
+      const files = filesOf(needed)
       progress.all = files.reduce((sum, { bytes }) => sum + bytes, 0)
 
-      this.#removeUnwanted(directory, files)
-      const reusable = blocks.filter((one) => intactHere.includes(one))
-      if (reusesBlocks) this.#reuseBlocks(shard, directory, reusable)
-      for (const file of files) await this.#fetchFile(directory, transferId, file, from, progress)
-
-      // Of the foreign blocks that are here already, only the deletions are needed.
-      const tombstones = filesOf(foreignHere).filter((file) => !isIdentifiedBySize(file))
-      disk.remove(`${directory}/deletions`)
-      await this.fetchTransfer(from, { copy: transferId, files: tombstones }, `${directory}/deletions`)
-      await mergeTombstones(this.#deps, `${directory}/deletions`)
+      this.#removeUnwanted(staging, files)
+      if (reusesBlocks) this.#reuseBlocks(shard, staging, needed)
+      for (const file of files) await this.#fetchFile(download, file, progress)
+      await this.#fetchForeignDeletions(download, offered)
 
       // Blocks of older releases lack the hive's identity, and would be taken for those of another Promhive
-      claimBlocks(disk, `${directory}/blocks`, this.#deps.hive)
+      claimBlocks(disk, `${staging}/blocks`, hive)
 
-      await this.#replace(shard, directory, manifest, dropOld, reusesBlocks)
+      await this.#installer.install(shard, staging, manifest, dropOld, reusesBlocks)
       return { release, until }
     } catch (thrown) {
       await release()
@@ -120,121 +117,81 @@ export class ReplicaFetcher {
     }
   }
 
-  /** Blocks outside the source's manifest are foreign ones, which are not needed once replicas import them. */
-  #isNeeded([block]: BlockFiles, manifest: Manifest | null): boolean {
-    if (block === headGroup || manifest === null || !this.#deps.importsBlocks()) return true
-    return manifest.blocks.some(({ ulid }) => ulid === block)
+  #groupByBlock(shard: ShardId, all: readonly CopiedFile[]): OfferedBlock[] {
+    const { disk, dataDirectory } = this.#deps
+    const byBlock = Map.groupBy(all, ({ name }) => blockOf(name))
+    return Array.from(byBlock, ([name, files]): OfferedBlock => {
+      const path = `${dataDirectory}/${name}`
+      if (name === headGroup || !disk.exists(path) || isDamaged(disk, path)) return { name, files, local: 'none' }
+      return { name, files, local: isBlockOf(disk, path, shard) ? 'ofOldReplica' : 'foreign' }
+    })
+  }
+
+  /** Adds the source's deletions to the foreign blocks that this node has already. */
+  async #fetchForeignDeletions(
+    { from, transferId, staging }: Download,
+    offered: readonly OfferedBlock[],
+  ): Promise<void> {
+    const foreign = offered.filter(({ local }) => local === 'foreign')
+    const tombstones = filesOf(foreign).filter((file) => !isIdentifiedBySize(file))
+    const folder = `${staging}/deletions`
+
+    this.#deps.disk.remove(folder)
+    await this.fetchTransfer(from, { copy: transferId, files: tombstones }, folder)
+    await mergeTombstones(this.#deps, folder)
+  }
+
+  #isNeeded({ name, local }: OfferedBlock, manifest: Manifest | null): boolean {
+    if (local === 'foreign') return false
+    if (name === headGroup || manifest === null || !this.#deps.importsBlocks()) return true
+    // Blocks outside the source's manifest are foreign ones, which are not needed once replicas import them
+    return manifest.blocks.some(({ ulid }) => ulid === name)
   }
 
   /** Removes what an earlier attempt has staged, unless it is among these files. */
-  #removeUnwanted(directory: string, files: readonly CopiedFile[]): void {
+  #removeUnwanted(staging: string, files: readonly CopiedFile[]): void {
     const { disk } = this.#deps
-    const wanted = new Set(files.map(({ name }) => `${directory}/${name}`))
+    const wanted = new Set(files.map(({ name }) => `${staging}/${name}`))
     // Remove staged blocks that the source no longer has. Even an empty directory would be moved into place as if it
     // were a block.
-    for (const block of disk.list(`${directory}/blocks`))
-      if (!files.some(({ name }) => blockOf(name) === block)) disk.remove(`${directory}/blocks/${block}`)
-    for (const path of filesBelow(disk, directory)) if (!wanted.has(path)) disk.remove(path)
+    for (const block of disk.list(`${staging}/blocks`))
+      if (!files.some(({ name }) => blockOf(name) === block)) disk.remove(`${staging}/blocks/${block}`)
+    for (const path of filesBelow(disk, staging)) if (!wanted.has(path)) disk.remove(path)
   }
 
-  /** Stages these blocks from the old replica, except those in whose time range it has missed records. */
-  #reuseBlocks(shard: ShardId, directory: string, blocks: readonly BlockFiles[]): void {
+  /** Stages the blocks that the old replica has, except those in whose time range it has missed records. */
+  #reuseBlocks(shard: ShardId, staging: string, blocks: readonly OfferedBlock[]): void {
     const { disk, dataDirectory } = this.#deps
     const manifest = loadManifest(disk, shardDirectory(dataDirectory, shard))
     const gaps = manifest.losses.filter(isGap)
     const incomplete = manifest.blocks.filter((block) => gaps.some((gap) => overlaps(gap, block)))
 
-    for (const [name, files] of blocks)
-      if (!incomplete.some(({ ulid }) => ulid === name)) this.#linkBlock(directory, files)
-  }
-
-  /** Replaces the old replica by the staged one. See `make` for the parameters. */
-  async #replace(
-    shard: ShardId,
-    directory: string,
-    manifest: Manifest | null,
-    dropOld: () => Promise<void>,
-    reusesBlocks: boolean,
-  ): Promise<void> {
-    const { disk, dataDirectory } = this.#deps
-    // Blocks of the old replica may join the new one only if they have missed no deletion. So both must have applied
-    // deletions up to the same offset. The source's is 0 if it knows of none, as after it has lost its history
-    const deletedUntilIn = (path: string): Offset => loadManifest(disk, path).deletedUntil
-    const sourceOffset = deletedUntilIn(`${directory}/shard`)
-    const hasAllDeletions = sourceOffset === 0 || sourceOffset === deletedUntilIn(shardDirectory(dataDirectory, shard))
-
-    // The old head may have samples that the source has missed. Write it as blocks, because `#rescue` keeps only those
-    if (manifest?.losses.some(isGap) === true)
-      await this.#deps.workers.requestOwner(shard, repairOperations.saveHead, {
-        shard,
-        directory: `${directory}/head`,
-      })
-
-    await dropOld()
-    const kept = manifest === null ? [] : this.#rescue(shard, directory, manifest, reusesBlocks && hasAllDeletions)
-    this.#place(shard, directory, kept)
+    for (const { name, files, local } of blocks)
+      if (local === 'ofOldReplica' && !incomplete.some(({ ulid }) => ulid === name)) this.#linkBlock(staging, files)
   }
 
   /** The list of the source's blocks and losses; null if the source runs an older release. */
-  async #fetchManifest(
-    directory: string,
-    transferId: string,
-    files: readonly CopiedFile[],
-    from: NodeId,
-  ): Promise<Manifest | null> {
+  async #fetchManifest(download: Download, files: readonly CopiedFile[]): Promise<Manifest | null> {
     const file = files.find(({ name }) => name === 'shard/manifest')
     if (file === undefined) return null
-    await this.#fetchFile(directory, transferId, file, from, { fetched: 0 })
-    return readManifest(this.#deps.disk, `${directory}/shard`)
-  }
-
-  /**
-   * Keeps the blocks of the old replica in time ranges where the new replica has a loss, because they may be the only
-   * intact copy. The blocks join the new replica if `isUsable`, and are otherwise set aside.
-   * @returns the blocks that join it. They stay in the data directory, because a later attempt would remove them from
-   * the staging one.
-   */
-  #rescue(shard: ShardId, directory: string, { losses }: Manifest, isUsable: boolean): string[] {
-    const { disk, dataDirectory } = this.#deps
-    const kept: string[] = []
-    if (losses.length === 0) return kept
-
-    for (const name of blockNames(disk, dataDirectory)) {
-      const path = `${dataDirectory}/${name}`
-      if (!isBlockOf(disk, path, shard, this.#deps.hive) || isDamaged(disk, path)) continue
-      const span = spanOf(readMeta(disk, path))
-      if (!losses.some((loss) => loss.isImport !== true && overlaps(loss, span))) continue
-
-      if (!isUsable) {
-        const aside = `${dataDirectory}/outdated-${name}`
-        disk.remove(aside)
-        disk.rename(path, aside)
-        continue
-      }
-
-      const staged = `${directory}/blocks/${name}`
-      const isIntactAtSource = disk.exists(staged) && !losses.some(({ block }) => block === name)
-      if (isIntactAtSource) continue
-      disk.remove(staged)
-      kept.push(name)
-    }
-    return kept
+    await this.#fetchFile(download, file)
+    return readManifest(this.#deps.disk, `${download.staging}/shard`)
   }
 
   /**
    * Stages a block without downloading it, by hard links to the same block of this node's old replica. This is done
    * before any download, because the old replica is still running and may remove the block in a compaction.
    */
-  #linkBlock(directory: string, files: readonly CopiedFile[]): void {
+  #linkBlock(staging: string, files: readonly CopiedFile[]): void {
     const { disk, dataDirectory } = this.#deps
     const pathOf = (name: string): string => `${dataDirectory}/${name.slice('blocks/'.length)}`
     try {
       // Replicas that followed different logs may have different blocks under the same name, so compare the file sizes.
       if (!files.every(({ name, bytes }) => disk.stat(pathOf(name)).sizeBytes === bytes)) return
       for (const { name } of files) {
-        const folder = `${directory}/${name.slice(0, name.lastIndexOf('/'))}`
+        const folder = `${staging}/${name.slice(0, name.lastIndexOf('/'))}`
         makeDurableDirectory(disk, folder)
-        if (!disk.exists(`${directory}/${name}`)) disk.link(pathOf(name), `${directory}/${name}`)
+        if (!disk.exists(`${staging}/${name}`)) disk.link(pathOf(name), `${staging}/${name}`)
         disk.syncDirectory(folder)
       }
     } catch (thrown) {
@@ -244,22 +201,20 @@ export class ReplicaFetcher {
   }
 
   /**
-   * Downloads the files of a transfer into `directory`, and leaves them there. The caller requests and releases the
+   * Downloads the files of a transfer into `staging`, and leaves them there. The caller requests and releases the
    * transfer.
    */
-  async fetchTransfer(from: NodeId, { copy: transferId, files }: FileTransfer, directory: string): Promise<void> {
-    for (const file of files) await this.#fetchFile(directory, transferId, file, from, { fetched: 0 })
+  async fetchTransfer(from: NodeId, { copy: transferId, files }: FileTransfer, staging: string): Promise<void> {
+    for (const file of files) await this.#fetchFile({ from, transferId, staging }, file)
   }
 
   async #fetchFile(
-    directory: string,
-    transferId: string,
+    { from, transferId, staging }: Download,
     { name, bytes }: CopiedFile,
-    from: NodeId,
-    progress: { fetched: number },
+    progress = { fetched: 0 },
   ): Promise<void> {
     const { peers, disk } = this.#deps
-    const path = `${directory}/${name}`
+    const path = `${staging}/${name}`
     if (disk.exists(path) && disk.stat(path).sizeBytes === bytes && isIdentifiedBySize({ name, bytes })) {
       progress.fetched += bytes
       return
@@ -299,41 +254,19 @@ export class ReplicaFetcher {
     if (this.#permittedAtMs - now > 10) await clock.sleep(this.#permittedAtMs - now)
   }
 
-  /**
-   * Removes the files that an earlier replica of a shard may have left, including its blocks, except those in `kept`.
-   */
-  clear(shard: ShardId, kept: readonly string[] = []): void {
-    removeReplicaFiles(this.#deps.disk, this.#deps.dataDirectory, shard, this.#deps.hive, kept)
+  /** Removes the files that an earlier replica of a shard may have left, including its blocks. */
+  clear(shard: ShardId): void {
+    removeReplicaFiles(this.#deps.disk, this.#deps.dataDirectory, shard, this.#deps.hive, [])
   }
 
-  /** Moves the staged replica into place. The shard's directory comes last, because a start opens any that exists. */
-  #place(shard: ShardId, directory: string, kept: readonly string[]): void {
-    const { disk, dataDirectory } = this.#deps
-    this.clear(shard, kept)
-    this.placeBlocks(directory)
-
-    const own = shardDirectory(dataDirectory, shard)
-    makeDurableDirectory(disk, `${dataDirectory}/promhive/shards`)
-    disk.rename(`${directory}/shard`, own)
-    disk.syncDirectory(`${dataDirectory}/promhive/shards`)
-    disk.remove(directory)
-  }
-
-  /** Moves downloaded blocks into the data directory. */
-  placeBlocks(directory: string): void {
-    const { disk, dataDirectory } = this.#deps
-    for (const name of disk.list(`${directory}/blocks`)) {
-      const path = `${dataDirectory}/${name}`
-      if (disk.exists(path) && isDamaged(disk, path)) setAsideBlock(disk, dataDirectory, name)
-      // A foreign block belongs to all shards, so the transfer of another shard may have placed it already.
-      if (!disk.exists(path)) disk.rename(`${directory}/blocks/${name}`, path)
-    }
-    disk.syncDirectory(dataDirectory)
+  /** Moves the blocks that `fetchTransfer` has downloaded into the data directory. */
+  placeBlocks(staging: string): void {
+    this.#installer.placeBlocks(staging)
   }
 }
 
-function filesOf(blocks: readonly BlockFiles[]): CopiedFile[] {
-  return blocks.flatMap(([, files]) => files)
+function filesOf(blocks: readonly OfferedBlock[]): CopiedFile[] {
+  return blocks.flatMap(({ files }) => files)
 }
 
 /** The name of the block that a file belongs to. */

@@ -66,9 +66,9 @@ export class ReplicaRecovery implements OtherReplicas {
       ...deps,
       renew: (shard) => this.#renew(shard),
       save: (shard) => deps.workers()?.requestOwner(shard, operations.save, { shard }) ?? Promise.resolve(false),
-      begins: (shard, first) => this.#onLogBegins(shard, first),
-      parentOf: (child) => deps.parts()?.replicas.parentOf(child) ?? 'waiting',
-      joined: () => deps.parts()?.replicas.joined(),
+      beforeSwitch: (shard, first) => this.#onLogBegins(shard, first),
+      parentStateOf: (child) => deps.parts()?.replicas.parentStateOf(child) ?? 'waiting',
+      afterSwitch: () => deps.parts()?.replicas.resumeWork(),
       discardedTo: (shard) => deps.records()?.log.writer(shard).discardedTo ?? 0,
       ackedTo: (shard) => deps.records()?.log.writer(shard).ackedTo ?? 0,
       newestMs: async (shard) =>
@@ -151,7 +151,7 @@ export class ReplicaRecovery implements OtherReplicas {
 
   /** Resumes the work on replicas that was waiting for a split. */
   hasSplit(): void {
-    this.#deps.parts()?.replicas.joined()
+    this.#deps.parts()?.replicas.resumeWork()
   }
 
   /**

@@ -28,7 +28,8 @@ const warnEveryMs = 60_000
 export class ReplicaRoom {
   readonly #deps: ReplicaRoomDependencies
   readonly #retry: () => void
-  readonly #waiting = new Set<ShardId>()
+  /** The shards whose refusal stands until their retry. */
+  readonly #refused = new Set<ShardId>()
   #warnedMs = -Infinity
 
   /** @param retry called some time after a replica was not admitted. */
@@ -37,22 +38,22 @@ export class ReplicaRoom {
     this.#retry = retry
   }
 
-  /** Whether a replica was refused in the last minute. */
-  get isShort(): boolean {
+  /** Whether a refusal was logged in the last minute. */
+  get hasRefusedRecently(): boolean {
     return this.#deps.clock.monotonicMs() - this.#warnedMs < warnEveryMs
   }
 
   /**
    * Admits or refuses the copy of a shard. A refusal is logged, may withdraw this node as the shard's learner, and
    * stands until `retry` is called.
-   * @param copying this node's replicas that are being built or dropped. Each counts as one more replica to fit in.
+   * @param moving this node's replicas that are being built or dropped. Each counts as one more replica to fit in.
    */
-  admits(shard: ShardId, copying: readonly ShardId[]): boolean {
-    if (this.#waiting.has(shard)) return false
+  admits(shard: ShardId, moving: readonly ShardId[]): boolean {
+    if (this.#refused.has(shard)) return false
     const { membership, diskRoom } = this.#deps
 
-    const hasMemory = this.#hasMemoryFor(copying.length + 1)
-    if (hasMemory && diskRoom.admits([shard, ...copying])) return true
+    const hasMemory = this.#hasMemoryFor(moving.length + 1)
+    if (hasMemory && diskRoom.admits([shard, ...moving])) return true
 
     const lacking = hasMemory ? 'disk' : 'memory'
     this.#warn(shard, lacking)
@@ -78,7 +79,7 @@ export class ReplicaRoom {
 
   #warn(shard: ShardId, lacking: 'disk' | 'memory'): void {
     const { workers, clock, logger } = this.#deps
-    if (clock.monotonicMs() - this.#warnedMs < warnEveryMs) return
+    if (this.hasRefusedRecently) return
 
     this.#warnedMs = clock.monotonicMs()
     if (lacking === 'disk')
@@ -93,16 +94,16 @@ export class ReplicaRoom {
   /** @param inSyncMin the number of live in-sync replicas that the shard must have for this node to withdraw. */
   async #withdrawAndWait(shard: ShardId, inSyncMin: number): Promise<void> {
     const { membership, clock } = this.#deps
-    this.#waiting.add(shard)
+    this.#refused.add(shard)
 
     // If the shard has enough in-sync replicas, this node withdraws as its learner. A waiting learner would keep the
     // planner from balancing replicas, and lower the series limits, because `shardHeadBytes` divides a node's memory
     // among all replicas that it has or learns. If the table cannot be changed now, the next refusal tries again.
-    if (this.#withdrawn(membership.table.rows[shard]!, inSyncMin) !== null)
-      await membership.changeRow(shard, (row) => this.#withdrawn(row, inSyncMin)).catch(() => {})
+    if (this.#withoutThisLearner(membership.table.rows[shard]!, inSyncMin) !== null)
+      await membership.changeRow(shard, (row) => this.#withoutThisLearner(row, inSyncMin)).catch(() => {})
 
     await clock.sleep(slowRetryMs)
-    this.#waiting.delete(shard)
+    this.#refused.delete(shard)
     this.#retry()
   }
 
@@ -110,11 +111,13 @@ export class ReplicaRoom {
    * Returns the row without this node as a learner; null if this node is no learner, or if the shard has too few live
    * in-sync replicas.
    */
-  #withdrawn(row: TableRow, inSyncMin: number): TableRow | null {
+  #withoutThisLearner(row: TableRow, inSyncMin: number): TableRow | null {
     const { membership } = this.#deps
     const { table, number } = membership
     const inSync = row.ready.filter((node) => membership.isAlive(node) && nodeOf(table, node)?.state === 'member')
-    if (row.ready.length === 0 || inSync.length < inSyncMin || !row.learning.includes(number)) return null
+    // Without any in-sync replica, the learners are all that the shard has
+    if (row.ready.length === 0) return null
+    if (inSync.length < inSyncMin || !row.learning.includes(number)) return null
     return { ...row, learning: row.learning.filter((node) => node !== number) }
   }
 }

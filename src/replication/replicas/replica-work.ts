@@ -199,7 +199,7 @@ export class ReplicaWork {
 
     // If the replica has skipped records without recording the gaps, any of its blocks may lack samples
     const reusesBlocks = !hasSkipped || hasGaps
-    const fetched = await fetcher.make(shard, source, dropOldReplica, reusesBlocks)
+    const fetched = await fetcher.fetchReplica(shard, source, dropOldReplica, reusesBlocks)
     try {
       await workers.hold(shard)
     } finally {

@@ -8,6 +8,8 @@
 // trimmed past the replica. Before an outdated replica is replaced, the samples that only it has are written to the
 // current log: the hand-over. A `former` replica follows a replaced log, or is in the middle of a split, and will
 // become either current or outdated.
+//
+// A replica is `moving` while it is being created, replaced or dropped.
 import { logOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -16,7 +18,7 @@ import { every } from '../../ports/clock.ts'
 import { divergenceOf, owes, withNothingOwedBy } from '../../../cluster/placement/later-logs.ts'
 import { isMarkedLost, withoutLostMark } from '../../../cluster/placement/lost-replicas.ts'
 import { LifeCycle } from '../../../actors/runtime/life-cycle.ts'
-import { endsAtBase } from './log-changes.ts'
+import { endsAtBase, type ParentState } from './log-changes.ts'
 import { replicaMachine, type Held, type Role } from './replica-machine.ts'
 import { ReplicaRoom } from './replica-room.ts'
 import { housekeepingEveryMs, retryMs, slowRetryMs } from '../../../actors/membership/timers.ts'
@@ -27,8 +29,8 @@ import { sourcesOf, type Replica, type ShardReplicasDependencies, type Work } fr
 import { ReplicaWork } from './replica-work.ts'
 import { isFailedAssertion } from '../../../actors/membership/invariant-monitor.ts'
 
-/** No replica begins to be copied or replaced while this many are being created, replaced or dropped. */
-const transfersAtOnceMax = 2
+/** No replica begins to be copied or replaced while this many are moving. */
+const movingReplicasMax = 2
 
 export class ShardReplicas {
   readonly #deps: ShardReplicasDependencies
@@ -41,7 +43,7 @@ export class ShardReplicas {
   constructor(deps: ShardReplicasDependencies) {
     this.#deps = deps
     this.#work = new ReplicaWork(deps, {
-      of: (shard) => this.#of(shard),
+      of: (shard) => this.#replicaOf(shard),
       held: (shard) => this.#held(shard),
       matchesTable: (shard) => this.matchesTable(shard),
       isLastResort: (shard) => this.#isLastResort(shard),
@@ -49,16 +51,16 @@ export class ShardReplicas {
       isStopped: () => this.#stopped,
     })
     this.#stops = [
-      deps.membership.onChange(this.#poll),
+      deps.membership.onChange(this.#reconcileAll),
       every(deps.clock, housekeepingEveryMs, this.#checkPeriodically),
     ]
-    this.#room = new ReplicaRoom(deps, this.#poll)
-    this.#poll()
+    this.#room = new ReplicaRoom(deps, this.#reconcileAll)
+    this.#reconcileAll()
     void this.#removeLostMarks()
   }
 
   /** The state of a shard's replica. It is created on first use, because splits add shards. */
-  #of(shard: ShardId): Replica {
+  #replicaOf(shard: ShardId): Replica {
     while (this.#replicas.length <= shard)
       this.#replicas.push({
         life: new LifeCycle(replicaMachine),
@@ -110,7 +112,7 @@ export class ShardReplicas {
   isSplitting(shard: ShardId): boolean {
     const { membership, workers } = this.#deps
     const { rows, split } = membership.table
-    if (split === undefined || this.matchesTable(shard) || this.#of(shard).isOutdated) return false
+    if (split === undefined || this.matchesTable(shard) || this.#replicaOf(shard).isOutdated) return false
     if (!workers.holds(shard)) return workers.awaitsSplit(shard)
 
     // A child waits for its row or its first log. A parent follows its log, and only its modulus differs from the
@@ -127,27 +129,23 @@ export class ShardReplicas {
     const { membership, workers } = this.#deps
     const row = membership.table.rows[shard]
     const position = workers.holds(shard) ? workers.positionOf(shard) : null
-    return row !== undefined && position !== null && !this.#of(shard).isOutdated && endsAtBase(row, position)
+    return row !== undefined && position !== null && !this.#replicaOf(shard).isOutdated && endsAtBase(row, position)
   }
 
-  /**
-   * The state of this node's replica of the shard from which `child` splits off. `split`: it has split, and follows the
-   * current log. `outdated`: it is gone, or has split and is being replaced. `waiting`: it has yet to split or to
-   * follow the current log.
-   */
-  parentOf(child: ShardId): 'split' | 'outdated' | 'waiting' {
+  /** The state of this node's replica of the shard from which `child` splits off. */
+  parentStateOf(child: ShardId): ParentState {
     const { workers } = this.#deps
     const parent = parentOf(child)
     if (!workers.holds(parent)) return 'outdated'
     const hasSplit = (workers.modulusOf(parent) ?? 0) >= firstModulusOf(child)
     if (!hasSplit) return 'waiting'
-    if (this.#of(parent).isOutdated) return 'outdated'
+    if (this.#replicaOf(parent).isOutdated) return 'outdated'
     return this.followsLog(parent) ? 'split' : 'waiting'
   }
 
   /** Whether a replica is being created, replaced or dropped, and cannot serve queries. */
   isMoving(shard: ShardId): boolean {
-    return this.#of(shard).life.hasTag('moving')
+    return this.#replicaOf(shard).life.hasTag('moving')
   }
 
   /**
@@ -155,12 +153,12 @@ export class ShardReplicas {
    * after reading.
    */
   movesOf(shard: ShardId): number {
-    return this.#of(shard).moves
+    return this.#replicaOf(shard).moves
   }
 
   /** Like `movesOf`, for a query that also reads replicas while they are being replaced. */
   dropsOf(shard: ShardId): number {
-    return this.#of(shard).drops
+    return this.#replicaOf(shard).drops
   }
 
   /** What the table expects of this node. A partial replica is `spare` once an in-sync replica is alive again. */
@@ -168,23 +166,25 @@ export class ShardReplicas {
     const { membership } = this.#deps
     const { number } = membership
     if (ready.includes(number)) return 'ready'
+
     // A node that is listed both as a learner and for a partial replica builds the partial replica first, because a
-    // learner needs a live node to copy from. The node stays a learner if its replica is outdated or follows a replaced
-    // log, because that replica may be the most complete one left.
-    if (learning.includes(number) && (!partial.includes(number) || held === 'outdated' || held === 'former'))
-      return 'learning'
+    // learner needs a live node to copy from. But it stays a learner if its replica may be the most complete one left.
+    const mayBeMostComplete = held === 'outdated' || held === 'former'
+    const buildsPartialFirst = partial.includes(number) && !mayBeMostComplete
+    if (learning.includes(number) && !buildsPartialFirst) return 'learning'
+
     if (!partial.includes(number)) return 'none'
     return ready.some((node) => membership.isAlive(node)) ? 'spare' : 'partial'
   }
 
   #held(shard: ShardId): Held {
     if (!this.#deps.workers.holds(shard)) return 'nothing'
-    if (this.#of(shard).isOutdated) return 'outdated'
+    if (this.#replicaOf(shard).isOutdated) return 'outdated'
     return this.matchesTable(shard) ? 'current' : 'former'
   }
 
   /** Starts the work that the table requires. */
-  readonly #poll = (): void => {
+  readonly #reconcileAll = (): void => {
     if (this.#stopped) return
     for (const [shard, row] of this.#deps.membership.table.rows.entries()) {
       if (this.#waitsForSplit(shard)) continue
@@ -203,7 +203,7 @@ export class ShardReplicas {
     // its own first, so that one remains.
     if (divergenceOf(row, number) !== null && this.matchesTable(shard)) {
       const isSource = (node: NodeId): boolean => node < number || divergenceOf(row, node) === null
-      if (row.ready.some(isSource)) this.#of(shard).isOutdated = true
+      if (row.ready.some(isSource)) this.#replicaOf(shard).isOutdated = true
       return
     }
 
@@ -214,10 +214,11 @@ export class ShardReplicas {
   /** Gives the state machine the facts about a replica, and starts the work that it selects. */
   #reconcile(shard: ShardId, row: TableRow): void {
     const { membership } = this.#deps
-    const replica = this.#of(shard)
+    const replica = this.#replicaOf(shard)
     const held = this.#held(shard)
     const role = this.#roleIn(row, held)
-    // `verified` is set while the planner waits to remove one of the shard's replicas
+    // `verified` is set while the planner waits to remove one of the shard's replicas. Remember that for `#mayDrop`,
+    // which decides after the table has stopped listing this node
     if (role === 'ready') replica.isRemovalPlanned = row.verified !== undefined
     // In a large hive, a node has nothing to do with most shards.
     if (role === 'none' && held === 'nothing') return
@@ -234,7 +235,7 @@ export class ShardReplicas {
 
     const moving = [...this.#replicas.keys()].filter((other) => this.isMoving(other))
     const needsRoom = role === 'learning' && held === 'nothing'
-    const mayCopy = moving.length < transfersAtOnceMax && (!needsRoom || this.#room.admits(shard, moving))
+    const mayCopy = moving.length < movingReplicasMax && (!needsRoom || this.#room.admits(shard, moving))
 
     const hasNewWork = replica.life.send({ type: 'reconcile', role, held, mayCopy, mayDrop, isLastResort })
     if (hasNewWork) this.#startWork(shard, replica.life.state as Work)
@@ -249,7 +250,7 @@ export class ShardReplicas {
     for (const shard of membership.table.rows.keys())
       if (this.#held(shard) === 'former' && !this.followsLog(shard) && !this.isMoving(shard))
         void workers.followAgain(shard)
-    this.#poll()
+    this.#reconcileAll()
   }
 
   /**
@@ -270,7 +271,7 @@ export class ShardReplicas {
     if (!mayDelete(membership, shard, { kind: 'surplus', inSync: sourcesOf(membership, shard) })) return false
     // After an absence, the planner may give the shard back. Keeping the replica then saves a download, if there is
     // room
-    return this.#of(shard).isRemovalPlanned || this.#room.isShort || !mayBeHandedBack(membership)
+    return this.#replicaOf(shard).isRemovalPlanned || this.#room.hasRefusedRecently || !mayBeHandedBack(membership)
   }
 
   /** Whether an outdated replica must continue, as the only in-sync replica or as a partial one. */
@@ -303,8 +304,10 @@ export class ShardReplicas {
 
   /** Starts the work of a state. After a failure, waits `slowRetryMs` before checking the table again. */
   #startWork(shard: ShardId, state: Work): void {
-    const { membership, workers, clock, logger } = this.#deps
-    const replica = this.#of(shard)
+    const { membership, clock, logger } = this.#deps
+    const replica = this.#replicaOf(shard)
+    // `yielding` only checks whether a partial replica is still needed. Unlike all other work, it is no move, its
+    // failure is worth no warning, and other work can interrupt it
     if (this.isMoving(shard)) replica.moves++
     this.#work
       .run(shard, state)
@@ -315,14 +318,20 @@ export class ShardReplicas {
           logger.warn({ shard, err: messageOf(thrown) }, 'Cannot create or drop a replica of a shard now: retrying')
         await clock.sleep(slowRetryMs)
       })
-      .finally(() => {
-        // Other work can interrupt `yielding`. That work then sends `done` itself.
-        if (replica.life.state !== state) return
-        if (!workers.holds(shard)) replica.isOutdated = false
-        if (!replica.isOutdated) replica.isHandedOver = false
-        replica.life.send({ type: 'done' })
-        this.#poll()
-      })
+      .finally(() => this.#finishWork(shard, state))
+  }
+
+  #finishWork(shard: ShardId, state: Work): void {
+    const replica = this.#replicaOf(shard)
+    // The work that has interrupted this one sends `done` itself
+    const wasInterrupted = replica.life.state !== state
+    if (wasInterrupted) return
+
+    // The flags of a dropped or replaced replica must not carry over to the next one
+    if (!this.#deps.workers.holds(shard)) replica.isOutdated = false
+    if (!replica.isOutdated) replica.isHandedOver = false
+    replica.life.send({ type: 'done' })
+    this.#reconcileAll()
   }
 
   /**
@@ -331,12 +340,12 @@ export class ShardReplicas {
    * have been applied.
    */
   #clearOwed(shard: ShardId): void {
-    const replica = this.#of(shard)
+    const replica = this.#replicaOf(shard)
     if (replica.isClearingOwed) return
     replica.isClearingOwed = true
     const { membership, hiveLog, clock } = this.#deps
     const hasResent = (row: TableRow): boolean => hiveLog.writer(shard).hasResent(logOf(row))
-    // If the records are still on their way, only wait: the poll that follows calls this method again
+    // If the records are still on their way, only wait: `#reconcileAll` then calls this method again
     const attempt = hasResent(membership.table.rows[shard]!)
       ? membership.changeRow(shard, (row) => (hasResent(row) ? withNothingOwedBy(row, membership.number) : null))
       : clock.sleep(retryMs)
@@ -344,7 +353,7 @@ export class ShardReplicas {
       .catch(() => clock.sleep(slowRetryMs))
       .finally(() => {
         replica.isClearingOwed = false
-        this.#poll()
+        this.#reconcileAll()
       })
   }
 
@@ -353,8 +362,8 @@ export class ShardReplicas {
    * records.
    */
   renew(shard: ShardId): void {
-    this.#of(shard).isOutdated = true
-    this.#poll()
+    this.#replicaOf(shard).isOutdated = true
+    this.#reconcileAll()
   }
 
   /** The number of this node's replicas that must be replaced. */
@@ -366,8 +375,8 @@ export class ShardReplicas {
    * Called when a replica has switched to the current log, or has split. Starts the work that was waiting for the
    * switch or split.
    */
-  joined(): void {
-    this.#poll()
+  resumeWork(): void {
+    this.#reconcileAll()
   }
 
   stop(): void {

@@ -8,7 +8,7 @@
 //
 // The sender stores the positions by compare-and-set before each request, and stops when it finds that another node has
 // overwritten them. So only one node makes new requests. If the sender fails, its successor builds the same request
-// again from the two positions. A position is a row of two numbers: an offset, and an entry within that record.
+// again from the two positions. A position has two numbers: an offset, and an entry within that record.
 import { crc32c } from '../../base/crc32c.ts'
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { smallest } from '../../base/extremes.ts'
@@ -40,7 +40,7 @@ export type Sent = Readonly<{ owner: NodeId; epoch?: number | undefined; endpoin
 /** The value as it was read from NATS, with the version that the next compare-and-set must name. */
 export type VersionedSent = Sent & Readonly<{ version: number }>
 
-const rows = list(list(integer))
+const positionsShape = list(list(integer))
 const markShape = withDefault<Mark | undefined>(object({ sampleMs: integer, writtenMs: integer }), undefined)
 const shape = object({
   owner: count,
@@ -48,8 +48,8 @@ const shape = object({
   endpoints: list(
     object({
       key: text,
-      done: rows,
-      sending: rows,
+      done: positionsShape,
+      sending: positionsShape,
       section: sectionShape,
       unsent: markShape,
       sentMs: withDefault<number | undefined>(integer, undefined),
@@ -60,8 +60,8 @@ const shape = object({
 export function encodeSent({ owner, epoch, endpoints }: Sent): Uint8Array {
   const all = Array.from(endpoints, ([key, { done, sending, section, unsent, sentMs }]) => ({
     key,
-    done: done.map((row) => [...row]),
-    sending: sending.map((row) => [...row]),
+    done: done.map((position) => [...position]),
+    sending: sending.map((position) => [...position]),
     section,
     unsent,
     sentMs,
@@ -76,7 +76,8 @@ export async function readSent(value: VersionedValue): Promise<VersionedSent | n
 
 export function decodeSent(bytes: Uint8Array): Sent {
   const { owner, epoch, endpoints } = shape(JSON.parse(utf8Text(bytes)), '')
-  const toPositions = (all: readonly (readonly number[])[]): Float64Array[] => all.map((row) => Float64Array.from(row))
+  const toPositions = (all: readonly (readonly number[])[]): Float64Array[] =>
+    all.map((position) => Float64Array.from(position))
   const byKey = endpoints.map(
     ({ key, done, sending, ...rest }) =>
       [key, { ...rest, done: toPositions(done), sending: toPositions(sending) }] as const,
@@ -84,11 +85,14 @@ export function decodeSent(bytes: Uint8Array): Sent {
   return { owner, epoch, endpoints: new Map(byKey) }
 }
 
-export const offsetOf = (position: Float64Array): Offset => position[0]!
+const offsetOf = (position: Float64Array): Offset => position[0]!
+
+/** The first record that one endpoint has yet to send completely. */
+export const firstUnsentOffset = ({ done }: EndpointPositions): Offset => smallest(done.map(offsetOf))
 
 /** The first record that some endpoint still needs; Infinity without endpoints. */
-export function neededOf({ endpoints }: Sent): number {
-  return smallest(Array.from(endpoints.values(), ({ done }) => smallest(done.map(offsetOf))))
+export function firstNeededOffset({ endpoints }: Sent): number {
+  return smallest(Array.from(endpoints.values(), firstUnsentOffset))
 }
 
 /**
@@ -105,15 +109,16 @@ export function progressTo({ endpoints }: Sent, key: string, section: Section | 
 }
 
 function hasRequestInFlight({ done, sending }: EndpointPositions): boolean {
-  return done.some((row, i) => isBefore(row, sending[i] ?? row))
+  return done.some((position, i) => isBefore(position, sending[i] ?? position))
 }
 
 /**
- * Forgets in-flight requests whose records were in a lost log. `begin` is the first offset of the log that replaced it.
+ * Forgets in-flight requests whose records were in a lost log.
+ * @param logStart the first offset of the log that replaced it.
  */
-export function withoutLostRequests(sent: VersionedSent, begin: Offset): VersionedSent {
+export function withoutLostRequests(sent: VersionedSent, logStart: Offset): VersionedSent {
   const all = Array.from(sent.endpoints, ([key, progress]) => {
-    const isLost = progress.done.some((position) => offsetOf(position) < begin)
+    const isLost = progress.done.some((position) => offsetOf(position) < logStart)
     return [key, isLost ? { ...progress, sending: progress.done } : progress] as const
   })
   return { ...sent, endpoints: new Map(all) }
@@ -134,16 +139,18 @@ export type SentPositionsDependencies = Readonly<{
    */
   allows: (key: string, section: Section | undefined) => Promise<boolean>
   /** Called when the stored value no longer names this process as the sender. */
-  onLost: () => void
+  onTakenOver: () => void
 }>
 
 export class SentPositions implements PositionStore {
   readonly #deps: SentPositionsDependencies
+  /** The current progress, which may be ahead of `#stored`. */
   #endpoints: Map<string, Progress>
   #owner: NodeId
   #version: number
   /** Checksum of the stored value, to skip a write that would change nothing. */
   #storedChecksum = 0
+  /** The progress that NATS has confirmed, and the monotonic time of that write. */
   #stored: Endpoints
   #storedMs = 0
   /** The most recently queued write to NATS. */
@@ -151,7 +158,7 @@ export class SentPositions implements PositionStore {
   /** The write that is queued but has not started. */
   #queuedWrite: Promise<boolean> | null = null
   /** Whether a write has found that the value no longer names this process as the sender. */
-  isLost = false
+  isTakenOver = false
 
   private constructor(deps: SentPositionsDependencies, endpoints: Endpoints, version: number) {
     this.#deps = deps
@@ -172,7 +179,7 @@ export class SentPositions implements PositionStore {
   }
 
   /** The current positions, with the version of the value in NATS. */
-  get taken(): VersionedSent {
+  get current(): VersionedSent {
     return { owner: this.#owner, endpoints: this.#endpoints, version: this.#version }
   }
 
@@ -197,7 +204,7 @@ export class SentPositions implements PositionStore {
     const hasMarkMoved = [...this.#stored].some(([key, { unsent }]) => !isSameMark(unsent, endpoints.get(key)?.unsent))
     const isOverdue = this.#deps.clock.monotonicMs() - this.#storedMs > idleWriteMs
 
-    if (haveKeysChanged || hasRequestEnded || hasMarkMoved || isStopping || isOverdue) await this.#store()
+    if (haveKeysChanged || hasRequestEnded || hasMarkMoved || isStopping || isOverdue) await this.#queueWrite()
     return this.#stored
   }
 
@@ -211,13 +218,13 @@ export class SentPositions implements PositionStore {
     if (!isAllowed) return clock.sleep(retryMs).then(() => false)
 
     this.#endpoints.set(key, positions)
-    return this.#store()
+    return this.#queueWrite()
   }
 
   /** Lets another node take over at once. The caller must have finished its requests. */
   async release(): Promise<void> {
     this.#owner = noOwner
-    await this.#store()
+    await this.#queueWrite()
   }
 
   forget(key: string): void {
@@ -232,11 +239,11 @@ export class SentPositions implements PositionStore {
   close(): void {}
 
   /** Stores the positions. Changes made during a write are batched into the next one. */
-  #store(): Promise<boolean> {
+  #queueWrite(): Promise<boolean> {
     if (this.#queuedWrite !== null) return this.#queuedWrite
     const next = this.#lastWrite.then(() => {
       this.#queuedWrite = null
-      return this.#put()
+      return this.#writeToNats()
     })
     this.#queuedWrite = next
     this.#lastWrite = next
@@ -244,13 +251,13 @@ export class SentPositions implements PositionStore {
   }
 
   /** Resolves with false if the write is not confirmed. Never rejects. */
-  async #put(): Promise<boolean> {
-    const { value, clock, node, epoch, onLost } = this.#deps
+  async #writeToNats(): Promise<boolean> {
+    const { value, clock, node, epoch, onTakenOver } = this.#deps
     const endpoints = new Map(this.#endpoints)
     const bytes = encodeSent({ owner: this.#owner, epoch, endpoints })
     const checksum = crc32c(bytes, 0, bytes.length)
 
-    for (let tries = 0; tries < triesMax && !this.isLost; tries++) {
+    for (let tries = 0; tries < triesMax && !this.isTakenOver; tries++) {
       try {
         const version = checksum === this.#storedChecksum ? this.#version : await value.write(bytes, this.#version)
         if (version !== null) {
@@ -266,8 +273,8 @@ export class SentPositions implements PositionStore {
         const found = await readSent(value)
         const isTakenOver = found !== null && (found.owner !== node || (found.epoch ?? 0) > epoch)
         if (isTakenOver) {
-          this.isLost = true
-          onLost()
+          this.isTakenOver = true
+          onTakenOver()
         } else this.#version = found?.version ?? 0
       } catch {
         await clock.sleep(retryMs)
@@ -275,7 +282,7 @@ export class SentPositions implements PositionStore {
     }
 
     // Callers retry until the sender is stopped, and must not spin meanwhile.
-    if (this.isLost) await clock.sleep(retryMs)
+    if (this.isTakenOver) await clock.sleep(retryMs)
     return false
   }
 

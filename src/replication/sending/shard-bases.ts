@@ -17,7 +17,7 @@ import type { PositionsFile } from '../../remote-write/positions-file.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { operations } from '../../storage/shared/operations.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
-import { neededOf, noOwner, type Sent } from './sent-positions.ts'
+import { firstNeededOffset, noOwner, type Sent } from './sent-positions.ts'
 
 export type ShardBasesDependencies = Readonly<{
   shard: ShardId
@@ -51,7 +51,7 @@ export class ShardBases {
     const logStart = logOf(membership.table.rows[shard]!)
     // In a log that has replaced a lost one, the sender may not have stored its progress yet, and may need all records.
     const mayNeedWholeLog = progress === null && logStart > 1
-    await this.ensureBefore(mayNeedWholeLog ? logStart : neededBy(progress, logStart), progress?.owner)
+    await this.ensureBefore(mayNeedWholeLog ? logStart : firstNeededInLog(progress, logStart), progress?.owner)
 
     const bases = file.bases(shard)
     const newest = bases.at(-1)
@@ -60,7 +60,7 @@ export class ShardBases {
     if (isOld && workers.appliedTo(shard) > newest) await this.#storeCurrent()
 
     // Of the bases that the sender has passed, only the newest is of use.
-    const needed = progress === null ? 0 : neededBy(progress, logStart)
+    const needed = progress === null ? 0 : firstNeededInLog(progress, logStart)
     while (bases.length > 1 && bases[1]! < needed) file.removeBase(shard, bases.shift()!)
 
     // Thin out the rest, but keep the oldest and the newest.
@@ -131,6 +131,6 @@ export class ShardBases {
  * The first offset that remote write needs of the current log, which starts at `logStart`; Infinity if there is no
  * progress. Earlier offsets belong to lost logs, whose samples are read from storage instead.
  */
-export function neededBy(sent: Sent | null, logStart: Offset): number {
-  return sent === null ? Infinity : Math.max(logStart, neededOf(sent))
+export function firstNeededInLog(sent: Sent | null, logStart: Offset): number {
+  return sent === null ? Infinity : Math.max(logStart, firstNeededOffset(sent))
 }

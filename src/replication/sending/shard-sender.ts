@@ -30,7 +30,7 @@ import type { UnsentMarks } from './unsent-marks.ts'
 import {
   decodeSent,
   encodeSent,
-  neededOf,
+  firstNeededOffset,
   noOwner,
   readSent,
   withoutLostRequests,
@@ -47,7 +47,7 @@ import {
   takeOverMs,
 } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
-import { neededBy, newBaseAgeMs, ShardBases } from './shard-bases.ts'
+import { firstNeededInLog, newBaseAgeMs, ShardBases } from './shard-bases.ts'
 
 export type ShardSenderDependencies = Readonly<{
   shard: ShardId
@@ -156,7 +156,7 @@ export class ShardSender {
 
   /** The latest progress that this node knows of. */
   get known(): Sent | null {
-    return this.#state.kind === 'sending' ? this.#state.positions.taken : (this.#unsaved ?? this.#lastKnown)
+    return this.#state.kind === 'sending' ? this.#state.positions.current : (this.#unsaved ?? this.#lastKnown)
   }
 
   /** Takes over, hands over or stands by, whichever is due. Never rejects. */
@@ -207,7 +207,7 @@ export class ShardSender {
     const isSending = state.kind === 'sending'
     const isLeader = leaderOf(membership, shard) === membership.number
     const nowMs = remoteWrite.clock.monotonicMs()
-    const isLost = isSending && (state.positions.isLost || membership.fence !== null)
+    const isLost = isSending && (state.positions.isTakenOver || membership.fence !== null)
     const step = nextStep({ isSending, isLost, isHeld, isLeader, isPartitioned: membership.isPartitioned })
     if (step !== 'takeOver') this.#firstAttempt = null
 
@@ -298,14 +298,14 @@ export class ShardSender {
     this.#firstAttempt ??= { logStart, end: log.end(shard) }
 
     // The samples of a lost log are read from storage. Sending then continues at the start of the current log.
-    const firstNeeded = startInLostLog === undefined ? neededBy(progress, logStart) : logStart
+    const firstNeeded = startInLostLog === undefined ? firstNeededInLog(progress, logStart) : logStart
     await this.#bases.ensureBefore(firstNeeded, owner)
 
     // 4. Become the owner of the progress by compare-and-set, and start.
     const allows = (key: string, section: Section | undefined): Promise<boolean> => this.#splits.allows(key, section)
-    const onLost = (): void => void this.poll()
+    const onTakenOver = (): void => void this.poll()
     const positions = await SentPositions.take(
-      { shard, node: membership.number, epoch: membership.epoch, value, file, clock, allows, onLost },
+      { shard, node: membership.number, epoch: membership.epoch, value, file, clock, allows, onTakenOver },
       progress,
     )
     if (positions === null) return
@@ -434,7 +434,7 @@ export class ShardSender {
       response.status === 'fulfilled' && response.value instanceof Uint8Array ? [decodeSent(response.value)] : [],
     )
     if (this.known !== null) known.push(this.known)
-    const farthest = known.sort((a, b) => neededOf(b) - neededOf(a))[0]
+    const farthest = known.sort((a, b) => firstNeededOffset(b) - firstNeededOffset(a))[0]
     return {
       // Version 0 lets the compare-and-set succeed only while NATS still has no progress
       sent: farthest === undefined ? null : { ...farthest, version: 0 },
@@ -450,15 +450,15 @@ export class ShardSender {
     if (this.#state.kind !== 'sending') return
     const { positions, remoteWrite: sender, log } = this.#state
     const { membership, remoteWrite } = this.#deps
-    const mustStopNow = positions.isLost || membership.isPartitioned
+    const mustStopNow = positions.isTakenOver || membership.isPartitioned
     await sender.stop(mustStopNow ? 0 : Math.min(finishTaskMs, remoteWrite.flushDeadlineMs))
     // Remove the sender's metrics, because another node reports them from now on.
     sender.leave()
     log.close()
 
-    if (mustStopNow) this.#unsaved = positions.taken
+    if (mustStopNow) this.#unsaved = positions.current
     else await positions.release()
-    this.#lastKnown = positions.taken
+    this.#lastKnown = positions.current
     this.#state = newlyStandingBy
   }
 

@@ -9,17 +9,15 @@
 import { splitLogOf } from '../../../cluster/placement/plan-splits.ts'
 import type { VersionedValue } from '../../../cluster/ports.ts'
 import { logOf } from '../../../protocols/bus/cluster-table.ts'
-import { smallest } from '../../base/extremes.ts'
 import type { ShardId } from '../../model/ids.ts'
 import { parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import { operationRequest } from '../peers/operation-request.ts'
 import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
-import type { EndpointPositions } from '../../remote-write/positions.ts'
 import type { Section } from '../../remote-write/sections.ts'
 import { longDeadlineMs } from '../../../actors/membership/timers.ts'
 import { operations, type SamplesRequest, type SeriesColumns } from '../../storage/shared/operations.ts'
 import type { Peers } from '../peers/peers.ts'
-import { noOwner, offsetOf, progressTo, readSent, type VersionedSent } from './sent-positions.ts'
+import { firstUnsentOffset, noOwner, progressTo, readSent, type VersionedSent } from './sent-positions.ts'
 
 export type SplitSendingDependencies = Readonly<{
   shard: ShardId
@@ -34,9 +32,6 @@ export type SplitSendingDependencies = Readonly<{
  * some samples.
  */
 const overlapMs = 5_000
-
-/** The offset of the first record that an endpoint still needs. */
-const neededBy = ({ done }: EndpointPositions): number => smallest(done.map(offsetOf))
 
 /**
  * The child of `ancestor` with which the series of `shard` split off: `shard` itself, or one of its ancestors. Null if
@@ -92,7 +87,10 @@ export class SplitSending {
       // lost: rebuilt records have higher offsets (stored-records.ts), even for samples from before the split. So the
       // parent must also have reached its current log.
       const mustReach = Math.max(split.base + 1, logOf(membership.table.rows[parentOf(shard)]!))
-      if (parent === null || progressTo(parent, key, section).some((positions) => neededBy(positions) < mustReach))
+      if (
+        parent === null ||
+        progressTo(parent, key, section).some((positions) => firstUnsentOffset(positions) < mustReach)
+      )
         return false
     }
 

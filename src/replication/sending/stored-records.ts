@@ -34,10 +34,10 @@ export type StoredRecordsDependencies = Readonly<{
   since: (offset: Offset) => Promise<Readonly<{ fromMs: number; toMs: number }>>
   samples: (startMs: number, endMs: number) => Promise<readonly SeriesColumns[]>
   /**
-   * The announcements from before the log that starts at `begin`. Records in that log, such as spooled ones, may still
-   * use their refs.
+   * The announcements from before the log that starts at `logStart`. Records in that log, such as spooled ones, may
+   * still use their refs.
    */
-  base: (begin: Offset) => Base | null
+  base: (logStart: Offset) => Base | null
   /**
    * Samples that are more than this much older than the newest one are not sent. The backlog in a log has the same
    * limit.
@@ -45,9 +45,9 @@ export type StoredRecordsDependencies = Readonly<{
   ageMsMax: number
 }>
 
-/** The first of the reserved offsets just below the range of the log that starts at `begin`. */
-const firstReservedOffset = (begin: Offset): number =>
-  Math.floor(begin / offsetsPerLog) * offsetsPerLog - reservedOffsets
+/** The first of the reserved offsets just below the range of the log that starts at `logStart`. */
+const firstReservedOffset = (logStart: Offset): number =>
+  Math.floor(logStart / offsetsPerLog) * offsetsPerLog - reservedOffsets
 const secondOf = (timeMs: number): number => Math.max(0, Math.floor(timeMs / 1000) - firstSecond)
 
 /**
@@ -61,30 +61,26 @@ function timeOf(offset: Offset): number {
 
 /**
  * Yields rebuilt records with the samples that a lost log had at offset `from` and later.
- * @param begin the first offset of the replacement log.
+ * @param logStart the first offset of the replacement log.
  * @param epoch part of the records' publisher id. It must increase with each call, so that the reader drops the
  * refs of earlier calls.
  */
 export async function* storedRecords(
   { since, samples, base, ageMsMax }: StoredRecordsDependencies,
-  from: number,
-  begin: Offset,
+  from: Offset,
+  logStart: Offset,
   epoch: number,
 ): AsyncGenerator<SendableRecord, void, undefined> {
-  const firstOffset = firstReservedOffset(begin)
+  const firstOffset = firstReservedOffset(logStart)
   const { fromMs, toMs } = await since(from - 1)
-  // If `from` is one of the offsets that this call yields, resume at its second. `from` may also encode a second of an
-  // earlier rebuild. In that case the log that followed is lost too, and may have had samples from before that second,
-  // so start at the earlier of the two times.
-  const isResuming = from > firstOffset
-  const oldestMs = isResuming ? timeOf(from) : Math.min(timeOf(from), fromMs)
-  const firstMs = Math.floor(Math.max(oldestMs, toMs - ageMsMax) / 1000) * 1000
+  const oldestMs = Math.max(oldestUnsentMs(from, logStart, fromMs), toMs - ageMsMax)
+  const firstMs = Math.floor(oldestMs / 1000) * 1000
 
   const publisher = rebuildingPublisher + epoch
   const refs = new Map<string, number>()
   const builder = new WriteBatchBuilder()
   let sequence = 0
-  const record = (timeMs: number, offset = firstOffset + secondOf(timeMs)): SendableRecord => ({
+  const finishRecord = (timeMs: number, offset = firstOffset + secondOf(timeMs)): SendableRecord => ({
     offset,
     publisher,
     sequence: ++sequence,
@@ -98,21 +94,42 @@ export async function* storedRecords(
     const next = new Uint32Array(found.length)
     for (let atMs = startMs; atMs < startMs + spanMs; atMs += 1000) {
       for (let i = 0; i < found.length; i++) next[i] = addSamples(builder, refs, found[i]!, next[i]!, atMs + 1000)
-      if (!builder.empty) yield record(atMs)
+      if (!builder.empty) yield finishRecord(atMs)
     }
   }
 
   // A last record without samples frees the refs, and moves the reader to the start of the new log
   for (const ref of refs.values()) builder.release(ref)
-  yield record(toMs, begin - 1)
+  yield finishRecord(toMs, logStart - 1)
 
-  // Repeat the announcements of the real writers, because records in the new log use their refs. These records have the
-  // same offset as the record yielded above, which the reader has already passed, so the reader takes their refs but
-  // sends no samples from them. The reader drops a record unless its sequence exceeds the previous one, so the
-  // sequences are fractions that rise to the writer's last one.
-  for (const { publisher: other, sequence: until, records } of base(begin)?.publishers ?? [])
-    for (const [i, bytes] of records.entries())
-      yield { offset: begin - 1, publisher: other, sequence: until - 1 + (i + 1) / records.length, bytes }
+  yield* repeatedAnnouncements(base(logStart), logStart - 1)
+}
+
+/**
+ * The time from which samples must be rebuilt for a reader at offset `from`.
+ * @param oldestReceivedMs the time of the oldest sample that the replica has received from that offset on.
+ */
+function oldestUnsentMs(from: Offset, logStart: Offset, oldestReceivedMs: number): number {
+  const isWithinThisRebuild = from > firstReservedOffset(logStart)
+  if (isWithinThisRebuild) return timeOf(from)
+
+  // Usually `from` is the offset of a real record, and encodes no time. If it is from an earlier rebuild, the log that
+  // followed is lost too, and may have had samples from before the encoded second.
+  return Math.min(timeOf(from), oldestReceivedMs)
+}
+
+/**
+ * Repeats the announcements of the real writers, because records in the new log use their refs.
+ * @param offset one that the reader has already passed, so that it takes the refs but sends no samples.
+ */
+function* repeatedAnnouncements(base: Base | null, offset: Offset): Generator<SendableRecord, void, undefined> {
+  for (const { publisher, sequence: lastSequence, records } of base?.publishers ?? [])
+    for (const [i, bytes] of records.entries()) {
+      // The reader drops a record unless its sequence exceeds the previous one. So these rise in fractions to the
+      // writer's last sequence, and stay below that of its next real record.
+      const sequence = lastSequence - 1 + (i + 1) / records.length
+      yield { offset, publisher, sequence, bytes }
+    }
 }
 
 /**

@@ -46,10 +46,9 @@ type Delivered = SpooledId & Readonly<{ offset: Offset }>
  * lacks. Only one delivery runs at a time.
  */
 type Recipient = {
-  /** By shard. */
-  readonly delivered: Map<number, Delivered>
+  readonly delivered: Map<ShardId, Delivered>
   /** Resolves after the next delivery. All callers that arrive during the present delivery share it. */
-  next: PromiseWithResolvers<void> | null
+  nextDelivery: PromiseWithResolvers<void> | null
   isSending: boolean
   /** `send` waits only for a `current` node: not after a failed attempt, nor while the node gets a backlog. */
   state: 'current' | 'unresponsive' | 'catchingUp'
@@ -67,9 +66,22 @@ type Refusals = Readonly<{
   behindLog: Set<ShardId>
 }>
 
+/** The content of one request, with what is needed to interpret its response. */
+type HintBatch = Readonly<{
+  records: HintRequest['records']
+  /** The records that the node must already have to accept the request. */
+  after: readonly SpooledId[]
+  /** The last record of each shard that the node has if it accepts the request. */
+  lastByShard: ReadonlyMap<ShardId, Delivered>
+  /** The shards whose replica is assumed to have a preceding record from the log. */
+  assumedCaughtUp: ReadonlySet<ShardId>
+  /** The request has reached its size limit, so the spool may have more records. */
+  isFull: boolean
+}>
+
 export class HintSender {
   readonly #deps: HintSenderDependencies
-  readonly #recipients = new Map<number, Recipient>()
+  readonly #recipients = new Map<NodeId, Recipient>()
   #timer: Timer | null = null
   #stopped = false
 
@@ -85,8 +97,8 @@ export class HintSender {
   async send(shard: ShardId): Promise<void> {
     const { membership, clock } = this.#deps
     const deliveries: Promise<void>[] = []
-    for (const node of this.#holders(shard)) {
-      const delivery = this.#deliverTo(node)
+    for (const node of this.#queriedNodes(shard)) {
+      const delivery = this.#scheduleDelivery(node)
       const isWorthWaiting = membership.isAlive(node) && this.#recipients.get(node)!.state === 'current'
       if (isWorthWaiting) deliveries.push(delivery)
     }
@@ -104,7 +116,7 @@ export class HintSender {
   }
 
   /** The nodes that queries read: those with an in-sync or partial replica, or with any replica if these are down. */
-  #holders(shard: ShardId): number[] {
+  #queriedNodes(shard: ShardId): number[] {
     const { membership } = this.#deps
     const { ready, partial = [] } = membership.table.rows[shard]!
     const listed = [...ready, ...partial]
@@ -119,13 +131,13 @@ export class HintSender {
   }
 
   #spooledShardsOf(node: NodeId): number[] {
-    return this.#spooledShards().filter((shard) => this.#holders(shard).includes(node))
+    return this.#spooledShards().filter((shard) => this.#queriedNodes(shard).includes(node))
   }
 
   /** Repeats the deliveries while spooled records are unapplied, to notice nodes that have lost their hints. */
   #poll(): void {
     const shards = this.#spooledShards()
-    for (const node of new Set(shards.flatMap((shard) => this.#holders(shard)))) void this.#deliverTo(node)
+    for (const node of new Set(shards.flatMap((shard) => this.#queriedNodes(shard)))) void this.#scheduleDelivery(node)
     if (shards.length > 0) this.#pollLater()
   }
 
@@ -138,12 +150,12 @@ export class HintSender {
   }
 
   /** Resolves when the node has all records that are spooled now, or has failed to take them. */
-  #deliverTo(node: NodeId): Promise<void> {
+  #scheduleDelivery(node: NodeId): Promise<void> {
     let recipient = this.#recipients.get(node)
     if (recipient === undefined) {
       recipient = {
         delivered: new Map(),
-        next: null,
+        nextDelivery: null,
         isSending: false,
         state: 'current',
         warnedMs: -Infinity,
@@ -152,16 +164,16 @@ export class HintSender {
       this.#recipients.set(node, recipient)
     }
 
-    const { promise } = (recipient.next ??= Promise.withResolvers())
-    if (!recipient.isSending) void this.#deliver(node, recipient)
+    const { promise } = (recipient.nextDelivery ??= Promise.withResolvers())
+    if (!recipient.isSending) void this.#runDeliveries(node, recipient)
     return promise
   }
 
-  async #deliver(node: NodeId, recipient: Recipient): Promise<void> {
+  async #runDeliveries(node: NodeId, recipient: Recipient): Promise<void> {
     recipient.isSending = true
-    while (recipient.next !== null) {
-      const { resolve } = recipient.next
-      recipient.next = null
+    while (recipient.nextDelivery !== null) {
+      const { resolve } = recipient.nextDelivery
+      recipient.nextDelivery = null
       await this.#deliverWithRetries(node, recipient)
       resolve()
     }
@@ -177,7 +189,7 @@ export class HintSender {
 
         const refusals: Refusals = { withoutReplica: new Set(), behindLog: new Set() }
         while (!this.#stopped) {
-          const hasMore = await this.#sendSome(node, recipient.delivered, refusals)
+          const hasMore = await this.#sendBatch(node, recipient.delivered, refusals)
           if (!hasMore) break
           recipient.state = 'catchingUp'
         }
@@ -222,29 +234,43 @@ export class HintSender {
     await this.#request(node, missingRecordsRequest(after))
   }
 
+  /** Sends a node one request with records that it lacks. Returns whether another request should follow at once. */
+  async #sendBatch(node: NodeId, delivered: Map<ShardId, Delivered>, refusals: Refusals): Promise<boolean> {
+    const { membership, clock } = this.#deps
+    const shards = this.#spooledShardsOf(node).filter((shard) => !refusals.withoutReplica.has(shard))
+    if (shards.length === 0) return false
+    const batch = await this.#readBatch(node, shards, delivered, refusals)
+
+    const startMs = clock.monotonicMs()
+    const refused = await this.#request(node, { kind: 'early', records: batch.records, after: batch.after })
+    // After a full and slow request, pause as long again: the node must also apply the log and evaluate rules
+    const durationMs = clock.monotonicMs() - startMs
+    if (batch.isFull && node !== membership.number && durationMs > slowRequestMs) await clock.sleep(durationMs)
+
+    for (const [shard, last] of batch.lastByShard) if (!refused.includes(shard)) delivered.set(shard, last)
+    const mustRetry = noteRefusals(refused, batch, delivered, refusals)
+    return mustRetry || batch.isFull
+  }
+
   /**
-   * Sends a node one request with records that it lacks. Returns whether another request should follow at once.
+   * Reads the next records for a node from the spool.
    *
    * A spooled record may use series that were announced in earlier records, which went through the log. The first
    * request assumes that the replica has those, to save a round trip. If it refuses, the next one adds announcements.
    */
-  async #sendSome(
+  async #readBatch(
     node: NodeId,
-    delivered: Map<number, Delivered>,
-    { withoutReplica, behindLog }: Refusals,
-  ): Promise<boolean> {
-    const { spool, membership, clock } = this.#deps
-    const shards = this.#spooledShardsOf(node).filter((shard) => !withoutReplica.has(shard))
-    if (shards.length === 0) return false
-
+    shards: readonly ShardId[],
+    delivered: ReadonlyMap<ShardId, Delivered>,
+    { behindLog }: Refusals,
+  ): Promise<HintBatch> {
+    const { spool } = this.#deps
     const records: HintRequest['records'][number][] = []
     const after: SpooledId[] = []
-    const lastByShard = new Map<number, Delivered>()
-    /** The shards whose replica is assumed to have a preceding record from the log. */
+    const lastByShard = new Map<ShardId, Delivered>()
     const assumedCaughtUp = new Set<ShardId>()
     let bytes = 0
 
-    // Fill the request. `after` names the records that the node must already have to accept it
     for (const shard of shards) {
       const last = delivered.get(shard) ?? (await this.#findResumePoint(node, shard))
       if (last !== undefined) {
@@ -273,32 +299,7 @@ export class HintSender {
       if (bytes > requestBytesMax) break
     }
 
-    const isFull = bytes > requestBytesMax
-    const startMs = clock.monotonicMs()
-    const refused = await this.#request(node, { kind: 'early', records, after })
-    // After a full and slow request, pause as long again: the node must also apply the log and evaluate rules
-    const durationMs = clock.monotonicMs() - startMs
-    if (isFull && node !== membership.number && durationMs > slowRequestMs) await clock.sleep(durationMs)
-
-    // Note what the node has accepted. A refusal names no reason, so infer it from what the request has demanded
-    for (const [shard, last] of lastByShard) if (!refused.includes(shard)) delivered.set(shard, last)
-
-    let mustRetry = false
-    for (const shard of refused) {
-      if (assumedCaughtUp.has(shard)) {
-        // The replica may lack the preceding record from the log. The next attempt checks that first
-        behindLog.add(shard)
-        mustRetry = true
-      } else if (delivered.has(shard)) {
-        // The node has lost hints that it had accepted, so start over
-        delivered.delete(shard)
-        mustRetry = true
-      } else {
-        // The node has yet to open its replica, so skip the shard until the next delivery
-        withoutReplica.add(shard)
-      }
-    }
-    return mustRetry || isFull
+    return { records, after, lastByShard, assumedCaughtUp, isFull: bytes > requestBytesMax }
   }
 
   /**
@@ -339,10 +340,40 @@ export class HintSender {
     return undefined
   }
 
+  /** Resolves with the shards that the node refuses (see `addHints`). */
   #request(node: NodeId, request: HintRequest): Promise<readonly ShardId[]> {
     const { workers, peers, membership } = this.#deps
     return node === membership.number ? addHints(workers, request) : peers.request(node, request, requestDeadlineMs)
   }
+}
+
+/**
+ * Prepares the next request after a node has refused the hints of some shards. A refusal names no reason, so that is
+ * inferred from what the batch has demanded.
+ * @returns whether a retry can succeed at once.
+ */
+function noteRefusals(
+  refused: readonly ShardId[],
+  { assumedCaughtUp }: HintBatch,
+  delivered: Map<ShardId, Delivered>,
+  { withoutReplica, behindLog }: Refusals,
+): boolean {
+  let mustRetry = false
+  for (const shard of refused) {
+    if (assumedCaughtUp.has(shard)) {
+      // The replica may lack the preceding record from the log. The next attempt checks that first
+      behindLog.add(shard)
+      mustRetry = true
+    } else if (delivered.has(shard)) {
+      // The node has lost hints that it had accepted, so start over
+      delivered.delete(shard)
+      mustRetry = true
+    } else {
+      // The node has yet to open its replica, so skip the shard until the next delivery
+      withoutReplica.add(shard)
+    }
+  }
+  return mustRetry
 }
 
 /**

@@ -18,7 +18,7 @@ it('leaves nothing of a block that only an interrupted transfer had', async () =
     const request = async (_, { kind, name }) =>
       kind === 'copy' ? { copy: 'id', files } : new Uint8Array(isComplete || name?.endsWith('index') ? 4 : 0)
     const deps = { peers: { request }, disk, clock: simulatedClock(), dataDirectory: '/data', bytesPerSecond: Infinity }
-    return new ReplicaFetcher(deps).make(0, 2, async () => {})
+    return new ReplicaFetcher(deps).fetchReplica(0, 2, async () => {})
   }
   await expect(transferOf(gone, false)).rejects.toThrow('it ends after 0 of 4 bytes')
   await transferOf(kept, true)
@@ -66,7 +66,7 @@ it.each(['meta.json', 'index', null])(
       file.write(new Uint8Array(sizeBytes), 0)
       file.close()
     }
-    await settle(fetcher.make(0, 2, async () => {}))
+    await settle(fetcher.fetchReplica(0, 2, async () => {}))
     expect(reads).toHaveLength(damaged === null ? 0 : files.length)
     expect(contentOf('/data')).toEqual(contentOf('/source/blocks'))
   },
@@ -95,7 +95,7 @@ it.each([
   deleteUntil(`${blocks}/${write(blocks)}`, '/data/promhive/incoming/0/shard', 10)
   deleteUntil(`/source/blocks/${block}`, '/source/shard', 20)
   files.splice(0, Infinity, ...transferredFiles(disk, '/source'))
-  await settle(fetcher.make(0, 2, async () => {}))
+  await settle(fetcher.fetchReplica(0, 2, async () => {}))
   expect(readTombstones(disk, `/data/${block}`).of(1)).toEqual([{ minTime: 0, maxTime: 20 }])
   expect(utf8Text(disk.read('/data/promhive/shards/0/deletions'))).toBe('{"offset":20}')
   expect(reads).toEqual([`blocks/${block}/tombstones`, 'shard/deletions'])

@@ -68,7 +68,15 @@ it.each([
     position === null
       ? away
       : () => clock.sleep(position.delayMs ?? 1).then(() => ({ applied: [0], acked: [0], places: [position] }))
-  const parts = { membership, log, clock, request, ackedTo: () => 0, begins: async () => {}, joined: () => {} }
+  const parts = {
+    membership,
+    log,
+    clock,
+    request,
+    ackedTo: () => 0,
+    beforeSwitch: async () => {},
+    afterSwitch: () => {},
+  }
   const changes = new LogChanges(parts)
   void changes.continueLog(0, { log: 1, offset: 50 }, () => false)
   await clock.advance(1_500)
@@ -134,9 +142,9 @@ async function recover(row, views = {}, given = {}) {
     newestMs: async () => 900_000,
     isTorn: () => false,
     renew: () => events.push('renew'),
-    begins: () => slowly('begins'),
-    joined: () => events.push('joined'),
-    parentOf: () => parent,
+    beforeSwitch: () => slowly('begins'),
+    afterSwitch: () => events.push('joined'),
+    parentStateOf: () => parent,
     ...given.deps,
   })
   let outcome = { position: 'undecided' }
@@ -328,8 +336,8 @@ it.each([
 
 it('waits for an unresponsive replica from the time at which the table gets the child', async () => {
   let polls = 0
-  const parentOf = () => (++polls > 100 ? 'outdated' : 'waiting')
-  expect(await recover({ ready: [2, 3] }, {}, { shard: 1, deps: { parentOf } })).toMatchObject({
+  const parentStateOf = () => (++polls > 100 ? 'outdated' : 'waiting')
+  expect(await recover({ ready: [2, 3] }, {}, { shard: 1, deps: { parentStateOf } })).toMatchObject({
     atMs: 15_040,
     log: { base: 50 },
   })

@@ -71,7 +71,7 @@ function node(manifest = null, deps = {}) {
       events: [...world.events],
       atMs: clock.monotonicMs(),
     })
-    const made = fetcher.make(0, 2, clear, reusesBlocks).then(state, (error) => state({ error }))
+    const made = fetcher.fetchReplica(0, 2, clear, reusesBlocks).then(state, (error) => state({ error }))
     return (await Promise.all([made, clock.advance(10_000)]))[0]
   }
   const fetchedBlocks = () => [a, b, c].filter((ulid) => world.reads.has(`blocks/${ulid}/index`))

@@ -79,7 +79,7 @@ function node(row, replica?, given = {}) {
     followAgain: () => step('follow'),
     requestAbout: async () => [world.isPartial ? [[0, 1]] : []],
   }
-  const make = async (_, from, clear, reusesBlocks) => {
+  const fetchReplica = async (_, from, clear, reusesBlocks) => {
     await step(`${reusesBlocks ? 'fetch' : 'fetch all'} from ${from}`)
     await clear()
     return { until: world.until, release: () => step('release') }
@@ -88,7 +88,7 @@ function node(row, replica?, given = {}) {
     if (kind === 'scrub') return step('scrub')
     if (!world.responsive.includes(to) || offsets[0] > (world.othersEnd ?? Infinity)) throw new Error('not in sync')
   }
-  const fetcher = { progress: new Map(), make, clear: () => (world.isCleared = true) }
+  const fetcher = { progress: new Map(), fetchReplica, clear: () => (world.isCleared = true) }
   const hiveLog = {
     status: { refresh: async () => ({ end: world.end }) },
     forget: () => (world.isForgotten = true),
@@ -256,7 +256,7 @@ it.each([undefined, inSecond])(
   'reports that it owes no samples only when it has resent its records (replica: %j)',
   async (replica) => {
     const { after, world, row, replicas } = node({ ...lostLog, ready: replica === undefined ? [1] : [1, 2] }, replica)
-    replicas.joined()
+    replicas.resumeWork()
     expect(await after(499)).toEqual([])
     world.hasResent = true
     expect(await after(5)).toEqual(['table'])
@@ -276,7 +276,7 @@ it('starts the work that has waited for its replica to follow the current log', 
   expect([await after(), replicas.isSwitching(0), replicas.isSwitching(1)]).toEqual([[], true, false])
   world.held[0] = inSecond
   expect(replicas.isSwitching(0)).toBe(false)
-  replicas.joined()
+  replicas.resumeWork()
   expect(await after()).toEqual(['drop all'])
 })
 
@@ -318,7 +318,7 @@ it.each([
   ['will come from a split', {}, undefined, { ...splitting, awaitsSplit: true }, { isSplitting: true }],
 ])('describes a replica that %s', (_, row, replica, given, expected) => {
   const { replicas } = node({ ready: [1, 2], ...row }, replica, given)
-  expect({ isSplitting: replicas.isSplitting(0), isSwitching: replicas.isSwitching(0), parent: replicas.parentOf(1) }).toMatchObject(expected)
+  expect({ isSplitting: replicas.isSplitting(0), isSwitching: replicas.isSwitching(0), parent: replicas.parentStateOf(1) }).toMatchObject(expected)
 })
 
 it('lets queries wait for a child that the table does not list yet', () => {

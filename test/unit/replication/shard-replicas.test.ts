@@ -52,7 +52,7 @@ function node(rows, held, changes = {}) {
   const fetcher = {
     progress: new Map(),
     clear: () => {},
-    make: async (shard, from, clear) => {
+    fetchReplica: async (shard, from, clear) => {
       await clear()
       done.push(`fetch ${shard} from ${from}`)
       return { release: async () => void done.push(`release ${shard}`) }
@@ -132,12 +132,12 @@ it('releases a transfer if the new replica cannot be opened', async () => {
 
 it('makes two replicas at a time, and waits after a failure', async () => {
   const row = { ready: [2], learning: [1] }
-  const fetcher = { progress: new Map(), make: () => Promise.reject(new Error('the other node ends')) }
+  const fetcher = { progress: new Map(), fetchReplica: () => Promise.reject(new Error('the other node ends')) }
   const { clock, replicas } = node([row, row, row], [], { fetcher })
   const moving = () => [0, 1, 2].filter((shard) => replicas.isMoving(shard))
   await clock.advance(1_900)
   expect(moving()).toEqual([0, 1])
-  fetcher.make = async () => ({ release: async () => {} })
+  fetcher.fetchReplica = async () => ({ release: async () => {} })
   await clock.advance(2_000)
   expect(moving()).toEqual([])
   expect([0, 1, 2].map((shard) => replicas.matchesTable(shard))).toEqual([true, true, true])

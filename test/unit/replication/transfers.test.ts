@@ -32,7 +32,7 @@ it('keeps a block that it reuses, although the old replica compacts it away duri
     dataDirectory: '/data',
     bytesPerSecond: 1e9,
   })
-  await fetcher.make(0, 2, async () => {})
+  await fetcher.fetchReplica(0, 2, async () => {})
   expect(fetched).toEqual(['shard/snapshot'])
   expect(disk.read(`/data/${ulid}/meta.json`)).toEqual(meta)
 })

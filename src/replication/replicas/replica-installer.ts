@@ -1,0 +1,111 @@
+// Moves a downloaded replica from its staging directory (replica-fetcher.ts) into the data directory, in place of this
+// node's old replica of the shard. Where the new replica has a loss, the blocks of the old one are kept.
+import type { Offset, ShardId } from '../../model/ids.ts'
+import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { isGap, overlaps, spanOf } from '../../storage/shared/losses.ts'
+import { loadManifest, type Manifest } from '../../storage/shared/manifest-file.ts'
+import { repairOperations } from '../../storage/shared/repair-operations.ts'
+import { isBlockOf, removeReplicaFiles, shardDirectory } from '../../storage/shared/shard-files.ts'
+import { blockNames, isDamaged, setAsideBlock } from '../../tsdb/block/directory.ts'
+import { readMeta } from '../../tsdb/block/meta.ts'
+
+type Dependencies = Readonly<{ disk: Disk; dataDirectory: string; hive: string; workers: StorageWorkers }>
+
+export class ReplicaInstaller {
+  readonly #deps: Dependencies
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps
+  }
+
+  /**
+   * Replaces the old replica by the staged one.
+   * @param manifest that of the staged replica; null if its source runs an older release.
+   * @param dropOld drops the old replica, but leaves its blocks.
+   * @param reusesBlocks whether blocks of the old replica may join the new one.
+   */
+  async install(
+    shard: ShardId,
+    staging: string,
+    manifest: Manifest | null,
+    dropOld: () => Promise<void>,
+    reusesBlocks: boolean,
+  ): Promise<void> {
+    const { disk, dataDirectory } = this.#deps
+    // Blocks of the old replica may join the new one only if they have missed no deletion. So both must have applied
+    // deletions up to the same offset. The source's is 0 if it knows of none, as after it has lost its history
+    const deletedUntilIn = (path: string): Offset => loadManifest(disk, path).deletedUntil
+    const sourceOffset = deletedUntilIn(`${staging}/shard`)
+    const hasAllDeletions = sourceOffset === 0 || sourceOffset === deletedUntilIn(shardDirectory(dataDirectory, shard))
+
+    // The old head may have samples that the source has missed. Write it as blocks, because `#rescue` keeps only those
+    if (manifest?.losses.some(isGap) === true)
+      await this.#deps.workers.requestOwner(shard, repairOperations.saveHead, {
+        shard,
+        directory: `${staging}/head`,
+      })
+
+    await dropOld()
+    const kept = manifest === null ? [] : this.#rescue(shard, staging, manifest, reusesBlocks && hasAllDeletions)
+    this.#place(shard, staging, kept)
+  }
+
+  /**
+   * Keeps the blocks of the old replica in time ranges where the new replica has a loss, because they may be the only
+   * intact copy. The blocks join the new replica if `mayJoin`, and are otherwise set aside.
+   * @returns the blocks that join it. They stay in the data directory, because a later attempt would remove them from
+   * the staging one.
+   */
+  #rescue(shard: ShardId, staging: string, { losses }: Manifest, mayJoin: boolean): string[] {
+    const { disk, dataDirectory } = this.#deps
+    const kept: string[] = []
+    if (losses.length === 0) return kept
+
+    for (const name of blockNames(disk, dataDirectory)) {
+      const path = `${dataDirectory}/${name}`
+      if (!isBlockOf(disk, path, shard, this.#deps.hive) || isDamaged(disk, path)) continue
+      const span = spanOf(readMeta(disk, path))
+      if (!losses.some((loss) => loss.isImport !== true && overlaps(loss, span))) continue
+
+      if (!mayJoin) {
+        const aside = `${dataDirectory}/outdated-${name}`
+        disk.remove(aside)
+        disk.rename(path, aside)
+        continue
+      }
+
+      const staged = `${staging}/blocks/${name}`
+      const isIntactAtSource = disk.exists(staged) && !losses.some(({ block }) => block === name)
+      if (isIntactAtSource) continue
+      disk.remove(staged)
+      kept.push(name)
+    }
+    return kept
+  }
+
+  /** Moves the staged replica into place. The shard's directory comes last, because a start opens any that exists. */
+  #place(shard: ShardId, staging: string, kept: readonly string[]): void {
+    const { disk, dataDirectory, hive } = this.#deps
+    removeReplicaFiles(disk, dataDirectory, shard, hive, kept)
+    this.placeBlocks(staging)
+
+    const own = shardDirectory(dataDirectory, shard)
+    makeDurableDirectory(disk, `${dataDirectory}/promhive/shards`)
+    disk.rename(`${staging}/shard`, own)
+    disk.syncDirectory(`${dataDirectory}/promhive/shards`)
+    disk.remove(staging)
+  }
+
+  /** Moves downloaded blocks into the data directory. */
+  placeBlocks(staging: string): void {
+    const { disk, dataDirectory } = this.#deps
+    for (const name of disk.list(`${staging}/blocks`)) {
+      const path = `${dataDirectory}/${name}`
+      if (disk.exists(path) && isDamaged(disk, path)) setAsideBlock(disk, dataDirectory, name)
+      // A foreign block belongs to all shards, so the transfer of another shard may have placed it already.
+      if (!disk.exists(path)) disk.rename(`${staging}/blocks/${name}`, path)
+    }
+    disk.syncDirectory(dataDirectory)
+  }
+}
