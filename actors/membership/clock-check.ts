@@ -28,41 +28,47 @@ const tieToleranceMs = 600_000
 /** How long a wrong clock stays in doubt when no node is left to compare it with. */
 const doubtMs = 24 * 3_600_000
 
-/**
- * Another node's clock. A lead is a wall time minus this node's monotonic time, so it is constant while a clock runs
- * evenly. `leadsMs` has those of the recent heartbeats, and `leadMs` that of the least delayed one.
- */
-type PeerClock = Readonly<{ reading: ClockReading; atMs: number; leadsMs: readonly number[]; leadMs: number }>
+/** Another node's clock. An offset is a wall time minus this node's monotonic time, so only a jump changes it much. */
+type PeerClock = Readonly<{
+  /** From the latest heartbeat, which arrived at `heardMs` by the monotonic clock. */
+  reading: ClockReading
+  heardMs: number
+  /** One for each recent heartbeat. A delay makes an offset smaller. */
+  offsetsMs: readonly number[]
+  /** The best estimate, which is the largest of `offsetsMs`. */
+  offsetMs: number
+}>
 
 export class ClockCheck {
   readonly #clock: Clock
   readonly #own: NodeId
   readonly #startMs: number
-  readonly #heard = new Map<NodeId, PeerClock>()
+  readonly #peerClocks = new Map<NodeId, PeerClock>()
   /**
    * How long this node's last heartbeat took to come back. Other nodes' heartbeats may be equally late, which would
    * make their clocks look slow.
    */
   #delayMs = 0
-  /** This node's own lead at its last heartbeat. */
-  #lastLeadMs: number
+  /** This node's own offset at its last heartbeat. */
+  #lastOwnOffsetMs: number
   /** Since when this node's clock has neither jumped nor been in doubt. The longer time wins a tie. */
   #trustedSinceMs: number
+  /** `doubtMs` after the clock was last wrong. Agreement with another clock ends the doubt early. */
   #doubtedUntilMs = -Infinity
 
   constructor(clock: Clock, own: NodeId) {
     this.#clock = clock
     this.#own = own
     this.#startMs = this.#trustedSinceMs = clock.monotonicMs()
-    this.#lastLeadMs = this.#leadMs
+    this.#lastOwnOffsetMs = this.#ownOffsetMs
   }
 
-  get #leadMs(): number {
+  get #ownOffsetMs(): number {
     return this.#clock.nowMs() - this.#clock.monotonicMs()
   }
 
   get #hasJumped(): boolean {
-    return Math.abs(this.#leadMs - this.#lastLeadMs) > toleranceMs
+    return Math.abs(this.#ownOffsetMs - this.#lastOwnOffsetMs) > toleranceMs
   }
 
   hear(reading: ClockReading): void {
@@ -71,12 +77,12 @@ export class ClockCheck {
       return
     }
 
-    const atMs = this.#clock.monotonicMs()
-    const before = this.#heard.get(reading.number)
-    // After a clock was set back, its earlier leads would hide the new, smaller ones.
+    const heardMs = this.#clock.monotonicMs()
+    const before = this.#peerClocks.get(reading.number)
+    // After a clock was set back, its earlier offsets would hide the new, smaller ones.
     const isContinued = before !== undefined && reading.wallMs > before.reading.wallMs - toleranceMs
-    const leadsMs = [...(isContinued ? before.leadsMs : []), reading.wallMs - atMs].slice(-heartbeatsKept)
-    this.#heard.set(reading.number, { reading, atMs, leadsMs, leadMs: largest(leadsMs) })
+    const offsetsMs = [...(isContinued ? before.offsetsMs : []), reading.wallMs - heardMs].slice(-heartbeatsKept)
+    this.#peerClocks.set(reading.number, { reading, heardMs, offsetsMs, offsetMs: largest(offsetsMs) })
   }
 
   /** Updates the trust in this node's clock, and returns its reading. Must be called for every heartbeat. */
@@ -87,7 +93,7 @@ export class ClockCheck {
     else if (this.#liveClocks.some(this.#agrees)) this.#doubtedUntilMs = -Infinity
 
     if (this.#hasJumped || this.isDoubted) this.#trustedSinceMs = nowMs
-    this.#lastLeadMs = this.#leadMs
+    this.#lastOwnOffsetMs = this.#ownOffsetMs
     return {
       number: this.#own,
       wallMs: this.#clock.nowMs(),
@@ -98,17 +104,17 @@ export class ClockCheck {
 
   /** How far a node's wall clock is ahead of this one's; 0 until enough heartbeats have arrived for a precise value. */
   skewMs(node: NodeId): number {
-    const heard = this.#heard.get(node)
-    return heard === undefined || heard.leadsMs.length < skewHeartbeatsMin ? 0 : heard.leadMs - this.#leadMs
+    const heard = this.#peerClocks.get(node)
+    return heard === undefined || heard.offsetsMs.length < skewHeartbeatsMin ? 0 : heard.offsetMs - this.#ownOffsetMs
   }
 
   get #liveClocks(): PeerClock[] {
     const nowMs = this.#clock.monotonicMs()
-    return [...this.#heard.values()].filter(({ atMs }) => nowMs - atMs <= unresponsiveMs)
+    return [...this.#peerClocks.values()].filter(({ heardMs }) => nowMs - heardMs <= unresponsiveMs)
   }
 
-  readonly #agrees = ({ leadMs }: PeerClock): boolean => {
-    const skewMs = leadMs - this.#leadMs
+  readonly #agrees = ({ offsetMs }: PeerClock): boolean => {
+    const skewMs = offsetMs - this.#ownOffsetMs
     return skewMs <= toleranceMs && skewMs >= -toleranceMs - this.#delayMs
   }
 
@@ -117,30 +123,31 @@ export class ClockCheck {
     const { agreeing = [], others = [] } = Object.groupBy(this.#liveClocks, (one) =>
       this.#agrees(one) ? 'agreeing' : 'others',
     )
-    const trustOf = (group: readonly PeerClock[]): number => largest(group.map(({ reading }) => reading.trustedMs))
 
     // Each group of other clocks that agree among themselves may outvote this node's group.
-    for (const { leadMs } of others) {
-      const group = others.filter((one) => Math.abs(one.leadMs - leadMs) < toleranceMs)
-      const skewMs = Math.abs(leadMs - this.#leadMs)
-      const ownTrustMs = Math.max(
-        trustOf(agreeing),
-        this.#hasJumped ? 0 : this.#clock.monotonicMs() - this.#trustedSinceMs,
-      )
-      const winsTie = skewMs > tieToleranceMs && trustOf(group) > ownTrustMs
-      const ownVotes = agreeing.length + 1
-      const isOutvoted = group.length > ownVotes || (group.length === ownVotes && winsTie)
-      if (!isOutvoted) continue
+    for (const { offsetMs } of others) {
+      const opposing = others.filter((one) => Math.abs(one.offsetMs - offsetMs) < toleranceMs)
+      const skewMs = Math.abs(offsetMs - this.#ownOffsetMs)
+      if (!this.#isOutvoted(agreeing, opposing, skewMs)) continue
 
-      const direction = leadMs > this.#leadMs ? 'behind' : 'ahead of'
+      const direction = offsetMs > this.#ownOffsetMs ? 'behind' : 'ahead of'
       return `the clock of this node is ${printDuration(Math.round(skewMs / 1000) * 1000)} ${direction} the hive`
     }
     return null
   }
 
+  /** Whether this node and the `agreeing` clocks lose against a group of clocks that differs by `skewMs`. */
+  #isOutvoted(agreeing: readonly PeerClock[], opposing: readonly PeerClock[], skewMs: number): boolean {
+    const ownVotes = agreeing.length + 1
+    if (opposing.length !== ownVotes) return opposing.length > ownVotes
+
+    const ownTrustedMs = this.#hasJumped ? 0 : this.#clock.monotonicMs() - this.#trustedSinceMs
+    return skewMs > tieToleranceMs && longestTrustedMs(opposing) > Math.max(longestTrustedMs(agreeing), ownTrustedMs)
+  }
+
   /** Whether a node knows that its clock is wrong. */
   isWrong(node: NodeId): boolean {
-    return node === this.#own ? this.problem !== null : this.#heard.get(node)?.reading.isClockWrong === true
+    return node === this.#own ? this.problem !== null : this.#peerClocks.get(node)?.reading.isClockWrong === true
   }
 
   /**
@@ -154,7 +161,11 @@ export class ClockCheck {
    * Resolves when heartbeats of `nodes` other nodes have arrived, or two heartbeat intervals after this node started.
    */
   async whenCompared(nodes: number): Promise<void> {
-    while (this.#heard.size < nodes && this.#clock.monotonicMs() < this.#startMs + 2 * heartbeatDueMs)
+    while (this.#peerClocks.size < nodes && this.#clock.monotonicMs() < this.#startMs + 2 * heartbeatDueMs)
       await this.#clock.sleep(busyPollMs)
   }
+}
+
+function longestTrustedMs(clocks: readonly PeerClock[]): number {
+  return largest(clocks.map(({ reading }) => reading.trustedMs))
 }

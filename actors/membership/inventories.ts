@@ -2,7 +2,8 @@
 // rule groups that they have. While all have the same configuration, only target-comparison.ts asks for them.
 //
 // An inventory travels as a listing: for each target or rule group, the hash of its name and then the hash of its key
-// (cluster/placement/work-item.ts). A request has the checksum of the last listing, which is not sent again.
+// (cluster/placement/work-item.ts). A request has the checksum of the listing that the requester already has. If that
+// listing is still current, the response is null.
 import type { NodeId } from '../../src/model/ids.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -15,38 +16,40 @@ import { inventoryOfOlder } from './older-nodes.ts'
 import { viewDeadlineMs } from './timers.ts'
 
 /** `checksum` is that of the listing; null for a node of release 0.1, which sends no listings. */
-type Known = Readonly<{ checksum: number | null; inventory: Inventory }>
+type CachedInventory = Readonly<{ checksum: number | null; inventory: Inventory }>
 
 export class Inventories {
   readonly #own: NodeId
   readonly #bus: Bus
-  readonly #items: () => readonly WorkItem[]
+  readonly #ownItems: () => readonly WorkItem[]
   readonly #onChange: () => void
-  readonly #known = new Map<NodeId, Known>()
-  readonly #awaitedNodes = new Set<NodeId>()
+  readonly #cached = new Map<NodeId, CachedInventory>()
+  /** The nodes to which a request is in progress. */
+  readonly #refreshingNodes = new Set<NodeId>()
   #polledNodes: readonly NodeId[] = []
   /**
    * The snapshot of this node's inventory that other nodes get. This node uses the same snapshot, so that all nodes
    * agree. Null unless this node is among the polled ones.
    */
-  #listing: InventoryListing | null = null
+  #ownListing: InventoryListing | null = null
+  /** Stops responding to the requests of other nodes. */
   readonly stop: () => void
 
   /** @param onChange called when another node's inventory has arrived. */
   constructor(own: NodeId, bus: Bus, items: () => readonly WorkItem[], onChange: () => void) {
     this.#own = own
     this.#bus = bus
-    this.#items = items
+    this.#ownItems = items
     this.#onChange = onChange
     this.stop = serve(bus, subjects.inventory(own), (knownChecksum) => {
-      const listing = this.#listing ?? listingOf(items())
+      const listing = this.#ownListing ?? listingOf(items())
       return listing.checksum === knownChecksum ? null : listing
     })
   }
 
   /** Null if the node is not polled, or has not responded yet. */
   of(node: NodeId): Inventory | null {
-    return this.#known.get(node)?.inventory ?? null
+    return this.#cached.get(node)?.inventory ?? null
   }
 
   /**
@@ -55,40 +58,41 @@ export class Inventories {
    */
   poll(nodes: readonly NodeId[], sendsNoListing: (node: NodeId) => boolean): void {
     this.#polledNodes = nodes
-    for (const node of this.#known.keys()) if (!nodes.includes(node)) this.#known.delete(node)
+    for (const node of this.#cached.keys()) if (!nodes.includes(node)) this.#cached.delete(node)
 
-    this.#listing = nodes.includes(this.#own) ? listingOf(this.#items()) : null
-    if (this.#listing !== null && this.#listing.checksum !== this.#known.get(this.#own)?.checksum)
-      this.#known.set(this.#own, knownOf(this.#listing))
+    this.#ownListing = nodes.includes(this.#own) ? listingOf(this.#ownItems()) : null
+    if (this.#ownListing !== null && this.#ownListing.checksum !== this.#cached.get(this.#own)?.checksum)
+      this.#cached.set(this.#own, cachedInventoryOf(this.#ownListing))
 
     for (const node of nodes)
-      if (node !== this.#own && !this.#awaitedNodes.has(node)) void this.#refresh(node, sendsNoListing(node))
+      if (node !== this.#own && !this.#refreshingNodes.has(node)) void this.#refresh(node, sendsNoListing(node))
   }
 
   async #refresh(node: NodeId, sendsNoListing: boolean): Promise<void> {
-    this.#awaitedNodes.add(node)
+    this.#refreshingNodes.add(node)
     try {
-      const known = await (sendsNoListing ? inventoryOfOlder(this.#bus, node, this.of(node)) : this.#request(node))
-      if (known === null || !this.#polledNodes.includes(node)) return
-      this.#known.set(node, known)
+      const cached = await (sendsNoListing ? inventoryOfOlder(this.#bus, node, this.of(node)) : this.#request(node))
+      // A later poll may have dropped the node while the request was in progress
+      if (cached === null || !this.#polledNodes.includes(node)) return
+      this.#cached.set(node, cached)
       this.#onChange()
     } catch (thrown) {
       // The last inventory stays in use until the next poll
       if (!(thrown instanceof PromhiveError)) throw thrown
     } finally {
-      this.#awaitedNodes.delete(node)
+      this.#refreshingNodes.delete(node)
     }
   }
 
   /** Null if nothing has changed. */
-  async #request(node: NodeId): Promise<Known | null> {
+  async #request(node: NodeId): Promise<CachedInventory | null> {
     const listing = await sendRequest(
       this.#bus,
       subjects.inventory(node),
-      this.#known.get(node)?.checksum ?? null,
+      this.#cached.get(node)?.checksum ?? null,
       viewDeadlineMs,
     )
-    return listing === null ? null : knownOf(listing)
+    return listing === null ? null : cachedInventoryOf(listing)
   }
 }
 
@@ -97,18 +101,18 @@ function listingOf(items: readonly WorkItem[]): InventoryListing {
   return { checksum: crc32c(new Uint8Array(hashes.buffer)), hashes }
 }
 
-function knownOf(listing: InventoryListing): Known {
+function cachedInventoryOf(listing: InventoryListing): CachedInventory {
   return { checksum: listing.checksum, inventory: inventoryOf(listing) }
 }
 
 export function inventoryOf({ hashes }: InventoryListing): Inventory {
-  const names = new Map<number, number[]>()
+  const keysByName = new Map<number, number[]>()
   for (let i = 0; i < hashes.length; i += 2) {
     const nameHash = hashes[i]!
     const keyHash = hashes[i + 1]!
-    const keys = names.get(nameHash)
-    if (keys === undefined) names.set(nameHash, [keyHash])
+    const keys = keysByName.get(nameHash)
+    if (keys === undefined) keysByName.set(nameHash, [keyHash])
     else keys.push(keyHash)
   }
-  return { names, keys: new Set(hashes.filter((_, i) => i % 2 === 1)) }
+  return { names: keysByName, keys: new Set(hashes.filter((_, i) => i % 2 === 1)) }
 }

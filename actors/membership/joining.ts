@@ -92,7 +92,7 @@ export async function join(
   // shows the drain
   const wasDrained = showsDrain(localTable.table)
 
-  // A returning member can start without NATS, from the table on its disk, so it does not wait.
+  // A returning member can start from the table on its disk, so it does not wait for NATS
   const canStartWithoutNats = identity !== null && localTable.table !== null
   const natsWaitMs = canStartWithoutNats ? 0 : (options.natsWaitMs ?? joinDeadlineMs)
   let tableInNats: ClusterTable | null
@@ -115,23 +115,46 @@ export async function join(
   if (tableInNats === null && identity !== null && localTable.table !== null)
     return { number: identity.number, localTable, wasDrained }
 
-  // A missing table must not lead to a second hive, if one is known to exist or a member responds
-  if (tableInNats === null && (options.mayFound === false || (await isAnyMemberConnected(deps)))) {
-    deps.logger.warn({}, 'NATS has lost the table of the hive: this node waits until an existing member restores it')
-    tableInNats = await untilAvailable(
-      deps,
-      async () =>
-        (await localTable.refresh()) ?? fail('NATS has lost the table of the hive, and no member has restored it'),
-      joinDeadlineMs,
-    )
-  }
   if (tableInNats === null) {
-    // This node founds the hive. If another node is faster, the refresh fetches that node's table.
-    const first = firstTable(options, deps)
-    await untilAvailable(deps, () => localTable.create(first), joinDeadlineMs)
-    await untilAvailable(deps, () => localTable.refresh(), joinDeadlineMs)
+    // A missing table must not lead to a second hive
+    const hiveExists = options.mayFound === false || (await isAnyMemberConnected(deps))
+    if (hiveExists) tableInNats = await waitForRestoredTable(localTable, deps)
+    else await foundHive(localTable, options, deps)
   }
 
+  const number = await becomeMember(localTable, options, identity, deps)
+  return { number, localTable, wasDrained: wasDrained || showsDrain(tableInNats) }
+}
+
+function waitForRestoredTable(localTable: LocalTable, deps: MembershipDependencies): Promise<ClusterTable> {
+  deps.logger.warn({}, 'NATS has lost the table of the hive: this node waits until an existing member restores it')
+  const readTable = async (): Promise<ClusterTable> => {
+    const table = await localTable.refresh()
+    if (table !== null) return table
+    throw new PromhiveError('UNAVAILABLE', 'NATS has lost the table of the hive, and no member has restored it')
+  }
+  return untilAvailable(deps, readTable, joinDeadlineMs)
+}
+
+/** Writes the first table. If another node is faster, this node adopts that node's table. */
+async function foundHive(
+  localTable: LocalTable,
+  options: MembershipOptions,
+  deps: MembershipDependencies,
+): Promise<void> {
+  const first = firstTable(options, deps)
+  await untilAvailable(deps, () => localTable.create(first), joinDeadlineMs)
+  await untilAvailable(deps, () => localTable.refresh(), joinDeadlineMs)
+}
+
+/** Records the membership in the table and on this node's disk. Returns the node's number. */
+async function becomeMember(
+  localTable: LocalTable,
+  options: MembershipOptions,
+  identity: Identity | null,
+  deps: MembershipDependencies,
+): Promise<NodeId> {
+  const { directory } = options
   let number = await writeOwnEntry(localTable, options, identity)
   if (number === 'must-set-data-aside') {
     deps.logger.info({ hive: options.hive }, 'This node has existing samples, which it adds to the hive')
@@ -146,7 +169,7 @@ export async function join(
   const name = nodeOf(localTable.table!, number)?.name ?? options.name
   if (name !== options.name)
     deps.logger.warn({ node: name, wanted: options.name }, 'Another node of the hive has this name')
-  return { number, localTable, wasDrained: wasDrained || showsDrain(tableInNats) }
+  return number
 }
 
 /**
@@ -206,7 +229,7 @@ export function reachedBy({ address, reachedBy: current }: MembershipOptions): R
 }
 
 /**
- * Adds this node to the table, or updates its entry. The founding node gets a replica of every shard and all the work.
+ * Adds this node to the table, or updates its entry.
  * @returns the node's number. A new node with samples of its own must set them aside before it joins other nodes.
  */
 async function writeOwnEntry(
@@ -214,8 +237,9 @@ async function writeOwnEntry(
   options: MembershipOptions,
   identity: Identity | null,
 ): Promise<NodeId | 'must-set-data-aside'> {
-  const { name, zone } = options
+  const { name } = options
   const { address, certificate } = reachedBy(options)
+  // The callback runs again whenever another node wins the write, and its last run decides these two
   let number = identity?.number ?? 0
   let mustSetDataAside = false
   await localTable.change((table) => {
@@ -229,18 +253,15 @@ async function writeOwnEntry(
       identity === null && options.setDataAside !== null && oldEntry === undefined && table.nodes.length > 0
     if (mustSetDataAside) return null
 
-    if (oldEntry !== undefined) number = oldEntry.number
     if (oldEntry === undefined || hasLeft(oldEntry)) checkRoom(table, name, 'CONFIG_INVALID')
-    // A new entry gets a number above all others. A node that the table has lost keeps its number if that is higher.
-    if (oldEntry === undefined)
-      number = Math.max(identity?.number ?? 0, 1 + Math.max(0, largest(table.nodes.map((node) => node.number))))
+    number = oldEntry?.number ?? unusedNumber(table, identity)
 
     const isNameTaken = table.nodes.some((node) => node.name === name && node.number !== number && !hasLeft(node))
     const state = oldEntry?.state === 'draining' ? 'draining' : 'member'
     const node: ClusterNode = {
       number,
       name: isNameTaken ? `${name}-${number}` : name,
-      zone: zone ?? oldEntry?.zone ?? '',
+      zone: options.zone ?? oldEntry?.zone ?? '',
       address,
       certificate,
       reads: recordFormats.newest,
@@ -248,18 +269,26 @@ async function writeOwnEntry(
       state,
       incarnation: oldEntry?.incarnation,
     }
-    if (oldEntry !== undefined && JSON.stringify(oldEntry) === JSON.stringify(node)) return null
-
-    const isFirst = table.nodes.length === 0
-    return {
-      nodes: [...table.nodes.filter((other) => other.number !== number), node].sort((a, b) => a.number - b.number),
-      ...(isFirst && {
-        rows: table.rows.map(() => ({ ready: [number], learning: [] })),
-        work: table.work.map(() => number),
-      }),
-    }
+    const isUnchanged = JSON.stringify(oldEntry) === JSON.stringify(node)
+    return isUnchanged ? null : withEntry(table, node)
   }, joinDeadlineMs)
   return mustSetDataAside ? 'must-set-data-aside' : number
+}
+
+/** A number above all others. A node that the table has lost keeps its old number if that is higher. */
+function unusedNumber({ nodes }: ClusterTable, identity: Identity | null): NodeId {
+  const highest = Math.max(0, largest(nodes.map(({ number }) => number)))
+  return Math.max(identity?.number ?? 0, highest + 1)
+}
+
+/** Adds or replaces a node's entry. The founder also gets a replica of every shard, and all the work. */
+function withEntry(table: ClusterTable, node: ClusterNode): Partial<ClusterTable> {
+  const { number } = node
+  const nodes = [...table.nodes.filter((other) => other.number !== number), node].sort((a, b) => a.number - b.number)
+  const isFounder = table.nodes.length === 0
+  if (!isFounder) return { nodes }
+
+  return { nodes, rows: table.rows.map(() => ({ ready: [number], learning: [] })), work: table.work.map(() => number) }
 }
 
 /** Throws if the hive cannot take one more member. Nodes that have left stay in the table, but do not count. */
@@ -283,10 +312,6 @@ async function isAnyMemberConnected({ bus }: MembershipDependencies): Promise<bo
     if (thrown instanceof PromhiveError) return thrown.code !== 'UNAVAILABLE'
     throw thrown
   }
-}
-
-function fail(why: string): never {
-  throw new PromhiveError('UNAVAILABLE', why)
 }
 
 /** Retries `work` while it throws UNAVAILABLE, for up to `deadlineMs`. */

@@ -1,14 +1,16 @@
 // Tracks the heartbeats of all nodes, to tell which are alive and which shards they claim to lead. A node also receives
 // its own heartbeats through NATS. When its own heartbeats stop arriving, the node is partitioned and cannot know which
 // others are down, so their states are frozen until it reconnects.
+//
+// Times are those of the monotonic clock, except for `lastWorkedWallMs`.
 import type { Clock } from '../../src/ports/clock.ts'
 import { ClockCheck } from './clock-check.ts'
 import { partitionedMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 import type { Heartbeat } from '../../protocols/bus/heartbeat.ts'
 
-/** A node's latest heartbeat. `sinceMs` is the start of its current run of heartbeats without a gap. */
-type Heard = { readonly heartbeat: Heartbeat; readonly atMs: number; readonly sinceMs: number }
+/** A node's latest heartbeat. `steadySinceMs` is the start of its current run of heartbeats without a gap. */
+type Heard = { readonly heartbeat: Heartbeat; readonly arrivedMs: number; readonly steadySinceMs: number }
 
 export class Liveness {
   readonly #clock: Clock
@@ -16,7 +18,7 @@ export class Liveness {
   readonly startMs: number
   readonly #heard = new Map<number, Heard>()
   /** For each shard, when another node last claimed to be its leader. */
-  readonly #claimedMs: number[] = []
+  readonly #lastClaimedMs: number[] = []
   /** Since when this node has been partitioned; null while it is connected. */
   #partitionedSinceMs: number | null = null
   /**
@@ -42,19 +44,23 @@ export class Liveness {
     }
 
     const before = this.#heard.get(heartbeat.number)
-    const sinceMs = before !== undefined && nowMs - before.atMs <= partitionedMs ? before.sinceMs : nowMs
-    this.#heard.set(heartbeat.number, { heartbeat, atMs: nowMs, sinceMs })
+    const steadySinceMs =
+      before !== undefined && nowMs - before.arrivedMs <= partitionedMs ? before.steadySinceMs : nowMs
+    this.#heard.set(heartbeat.number, { heartbeat, arrivedMs: nowMs, steadySinceMs })
 
     const ledShards = heartbeat.firsts
-    if (heartbeat.number !== this.#own) for (const shard of ledShards) this.#claimedMs[shard] = nowMs
+    if (heartbeat.number !== this.#own) for (const shard of ledShards) this.#lastClaimedMs[shard] = nowMs
   }
 
   /** The first call that notices a partition stores its start, at which `sinceHeartbeatMs` is frozen. */
   get isPartitioned(): boolean {
     if (this.#partitionedSinceMs !== null) return true
-    const heardMs = this.#heard.get(this.#own)?.atMs ?? this.startMs
-    if (this.#clock.monotonicMs() - Math.max(heardMs, this.#listeningSinceMs) <= partitionedMs) return false
-    this.#partitionedSinceMs = heardMs
+
+    const ownHeartbeatMs = this.#heard.get(this.#own)?.arrivedMs ?? this.startMs
+    const silenceMs = this.#clock.monotonicMs() - Math.max(ownHeartbeatMs, this.#listeningSinceMs)
+    if (silenceMs <= partitionedMs) return false
+
+    this.#partitionedSinceMs = ownHeartbeatMs
     return true
   }
 
@@ -67,12 +73,12 @@ export class Liveness {
   steadyMs(node: NodeId): number {
     const heard = this.#heard.get(node)
     const nowMs = this.#clock.monotonicMs()
-    return heard === undefined || nowMs - heard.atMs > partitionedMs ? 0 : nowMs - heard.sinceMs
+    return heard === undefined || nowMs - heard.arrivedMs > partitionedMs ? 0 : nowMs - heard.steadySinceMs
   }
 
   /** The time since another node last claimed to be the leader of a shard. */
   unclaimedMs(shard: ShardId): number {
-    return this.#clock.monotonicMs() - (this.#claimedMs[shard] ?? -Infinity)
+    return this.#clock.monotonicMs() - (this.#lastClaimedMs[shard] ?? -Infinity)
   }
 
   latestOf(node: NodeId): Heartbeat | undefined {
@@ -85,14 +91,14 @@ export class Liveness {
    */
   ledShardsOf(node: NodeId): readonly number[] | undefined {
     const heard = this.#heard.get(node)
-    return heard === undefined || heard.atMs < this.#listeningSinceMs ? undefined : heard.heartbeat.firsts
+    return heard === undefined || heard.arrivedMs < this.#listeningSinceMs ? undefined : heard.heartbeat.firsts
   }
 
   /**
    * Wall time, by this node's clock, at which a node was last known to work; its heartbeat may have arrived much later.
    * A node that is shutting down still sends heartbeats, whose `idleMs` says how long ago it ended its work.
    */
-  lastSignMs(node: NodeId): number {
+  lastWorkedWallMs(node: NodeId): number {
     const heartbeat = this.#heard.get(node)?.heartbeat
     return heartbeat === undefined ? -Infinity : heartbeat.wallMs - (heartbeat.idleMs ?? 0) - this.clocks.skewMs(node)
   }
@@ -109,6 +115,6 @@ export class Liveness {
   sinceHeartbeatMs(node: NodeId): number {
     if (node === this.#own) return 0
     const untilMs = this.isPartitioned ? this.#partitionedSinceMs! : this.#clock.monotonicMs()
-    return Math.max(0, untilMs - Math.max(this.#heard.get(node)?.atMs ?? -Infinity, this.#listeningSinceMs))
+    return Math.max(0, untilMs - Math.max(this.#heard.get(node)?.arrivedMs ?? -Infinity, this.#listeningSinceMs))
   }
 }

@@ -24,7 +24,7 @@ export type OtherMembers = Readonly<{
 export type FindOthers = () => Promise<OtherMembers>
 
 /** How long unresponsive members delay a restore, since they may be connected to servers that have the table. */
-const unresponsiveMsMax = 3 * unresponsiveMs
+const restoreDelayMsMax = 3 * unresponsiveMs
 
 export class LostTable {
   readonly #own: NodeId
@@ -33,18 +33,18 @@ export class LostTable {
   readonly #localTable: LocalTable
   readonly #clock: Clock
   readonly #logger: Logger
-  #heartbeats = 0
+  #pollsWithTable = 0
   #isPolling = false
   #hasWarned = false
-  /** When these NATS servers last had the table, or the hive last seemed to be on other servers. */
-  #tableSeenMs: number
+  /** The last sign that no restore was needed: NATS had the table, or the hive seemed to be on other servers. */
+  #lostSinceMs: number
 
   constructor(own: NodeId, localTable: LocalTable, { clock, logger }: Readonly<{ clock: Clock; logger: Logger }>) {
     this.#own = own
     this.#localTable = localTable
     this.#clock = clock
     this.#logger = logger
-    this.#tableSeenMs = clock.monotonicMs()
+    this.#lostSinceMs = clock.monotonicMs()
   }
 
   hear(node: NodeId): void {
@@ -52,7 +52,7 @@ export class LostTable {
   }
 
   /** The members that are connected to the same NATS servers as this node. */
-  get here(): number[] {
+  get nodesOnSameServers(): number[] {
     const sinceMs = this.#clock.monotonicMs() - unresponsiveMs
     return [...this.#heard].flatMap(([node, atMs]) => (atMs > sinceMs ? [node] : [])).sort((a, b) => a - b)
   }
@@ -66,13 +66,13 @@ export class LostTable {
 
     // While NATS has the table, an occasional read is enough to notice its loss
     if (!this.#localTable.isMissing) {
-      this.#heartbeats++
-      if (this.#heartbeats % heartbeatsPerTableRead !== 0) return
+      this.#pollsWithTable++
+      if (this.#pollsWithTable % heartbeatsPerTableRead !== 0) return
     }
 
     this.#isPolling = true
     try {
-      await this.#poll(findOthers)
+      await this.#readAndRepair(findOthers)
     } catch (thrown) {
       // If NATS did not respond, a later poll tries again.
       if (!(thrown instanceof PromhiveError)) throw thrown
@@ -81,15 +81,15 @@ export class LostTable {
     }
   }
 
-  async #poll(findOthers: FindOthers | null): Promise<void> {
+  async #readAndRepair(findOthers: FindOthers | null): Promise<void> {
     const localTable = this.#localTable
-    const own = localTable.table!
+    const ownTable = localTable.table!
     const inNats = await localTable.refresh()
     if (inNats !== null) {
-      this.#tableSeenMs = this.#clock.monotonicMs()
+      this.#lostSinceMs = this.#clock.monotonicMs()
       this.#hasWarned = false
 
-      const lacksLatestChanges = inNats.revision < own.revision || inNats.rows.length < own.rows.length
+      const lacksLatestChanges = inNats.revision < ownTable.revision || inNats.rows.length < ownTable.rows.length
       // An empty change writes this node's newer table back. It has no time for retries, which later polls make.
       if (lacksLatestChanges) await localTable.change(() => ({}), 0)
       return
@@ -97,25 +97,29 @@ export class LostTable {
 
     if (!this.#hasWarned)
       this.#logger.warn(
-        { hive: own.hive },
+        { hive: ownTable.hive },
         'These NATS servers do not have the table of the hive: asking the other members whether the hive has moved',
       )
     this.#hasWarned = true
     if (findOthers === null) return
 
-    const { connectedToNats, unresponsive, groups } = await findOthers()
-    const nowMs = this.#clock.monotonicMs()
-    const { here } = this
-    // If the members are spread over several NATS clusters without a table, only the largest group restores it.
-    const isOutranked = groups.some((group) => !group.includes(this.#own) && outranks(group, here))
-    if (connectedToNats > 0 || isOutranked) {
-      this.#tableSeenMs = nowMs
-      return
-    }
+    const others = await findOthers()
+    if (this.#isHiveElsewhere(others)) this.#lostSinceMs = this.#clock.monotonicMs()
+    else if (this.#isRestoreDue(others)) await this.#restore()
+  }
 
-    const waitsForUnresponsive = unresponsive.length > 0 && nowMs - this.#tableSeenMs < unresponsiveMsMax
-    const hearsOwnHeartbeats = here.includes(this.#own)
-    if (hearsOwnHeartbeats && !waitsForUnresponsive) await this.#restore()
+  #isHiveElsewhere({ connectedToNats, groups }: OtherMembers): boolean {
+    // If the members are spread over several NATS clusters without a table, only the largest group restores it.
+    const ownGroup = this.nodesOnSameServers
+    return connectedToNats > 0 || groups.some((group) => !group.includes(this.#own) && outranks(group, ownGroup))
+  }
+
+  #isRestoreDue({ unresponsive }: OtherMembers): boolean {
+    const lostForMs = this.#clock.monotonicMs() - this.#lostSinceMs
+    const waitsForUnresponsive = unresponsive.length > 0 && lostForMs < restoreDelayMsMax
+    // Until its own heartbeats come back, this node cannot know who else is in its group
+    const hearsOwnHeartbeats = this.nodesOnSameServers.includes(this.#own)
+    return hearsOwnHeartbeats && !waitsForUnresponsive
   }
 
   async #restore(): Promise<void> {

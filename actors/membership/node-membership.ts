@@ -5,7 +5,6 @@
 // incarnation, whose epoch grows with each start. A process is fenced, and no longer acts as a member, once it learns
 // of a newer incarnation or of an older hive of the same name.
 import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
-import { messageOf } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import { untilMark, type Timer } from '../../src/ports/clock.ts'
 import { withWantedShards } from '../../cluster/placement/plan-splits.ts'
@@ -17,7 +16,6 @@ import {
   scopeOf,
   type ClusterNode,
   type ClusterTable,
-  type Incarnation,
   type TableRow,
 } from '../../protocols/bus/cluster-table.ts'
 import type { DiskReport, Heartbeat, ScrapeTrouble, SentHeartbeat, SlowPart } from '../../protocols/bus/heartbeat.ts'
@@ -27,10 +25,9 @@ import { LifeCycle } from '../runtime/life-cycle.ts'
 import { withDraining, withRestored } from './drains.ts'
 import { BackloggedNodes } from './backlogged-nodes.ts'
 import { FullNodes } from './full-nodes.ts'
-import { readEpoch, writeEpoch } from './identity.ts'
 import { isEstablished, memberMachine, needsNoAdmission, type Fence } from './member-machine.ts'
 import { scopedBus } from './scoped-bus.ts'
-import { join, randomHex, type Joined, type MembershipOptions, type MembershipDependencies } from './joining.ts'
+import { join, type Joined, type MembershipOptions, type MembershipDependencies } from './joining.ts'
 import { LostTable } from './lost-table.ts'
 import { Liveness } from './liveness.ts'
 import { isLost, leaderOf, type KnownWork, type Membership } from './membership.ts'
@@ -41,10 +38,11 @@ import { UnreachedNodes } from './unreached-nodes.ts'
 import { WorkAssigner } from './work-assigner.ts'
 import type { IdleReason } from './working-nodes.ts'
 import type { OwnWork } from './work-share.ts'
-import { busyPollMs, heartbeatEveryMs, partitionedMs, unresponsiveMs } from './timers.ts'
+import { busyPollMs, heartbeatEveryMs, unresponsiveMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 import { currentHeartbeat, knowsOfJoin } from './older-nodes.ts'
 import { NodeWarnings } from './node-warnings.ts'
+import { OwnIncarnation } from './own-incarnation.ts'
 import { OwnEntry } from './own-entry.ts'
 import { withDenseFormat } from '../../protocols/bus/older-members.ts'
 import { withDemoted, withPartialDropped, withPromoted } from './replica-changes.ts'
@@ -69,24 +67,21 @@ export class NodeMembership implements Membership {
   readonly #deps: MembershipDependencies
   readonly #localTable: LocalTable
   readonly #liveness: Liveness
-  readonly #directory: string
   readonly #lifeCycle = new LifeCycle(memberMachine)
   /**
    * Revision of the first table that this node saw after it started, or after it was taken back into the hive. A member
    * whose heartbeat reports this revision knows of this node, and can admit it.
    */
   #joinedRevision: number
-  /** Null until the storage is open. A process that fails to start must not fence one that is running. */
-  #incarnation: Incarnation | null = null
-  /** Until when an earlier incarnation may still answer queries as a leader, by the monotonic clock. */
-  #predecessorUntilMs = -Infinity
+  readonly #incarnation: OwnIncarnation
   readonly #handlers = new Set<() => void>()
   readonly #cleanups: (() => void)[]
   readonly #warnings: NodeWarnings
+  /** What the storage reports. It has defaults until `attachStorage`, because the storage opens later. */
   #storage = beforeStorageOpens((node) => this.isAlive(node))
   readonly #assigner: WorkAssigner
   /** The result of `#describeLiveNodes` when the handlers were last called. */
-  #liveNodes = ''
+  #liveNodesDescription = ''
   /** The shards of which this node is the leader. */
   #ledShards: readonly number[] = []
   /** When this node ended its work, by the monotonic clock; null while it works. */
@@ -99,9 +94,9 @@ export class NodeMembership implements Membership {
   /** Restores the table if NATS has lost it. */
   readonly #lostTable: LostTable
   /** Detects dead nodes by HTTP during a NATS outage, when there are no heartbeats. */
-  readonly #unreached: UnreachedNodes
+  readonly #unreachedNodes: UnreachedNodes
   /** Detects nodes that are alive, but much slower than the rest. */
-  readonly #slow: SlowNodes
+  readonly #slowNodes: SlowNodes
   #isFetchingTable = false
   #stopped = false
 
@@ -118,23 +113,23 @@ export class NodeMembership implements Membership {
     this.#localTable = localTable
     this.#liveness = new Liveness(deps.clock, number)
     this.clocks = this.#liveness.clocks
-    this.#directory = options.directory
+    this.#incarnation = new OwnIncarnation(options.directory, this.#liveness.startMs, deps)
     this.#joinedRevision = this.table.revision
     this.bus = scopedBus(deps.bus, scopeOf(this.table))
 
-    this.#entry = new OwnEntry(options, { membership: this, localTable, incarnation: () => this.#incarnation })
+    this.#entry = new OwnEntry(options, { membership: this, localTable, incarnation: () => this.#incarnation.current })
     this.#warnings = new NodeWarnings(this, deps.clock, deps.logger)
-    this.#unreached = new UnreachedNodes(deps.clock, deps.logger)
+    this.#unreachedNodes = new UnreachedNodes(deps.clock, deps.logger)
     this.backloggedNodes = new BackloggedNodes(this, deps.clock, deps.logger)
     this.fullNodes = new FullNodes(number, deps.clock, deps.logger)
-    this.#slow = new SlowNodes(this, () => this.#storage.syncMs(), deps.clock, deps.logger)
+    this.#slowNodes = new SlowNodes(this, () => this.#storage.syncMs(), deps.clock, deps.logger)
 
     this.#assigner = new WorkAssigner(this, {
       localTable,
       bus: this.bus,
       clock: deps.clock,
       liveness: this.#liveness,
-      unreached: this.#unreached,
+      unreached: this.#unreachedNodes,
       full: this.fullNodes,
       backlogged: this.backloggedNodes,
       sendHeartbeat: () => this.#sendHeartbeat(),
@@ -161,7 +156,7 @@ export class NodeMembership implements Membership {
     ]
     localTable.watch()
     this.#applyChanges()
-    this.#heartbeat()
+    this.#tick()
   }
 
   /** Throws as `join` does. */
@@ -169,7 +164,7 @@ export class NodeMembership implements Membership {
     const invariants = new InvariantMonitor(deps.clock, deps.logger)
     // `join` already saves tables, before there is a membership that measures the disk
     let membership: NodeMembership | null = null
-    const isDiskSlow = (): boolean => membership !== null && membership.#slow.isDiskSlow
+    const isDiskSlow = (): boolean => membership !== null && membership.#slowNodes.isDiskSlow
     membership = new NodeMembership(await join(options, { ...deps, isDiskSlow, invariants }), options, deps, invariants)
 
     for (let waitedMs = 0; membership.#isJoining && waitedMs < admissionWaitMs; waitedMs += busyPollMs)
@@ -195,7 +190,7 @@ export class NodeMembership implements Membership {
   }
 
   get isIsolated(): boolean {
-    return this.#unreached.isIsolated
+    return this.#unreachedNodes.isIsolated
   }
 
   isTakenOver(node: NodeId): boolean {
@@ -206,48 +201,35 @@ export class NodeMembership implements Membership {
     return this.#lifeCycle.hasTag('admitted')
   }
 
-  /**
-   * The new epoch exceeds the current Unix time in seconds and all known epochs. It is written to the table as soon as
-   * NATS is available.
-   */
-  incarnate(newest: number, hasEnded: boolean): number {
-    const { disk, clock, random } = this.#deps
-    const inTable = nodeOf(this.table, this.number)?.incarnation?.epoch ?? 0
-    const stored = readEpoch(disk, this.#directory)
-    // An earlier process may still run in two cases. The table has a newer epoch than the disk, so that process used
-    // another disk. Or the disk shows no clean end, so it may be a copy of the disk of a node that is still running.
-    const mayHavePredecessor = inTable > stored || (stored > 0 && !hasEnded)
-    // Even a predecessor that is cut off from NATS stops leading after `partitionedMs`
-    if (mayHavePredecessor) this.#predecessorUntilMs = this.#liveness.startMs + partitionedMs
-
-    const epoch = Math.max(stored, inTable, newest, Math.floor(clock.nowMs() / 1000)) + 1
-    writeEpoch(disk, this.#directory, epoch)
-    this.#incarnation = { epoch, id: randomHex(random, 4) }
+  /** The new incarnation is written to the table as soon as NATS is available. */
+  incarnate(epochInReplicas: number, hasEndedCleanly: boolean): number {
+    this.#incarnation.begin({ epochInTable: this.#epochInTable(this.number), epochInReplicas, hasEndedCleanly })
     void this.#entry.publish()
-    return epoch
+    return this.epoch
   }
 
   get epoch(): number {
-    return this.#incarnation?.epoch ?? 0
+    return this.#incarnation.current?.epoch ?? 0
+  }
+
+  #epochInTable(node: NodeId): number {
+    return nodeOf(this.table, node)?.incarnation?.epoch ?? 0
   }
 
   noteEpoch(epoch: number): void {
-    // Before `incarnate`, this process has no epoch, and cannot be superseded
-    if (this.#incarnation !== null && epoch > this.#incarnation.epoch) this.#supersede(epoch)
+    if (this.#incarnation.isOlderThan(epoch)) this.#becomeSuperseded(epoch)
   }
 
-  #supersede(epoch: number): void {
+  #becomeSuperseded(epoch: number): void {
     if (this.fence !== null) return
-    try {
-      // The next start on this directory must get a higher epoch than the superseding process, whatever the clock says.
-      writeEpoch(this.#deps.disk, this.#directory, epoch)
-    } catch (thrown) {
-      this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot store the epoch of this node')
-    }
-    this.#fence('superseded', 'a newer process has started as this node, probably on a copy of its data directory')
+    this.#incarnation.storeSuccessorEpoch(epoch)
+    this.#becomeFenced(
+      'superseded',
+      'a newer process has started as this node, probably on a copy of its data directory',
+    )
   }
 
-  #fence(kind: Fence, why: string): void {
+  #becomeFenced(kind: Fence, why: string): void {
     const hasChangedState = this.#lifeCycle.send({ type: kind })
     if (!hasChangedState) return
 
@@ -259,17 +241,14 @@ export class NodeMembership implements Membership {
   }
 
   /** Advances the life cycle by what the table says about this node. */
-  #followTable(): void {
+  #advanceLifeCycle(): void {
     const { table, number } = this
     const { state, incarnation: inTable } = nodeOf(table, number) ?? { state: 'left' }
-    const own = this.#incarnation
-    // Another process has registered as this node, with an epoch that is at least as new
-    if (own !== null && inTable !== undefined && inTable.epoch >= own.epoch && inTable.id !== own.id)
-      this.#supersede(inTable.epoch)
+    if (inTable !== undefined && this.#incarnation.isSupersededBy(inTable)) this.#becomeSuperseded(inTable.epoch)
 
     const { foreign } = this.#localTable
     if (foreign !== null && isOlder(foreign, table))
-      this.#fence('displaced', 'an older hive of the same name has returned, and this node joins it')
+      this.#becomeFenced('displaced', 'an older hive of the same name has returned, and this node joins it')
 
     // A drained node that is taken back returns to `joining`, and must be admitted again
     const hasChangedState = this.#lifeCycle.send({ type: state })
@@ -293,7 +272,7 @@ export class NodeMembership implements Membership {
 
   /** While NATS lacks the table: the members that are connected to the same NATS servers. */
   get here(): readonly number[] | undefined {
-    return this.#localTable.isMissing ? this.#lostTable.here : undefined
+    return this.#localTable.isMissing ? this.#lostTable.nodesOnSameServers : undefined
   }
 
   learn(table: ClusterTable): void {
@@ -305,7 +284,7 @@ export class NodeMembership implements Membership {
   }
 
   slowPartOf(node: NodeId): SlowPart | undefined {
-    return this.#slow.partOf(node)
+    return this.#slowNodes.partOf(node)
   }
 
   scrapeTroubleOf(node: NodeId): ScrapeTrouble | undefined {
@@ -328,7 +307,7 @@ export class NodeMembership implements Membership {
 
   isClaimed(shard: ShardId): boolean {
     if (this.isPartitioned) return false
-    if (this.#deps.clock.monotonicMs() < this.#predecessorUntilMs) return true
+    if (this.#incarnation.mayPredecessorLead) return true
     const { nodes, rows } = this.table
     // A node whose led shards are not known yet may lead any shard of which it has an in-sync replica
     const claims = (node: NodeId): boolean =>
@@ -467,26 +446,27 @@ export class NodeMembership implements Membership {
   }
 
   /** Sends a heartbeat, and does all periodic work. Repeats every second until the process stops or is fenced. */
-  #heartbeat(): void {
+  #tick(): void {
     if (this.#stopped) return
-    this.#slow.poll()
+    this.#slowNodes.poll()
     this.#sendHeartbeat()
-    this.#checkForChanges()
+    this.#checkLiveNodes()
     this.#warnings.checkHeartbeats()
-    this.#followTable()
+    this.#advanceLifeCycle()
     if (this.fence !== null) return
 
     this.#assigner.poll()
     const tasks = [
       this.#lostTable.poll(this.#storage.findOthers),
       this.#fetchTableIfSlow(),
-      this.#unreached.poll(this, this.#storage.findOthers),
+      this.#unreachedNodes.poll(this, this.#storage.findOthers),
       this.#entry.publish(),
       this.#planner.poll(),
     ]
     for (const task of tasks) task.catch((thrown: unknown) => this.invariants.report(thrown))
 
-    this.#timer = this.#deps.clock.after(untilMark(this.#deps.clock, heartbeatEveryMs), () => this.#heartbeat())
+    // Ticks fall on whole seconds of the wall clock, so that nodes wake each other less often
+    this.#timer = this.#deps.clock.after(untilMark(this.#deps.clock, heartbeatEveryMs), () => this.#tick())
   }
 
   /**
@@ -495,7 +475,7 @@ export class NodeMembership implements Membership {
    * bring their table.
    */
   async #fetchTableIfSlow(): Promise<void> {
-    if (this.#isFetchingTable || this.#slow.report().slow === undefined) return
+    if (this.#isFetchingTable || this.#slowNodes.report().slow === undefined) return
     const { nodes, revision } = this.table
     if (!nodes.some(({ number }) => this.isAlive(number) && this.revisionOf(number) > revision)) return
     this.#isFetchingTable = true
@@ -513,10 +493,10 @@ export class NodeMembership implements Membership {
       ...this.clocks.read(),
       ...this.#assigner.report(),
       ...(this.#workEndedMs !== null && { idleMs: this.#deps.clock.monotonicMs() - this.#workEndedMs }),
-      ...(this.#incarnation !== null && { epoch: this.#incarnation.epoch }),
+      ...(this.#incarnation.current !== null && { epoch: this.epoch }),
       ...(disk !== undefined && { disk }),
       ...(scrapes !== undefined && { scrapes }),
-      latency: this.#slow.report(),
+      latency: this.#slowNodes.report(),
       ...(this.fullNodes.has(this.number) && { isFull: true }),
       firsts: this.#ledShards,
       revision: this.table.revision,
@@ -532,25 +512,24 @@ export class NodeMembership implements Membership {
     const { number, epoch } = heartbeat
     if (number === this.number) this.noteEpoch(epoch ?? 0)
     // Ignore heartbeats of a superseded process: they do not show that the node's current process is alive.
-    const newestEpoch = nodeOf(this.table, number)?.incarnation?.epoch ?? 0
-    if (epoch !== undefined && epoch < newestEpoch) return
+    if (epoch !== undefined && epoch < this.#epochInTable(number)) return
 
     this.fullNodes.hear(number, heartbeat.isFull === true)
     // The assigner also passes the heartbeat to `#liveness`
     this.#assigner.hear(heartbeat)
-    this.#slow.hear(heartbeat)
+    this.#slowNodes.hear(heartbeat)
 
     // A joining node is admitted, and may take writes, once a node with replicas or work has a table that lists it
     if (this.#isJoining && knowsOfJoin(heartbeat, this.#joinedRevision) && isEstablished(this.table, number))
       this.#lifeCycle.send({ type: 'admitted' })
 
-    this.#unreached.hear(number)
+    this.#unreachedNodes.hear(number)
     this.#warnings.checkSkew(number, this.clocks.skewMs(number))
   }
 
   /** Recomputes leadership, and calls the handlers, if anything that `#describeLiveNodes` describes has changed. */
-  #checkForChanges(): void {
-    if (this.#describeLiveNodes() !== this.#liveNodes) this.#applyChanges()
+  #checkLiveNodes(): void {
+    if (this.#describeLiveNodes() !== this.#liveNodesDescription) this.#applyChanges()
   }
 
   /** Lists the live nodes, and whether each still does its work, as a string that is easy to compare. */
@@ -563,8 +542,8 @@ export class NodeMembership implements Membership {
 
   /** Brings the life cycle, the led shards and the work in line with the table and the live nodes. */
   #applyChanges(): void {
-    this.#liveNodes = this.#describeLiveNodes()
-    this.#followTable()
+    this.#liveNodesDescription = this.#describeLiveNodes()
+    this.#advanceLifeCycle()
     this.#announceLeadership()
     this.#assigner.assign()
     for (const handler of this.#handlers) handler()

@@ -43,12 +43,12 @@ export class SlowNodes {
   readonly #reports = new Map<NodeId, LatencyReport | undefined>()
   #slowChecks = 0
   /** What this node has declared to be slow; undefined if nothing is. */
-  #ownSlowPart: SlowPart | undefined
+  #declaredSlowPart: SlowPart | undefined
   #recoveryWaitMs: number = recoveryMs.first
-  /** When this node last recovered. While it is slow, the earliest time at which it may recover. */
-  #slowUntilMs = -Infinity
+  /** `#recoveryWaitMs` after this node last declared itself slow, or renewed that declaration. */
+  #earliestRecoveryMs = -Infinity
   /** The nodes that are treated as slow, which may be fewer than have declared it. */
-  #slowParts: ReadonlyMap<NodeId, SlowPart> = new Map()
+  #treatedAsSlow: ReadonlyMap<NodeId, SlowPart> = new Map()
 
   constructor(node: LocalNode, syncMs: () => number | undefined, clock: Clock, logger: Logger) {
     this.#syncMs = syncMs
@@ -60,12 +60,12 @@ export class SlowNodes {
 
   /** What is slow about a node; undefined unless the node is treated as slow. */
   partOf(node: NodeId): SlowPart | undefined {
-    return this.#slowParts.get(node)
+    return this.#treatedAsSlow.get(node)
   }
 
   /** Whether this node's syncs take long, even if it has not declared itself slow. */
   get isDiskSlow(): boolean {
-    return this.#ownSlowPart === 'disk' || (this.#syncMs() ?? 0) > slowSyncMs
+    return this.#declaredSlowPart === 'disk' || (this.#syncMs() ?? 0) > slowSyncMs
   }
 
   hear({ number, latency }: Heartbeat): void {
@@ -80,7 +80,7 @@ export class SlowNodes {
       ...this.#roundTrips.report(peers),
       roundTripMs: this.#roundTrips.medianMs,
       syncMs: this.#syncMs(),
-      slow: this.#ownSlowPart,
+      slow: this.#declaredSlowPart,
     }
   }
 
@@ -91,8 +91,8 @@ export class SlowNodes {
     const members = this.#members
     const alive = members.filter((node) => this.#node.isAlive(node))
     const majority = Math.floor(members.length / 2) + 1
-    this.#updateOwnState(this.#findOwnSlowPart(alive, majority))
-    this.#slowParts = this.#chooseSlowNodes(alive, majority)
+    this.#updateDeclaration(this.#findOwnSlowPart(alive, majority))
+    this.#treatedAsSlow = this.#chooseSlowNodes(alive, majority)
   }
 
   /** The part in which a majority is much quicker than this node at the moment. */
@@ -133,23 +133,35 @@ export class SlowNodes {
     return this.#node.table.nodes.filter(({ state }) => state === 'member').map(({ number }) => number)
   }
 
-  #updateOwnState(part: SlowPart | undefined): void {
-    const nowMs = this.#clock.monotonicMs()
-    this.#slowChecks = part === undefined ? 0 : this.#slowChecks + 1
-    if (this.#slowChecks >= slowChecksMin) {
-      if (this.#ownSlowPart === undefined) {
-        const isRelapse = nowMs - this.#slowUntilMs < recoveryMs.max
-        this.#recoveryWaitMs = isRelapse ? nextWaitMs(this.#recoveryWaitMs, recoveryMs.max) : recoveryMs.first
-        this.#logger.warn(
-          { part, recovery_ms: this.#recoveryWaitMs },
-          'This node is much slower than the others, and leaves its targets and rules to them. Check its disk, network and CPU',
-        )
-      }
-      this.#ownSlowPart = part
-      this.#slowUntilMs = nowMs + this.#recoveryWaitMs
-    } else if (this.#ownSlowPart !== undefined && part === undefined && nowMs >= this.#slowUntilMs) {
-      this.#ownSlowPart = undefined
-      this.#logger.info({}, 'This node is no longer slow, and takes work again')
+  /** @param part what the latest check has found to be slow. */
+  #updateDeclaration(part: SlowPart | undefined): void {
+    if (part === undefined) {
+      this.#slowChecks = 0
+      this.#recoverIfDue()
+    } else {
+      this.#slowChecks++
+      if (this.#slowChecks >= slowChecksMin) this.#declareSlow(part)
     }
+  }
+
+  /** If this node is already declared slow, this postpones its recovery. */
+  #declareSlow(part: SlowPart): void {
+    const nowMs = this.#clock.monotonicMs()
+    if (this.#declaredSlowPart === undefined) {
+      const isRelapse = nowMs - this.#earliestRecoveryMs < recoveryMs.max
+      this.#recoveryWaitMs = isRelapse ? nextWaitMs(this.#recoveryWaitMs, recoveryMs.max) : recoveryMs.first
+      this.#logger.warn(
+        { part, recovery_ms: this.#recoveryWaitMs },
+        'This node is much slower than the others, and leaves its targets and rules to them. Check its disk, network and CPU',
+      )
+    }
+    this.#declaredSlowPart = part
+    this.#earliestRecoveryMs = nowMs + this.#recoveryWaitMs
+  }
+
+  #recoverIfDue(): void {
+    if (this.#declaredSlowPart === undefined || this.#clock.monotonicMs() < this.#earliestRecoveryMs) return
+    this.#declaredSlowPart = undefined
+    this.#logger.info({}, 'This node is no longer slow, and takes work again')
   }
 }

@@ -105,7 +105,7 @@ export class WorkAssigner {
 
     // What was known about the sender before this heartbeat
     const previousChecksum = this.nodes.configurationOf(number)
-    const lastWorkedMs = this.#liveness.lastSignMs(number)
+    const lastWorkedMs = this.#liveness.lastWorkedWallMs(number)
 
     this.#liveness.hear(heartbeat)
     this.#deps.backlogged.hear(heartbeat)

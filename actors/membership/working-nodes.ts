@@ -138,7 +138,7 @@ export class WorkingNodes {
     const nowMs = this.#deps.clock.nowMs()
     const byArrivalMs = nowMs - idleMs
     // If this process was suspended, the last heartbeat arrived late, and its send time is the better estimate
-    const bySendTimeMs = this.#deps.liveness.lastSignMs(node)
+    const bySendTimeMs = this.#deps.liveness.lastWorkedWallMs(node)
     const isSendTimeRecent = nowMs - bySendTimeMs < lostMs
     const stoppedMs = isSendTimeRecent ? Math.min(byArrivalMs, bySendTimeMs) : byArrivalMs
     return stoppedMs - unwrittenMs

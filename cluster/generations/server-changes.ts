@@ -30,16 +30,18 @@ export type ChangeDependencies = Readonly<{
 }>
 
 /** This node's progress in saving the records of the old logs to disk, before it adopts the generation `id`. */
-type Preparation = { readonly id: string; readonly sinceMs: number; state: 'due' | 'saving' | 'saved' }
+type RecordSaving = { readonly id: string; readonly sinceMs: number; state: 'due' | 'saving' | 'saved' }
 
 const namesOf = (nodes: readonly Readonly<{ name: string }>[]): string => nodes.map(({ name }) => name).join(', ')
 const isMember = (table: ClusterTable, node: NodeId): boolean => nodeOf(table, node)?.state === 'member'
 
 export class ServerChanges {
   readonly #deps: ChangeDependencies
-  #preparation: Preparation | null = null
-  /** When this node last prepared for new servers; null once it has contact with the hive through them. */
-  #lastPreparedMs: number | null = null
+  #recordSaving: RecordSaving | null = null
+  /** True from the first preparation until this node has contact with the hive through the new servers. */
+  #isSwitching = false
+  /** When `#prepare` last ran. Its last run for a generation is about when this node leaves the old servers. */
+  #lastPreparedMs = -Infinity
 
   constructor(deps: ChangeDependencies) {
     this.#deps = deps
@@ -53,7 +55,7 @@ export class ServerChanges {
     const next = this.#announced
     if (next === null) return null
 
-    const isSaved = this.#preparation?.id === next.id && this.#preparation.state === 'saved'
+    const isSaved = this.#recordSaving?.id === next.id && this.#recordSaving.state === 'saved'
     return { id: next.id, isSaved }
   }
 
@@ -63,7 +65,7 @@ export class ServerChanges {
     const { generation } = roster
     const { nodes, nats } = member.table()
 
-    const isMoving = nats?.id !== generation.id || member.awaitsTable() || this.#lastPreparedMs !== null
+    const isMoving = nats?.id !== generation.id || member.awaitsTable() || this.#isSwitching
     if (isMoving) return `NATS is starting on ${namesOf((this.#announced ?? generation).servers)}`
 
     if (!needsNewServers(nodes, generation)) return null
@@ -80,15 +82,15 @@ export class ServerChanges {
     if (!member.isActive()) return
 
     // A node takes some seconds to notice that the old servers are gone, and must not seem settled meanwhile
-    const hasNoticed =
-      this.#lastPreparedMs !== null && clock.monotonicMs() - this.#lastPreparedMs > member.unresponsiveMs
-    if (hasNoticed && !member.isPartitioned()) this.#lastPreparedMs = null
+    const hadTimeToNotice = this.#isSwitching && clock.monotonicMs() - this.#lastPreparedMs > member.unresponsiveMs
+    if (hadTimeToNotice && !member.isPartitioned()) this.#isSwitching = false
 
     const next = this.#announced
     if (next !== null) this.#prepare(next)
 
     const mayAnnounce = member.isPlanner() && !member.isPartitioned()
-    if (mayAnnounce && this.#plan(member.table()) !== null) await member.announce((table) => this.#plan(table))
+    if (mayAnnounce && this.#generationToAnnounce(member.table()) !== null)
+      await member.announce((table) => this.#generationToAnnounce(table))
   }
 
   readonly #responds = (node: NodeId): boolean => this.#deps.greetings.of(node) !== undefined
@@ -102,7 +104,7 @@ export class ServerChanges {
   }
 
   /** The generation to write to the table; null if the table should stay as it is. */
-  #plan(table: ClusterTable): Generation | null {
+  #generationToAnnounce(table: ClusterTable): Generation | null {
     const { roster, random } = this.#deps
     const { generation } = roster
     // The table lacks the generation in use if it is new, or was restored by a node that had missed a change
@@ -154,28 +156,29 @@ export class ServerChanges {
   #prepare(next: Generation): void {
     const { member, roster, greetings, clock } = this.#deps
     const nowMs = clock.monotonicMs()
+    this.#isSwitching = true
     this.#lastPreparedMs = nowMs
-    if (this.#preparation?.id !== next.id) this.#preparation = { id: next.id, sinceMs: nowMs, state: 'due' }
+    if (this.#recordSaving?.id !== next.id) this.#recordSaving = { id: next.id, sinceMs: nowMs, state: 'due' }
 
     const responding = currentNodes(member.table()).flatMap(({ number }) => greetings.of(number) ?? [])
-    const haveStopped = responding.every(({ preparation }) => preparation?.id === next.id)
-    if (haveStopped && this.#preparation.state === 'due') void this.#saveRecords(this.#preparation)
+    const haveStoppedAppending = responding.every(({ preparation }) => preparation?.id === next.id)
+    if (haveStoppedAppending && this.#recordSaving.state === 'due') void this.#saveRecords(this.#recordSaving)
 
-    const haveSaved = haveStopped && responding.every(({ preparation }) => preparation?.isSaved === true)
+    const haveSaved = haveStoppedAppending && responding.every(({ preparation }) => preparation?.isSaved === true)
     // If a server is missing, the planner needs some seconds to notice that, and to replace `next`
     const hasAllServers = next.servers.every(({ node }) => isMember(member.table(), node) && this.#responds(node))
-    const isOverdue = nowMs - this.#preparation.sinceMs > prepareMsMax
+    const isOverdue = nowMs - this.#recordSaving.sinceMs > prepareMsMax
     if ((haveSaved && hasAllServers) || isOverdue) roster.adopt(next)
   }
 
-  async #saveRecords(preparation: Preparation): Promise<void> {
-    preparation.state = 'saving'
+  async #saveRecords(saving: RecordSaving): Promise<void> {
+    saving.state = 'saving'
     try {
       await this.#deps.member.saveRecords()
-      preparation.state = 'saved'
+      saving.state = 'saved'
     } catch {
       // The next poll tries again
-      preparation.state = 'due'
+      saving.state = 'due'
     }
   }
 }

@@ -1,0 +1,125 @@
+// The requesting side of the NATS bus (bus.ts). It sends requests, passes on the responses of the first responder, and
+// sends orders: acknowledgements to that responder, and cancellations to all whose responses are not wanted.
+import type { Msg } from '@nats-io/transport-node'
+import { PromhiveError } from '../../src/base/errors.ts'
+import { windowMessages, type ReplyTarget } from '../embedded/replies.ts'
+import { checkSubject } from '../embedded/subjects.ts'
+import type { BusMessage } from '../ports.ts'
+import { busTransport, isSingle, joinParts, orderSubject, type Order } from './bus-transport.ts'
+import type { NatsLink } from './link.ts'
+import type { HiveNames } from './names.ts'
+import type { Reply } from './responder.ts'
+import { PartJoiner, type ResponsePart } from './response-parts.ts'
+
+/** The status with which NATS itself responds if a subject has no subscriber. */
+const noResponders = 503
+
+type PendingRequest = {
+  /** Hands the responses to the caller. */
+  readonly target: ReplyTarget
+  /** How many responses the caller takes. */
+  readonly expects: 'one' | 'many'
+  /** Collects a response that is too large for one message. */
+  readonly parts: PartJoiner
+  /** The id of the responder that was first; null until a message has arrived. */
+  responder: string | null
+  /** The number of messages read since the last acknowledgement. */
+  unacked: number
+}
+
+export function requestingSide(link: NatsLink, names: HiveNames, processId: string) {
+  const { publish, unpack } = busTransport(link)
+  /** By request id. */
+  const pending = new Map<string, PendingRequest>()
+  let requestCount = 0
+
+  const sendOrder = (requestId: string, responder: string | null, taken: number): void => {
+    // A responder's id is ‹processId›/‹number›
+    const to = responder === null ? 'all' : responder.slice(0, responder.indexOf('/'))
+    publish(orderSubject(names, to), { question: requestId, responder, taken } satisfies Order)
+  }
+  const cancel = (requestId: string, responder: string | null): void => sendOrder(requestId, responder, 0)
+
+  /** Acknowledges in batches, and only while the reader has room, so that a slow reader slows the responder down. */
+  const acknowledge = async (requestId: string, request: PendingRequest): Promise<void> => {
+    await request.target.room()
+    request.unacked++
+    if (request.unacked < windowMessages / 4 || !pending.has(requestId)) return
+
+    sendOrder(requestId, request.responder, request.unacked)
+    request.unacked = 0
+  }
+
+  /** Passes a message of the chosen responder on to the requester. */
+  const accept = (requestId: string, request: PendingRequest, response: Reply | ResponsePart): void => {
+    const { target, parts } = request
+    const lacksPart = response.kind === 'part' ? !parts.follows(response) : parts.isWaiting
+    if (lacksPart)
+      return target.fail(new PromhiveError('UNAVAILABLE', 'cannot read a response: NATS has dropped a part of it'))
+
+    if (response.kind === 'answer' || response.kind === 'part') {
+      const whole = response.kind === 'answer' ? response : joinParts(parts, response)
+      if (whole !== null) target.send({ body: whole.body })
+      if (request.expects === 'many') void acknowledge(requestId, request)
+      return
+    }
+
+    pending.delete(requestId)
+    if (response.kind === 'end') target.end()
+    else target.fail(new PromhiveError(response.code, response.message, response.detail))
+  }
+
+  const onResponse = (message: Msg): void => {
+    const requestId = message.subject.slice(names.reply.length + 1)
+    const request = pending.get(requestId)
+    if (message.headers?.code === noResponders) {
+      pending.delete(requestId)
+      return request?.target.fail(new PromhiveError('UNAVAILABLE', 'cannot send a request: nobody listens'))
+    }
+
+    const response = unpack<Reply | ResponsePart>(message)?.value
+    if (response === undefined) return
+
+    if (request !== undefined) {
+      request.responder ??= response.from
+      if (request.responder === response.from) return accept(requestId, request, response)
+    }
+
+    // The request is over, or another responder was first
+    const maySendMore = !isSingle(requestId) && (response.kind === 'answer' || response.kind === 'part')
+    if (maySendMore) cancel(requestId, response.from)
+  }
+
+  const sendRequest = (subject: string, message: BusMessage, target: ReplyTarget, expects: 'one' | 'many'): void => {
+    checkSubject(subject)
+    if (!link.connected)
+      throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: there is no connection to NATS`, {
+        subject,
+      })
+
+    const requestId = `${processId}.${expects}.${++requestCount}`
+    const request: PendingRequest = { target, expects, parts: new PartJoiner(), responder: null, unacked: 0 }
+    pending.set(requestId, request)
+    target.onUnwanted(() => {
+      // After the only response to a single request, the responder has finished and needs no cancellation.
+      const hasFinished = expects === 'one' && request.responder !== null
+      const wasPending = pending.delete(requestId)
+      if (wasPending && !hasFinished) cancel(requestId, request.responder)
+    })
+
+    try {
+      publish(`${names.bus}.${subject}`, message.body, `${names.reply}.${requestId}`)
+    } catch (thrown) {
+      pending.delete(requestId)
+      throw thrown
+    }
+  }
+
+  const failAll = (): void => {
+    for (const { target } of pending.values())
+      target.fail(new PromhiveError('UNAVAILABLE', 'the connection to NATS was lost'))
+    pending.clear()
+  }
+
+  return { sendRequest, onResponse, failAll }
+}
