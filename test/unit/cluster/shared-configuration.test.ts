@@ -94,6 +94,13 @@ describe('the files of a service', () => {
     expect(readServiceFiles(root).files).toMatchObject([{ isSecret: false }, { path: 'token', isSecret: true }])
   })
 
+  it('are secret in a directory that others can list but not enter', () => {
+    const root = directoryWith({ 'tokens/a': '' })
+    chmodSync(join(root, 'tokens'), 0o744)
+
+    expect(readServiceFiles(root).files).toMatchObject([{ isSecret: false }, { path: 'tokens/a', isSecret: true }])
+  })
+
   it.each(['../other', '/other', 'rules/../../other', 'cluster.secret', 'targets/sites/a'])(
     'cannot include %s',
     async (path) => {
