@@ -6,7 +6,7 @@ import type { StreamConfig } from '@nats-io/jetstream'
 import type { PromhiveError } from '../../src/base/errors.ts'
 import type { TableValue, VersionedValue } from '../ports.ts'
 import type { NatsLink } from './link.ts'
-import { unavailableError, withAdvice } from './rejections.ts'
+import { unavailableError } from './rejections.ts'
 import { errorCodeOf, streamNotFound, type Streams } from './streams.ts'
 
 // JetStream's error codes
@@ -65,7 +65,7 @@ export function lastMessage(
       const { seq, error } = response
       if (error !== undefined && wrongLastSequence.has(error.err_code ?? 0)) return null
       if (seq === undefined || error !== undefined)
-        throw unknownOutcome(withAdvice(error?.description ?? 'the response of NATS cannot be read'))
+        throw unknownOutcome(error?.description ?? 'the response of NATS cannot be read')
       return seq
     },
   }
