@@ -116,7 +116,7 @@ export function readServiceFiles(base: string): ServiceFiles {
       const linksIntoSecretDirectory = stat !== null && entry.isSymbolicLink() && !isReachableByAll(join(base, path))
       const isSecret = isInSecretDirectory || linksIntoSecretDirectory || ((stat?.mode ?? 0) & readableByAll) === 0
       if (entry.isDirectory()) {
-        visit(path, isSecret || ((stat?.mode ?? 0) & searchableByAll) === 0)
+        visit(path, isSecret || ((stat?.mode ?? 0) & enterableByAll) === 0)
         continue
       }
 
