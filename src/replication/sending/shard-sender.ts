@@ -74,16 +74,26 @@ const newBaseBytes = 16 << 20
 const allSeries = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
 
 type State =
-  /** Ready to take over. The bases were last updated at `updatedMs`, when the replica followed `log`. */
-  | Readonly<{ kind: 'standingBy'; updatedMs: number; log?: Offset | undefined }>
+  /** Ready to take over. The bases were last updated at `updatedMs`, when the replica followed `logStart`. */
+  | Readonly<{ kind: 'standingBy'; updatedMs: number; logStart?: Offset | undefined }>
   /**
    * This node leads the shard, but another live node is still recorded as the sender, or has not responded to
    * `#collectProgress`. After a timeout, this node takes over anyway.
    */
   | Readonly<{ kind: 'waiting'; sinceMs: number }>
-  | Readonly<{ kind: 'sending'; remoteWrite: RemoteWrite; positions: SentPositions; log: SentLog }>
+  | Readonly<{ kind: 'sending'; sender: RemoteWrite; positions: SentPositions; sentLog: SentLog }>
   /** This node has no replica of the shard. */
   | Readonly<{ kind: 'withoutReplica'; sinceMs: number }>
+
+type FoundProgress = Readonly<{
+  logStart: Offset
+  /** Null if none is known. It omits the requests in flight whose records were lost, as these cannot be repeated. */
+  progress: VersionedSent | null
+  /** The sender according to NATS. An owner that nodes only remember does not count. */
+  owner: Sent['owner']
+  /** Whether a node that may remember later progress has not responded. */
+  mayBeOutdated: boolean
+}>
 
 /** Makes the next poll that stands by update the bases at once. */
 const newlyStandingBy: State = { kind: 'standingBy', updatedMs: -Infinity }
@@ -179,7 +189,7 @@ export class ShardSender {
   apply(config: SenderConfig): Promise<void> {
     return this.#changes.run(async () => {
       this.#config = config
-      if (this.#state.kind === 'sending') await this.#state.remoteWrite.apply(config.options, config.externalLabels)
+      if (this.#state.kind === 'sending') await this.#state.sender.apply(config.options, config.externalLabels)
     })
   }
 
@@ -227,9 +237,9 @@ export class ShardSender {
         // Update the bases at once if the log has changed: the bases of a lost log are useless, and the sender may fail
         // at any moment.
         const followed = workers.positionOf(shard)?.log
-        if (state.kind === 'standingBy' && state.log === followed && nowMs - state.updatedMs < housekeepingEveryMs)
+        if (state.kind === 'standingBy' && state.logStart === followed && nowMs - state.updatedMs < housekeepingEveryMs)
           return
-        this.#state = { kind: 'standingBy', updatedMs: nowMs, log: followed }
+        this.#state = { kind: 'standingBy', updatedMs: nowMs, logStart: followed }
         return this.#standBy()
       }
     }
@@ -265,35 +275,25 @@ export class ShardSender {
   async #takeOver(): Promise<void> {
     const { shard, membership, workers, log, value, file, remoteWrite } = this.#deps
     const { clock, logger } = remoteWrite
-    const inNats = await readSent(value)
-    const logStart = logOf(membership.table.rows[shard]!)
-    const isLaterLog = logStart > 1
+    const { logStart, progress, owner, mayBeOutdated } = await this.#findProgress()
 
-    // 1. Find the latest progress. NATS may have lost it together with a log, and then the nodes are asked.
-    const fromNodes = inNats === null && isLaterLog ? await this.#collectProgress() : null
-    // This node's unsaved progress is newer, unless another sender has written since.
-    const isUnsavedNewer = inNats !== null && inNats.version === this.#unsaved?.version
-    const latest = isUnsavedNewer ? this.#unsaved : (inNats ?? fromNodes?.sent ?? (await this.#initialProgress()))
-    // Requests that were in flight cannot be repeated if their records were in a lost log.
-    const progress = latest === null ? null : withoutLostRequests(latest, logStart)
-
-    // 2. Wait for a node that is still sending, or that has not responded and may remember later progress.
-    // A sender owns the shard through its entry in NATS. Without that entry, a remembered owner does not count.
-    const owner = inNats === null ? noOwner : progress!.owner
+    // 1. Wait for a node that is still sending, or that has not responded and may remember later progress.
     const isSentByOther = owner !== noOwner && owner !== membership.number && membership.isAlive(owner)
-    if (isSentByOther || fromNodes?.haveAllResponded === false) {
+    if (isSentByOther || mayBeOutdated) {
       const sinceMs = this.#state.kind === 'waiting' ? this.#state.sinceMs : clock.monotonicMs()
       this.#state = { kind: 'waiting', sinceMs }
       if (clock.monotonicMs() - sinceMs < (isSentByOther ? takeOverMs : absentPeerMs)) return
     }
 
-    // 3. Decide where endpoints without a position start, and get a base from which the log can be read.
+    // 2. Decide where endpoints without a position start: in a lost log if all progress was lost with it, or else with
+    // the first record after this node's first attempt. Then get a base from which the log can be read.
+    const isLaterLog = logStart > 1
     const startInLostLog = progress === null && isLaterLog ? this.#startInLostLog(logStart) : undefined
     await log.refresh(shard)
     // A log that ends before the replica's last record has been lost by NATS. Wait until a new log replaces it.
     if (log.end(shard) < workers.appliedTo(shard)) return
 
-    // A failed attempt must not make new endpoints skip the records that have arrived since
+    // Undefined in the first attempt. A later one must not skip the records that have arrived in between
     const startOfFirstAttempt = this.#startOfFirstAttempt(logStart)
     this.#firstAttempt ??= { logStart, end: log.end(shard) }
 
@@ -301,7 +301,7 @@ export class ShardSender {
     const firstNeeded = startInLostLog === undefined ? firstNeededInLog(progress, logStart) : logStart
     await this.#bases.ensureBefore(firstNeeded, owner)
 
-    // 4. Become the owner of the progress by compare-and-set, and start.
+    // 3. Become the owner of the progress by compare-and-set, and start.
     const allows = (key: string, section: Section | undefined): Promise<boolean> => this.#splits.allows(key, section)
     const onTakenOver = (): void => void this.poll()
     const positions = await SentPositions.take(
@@ -314,6 +314,26 @@ export class ShardSender {
     await this.#startSending(positions, startInLostLog ?? startOfFirstAttempt)
     this.#firstAttempt = null
     logger.debug({ shard, before: owner }, 'This node sends a shard by remote write')
+  }
+
+  /** Takes the progress from NATS. If NATS has none, from the nodes' memory, and failing that from a split. */
+  async #findProgress(): Promise<FoundProgress> {
+    const { shard, membership, value } = this.#deps
+    const inNats = await readSent(value)
+    const logStart = logOf(membership.table.rows[shard]!)
+
+    if (inNats !== null) {
+      // This node's unsaved progress is newer, unless another sender has written since.
+      const latest = this.#unsaved?.version === inNats.version ? this.#unsaved : inNats
+      const progress = withoutLostRequests(latest, logStart)
+      return { logStart, progress, owner: progress.owner, mayBeOutdated: false }
+    }
+
+    // NATS can have lost the progress only together with a log.
+    const fromNodes = logStart > 1 ? await this.#collectProgress() : null
+    const latest = fromNodes?.sent ?? (await this.#initialProgress())
+    const progress = latest === null ? null : withoutLostRequests(latest, logStart)
+    return { logStart, progress, owner: noOwner, mayBeOutdated: fromNodes?.haveAllResponded === false }
   }
 
   /** @param beginNew where endpoints without a position start. By default, they get only new records. */
@@ -350,7 +370,7 @@ export class ShardSender {
       bounds: { ...defaultBounds, bytesMax: defaultBounds.bytesMax / shards, newBaseBytes, newBaseAgeMs },
     })
 
-    this.#state = { kind: 'sending', remoteWrite: sender, positions, log: sentLog }
+    this.#state = { kind: 'sending', sender, positions, sentLog }
     try {
       await sender.apply(this.#config.options, this.#config.externalLabels)
     } catch (thrown) {
@@ -448,13 +468,13 @@ export class ShardSender {
    */
   async #handOver(): Promise<void> {
     if (this.#state.kind !== 'sending') return
-    const { positions, remoteWrite: sender, log } = this.#state
+    const { positions, sender, sentLog } = this.#state
     const { membership, remoteWrite } = this.#deps
     const mustStopNow = positions.isTakenOver || membership.isPartitioned
     await sender.stop(mustStopNow ? 0 : Math.min(finishTaskMs, remoteWrite.flushDeadlineMs))
     // Remove the sender's metrics, because another node reports them from now on.
     sender.leave()
-    log.close()
+    sentLog.close()
 
     if (mustStopNow) this.#unsaved = positions.current
     else await positions.release()

@@ -1,5 +1,8 @@
-// Passes the records that this node's replicas have applied on to the acks (record-acks.ts). Normally an ack does not
-// wait for the disk, because another replica has the record too. If that is in doubt, the record is written first.
+// Acknowledges the records that this node's replicas have applied (record-acks.ts).
+//
+// NATS may lose its log, so each node also writes the records that it receives to its own disk, in batches
+// (received-records.ts). Normally an ack does not wait for that write, because another node has the record too. If that
+// is in doubt, the ack waits until the current batch is on the disk.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { heartbeatDueMs } from '../../../actors/membership/timers.ts'
 import { firstShardsOf } from '../../../protocols/bus/cluster-table.ts'
@@ -28,18 +31,19 @@ export function acknowledge({ membership, acks, received }: Dependencies, record
   // A split creates the replica of a new shard before the table lists that shard.
   if (shard >= table.rows.length) return
 
-  const mustWriteFirst = acks.acknowledges(shard) && mayBeOnlyReplica(membership, record)
-  const written = mustWriteFirst ? received.writeSoon() : undefined
+  const mustWaitForDisk = acks.acknowledges(shard) && mayBeOnlyCopy(membership, record)
+  const written = mustWaitForDisk ? received.writeSoon() : undefined
 
   // The ack's modulus tells the writer which series it covers. Replica and table learn of a split at different times,
   // so the larger modulus counts. A shard that has never split sends 1: the ack covers the whole record.
   const modulus = Math.max(record.modulus, modulusOf(shard, table.rows.length))
-  const hasSplit = modulus > firstShardsOf(table)
+  const modulusAtFounding = firstShardsOf(table)
+  const hasSplit = modulus > modulusAtFounding
   acks.applied(shard, offset, refusals, publisher, hasSplit ? modulus : 1, written)
 }
 
-/** Whether no other in-sync replica can be assumed to have the record. */
-function mayBeOnlyReplica(membership: Membership, { shard, publisher }: AppliedRecord): boolean {
+/** Whether no other node can be assumed to have the record. */
+function mayBeOnlyCopy(membership: Membership, { shard, publisher }: AppliedRecord): boolean {
   const { ready } = membership.table.rows[shard]!
   const others = ready.filter((node) => node !== membership.number)
 
