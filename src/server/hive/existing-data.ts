@@ -22,6 +22,7 @@ import { sendRest } from './send-rest.ts'
 import { originOf } from '../../data-directory/origin.ts'
 import { readOrigin } from '../../storage/shared/origin-file.ts'
 import { originFile } from '../../../protocols/http/backup-responses.ts'
+import type * as missedDeletionsModule from './missed-deletions.ts'
 
 type StartingNode = Readonly<{
   settings: Settings
@@ -43,7 +44,7 @@ type ExistingData = Readonly<{
 }>
 
 /** Only loaded if the node has a bucket. */
-type BucketDeletions = typeof import('./missed-deletions.ts')
+type BucketDeletions = typeof missedDeletionsModule
 
 export async function prepareExistingData(node: StartingNode): Promise<ExistingData> {
   const { settings, loaded, managed, deps } = node

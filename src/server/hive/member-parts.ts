@@ -64,7 +64,10 @@ export type MemberStorageDependencies = Readonly<{
   autoSplit?: boolean
 }>
 
-/** What the node has before these parts start, including its handlers for some requests of other nodes. */
+/**
+ * What the node has before these parts start. That includes its handlers for some requests of other nodes: `obey` runs
+ * an admin command, and `baseOf` and `sentOf` give the state of remote write to a node that takes it over.
+ */
 export type OpenMember = Pick<PeerResponderDependencies, 'obey' | 'pushgateway' | 'baseOf' | 'sentOf'> &
   Readonly<{
     workers: StorageWorkers
@@ -139,7 +142,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     ...deps,
     diskRoom,
     fetcher,
-    // Appends the samples that only this node's replica has to the current log
+    // Appends the samples that only this node's replica has to the current log. It runs later, when `holders` exists
     handOver: (...args) => handOver({ ...deps, holders }, ...args),
   })
 
@@ -155,7 +158,8 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   // Rebuilds the replicas that could not follow their logs
   for (const shard of deps.outdated) replicas.renew(shard)
 
-  // Requests of other nodes, and repair. Brought blocks are those that a node had before it joined
+  // Requests of other nodes, and repair. Brought blocks are those that a node had before it joined. They are normally
+  // imported as foreign blocks, and only sent to every node while a member runs a release before 0.3
   const receiveBrought = broughtBlocksReceiver(fetcher, deps)
   // A round of maintenance makes the workers open the blocks that have appeared on the disk
   const openBlocks = async (): Promise<void> => void (await workers.requestAll(operations.maintain, null))
@@ -178,7 +182,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     origins.watch(clock, () => void openBlocks().catch(() => {})),
     () => availability.stop(),
     logDataLoss(deps),
-    // Leaves this node's work to others while rules cannot read its spooled samples
+    // Leaves this node's work to others while it has spooled more samples than hints can show to the hive's rules
     checkBacklog({ ...deps, own }),
     // Offers this node's brought blocks to the other nodes
     distributeBroughtBlocks({ ...deps, give: (...args) => responder.give(...args) }),

@@ -50,7 +50,7 @@ export async function deleteInRestoredBlocks(
   if (origin === null || keys.size === 0) return
 
   const catalog = await readCatalog(settings, deps)
-  // Deletions from before the external labels passed to this storage may be another server's, and are left out
+  // This storage may have reused the external labels of another server, whose deletions must not remove samples here
   const own = deletionsSinceReuse(deletionsOfOrigin(origin, externalLabels, catalog), catalog)
   const missed = missingFrom(origin.deletions, own)
   if (missed.length === 0) return
@@ -68,6 +68,8 @@ export async function deleteInRestoredBlocks(
 /**
  * The deletions in the bucket that the origin may have made and this storage has not applied; none during an outage of
  * the bucket. Throws if the bucket refuses the credentials, like any first start with it.
+ *
+ * They are only reported to the operator, and not applied, so they may include those of an earlier user of the labels.
  */
 export async function missedDeletions(
   origin: StorageOrigin,
