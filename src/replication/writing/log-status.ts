@@ -109,6 +109,9 @@ export class LogStatus {
 
   /** Notes the outcome of an append that began at `startMs`. */
   noteAppend({ kind }: AppendOutcome, startMs: number): void {
+    // Such a record is refused before it is sent, which says nothing about NATS
+    if (kind === 'tooBig') return
+
     const hasResponded = kind === 'ok' || kind === 'full'
     this.#noteRequest({ hasResponded })
     this.#appendsFailSinceMs = hasResponded ? Infinity : Math.min(this.#appendsFailSinceMs, startMs)

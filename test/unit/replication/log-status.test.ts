@@ -69,3 +69,15 @@ it('takes a full log for a response, and remembers it for 30 seconds', async () 
   await clock.advance(1)
   expect(status.isFull).toBe(false)
 })
+
+it('takes a record that is too big for neither a failure nor a response', async () => {
+  const { clock, status, append } = await node()
+  append('tooBig')
+  await clock.advance(partitionedMs + 1)
+  expect([status.isDown, await status.endOf(0)]).toEqual([false, 5])
+
+  append('unavailable')
+  append('tooBig')
+  await clock.advance(partitionedMs + 1)
+  expect(status.isDown).toBe(true)
+})
