@@ -26,7 +26,8 @@ export function localStorage(
   const requestAll = async <Q, A>(operation: Operation<Q, A>, request: Q): Promise<A[]> => {
     const signal = new Cancel()
     const cancel = (): void => signal.cancel()
-    query.addEventListener('abort', cancel, { once: true })
+    if (query.aborted) cancel()
+    else query.addEventListener('abort', cancel, { once: true })
     return holders
       .requestAll(operation, request, signal, gaps)
       .finally(() => query.removeEventListener('abort', cancel))

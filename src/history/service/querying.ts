@@ -279,7 +279,8 @@ export class HistoryQueries {
     const stop = new Cancel()
     const cancel = (): void => stop.cancel()
     const timer = clock.after(timeoutMs, cancel)
-    signal?.addEventListener('abort', cancel, { once: true })
+    if (signal?.aborted === true) cancel()
+    else signal?.addEventListener('abort', cancel, { once: true })
 
     try {
       return await client.call(name, request as HistoryCalls[Name][0], stop)

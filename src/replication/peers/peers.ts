@@ -78,7 +78,8 @@ export class Peers {
 
     const stop = new Cancel()
     const cancel = (): void => stop.cancel()
-    signal?.addEventListener('abort', cancel, { once: true })
+    if (signal?.aborted === true) cancel()
+    else signal?.addEventListener('abort', cancel, { once: true })
     // A node that already has no heartbeats may still respond by HTTP, so only a change cancels the request.
     const wasAlive = membership.isAlive(node)
     const unwatch = membership.onChange(() => {

@@ -1,6 +1,7 @@
 // Requests to a node that restarts, or that is too busy to accept connections.
 import { expect, it } from 'vitest'
 import { encodePeerMessage, decodePeerMessage } from '../../../protocols/bus/peer-message.ts'
+import { Cancel } from '../../../src/base/cancel.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { unconfirmedMax } from '../../../src/replication/peers/peer-link.ts'
 import { Peers } from '../../../src/replication/peers/peers.ts'
@@ -34,6 +35,17 @@ it.each([
   await clock.advance(31_000)
   expect(await asked).toBe(outcome)
   expect((await took) < 5_000).toBe(outcome === 'given up')
+})
+
+it('a request of a query that was already cancelled is cancelled too', async () => {
+  const request = async ({ signal }) => {
+    if (signal.aborted) throw new Error('aborted')
+    return { status: 200, body: encodePeerMessage(null) }
+  }
+  const peers = new Peers({ client: () => ({ request }) }, membership, simulatedClock(1.7e12))
+  const query = new Cancel()
+  query.cancel()
+  await expect(peers.request(2, { kind: 'release' }, 1_000, query)).rejects.toThrow('aborted')
 })
 
 /** A node that accepts one connection every `acceptMs`, including abandoned ones. A `copy` then takes a minute. */
