@@ -3,7 +3,9 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 export KUBERNETES=1
-tests=(node_modules/.bin/vitest run --project=kubernetes --no-file-parallelism --reporter=verbose "$@")
+# The release check reads the summary
+reporters=(--reporter=verbose --reporter=./test/support/runner/summary-reporter.ts)
+tests=(node_modules/.bin/vitest run --project=kubernetes --no-file-parallelism "${reporters[@]}" "$@")
 
 if [ -n "${KUBE_TEST_CONTEXT:-}" ]; then
   : "${PROMHIVE_IMAGE:?must name an image of this checkout that the cluster can use, with its tag}"
