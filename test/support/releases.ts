@@ -23,8 +23,10 @@ export const releases = [
  * @returns '' if this checkout does not have the commit.
  */
 export function launcherOf(commit: string, directory: string): string {
-  const built = join(process.env['RELEASES'] ?? directory, commit, 'src/cli/promhive.js')
-  if (existsSync(built)) return built
+  const launcherIn = (parent: string): string => join(parent, commit, 'src/cli/promhive.js')
+  const existing = [process.env['RELEASES'] ?? directory, directory].map(launcherIn).find((file) => existsSync(file))
+  if (existing !== undefined) return existing
+
   const path = join(directory, commit)
   mkdirSync(path, { recursive: true })
   try {
@@ -33,5 +35,5 @@ export function launcherOf(commit: string, directory: string): string {
     return ''
   }
   symlinkSync(join(root, 'node_modules'), join(path, 'node_modules'))
-  return join(path, 'src/cli/promhive.js')
+  return launcherIn(directory)
 }
