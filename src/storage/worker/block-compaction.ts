@@ -8,7 +8,7 @@ import type { Steps } from '../../base/steps.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { keepingReserve, lacksRoom } from '../../ports/disk-reserve.ts'
 import type { Disk } from '../../ports/disk.ts'
-import { mergedFormat } from '../../tsdb/block/meta.ts'
+import { isOfLateRecords, mergedFormat } from '../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import { compactBlocks, type SeriesFilter } from '../../tsdb/compact/merge.ts'
 import { blockGroups, blockRanges, planCompaction } from '../../tsdb/compact/plan.ts'
@@ -101,12 +101,16 @@ export class BlockCompaction {
       .inOrder()
       .filter(({ meta }) => !postponed.has(meta.ulid))
       .flatMap((block) => (isWaiting(block.meta) || block.isDamaged || this.#awaitsImport(block) ? [] : [block.meta]))
-    const { blocks } = this.#deps
+    const { blocks, damage } = this.#deps
     const wide = metas.find(
       ({ ulid, compaction }) => !compaction.failed && this.#filterFor(blocks.get(ulid)!) !== undefined,
     )
     if (wide !== undefined) return [blocks.get(wide.ulid)!]
-    for (const group of blockGroups(metas)) {
+
+    // An imported sample wins against a late one with the same time, unless that is already merged into its window.
+    // Late samples therefore wait for the import, or replicas that merge at different moments would differ.
+    const mergeable = metas.filter((meta) => !(isOfLateRecords(meta) && damage.expectsImportInto(meta)))
+    for (const group of blockGroups(mergeable)) {
       const plan = planCompaction(group, ranges, this.options.mergeOverlapping)
       if (plan.length > 0) return plan.map(({ ulid }) => this.#deps.blocks.get(ulid)!)
     }

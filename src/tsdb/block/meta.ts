@@ -13,7 +13,7 @@ import { messageOf } from '../../base/errors.ts'
 import { count, fail, flag, integer, list, object, text, textOf, withDefault } from '../../base/shape.ts'
 import { replaceFile, type Disk } from '../../ports/disk.ts'
 import { corrupt } from './corrupt.ts'
-import { afterAllPlaces, isUlid, logPlaceOf } from './ulid.ts'
+import { afterAllPlaces, beforeAllPlaces, isUlid, logPlaceOf } from './ulid.ts'
 
 export const metaFile = 'meta.json'
 export const blockHints = {
@@ -109,6 +109,11 @@ export function byPrecedence(a: BlockMeta, b: BlockMeta): number {
   const other = arrivalOf(b)
   if (rank !== other) return rank < other ? -1 : 1
   return b.minTime - a.minTime || (a.ulid > b.ulid ? -1 : 1)
+}
+
+/** True if the block has only late samples from the log. Imported blocks have the same hint, but precede these. */
+export function isOfLateRecords(meta: BlockMeta): boolean {
+  return meta.compaction.hints.includes(blockHints.outOfOrder) && arrivalOf(meta) !== beforeAllPlaces
 }
 
 /** The place of a block's oldest late samples in the log; '' if the block has all samples of its time. */

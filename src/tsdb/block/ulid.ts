@@ -2,7 +2,6 @@
 // Here the other bits are a hash of the block's sources. So nodes that cut or compact the same data give the block the
 // same name, and so does a node that repeats this after a crash.
 import { utf8Bytes } from '../../base/bytes.ts'
-import { largest } from '../../base/extremes.ts'
 import { hashBytes } from '../../model/label-bytes.ts'
 
 const alphabet = '0123456789ABCDEFGHJKMNPQRSTVWXYZ'
@@ -13,14 +12,9 @@ export function isUlid(text: string): boolean {
 
 /** The time in the first ten letters, in ms. */
 export function ulidTimeMs(ulid: string): number {
-  return numberOf(ulid.slice(0, 10))
-}
-
-/** The inverse of `letters`. */
-function numberOf(text: string): number {
-  let number = 0
-  for (const letter of text) number = number * 32 + alphabet.indexOf(letter)
-  return number
+  let time = 0
+  for (const letter of ulid.slice(0, 10)) time = time * 32 + alphabet.indexOf(letter)
+  return time
 }
 
 /** Writes a number in this many letters, so that names are sorted like the numbers. */
@@ -82,11 +76,8 @@ export function logPlaceOf(lateUlid: string): string {
   return lateUlid.slice(10, 20)
 }
 
-/** Moves a name behind those of blocks with late samples. Blocks at offset 0 are not from the log, and do not count. */
-export function placedAfter(ulid: string, lateUlids: readonly string[]): string {
-  const offset = largest(lateUlids.map((late) => numberOf(logPlaceOf(late))))
-  return offset > 0 ? ulid.slice(0, 10) + letters(offset + 1, 10) + ulid.slice(20) : ulid
-}
+/** The `logPlaceOf` imported and repaired blocks, which are not from the log. */
+export const beforeAllPlaces = letters(0, 10)
 
 /** Comes after every `logPlaceOf`. */
 export const afterAllPlaces = '~'

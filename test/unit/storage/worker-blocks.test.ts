@@ -9,8 +9,8 @@ import { Manifests } from '../../../src/storage/worker/repair/manifests.ts'
 import { WorkerJobs } from '../../../src/storage/worker/jobs.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { deleteBlock, linkBlock } from '../../../src/tsdb/block/directory.ts'
-import { newCompaction } from '../../../src/tsdb/block/meta.ts'
-import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
+import { blockHints, newCompaction } from '../../../src/tsdb/block/meta.ts'
+import { lateBlockUlid, ulidFrom } from '../../../src/tsdb/block/ulid.ts'
 import { readAll, writeBlock } from '../../support/tsdb/blocks.ts'
 import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
 
@@ -109,6 +109,33 @@ it('deletes what a crash has left beside the block that it was merged into', () 
     ],
   )
   expect([served(), present()]).toEqual([['merged'], ['merged']])
+})
+
+it.each([
+  { name: 'late samples wait for an import of their time', offset: 7, shard: 0, startMs: 0, blockCount: 2 },
+  { name: 'late samples do not wait for one of another time', offset: 7, shard: 0, startMs: range, blockCount: 1 },
+  { name: 'late samples do not wait for one of another shard', offset: 7, shard: 1, startMs: 0, blockCount: 1 },
+  { name: 'an imported block does not wait for the next one', offset: 0, shard: 0, startMs: 0, blockCount: 1 },
+])('before a merge, $name', async ({ offset, shard, startMs, blockCount }) => {
+  const late = { hints: [blockHints.outOfOrder], sources: [lateBlockUlid(0, 0, range, offset)] }
+  const files = [
+    ['window', 0],
+    ['late', 0, 0, late],
+  ]
+  const { clock, compaction, manifests, served } = worker([0, 1], files)
+  const compact = () => {
+    compaction.start()
+    return clock.advance(10_000)
+  }
+
+  manifests.open(shard)
+  manifests.addLoss(shard, { id: 'import', startMs, endMs: 2 * range, isImport: true, cause: '' })
+  await compact()
+  expect(served()).toHaveLength(blockCount)
+
+  manifests.removeLoss(shard, 'import')
+  await compact()
+  expect(served()).toEqual(['0-1'])
 })
 
 it('leaves a damaged block alone, names it once, and cuts it anew', () => {

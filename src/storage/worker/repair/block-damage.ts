@@ -16,7 +16,7 @@ import { damagedFileOf } from '../../../tsdb/block/corrupt.ts'
 import { readMeta, type BlockMeta } from '../../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
 import { ulidTimeMs } from '../../../tsdb/block/ulid.ts'
-import { spanOf } from '../../shared/losses.ts'
+import { overlaps, spanOf } from '../../shared/losses.ts'
 import type { ListedBlock } from '../../shared/manifest-file.ts'
 import { foreignBlocksWorker, type WorkerSetup } from '../../shared/worker-protocol.ts'
 import { importKey, isForeign, shardOf } from '../block-owners.ts'
@@ -257,6 +257,13 @@ export class BlockDamage {
         isImport: true,
         cause: `block ${ulid} has yet to be imported`,
       })
+  }
+
+  /** Whether the block's shard has yet to import samples of the block's time. */
+  expectsImportInto(meta: BlockMeta): boolean {
+    return this.#deps.manifests.losses.some(
+      (loss) => loss.isImport === true && loss.shard === meta.shard?.shard && overlaps(loss, spanOf(meta)),
+    )
   }
 
   /**

@@ -21,7 +21,7 @@ import { PageCache } from '../../../tsdb/block/pages.ts'
 import { blockNames } from '../../../tsdb/block/directory.ts'
 import { BlockReader } from '../../../tsdb/block/reader.ts'
 import { Tombstones, writeTombstones } from '../../../tsdb/block/tombstones.ts'
-import { derivedUlid, lateBlockUlid, placedAfter } from '../../../tsdb/block/ulid.ts'
+import { derivedUlid, lateBlockUlid } from '../../../tsdb/block/ulid.ts'
 import { verifyBlock } from '../../../tsdb/block/verify.ts'
 import { sampleCount } from '../../../tsdb/chunks/decode.ts'
 import { mergedSeries } from '../../../tsdb/compact/merge.ts'
@@ -147,9 +147,6 @@ function addBlock(state: WorkerState, shard: Shard, path: string, loss: StoredLo
   assert(meta.shard?.shard === shard.id, `shard ${shard.id} is repaired with a block of shard ${meta.shard?.shard}`)
   // Replicas that import the same block choose the same name, so that a backup has it once.
   let ulid = derivedUlid(meta.ulid, `${shard.id} ${meta.shard!.generation} ${loss.id} ${meta.stats.numSamples}`)
-  // Late samples win against an import once they are compacted into their window's block. They must also win before
-  // that, because replicas compact at different times.
-  if (loss.isImport === true) ulid = placedAfter(ulid, lateSourcesIn(state, shard, spanOf(meta)))
   const taken = new Set([...blocks.of(shard.id)].flatMap((one) => one.meta.compaction.sources))
   for (const { source } of manifests.of(shard.id).blocks) taken.add(source)
   while (taken.has(ulid) || disk.exists(`${setup.dataDirectory}/${ulid}`)) ulid = derivedUlid(ulid, '')
@@ -177,12 +174,6 @@ export function hintsOfAdded({ compaction }: WorkerState, isImport: boolean): st
 
 function blocksIn({ blocks }: WorkerState, shard: Shard, span: TimeSpan): BlockReader[] {
   return [...blocks.of(shard.id)].filter(({ meta }) => !isForeign(meta) && overlaps(spanOf(meta), span))
-}
-
-function lateSourcesIn(state: WorkerState, shard: Shard, span: TimeSpan): string[] {
-  return blocksIn(state, shard, span)
-    .filter(({ meta }) => meta.compaction.hints.includes(blockHints.outOfOrder))
-    .flatMap(({ meta }) => meta.compaction.sources)
 }
 
 export function seriesOf({ setup }: WorkerState, shard: Pick<Shard, 'id' | 'modulus'>): (labels: Labels) => boolean {

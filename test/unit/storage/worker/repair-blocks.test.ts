@@ -15,10 +15,10 @@ import {
   install,
   withBlocks,
 } from '../../../../src/storage/worker/repair/repair-blocks.ts'
-import { blockHints, byPrecedence, newCompaction, readMeta, repairHint } from '../../../../src/tsdb/block/meta.ts'
+import { blockHints, newCompaction, readMeta, repairHint } from '../../../../src/tsdb/block/meta.ts'
 import { PageCache } from '../../../../src/tsdb/block/pages.ts'
 import { BlockReader } from '../../../../src/tsdb/block/reader.ts'
-import { lateBlockUlid, ulidFrom } from '../../../../src/tsdb/block/ulid.ts'
+import { ulidFrom } from '../../../../src/tsdb/block/ulid.ts'
 import { afterPowerCut, watchOpenFiles } from '../../../support/storage/disk-checks.ts'
 import { writeBlock } from '../../../support/tsdb/blocks.ts'
 
@@ -68,7 +68,7 @@ function start() {
     open,
     manifest,
     add: (times, meta = {}) => addWritten(write('/data', times, meta)),
-    download: () => `/out/${write('/out', [10, 20], { ulid: lateBlockUlid(0, 10, 21, 0) })}`,
+    download: () => `/out/${write('/out', [10, 20])}`,
     install: (path, rest = null) => finishSteps(install(state, shard, { id: 'lost', path, rest })),
     count: (span = always) => finishSteps(countSamples(state, shard, span)),
     extracted: () => disk.list('/out').map((name) => readMeta(disk, `/out/${name}`)),
@@ -188,25 +188,6 @@ it('installs a block durably, without the samples that were deleted since, and e
   expect([rig.count(), openFiles().filter((path) => path.startsWith('/out'))]).toEqual([1, []])
   const { damage, manifests, compaction } = rig.state
   expect([damage.end, manifests.save, compaction.start].map(({ mock }) => mock.calls)).toEqual([[[loss]], [[0]], [[]]])
-})
-
-it.each([
-  { name: 'an import follows the late samples that are stored', isImport: true, order: ['earlier', 'added', 'later'] },
-  { name: 'a repair precedes all late samples', isImport: false, order: ['added', 'earlier', 'later'] },
-])('among samples with the same time, $name', ({ isImport, order }) => {
-  const rig = start()
-  const addLate = (offset) => {
-    const ulid = lateBlockUlid(0, 10, 11, offset)
-    rig.add([10], { ulid, compaction: newCompaction(ulid, [blockHints.outOfOrder]) })
-  }
-  rig.manifest.losses = [{ ...loss, isImport }]
-
-  addLate(31)
-  rig.install(rig.download())
-  addLate(40)
-
-  const blocks = ['earlier', 'added', 'later'].map((name, i) => ({ name, ...rig.open[i].meta }))
-  expect(blocks.sort(byPrecedence).map(({ name }) => name)).toEqual(order)
 })
 
 it('narrows a loss that is repaired in part', () => {
