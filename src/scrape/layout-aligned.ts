@@ -18,7 +18,7 @@ const plainSample = flag.sample | flag.tracked
 export function readAligned(scan: LayoutScan, layout: Layout, batch: BatchBuilder): number {
   const { count, shared, ends, suffixes, handles: known, flags } = layout
   const { bytes, view, end, at } = scan
-  const { honorTimestamps, trackTimestampsStaleness } = scan.rules
+  const { honorTimestamps } = scan.rules
   const reader = scan.scratch.readers[scan.dialect]
   const number = scan.scratch.number
   const stop = Math.min(count, at.entry + alignedLines)
@@ -83,7 +83,7 @@ export function readAligned(scan: LayoutScan, layout: Layout, batch: BatchBuilde
     if (!endsPrefix(bytes, prefixEnd) || !reader.readTail(prefixEnd)) break
     if ((f & flag.sample) !== 0) {
       const own = honorTimestamps && reader.hasTime
-      if (((f & flag.tracked) !== 0) !== (!own || trackTimestampsStaleness)) break
+      if (((f & flag.tracked) !== 0) !== scan.isTracked(reader, own)) break
       batch.length = n
       if (own || (f & flag.duplicate) === 0) scan.push(batch, known[k]!, reader, own)
       else scan.duplicates++

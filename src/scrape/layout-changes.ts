@@ -56,7 +56,7 @@ export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchB
   seen.fill(1, 0, first)
   seen.fill(0, first, old.count)
   const reader = scratch.readers[scan.dialect]
-  const { honorTimestamps, trackTimestampsStaleness } = scan.rules
+  const { honorTimestamps } = scan.rules
   let typeScanned = 0
   let type: MetricType = 'unknown'
   let runStart = 0
@@ -101,7 +101,7 @@ export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchB
     }
     scan.scraped++
     const own = honorTimestamps && reader.hasTime
-    const trackedFlag = !own || trackTimestampsStaleness ? flag.tracked : 0
+    const trackedFlag = scan.isTracked(reader, own) ? flag.tracked : 0
     let m = findAhead(scan, before, k, view, from, to, flag.sample | flag.dropped)
     let hash = -1
     if (m < 0 && old.count > 0) {
@@ -126,7 +126,7 @@ export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchB
           seen[m] = 1
           scan.take(batch, handle, reader, own)
           after.push(view, from, to, handle, flag.sample | trackedFlag)
-          // From now on the series has its own timestamps, so the samples with scrape times end here
+          // The series is no longer tracked, as when it gets its own timestamps, so its earlier samples end here
           if ((f & flag.tracked) !== 0 && trackedFlag === 0 && known.isLive) batch.pushStale(handle)
           k = m + 1
         }
@@ -187,7 +187,7 @@ export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchB
 function readUnchanged(scan: LayoutScan, known: KnownSeries, batch: BatchBuilder): boolean {
   const { before, seen, readers } = scan.scratch
   const { count } = known.layout
-  const { honorTimestamps, trackTimestampsStaleness } = scan.rules
+  const { honorTimestamps } = scan.rules
   const { flags, starts, handles } = before
   const { at, bytes, end } = scan
   const reader = readers[scan.dialect]
@@ -206,7 +206,7 @@ function readUnchanged(scan: LayoutScan, known: KnownSeries, batch: BatchBuilder
       reader.start = position
       if (!endsPrefix(bytes, prefixEnd) || !reader.readTail(prefixEnd)) break
       const own = honorTimestamps && reader.hasTime
-      const tracked = !own || trackTimestampsStaleness
+      const tracked = scan.isTracked(reader, own)
       if ((f & flag.dropped) === 0 && ((f & flag.tracked) !== 0) !== tracked) break
       scan.scraped++
       if ((f & flag.sample) !== 0) {

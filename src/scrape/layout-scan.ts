@@ -55,6 +55,15 @@ export class LayoutScan {
     this.openedEnd = this.scratch.after.count + 1
   }
 
+  /**
+   * Whether the line's series needs a staleness marker when it ends. A sample that is too far in the future is dropped,
+   * and so does not keep its series alive.
+   * @param own whether the sample has its own timestamp.
+   */
+  isTracked(reader: LineReader, own: boolean): boolean {
+    return !own || (this.rules.trackTimestampsStaleness && reader.time <= this.#latestMs)
+  }
+
   take(batch: BatchBuilder, handle: SeriesHandle, reader: LineReader, own: boolean): void {
     this.taken++
     this.push(batch, handle, reader, own)

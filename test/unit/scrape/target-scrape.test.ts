@@ -82,6 +82,18 @@ describe.each([{}, { typeAndUnitLabels: true }])(
   },
 )
 
+it.each([{}, { typeAndUnitLabels: true }])(
+  'with track_timestamps_staleness and %j, a sample too far in the future does not keep its series alive',
+  async (features) => {
+    const rig = rigOf({ trackTimestampsStaleness: true }, features)
+    await rig.scrape('a 1 10\n')
+    expect(await rig.scrape('a 2 3600000\n')).toEqual(['a stale@2000'])
+    expect(await rig.scrape('a 3 3600001\nb 3 3600001\n')).toEqual([])
+    expect(await rig.scrape('a 4 3900\n')).toEqual(['a 4@3900'])
+    expect(await rig.scrape('')).toEqual(['a stale@5000'])
+  },
+)
+
 it('a native histogram with its own timestamps continues across a reload', async () => {
   const rig = rigOf({ trackTimestampsStaleness: true, convertClassicHistogramsToNhcb: true })
   const histogram = (name, timeMs) => `# TYPE ${name} histogram\n${name}_bucket{le="+Inf"} 1 ${timeMs}\n`
