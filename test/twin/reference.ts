@@ -13,10 +13,6 @@ export const isVersion3 =
   referenceMissing === '' &&
   /--(\[no-\])?auto-gomaxprocs\s/.test(spawnSync(referenceProgram, ['--help']).output.join(''))
 
-/** Prometheus up to 3.14 leaves summaries out of `st-synthesis`. Later versions and Promhive include them. */
-export const synthesizesSummaries =
-  isVersion3 && !/version 3\.(\d|1[0-4])\./.test(spawnSync(referenceProgram, ['--version']).output.join(''))
-
 /** Flags that Prometheus and Promhive both get. */
 export const commonFlags = [
   '--web.enable-remote-write-receiver',

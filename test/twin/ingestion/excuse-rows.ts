@@ -115,6 +115,8 @@ const scrapeRows: Row[] = [
   { reason: 'Prometheus ends a series whose tracked', fact: `stored: ${m0} #2`, values: ['stale', ''], ...refusedInStep2 },
   { reason: 'Prometheus does not count a new line', fact: `stored: ${added} #3`, values: ['0', '1'],
     theirs: refusedInStep2.theirs, steps: [gauge(timed(1, -2000)), counter({ value: 1 }), gauge(timed(3, -1500))] },
+  { reason: 'Prometheus counts such a line later', fact: `stored: ${added} #4`, values: ['1', '0'],
+    theirs: refusedInStep2.theirs, steps: [gauge(timed(1, -2000)), counter({ value: 1 }), gauge(timed(3, -1500)), gauge({ value: 4 })] },
   { reason: 'Prometheus does not end a series again', fact: `stored: ${m0} #4`, values: ['', 'stale'], ...refusedInStep2 },
   { reason: 'Prometheus takes the repetition of a new line', fact: `stored: ${m0} #1`, values: ['2', ''],
     steps: [gauge(timed(1, -120 * minute), { value: 2 })] },

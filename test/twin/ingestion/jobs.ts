@@ -1,6 +1,6 @@
 // Draws scrape jobs: their options before and after the reload, and the response of their target at each step.
 import { protoTypes, type ProtoFamily, type ProtoMetric } from '../../support/metric-family.ts'
-import { isVersion3, synthesizesSummaries } from '../reference.ts'
+import { isVersion3 } from '../reference.ts'
 import { bodyOf, contentTypes, type Format } from './bodies.ts'
 import { deltasOf, ifVersion3, type Draws } from './draws.ts'
 import { lastStep, minute, reloadStep, times } from './facts.ts'
@@ -96,10 +96,6 @@ export function drawJob(draws: Draws, name: string): Job {
 
 const kinds = ['counter', 'gauge', 'untyped', 'summary', 'histogram', 'native']
 
-/** The kinds of families that the reference can judge. */
-const kindsOf = (draws: Draws): string[] =>
-  draws.has('st-synthesis') && !synthesizesSummaries ? kinds.filter((kind) => kind !== 'summary') : kinds
-
 /** A metric family whose series appear, vanish, grow and restart from step to step. */
 export class Family {
   readonly #draws: Draws
@@ -113,7 +109,7 @@ export class Family {
     this.#draws = draws
     this.#name = name
     this.#odds = odds
-    this.#kind = pick('counter', ...kindsOf(draws))
+    this.#kind = pick('counter', ...kinds)
     const hasStarts = chance(0.5)
     this.#series = draws.some(3, (id) => ({
       labels: { id: String(id), ...pick({}, { text: draws.text() }, { text: '' }, { instance: 'own' }) },
@@ -125,7 +121,7 @@ export class Family {
 
   next(step: number): ProtoFamily {
     const { chance, pick } = this.#draws
-    const kind = chance(this.#odds.type) ? pick(...kindsOf(this.#draws)) : this.#kind
+    const kind = chance(this.#odds.type) ? pick(...kinds) : this.#kind
     // As a receiver, Prometheus 2.42 loses histograms that are followed by a float
     if (isVersion3 || ![kind, this.#kind].includes('native')) this.#kind = kind
     // After a sample at the time of a scrape, all drawn timestamps are out of order

@@ -128,6 +128,9 @@ const endsDifferently = (c: Context, subject = c.subject): boolean =>
     return c.theirs(fact).includes('stale') !== c.model(fact).includes('stale')
   })
 
+const isTimedAt = (c: Context, subject: string, step: number): boolean =>
+  metricsAt({ ...c, subject }, step).some(({ timeMs }) => timeMs)
+
 export const scrapeExcuses: Record<string, (c: Context) => boolean> = {
   // Faults and accidents of Prometheus
   'Prometheus counts the lines before the error of a failed scrape as seen, so it ends their series late or never': (
@@ -244,12 +247,11 @@ export const scrapeExcuses: Record<string, (c: Context) => boolean> = {
   'Prometheus does not count a new line whose timestamp is before a marker that only Prometheus has written': (c) =>
     isAddedCount(c) &&
     parseInt(c.model()) > parseInt(c.expected) &&
-    c
-      .subjects()
-      .some(
-        (subject) =>
-          metricsAt({ ...c, subject }, stepOf(c)).some(({ timeMs }) => timeMs) && endsDifferently(c, subject),
-      ),
+    c.subjects().some((subject) => isTimedAt(c, subject, stepOf(c)) && endsDifferently(c, subject)),
+  'Prometheus counts such a line later, with the first sample that it accepts': (c) =>
+    isAddedCount(c) &&
+    parseInt(c.model()) < parseInt(c.expected) &&
+    c.subjects().some((subject) => isTimedAt(c, subject, stepOf(c) - 1) && endsDifferently(c, subject)),
   // Source: prometheus scrape/scrape_append_v2.go (trackStaleness needs sampleAdded)
   'Prometheus does not end a series again after it has refused the sample that followed a marker': (c) =>
     isOnlyOurs(c) &&
