@@ -3,6 +3,7 @@
 // and NATS fail together. These checks do not, so they apply only to plans in which nothing but whole machines fail.
 import { appendAll } from '../base/append-all.ts'
 import { Cancel } from '../base/cancel.ts'
+import { warmUpMs } from '../replication/reading/partial-reads.ts'
 import { alertmanagers, evaluationMs, hosts, intervalMs, ruleSeries } from './configuration.ts'
 import { machineKinds, nodeNames } from './faults.ts'
 import type { HiveWorld } from './hive-world.ts'
@@ -10,7 +11,13 @@ import type { HivePlan } from './plan.ts'
 import type { Broken, Call, Workload } from './workload.ts'
 
 /** A time in which the same machines are lost, and the others have a replica of every shard. */
-type Survival = Readonly<{ fromMs: number; toMs: number; survivors: readonly string[] }>
+type Survival = Readonly<{
+  fromMs: number
+  toMs: number
+  survivors: readonly string[]
+  /** Whether a survivor has only just returned, and so may not have caught up. */
+  mayBeStale: boolean
+}>
 
 /** How long the survivors may take to assume the work of a lost machine. */
 const takeoverMs = 12_000
@@ -36,7 +43,7 @@ export function watchSurvivors(world: HiveWorld, workload: Workload, plan: HiveP
     const problems = [
       ...checkScrapes(workload, atMs),
       ...checkPages(workload, plan, survival, atMs),
-      ...(await checkRules(world, survival)),
+      ...(await checkRules(world, survival, atMs)),
     ]
     const context = `at ${atMs / 1000}, with only ${survival.survivors.join(' and ')} left`
     if (broken.length === 0)
@@ -63,7 +70,10 @@ function survivalsOf({ faults, nodes = nodeNames, replicas = 2, work }: HivePlan
     const lost = faults.filter(({ atMs, forMs }) => atMs <= fromMs && fromMs < atMs + forMs).map(({ who }) => who)
     const survivors = nodes.filter((name) => !lost.includes(name))
     const hasAllShards = lost.length < Math.min(replicas, nodes.length)
-    return lost.length > 0 && hasAllShards ? [{ fromMs, toMs, survivors }] : []
+    const mayBeStale = faults.some(
+      ({ who, atMs, forMs }) => survivors.includes(who) && atMs < fromMs && fromMs < atMs + forMs + takeoverMs,
+    )
+    return lost.length > 0 && hasAllShards ? [{ fromMs, toMs, survivors, mayBeStale }] : []
   })
 }
 
@@ -72,15 +82,20 @@ function checkScrapes({ scrapes }: Workload, atMs: number): string[] {
   return unscraped.map((host) => `${host} is not scraped`)
 }
 
-async function checkRules(world: HiveWorld, { survivors }: Survival): Promise<string[]> {
+async function checkRules(world: HiveWorld, survival: Survival, atMs: number): Promise<string[]> {
+  const { survivors, fromMs, mayBeStale } = survival
   const node = world.node(survivors[0]!)
   if (node === null) return [`${survivors[0]} does not serve`]
+
+  // Rules trust a stale replica after a warm-up, and other queries never do
+  if (mayBeStale && atMs < fromMs + takeoverMs + warmUpMs + evaluationMs) return []
+  const origin = mayBeStale ? { ruleGroup: { file: '', name: 'survivors' } } : null
 
   const nowMs = world.clock.nowMs()
   const problems: string[] = []
   for (const name of ruleSeries) {
     const query = `last_over_time(${name}[${2 * evaluationMs}ms])`
-    const result = await node.roles.queries.ruleQuery(query, nowMs, new Cancel()).catch(() => null)
+    const result = await node.roles.queries.ruleQuery(query, nowMs, new Cancel(), origin).catch(() => null)
     if (result === null || result.values.length === 0) problems.push(`rule ${name} has no recent result`)
   }
   return problems

@@ -35,6 +35,13 @@ it('keeps them while the nodes know different targets', { timeout }, async () =>
   expect((await liveHive({ ...planOfLength(2), targetsSeed: 1, endMs: 140_000 })).broken).toEqual([])
 })
 
+it.each([
+  ['replicas import the blocks of a second hive', 157_234_215],
+  ['a machine dies just after the other has returned', 12_970_335],
+])('keeps them while %s', { timeout }, async (_, seed) => {
+  expect((await liveHive(planOf(seed))).broken).toEqual([])
+})
+
 it('keeps them while blocks become dense', { timeout }, async () => {
   let conversions = 0
   for (let seed = first; seed < first + seeds; seed++) {

@@ -37,7 +37,7 @@ type PartialRead<A> = Readonly<{
 }>
 
 /** How long a replica must have received new samples before rules trust it. By then most targets have been scraped. */
-const warmUpMs = 20_000
+export const warmUpMs = 20_000
 
 export class PartialReads {
   readonly #deps: PartialReadsDependencies
