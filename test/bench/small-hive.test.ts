@@ -14,7 +14,7 @@ import { installations, startMachines } from '../support/bench/installations.ts'
 import { ManagedHive } from '../support/hive/managed-hive.ts'
 import { freePort, until } from '../support/processes.ts'
 import { program, root, ServerHome } from '../support/server.ts'
-import { cpuOf } from '../support/usage.ts'
+import { cpuOf, mebibytesOf } from '../support/usage.ts'
 
 const { BENCH, WARM_UP = 420, MEASURED = 600 } = process.env
 const names = ['a', 'b', 'c']
@@ -60,11 +60,11 @@ async function startHive(launcher, configOf) {
   return hive
 }
 
-/** The mean of a node with its NATS server, since their start. */
+/** The mean of a node with its NATS server: CPU time and written bytes since their start, and memory now. */
 function usageOf(hive) {
   const pids = names.flatMap((name) => [hive.servers[name].process.pid, hive.natsPid(name)])
   const mean = (of) => pids.reduce((sum, pid) => sum + of(pid), 0) / names.length
-  return { pids, seconds: mean(cpuOf), bytes: mean(writtenBy) }
+  return { pids, seconds: mean(cpuOf), bytes: mean(writtenBy), mebibytes: mean((pid) => mebibytesOf(pid, 'VmRSS')) }
 }
 
 async function measure(hive) {
@@ -79,6 +79,7 @@ async function measure(hive) {
     shards: (await hive.status('a')).shards.length,
     series: await a.value('sum(scrape_samples_scraped)'),
     'CPU, ms/s': (1_000 * (after.seconds - before.seconds)) / MEASURED,
+    'resident MiB': (before.mebibytes + after.mebibytes) / 2,
     'GB written a day': ((86_400 / MEASURED) * (after.bytes - before.bytes)) / 1e9,
   }
 }
