@@ -169,6 +169,7 @@ export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchB
     after.push(view, from, to, handle, flag.sample | trackedFlag)
   }
   scan.checkSampleLimit()
+  if (scan.outOfBounds > 0 && scan.rules.trackTimestampsStaleness) trackRepeatedSeries(scan)
   for (let m = 0; m < old.count; m++) {
     if (m % copiedEntries === copiedEntries - 1) yield
     const f = before.flags[m]!
@@ -237,6 +238,19 @@ function takeRepeated(
   if (own) scan.take(batch, handle, reader, own)
   else scan.duplicates++
   scan.scratch.after.push(view, from, to, handle, flag.sample | flag.duplicate | flags)
+}
+
+/**
+ * Only the first line of a series says whether it needs a staleness marker. If that line was too far in the future, a
+ * later one may still keep the series alive.
+ */
+function trackRepeatedSeries({ scratch: { after } }: LayoutScan): void {
+  const alive = new Set<SeriesHandle>()
+  for (let k = after.count - 1; k >= 0; k--) {
+    const flags = after.flags[k]! & (flag.sample | flag.duplicate | flag.tracked)
+    if (flags === (flag.sample | flag.duplicate | flag.tracked)) alive.add(after.handles[k]!)
+    else if (flags === flag.sample && alive.has(after.handles[k]!)) after.flags[k]! |= flag.tracked
+  }
 }
 
 /** Looks for an entry with this prefix among the next ones that have not been found in this body yet. */

@@ -91,6 +91,11 @@ it.each([{}, { typeAndUnitLabels: true }])(
     expect(await rig.scrape('a 3 3600001\nb 3 3600001\n')).toEqual([])
     expect(await rig.scrape('a 4 3900\n')).toEqual(['a 4@3900'])
     expect(await rig.scrape('')).toEqual(['a stale@5000'])
+
+    // A second line of the series still does
+    expect(await rig.scrape('a 5 3600000\na 6 5900\n')).toEqual(['a 6@5900'])
+    expect(await rig.scrape('a 7 3600000\na 8 6900\n')).toEqual(['a 8@6900'])
+    expect(await rig.scrape('')).toEqual(['a stale@8000'])
   },
 )
 
