@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   maxUnavailable: 1
   selector:
@@ -30,9 +30,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   maxUnavailable: 1
   selector:
@@ -51,9 +51,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: nats
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   maxUnavailable: 1
   selector:
@@ -73,9 +73,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 ---
 # Source: promhive/templates/kube-state-metrics.yaml
 apiVersion: v1
@@ -87,9 +87,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 ---
 # Source: promhive/templates/serviceaccount.yaml
 apiVersion: v1
@@ -101,9 +101,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 
 ---
 # Source: promhive/templates/alertmanager.yaml
@@ -116,9 +116,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 stringData:
   alertmanager.yml: |
     inhibit_rules:
@@ -165,9 +165,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
   annotations:
     promhive.io/resource-files: restricted
     promhive.io/resource-rules: restricted
@@ -403,9 +403,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: dashboards
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
     grafana_datasource: "1"
 data:
   promhive.yaml: |
@@ -436,9 +436,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: nats
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 data:
   nats.conf: |
     listen: "0.0.0.0:4222"
@@ -466,9 +466,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 data:
   default_alertmanager.yml: |
     groups:
@@ -3601,9 +3601,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 rules:
   - apiGroups: [monitoring.coreos.com]
     resources: [alertmanagerconfigs]
@@ -3626,9 +3626,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 rules:
   - apiGroups: [""]
     resources: ["configmaps","endpoints","limitranges","namespaces","nodes","persistentvolumeclaims","persistentvolumes","pods","replicationcontrollers","resourcequotas","secrets","serviceaccounts","services"]
@@ -3676,9 +3676,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 rules:
   - apiGroups: ['']
     resources: [nodes, services, endpoints, pods, namespaces]
@@ -3729,9 +3729,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-alertmanager }
 subjects: [{ kind: ServiceAccount, name: promhive-alertmanager, namespace: monitoring }]
 
@@ -3745,9 +3745,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-kube-state-metrics }
 subjects: [{ kind: ServiceAccount, name: promhive-kube-state-metrics, namespace: monitoring }]
 
@@ -3761,9 +3761,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive }
 subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 ---
@@ -3777,9 +3777,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 rules:
   - { apiGroups: [apps], resources: [statefulsets], resourceNames: [promhive], verbs: [get] }
 ---
@@ -3793,9 +3793,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: promhive }
 subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 
@@ -3810,9 +3810,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   type: ClusterIP
   selector: 
@@ -3834,9 +3834,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3859,9 +3859,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: nats
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3883,9 +3883,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   type: ClusterIP
   selector: 
@@ -3908,9 +3908,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3932,9 +3932,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: node-exporter
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   selector:
     matchLabels: 
@@ -3949,9 +3949,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: node-exporter
-        app.kubernetes.io/version: "0.8.0"
+        app.kubernetes.io/version: "0.9.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.8.0
+        helm.sh/chart: promhive-0.9.0
     spec:
       automountServiceAccountToken: false
       
@@ -4012,9 +4012,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   replicas: 1
   selector:
@@ -4028,9 +4028,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: kube-state-metrics
-        app.kubernetes.io/version: "0.8.0"
+        app.kubernetes.io/version: "0.9.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.8.0
+        helm.sh/chart: promhive-0.9.0
     spec:
       serviceAccountName: promhive-kube-state-metrics
       
@@ -4081,9 +4081,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   replicas: 2
   serviceName: promhive-alertmanager-peers
@@ -4099,9 +4099,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: alertmanager
-        app.kubernetes.io/version: "0.8.0"
+        app.kubernetes.io/version: "0.9.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.8.0
+        helm.sh/chart: promhive-0.9.0
     spec:
       serviceAccountName: promhive-alertmanager
       
@@ -4126,7 +4126,7 @@ spec:
                     app.kubernetes.io/component: alertmanager
       containers:
         - name: alertmanager
-          image: promhive:0.8.0
+          image: promhive:0.9.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false
@@ -4203,9 +4203,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: nats
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   replicas: 3
   serviceName: promhive-nats
@@ -4221,9 +4221,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: nats
-        app.kubernetes.io/version: "0.8.0"
+        app.kubernetes.io/version: "0.9.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.8.0
+        helm.sh/chart: promhive-0.9.0
       annotations:
         # NATS reads its configuration only at the start, so a new limit must restart the pods
         promhive.io/max-file: "8589934592"
@@ -4321,9 +4321,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   replicas: 3
   serviceName: promhive-nodes
@@ -4339,9 +4339,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: server
-        app.kubernetes.io/version: "0.8.0"
+        app.kubernetes.io/version: "0.9.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.8.0
+        helm.sh/chart: promhive-0.9.0
     spec:
       serviceAccountName: promhive
       terminationGracePeriodSeconds: 3600
@@ -4377,7 +4377,7 @@ spec:
               app.kubernetes.io/component: server
       containers:
         - name: promhive
-          image: promhive:0.8.0
+          image: promhive:0.9.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false

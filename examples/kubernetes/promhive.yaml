@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 ---
 # Source: promhive/templates/kube-state-metrics.yaml
 apiVersion: v1
@@ -23,9 +23,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 ---
 # Source: promhive/templates/serviceaccount.yaml
 apiVersion: v1
@@ -37,9 +37,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 
 ---
 # Source: promhive/templates/alertmanager.yaml
@@ -52,9 +52,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 stringData:
   alertmanager.yml: |
     inhibit_rules:
@@ -101,9 +101,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
   annotations:
     promhive.io/resource-files: restricted
     promhive.io/resource-rules: restricted
@@ -338,9 +338,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: dashboards
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
     grafana_datasource: "1"
 data:
   promhive.yaml: |
@@ -371,9 +371,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 data:
   default_alertmanager.yml: |
     groups:
@@ -3506,9 +3506,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 rules:
   - apiGroups: [monitoring.coreos.com]
     resources: [alertmanagerconfigs]
@@ -3531,9 +3531,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 rules:
   - apiGroups: [""]
     resources: ["configmaps","endpoints","limitranges","namespaces","nodes","persistentvolumeclaims","persistentvolumes","pods","replicationcontrollers","resourcequotas","secrets","serviceaccounts","services"]
@@ -3581,9 +3581,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 rules:
   - apiGroups: ['']
     resources: [nodes, services, endpoints, pods, namespaces]
@@ -3634,9 +3634,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-alertmanager }
 subjects: [{ kind: ServiceAccount, name: promhive-alertmanager, namespace: monitoring }]
 
@@ -3650,9 +3650,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive-kube-state-metrics }
 subjects: [{ kind: ServiceAccount, name: promhive-kube-state-metrics, namespace: monitoring }]
 
@@ -3666,9 +3666,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: monitoring-promhive }
 subjects: [{ kind: ServiceAccount, name: promhive, namespace: monitoring }]
 
@@ -3683,9 +3683,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   type: ClusterIP
   selector: 
@@ -3707,9 +3707,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3732,9 +3732,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   type: ClusterIP
   selector: 
@@ -3757,9 +3757,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -3781,9 +3781,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: node-exporter
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   selector:
     matchLabels: 
@@ -3798,9 +3798,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: node-exporter
-        app.kubernetes.io/version: "0.8.0"
+        app.kubernetes.io/version: "0.9.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.8.0
+        helm.sh/chart: promhive-0.9.0
     spec:
       automountServiceAccountToken: false
       
@@ -3861,9 +3861,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: kube-state-metrics
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   replicas: 1
   selector:
@@ -3877,9 +3877,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: kube-state-metrics
-        app.kubernetes.io/version: "0.8.0"
+        app.kubernetes.io/version: "0.9.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.8.0
+        helm.sh/chart: promhive-0.9.0
     spec:
       serviceAccountName: promhive-kube-state-metrics
       
@@ -3930,9 +3930,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: alertmanager
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   replicas: 1
   serviceName: promhive-alertmanager-peers
@@ -3948,9 +3948,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: alertmanager
-        app.kubernetes.io/version: "0.8.0"
+        app.kubernetes.io/version: "0.9.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.8.0
+        helm.sh/chart: promhive-0.9.0
     spec:
       serviceAccountName: promhive-alertmanager
       
@@ -3975,7 +3975,7 @@ spec:
                     app.kubernetes.io/component: alertmanager
       containers:
         - name: alertmanager
-          image: promhive:0.8.0
+          image: promhive:0.9.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false
@@ -4048,9 +4048,9 @@ metadata:
     app.kubernetes.io/name: promhive
     app.kubernetes.io/instance: promhive
     app.kubernetes.io/component: server
-    app.kubernetes.io/version: "0.8.0"
+    app.kubernetes.io/version: "0.9.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: promhive-0.8.0
+    helm.sh/chart: promhive-0.9.0
 spec:
   replicas: 1
   serviceName: promhive-nodes
@@ -4066,9 +4066,9 @@ spec:
         app.kubernetes.io/name: promhive
         app.kubernetes.io/instance: promhive
         app.kubernetes.io/component: server
-        app.kubernetes.io/version: "0.8.0"
+        app.kubernetes.io/version: "0.9.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: promhive-0.8.0
+        helm.sh/chart: promhive-0.9.0
     spec:
       serviceAccountName: promhive
       terminationGracePeriodSeconds: 120
@@ -4094,7 +4094,7 @@ spec:
                     app.kubernetes.io/component: server
       containers:
         - name: promhive
-          image: promhive:0.8.0
+          image: promhive:0.9.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false

@@ -15,6 +15,7 @@ export const releases = [
   '08f755e0',
   'd97f5c85',
   '6b3aa632',
+  'b63434a0',
 ]
 
 /**
