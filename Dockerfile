@@ -21,7 +21,7 @@ RUN node src/cli/build/main.js && mkdir /program \
   && cp -r --parents package.json LICENSE dist src/cli/*.js src/cli/build/inputs.js src/ports/node/*.js /program
 
 # Its program is linked statically, and so also runs on Debian
-FROM nats:2-alpine AS nats
+FROM nats:2.15.3-alpine AS nats
 RUN cp "$(command -v nats-server)" /nats-server
 
 FROM node:24-slim AS program

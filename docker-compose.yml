@@ -6,7 +6,7 @@
 # Only this machine reaches these ports. Before you publish them to others, set up logins (docs/access.md), and change each
 # --web.external-url, from which the links in notifications are made. For a single server, see docs/containers.md.
 x-nats: &nats
-  image: nats:2-alpine
+  image: nats:2.15.3-alpine
   restart: unless-stopped
   healthcheck: { test: [CMD, wget, -qO-, 'http://localhost:8222/healthz'], interval: 2s, retries: 30 }
 # No `image`: Compose builds the services at the same time, which can fail if they share a tag. They share all layers anyway.

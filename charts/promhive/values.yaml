@@ -301,7 +301,7 @@ hive:
     # Secret with a key `credentials`: a seed or a .creds file.
     credentialsSecret: ''
     replicaCount: 3
-    image: { repository: nats, tag: 2-alpine }
+    image: { repository: nats, tag: 2.15.3-alpine }
     persistentVolume: { enabled: true, size: 10Gi, storageClass: '' }
     # JetStream's max_file, such as 8Gi. Default: 80% of persistentVolume.size.
     maxFile: ''

@@ -28,7 +28,10 @@ program node "$(node -p process.execPath)"
 program nats-server "$(command -v nats-server)"
 program node_exporter "$state/exporter/usr/bin/prometheus-node-exporter"
 image pause:local '{User: "65535", Entrypoint: ["busybox", "sleep", "2147483647"]}' busybox.tar
-image nats:2-alpine '{Entrypoint: ["nats-server"]}' debian.tar nats-server.tar
+# The tags of this chart, and of the last release's
+for tag in 2.15.3-alpine 2-alpine; do
+  image "nats:$tag" '{Entrypoint: ["nats-server"]}' debian.tar nats-server.tar
+done
 image node-exporter:local '{User: "65534", Entrypoint: ["node_exporter"]}' debian.tar node_exporter.tar
 
 # As the Dockerfile's last stage
