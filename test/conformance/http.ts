@@ -27,7 +27,12 @@ export interface HttpWorld {
 
 const text = (answer: HttpResponse): string => Buffer.from(answer.body).toString()
 
-export function httpConformance(name: string, open: () => Promise<HttpWorld>): void {
+/** @param canRepeatAnyHeader whether the hosts of this world can send a header such as Location twice */
+export function httpConformance(
+  name: string,
+  open: () => Promise<HttpWorld>,
+  { canRepeatAnyHeader = true } = {},
+): void {
   describe(`http: ${name}`, () => {
     /** Opens a world with one host and asks it one thing. */
     async function ask(
@@ -66,7 +71,7 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
       expect(answer.wireBytes).toBe(14)
     })
 
-    it('lets the first of repeated headers count', async () => {
+    it.runIf(canRepeatAnyHeader)('lets the first of repeated headers count', async () => {
       const answer = await ask(() => ({
         headers: { 'X-A': ['one', 'two'], 'Content-Type': ['text/plain', 'text/html'] },
       }))
@@ -74,7 +79,7 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
       expect(answer.headers['content-type']).toBe('text/plain')
     })
 
-    it('follows the first of two locations', async () => {
+    it.runIf(canRepeatAnyHeader)('follows the first of two locations', async () => {
       const answer = await ask((seen) =>
         seen.path === '/metrics' ? { status: 302, headers: { location: ['/a', '/b'] } } : { body: seen.path },
       )
@@ -249,6 +254,12 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
       expect(text(await ask(show, {}, options))).toBe(expected)
       const own = await ask(show, { headers: { authorization: 'Own' } }, options)
       expect(text(own)).toMatch(/^Own /)
+    })
+
+    it('sends a configured header with two values, also one that usually has only one', async () => {
+      const httpHeaders = { From: { values: ['a', 'b'], secrets: [], files: [] } }
+      const response = await ask((seen) => ({ body: seen.headers['from'] }), {}, { httpHeaders })
+      expect(text(response)).toBe('a, b')
     })
 
     it('sends text beyond ASCII as UTF-8', async () => {

@@ -102,7 +102,7 @@ export class SharedConnection {
     this.#checkReads()
     let stream: ClientHttp2Stream
     try {
-      stream = this.#session.request(headersOf(exchange), { endStream: exchange.request.body === undefined })
+      stream = this.#open(exchange)
     } catch (thrown) {
       exchange.deadline.onOver = null
       if (this.#streams.size === 0) this.#pool.onStateChange(this, 'idle')
@@ -133,6 +133,19 @@ export class SharedConnection {
   close(): void {
     this.#draining = true
     this.#session.close()
+  }
+
+  #open(exchange: Exchange): ClientHttp2Stream {
+    const headers = headersOf(exchange)
+    const options = { endStream: exchange.request.body === undefined }
+    try {
+      return this.#session.request(headers, options)
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ERR_HTTP2_HEADER_SINGLE_VALUE') throw error
+      // Node 22 lacks `strictSingleValueFields`, and refuses to repeat headers such as From. A list means the same
+      const lists = Object.entries(headers).map(([name, value]) => [name, [value].flat().join(', ')] as const)
+      return this.#session.request(Object.fromEntries(lists), options)
+    }
   }
 
   /** Checks whether data has arrived since the last time. */
