@@ -16,7 +16,10 @@ jobs:
     # The tests are written against Debian 12's packages. In a container, installing them starts no services.
     container:
       image: node:24-bookworm
-      options: --init
+      # Tests make machines and small disks from namespaces, which Docker's default profiles forbid
+      options: --init --privileged
+    env:
+      REQUIRE_NAMESPACES: '1'
     steps:
       - uses: actions/checkout@v4
         with:
@@ -34,6 +37,25 @@ jobs:
       - name: Prepare the container
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
+
+  # The job above has the Node of our packages. These are the oldest and the newest that a checkout supports.
+  node:
+    strategy:
+      fail-fast: false
+      matrix:
+        version: ['22.18', latest]
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: ${{ matrix.version }}
+      - run: npm ci --no-audit --no-fund
+      - run: npm test
 
   containers:
     strategy:

@@ -26,7 +26,10 @@ jobs:
     # The tests are written against Debian 12's packages. In a container, installing them starts no services.
     container:
       image: node:24-bookworm
-      options: --init
+      # Tests make machines and small disks from namespaces, which Docker's default profiles forbid
+      options: --init --privileged
+    env:
+      REQUIRE_NAMESPACES: '1'
     steps:
       - uses: actions/checkout@v4
         with:

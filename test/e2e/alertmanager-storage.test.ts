@@ -1,13 +1,12 @@
 // An Alertmanager on a real file system that is read-only or full: a tmpfs in a mount namespace of its own.
-import { execFileSync, spawnSync } from 'node:child_process'
+import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { Exporter } from '../support/exporter.ts'
+import { canMount } from '../support/namespaces.ts'
 import { freePort, Process, until } from '../support/processes.ts'
 import { node, program, ServerHome } from '../support/server.ts'
-
-const canMount = spawnSync('unshare', ['-rm', 'sh', '-c', 'mount -t tmpfs x /mnt && nsenter --version']).status === 0
 
 it.concurrent.for([
   { how: 'alone', fault: 'read-only', mount: 'mount -t tmpfs -o ro x "$0"', repair: 'mount -o remount,rw "$0"' },
@@ -21,7 +20,7 @@ it.concurrent.for([
   '$how, with "$fault": notifies, keeps silences, says so, and saves them later',
   { timeout: 90_000 },
   async (row, context) => {
-    context.skip(!canMount, 'needs unshare, nsenter and the right to mount a tmpfs')
+    context.skip(!canMount(), 'needs unshare, nsenter and the right to mount a tmpfs')
     let pages = 0
     const webhook = await Exporter.start((_, response) => (pages++, response.end()))
     const config = {

@@ -1,25 +1,16 @@
 // A disk that is full, for real: the data directory is a small tmpfs in a mount namespace of the server's own, which
 // the test fills and empties again through /proc. Skipped where the machine allows no such namespaces. What may go
 // wrong inside is tested in test/sim/storage-full.test.ts.
-import { execFileSync } from 'node:child_process'
 import { closeSync, openSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { Exporter } from '../support/exporter.ts'
+import { canMount } from '../support/namespaces.ts'
 import { until } from '../support/processes.ts'
 import { compressed, encodeV1, type WireSeries } from '../support/remote-write.ts'
 import { ServerHome, type Server } from '../support/server.ts'
 
 const mount = (size: string): string => `mount -t tmpfs -o size=${size} none`
-
-function works(): boolean {
-  try {
-    execFileSync('unshare', ['-rm', 'sh', '-c', `${mount('1m')} /mnt`], { stdio: 'ignore' })
-    return true
-  } catch {
-    return false
-  }
-}
 
 /** Takes all the room there is. */
 function fill(path: string): void {
@@ -56,7 +47,7 @@ async function write(server: Server, timeMs: number): Promise<Response> {
   return response
 }
 
-it.skipIf(!works())(
+it.skipIf(!canMount())(
   'refuses writes with 503 and Retry-After, goes on reading, and recovers',
   { timeout: 90_000 },
   async () => {

@@ -3,7 +3,8 @@ import { readdirSync, readFileSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { Exporter } from '../support/exporter.ts'
-import { hasNamespaces, onDiskOf, realHive, waitMs } from '../support/hive/real-hive.ts'
+import { onDiskOf, realHive, waitMs } from '../support/hive/real-hive.ts'
+import { canMount } from '../support/namespaces.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { freePort, until } from '../support/processes.ts'
 
@@ -13,7 +14,7 @@ const contents = (directory: string) =>
     .map(({ parentPath, name }) => [parentPath, name, readFileSync(join(parentPath, name), 'hex')])
 
 describe.skipIf(natsMissing)(`a backup of a hive ${natsMissing}`, { timeout: 2 * waitMs }, () => {
-  it.skipIf(!hasNamespaces())('has every acknowledged sample while one disk is full', async () => {
+  it.skipIf(!canMount())('has every acknowledged sample while one disk is full', async () => {
     const hive = await realHive(['--cluster.shards=2'], { wrap: onDiskOf('32m') })
     for (const name of ['a', 'b']) await hive.start(name)
     await hive.settled()

@@ -1,7 +1,8 @@
 // Replicas move and shards split on nodes that have little disk space, or many blocks. No history may be lost.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it } from 'vitest'
-import { hasNamespaces, hourMs, onDiskOf, realHive, waitMs } from '../support/hive/real-hive.ts'
+import { hourMs, onDiskOf, realHive, waitMs } from '../support/hive/real-hive.ts'
+import { canMount } from '../support/namespaces.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { until } from '../support/processes.ts'
 
@@ -57,7 +58,7 @@ describe.skipIf(natsMissing)(`a hive ${natsMissing}`, { timeout: 2 * waitMs }, (
     await hive.keepsHistoryUntil(isSettled)
   })
 
-  it.skipIf(!hasNamespaces())('gives a node with a small disk only what fits', async () => {
+  it.skipIf(!canMount())('gives a node with a small disk only what fits', async () => {
     const hive = await hiveWithHistory(['a', 'b'], ['--cluster.shards=8'], [24, 200, 50], {
       config: retention('percentage: 2'),
     })
@@ -68,7 +69,7 @@ describe.skipIf(natsMissing)(`a hive ${natsMissing}`, { timeout: 2 * waitMs }, (
     expect(disk.capacityBytes).toBe(Math.floor(0.02 * 32 * 2 ** 20))
   })
 
-  it.skipIf(!hasNamespaces())('evaluates rules while a split waits for a full disk', async () => {
+  it.skipIf(!canMount())('evaluates rules while a split waits for a full disk', async () => {
     const files = {
       'rules.yml':
         'groups: [{name: g, interval: 1s, rules: [{record: total, expr: "count(last_over_time(old[1d]))"}]}]',

@@ -4,7 +4,8 @@ import { describe, expect, it } from 'vitest'
 import { nodeDisk } from '../../src/ports/node/disk.ts'
 import { backfill, bucketOf, nodeOf, oldMs } from '../support/buckets/processes.ts'
 import { ManagedHive } from '../support/hive/managed-hive.ts'
-import { hasNamespaces, hourMs, launcher, onDiskOf, waitMs } from '../support/hive/real-hive.ts'
+import { hourMs, launcher, onDiskOf, waitMs } from '../support/hive/real-hive.ts'
+import { canMount } from '../support/namespaces.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { until } from '../support/processes.ts'
 import { writeBlock, xorChunks } from '../support/tsdb/blocks.ts'
@@ -27,7 +28,7 @@ function writeHistory(directory: string): number {
 }
 
 describe.skipIf(natsMissing)(`a founder ${natsMissing}`, { timeout: 3 * waitMs }, () => {
-  it.skipIf(!hasNamespaces()).each([
+  it.skipIf(!canMount()).each([
     { shards: 1, waiting: 'Blocks are not merged' },
     { shards: 8, waiting: 'a waits for disk space' },
   ])('with $shards shards does not fill a disk whose blocks have other links', async ({ shards, waiting }) => {

@@ -88,7 +88,7 @@ function execute(step: Step, clone: string, logFile: string): Verdict {
   // Only now, because `ci` installs them
   logPeers(step, clone, logFile)
   const log = stripVTControlCharacters(readFileSync(logFile, 'utf8'))
-  return { ...verdictOf(isSuccess, log, step === ci), peers: peersIn(log) }
+  return { ...verdictOf(isSuccess, log, step.maySkip ?? false), peers: peersIn(log) }
 }
 
 function runAndRecord(step: Step, clone: string): void {

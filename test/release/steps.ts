@@ -1,4 +1,5 @@
 // The steps of `npm run release:check`.
+import { oldestNode } from '../../src/cli/node-version.js'
 import { containerEngine, peers, prometheus3, type Peer } from './peers.ts'
 
 export type Step = Readonly<{
@@ -12,6 +13,8 @@ export type Step = Readonly<{
   needs?: Readonly<Record<string, string>>
   /** A step that includes this one, so that its pass counts for both. */
   partOf?: string
+  /** The step runs whole tiers, which skip their long variants on purpose. */
+  maySkip?: boolean
   /** The table names their versions. */
   peers: readonly Peer[]
 }>
@@ -85,13 +88,28 @@ const onDebian = (name: string, test: string, rows = ''): Step => ({
   peers: [nats],
 })
 
-/** It installs the packages itself. It skips long variants on purpose, and fails if a required program is missing. */
-export const ci: Step = { name: 'ci', command: '.ci/run', peers: Object.values(peers) }
+/** on-node.sh names the exact version. */
+const onNode = (name: string, version: string): Step => ({
+  name,
+  command: `test/release/on-node.sh ${version}`,
+  maySkip: true,
+  peers: [],
+})
+
+/** It installs the packages itself, and fails if a required program or the right to make namespaces is missing. */
+export const ci: Step = {
+  name: 'ci',
+  command: 'REQUIRE_NAMESPACES=1 .ci/run',
+  maySkip: true,
+  peers: Object.values(peers),
+}
 
 /** Long tests are divided so that each step but `ci` should take less than 20 minutes on two cores. */
 export const stepsOf = (commit: string): readonly Step[] => [
   ci,
   { name: 'install', command: `INSTALL=1 ${vitest('install/packages.test.ts')}`, partOf: ci.name, peers: [nats] },
+  onNode('node-oldest', oldestNode),
+  onNode('node-newest', 'latest'),
   upgrade('upgrade-data', 'e2e/upgrade.test.ts'),
   upgrade('upgrade-deletions', 'e2e/upgrade-deletions'),
   upgrade('upgrade-alerts', 'e2e/upgrade-alerts', 'compatibility/mixed-'),

@@ -1,6 +1,5 @@
 // A hive of real processes with two storage workers each, which ends with the test. LAUNCHER selects the program of
 // another checkout.
-import { execFileSync } from 'node:child_process'
 import { rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
@@ -23,15 +22,6 @@ export const onDiskOf = (size: string) => (data: string) => [
   `mkdir -p "$0" && mount -t tmpfs -o size=${size} none "$0" && exec "$@"`,
   data,
 ]
-
-export function hasNamespaces(): boolean {
-  try {
-    execFileSync('unshare', ['-rm', 'sh', '-c', 'mount -t tmpfs none /mnt'], { stdio: 'ignore' })
-    return true
-  } catch {
-    return false
-  }
-}
 
 export async function write({ url }: Server, series): Promise<number> {
   const headers = { 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }

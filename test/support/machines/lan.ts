@@ -4,23 +4,21 @@
 //   m1 10.0.0.1 ──┐
 //   m2 10.0.0.2 ──┼── switch ── servers of the test, such as targets and pagers: 10.0.0.101, …
 //   m3 10.0.0.3 ──┘
-import { spawnSync } from 'node:child_process'
 import { createServer, type RequestListener, type Server } from 'node:http'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { namespacesMissing } from '../namespaces.ts'
 import { missingPrograms, temporaryDirectory } from '../processes.ts'
 import { Machine, repairAll, type Repair } from './machine.ts'
 import { Namespace } from './namespace.ts'
 
 /** `skipped: …` with the reason why this system cannot have such machines, or '' if it can. */
 export function machinesMissing(): string {
-  const missing = missingPrograms('ip', 'nft', 'unshare', 'nsenter', 'setpriv')
+  const missing = missingPrograms('ip', 'nft', 'setpriv')
   if (missing !== '') return missing
 
   const trial =
     'ip link add name lan type bridge; ip link add type veth; nft add table ip faults; mount -t tmpfs none "$0"'
-  const { status, stderr } = spawnSync('unshare', ['--map-root-user', '--net', '--mount', 'sh', '-ec', trial, tmpdir()])
-  return status === 0 ? '' : `skipped: no network namespaces (${String(stderr).trim()})`
+  return namespacesMissing(['net', 'mount'], trial)
 }
 
 export class Lan {
