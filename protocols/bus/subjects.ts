@@ -50,6 +50,8 @@ export type SetupSummary = Readonly<{
   jobs: NamedChecksums
   /** The loopback addresses of receivers and Alertmanagers at which the sender's machine has no server. */
   missingReceivers?: readonly string[]
+  /** The number of the sender's targets that no other member knows. */
+  soleTargets?: number
 }>
 
 /**

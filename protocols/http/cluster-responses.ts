@@ -16,6 +16,8 @@ export type ClusterNodeStatus = Readonly<{
   scrapes?: 'failing' | 'handed-over' | undefined
   /** The loopback addresses of receivers and Alertmanagers to which the node cannot connect, if any. */
   missingReceivers?: readonly string[]
+  /** The number of targets that no other member knows, if any. */
+  soleTargets?: number
   /** The number of shards whose queries the node answers, and of shards that it is copying. */
   shards: number
   copying: number
@@ -105,7 +107,13 @@ export type ClusterStatus = Readonly<{
 }>
 
 /** Whether the hive can do without `node` for a while. If not, `reasons` describe what must change first. */
-export type StopCheck = Readonly<{ node: string; ok: boolean; reasons: readonly string[] }>
+export type StopCheck = Readonly<{
+  node: string
+  ok: boolean
+  reasons: readonly string[]
+  /** What the hive would lack without the node, although that is no reason to keep it running. */
+  warnings?: readonly string[]
+}>
 
 /** The message of the tool and the web application for `natsFull`. */
 export const natsFullText = (reason: string): string =>

@@ -1,5 +1,6 @@
 // `ok-to-stop` must judge by what the nodes have, and not by what the table lists.
 import { expect, it } from 'vitest'
+import { clusterStatus } from '../../src/replication/status/hive-status.ts'
 import { clusterBackend } from '../../src/server/hive/cluster-backend.ts'
 import { StoredHive } from '../support/hive/stored-hive.ts'
 
@@ -80,4 +81,21 @@ it('says no for the only replica of a shard until its node is drained', async ()
   await world.run(world.node('a').membership.drain(2))
   await hive.settle()
   expect([await reasons('a'), await reasons('b')]).toEqual([['a is the only node'], []])
+})
+
+it('does not count a drained node among those that wait for the table', async () => {
+  const { hive, world } = await hiveOf(['a', 'b', 'c'])
+  const { membership } = world.node('a')
+  await world.run(membership.drain(3))
+  await hive.settle()
+
+  // A member that is down delays the restore of the table
+  world.crash('b')
+  world.nats.loseAll()
+  const steps = new Set()
+  for (let second = 0; second < 20; second++) {
+    await hive.wait(1)
+    for (const step of clusterStatus('h', membership).underWay) steps.add(step)
+  }
+  expect([...steps].findLast((step) => step.includes('the table'))).toContain('1 of 2 nodes are there')
 })

@@ -15,6 +15,7 @@ import { ApiClient } from './api-client.ts'
 import { backUp, bytesOf } from './backup.ts'
 import { exitCodes, type ExitCode } from './check/io.ts'
 import { readClusterStatus } from './cluster/cluster-status.ts'
+import { drainWarnings } from './cluster/drain-warnings.ts'
 import { isDrainComplete } from './drain-progress.ts'
 import { okToStop } from './cluster/ok-to-stop.ts'
 import { giveToOwner, restoreBackup } from './restore-backup.ts'
@@ -189,6 +190,7 @@ class Hive {
   }
 
   async drain(names: readonly string[], wait: boolean): Promise<ExitCode> {
+    await this.#warnOfLosses(names)
     const parameters = names.map((name): [string, string] => ['node', name])
     let status = await this.#sendOrder('drain', parameters)
 
@@ -201,6 +203,7 @@ class Hive {
   }
 
   async drainDead(names: readonly string[], wait: boolean): Promise<ExitCode> {
+    await this.#warnOfLosses(names)
     const parameters = names.map((name): [string, string] => ['node', name])
     const status = await this.#sendOrder('drain-dead', parameters)
 
@@ -208,6 +211,11 @@ class Hive {
       `Gave up ${names.join(', ')}. Samples that no other node has, such as spooled ones, are lost with these machines.`,
     )
     return this.#follow(status, (latest) => !wait || isDrainComplete(latest, names))
+  }
+
+  async #warnOfLosses(drained: readonly string[]): Promise<void> {
+    const status = await readClusterStatus(this.#client)
+    for (const warning of drainWarnings(status, drained)) this.#io.printError(`Warning: ${warning}.`)
   }
 
   async #sendOrder(order: string, parameters: [string, string][]): Promise<ClusterStatus> {

@@ -1,18 +1,17 @@
-// Decides whether a hive can do without one of its nodes for a while (`promhive cluster ok-to-stop`).
+// Decides whether a hive can do without one of its nodes for a while (`promhive cluster ok-to-stop`). Beyond
+// what the hive would lack without the node (node-losses.ts), it checks NATS and the samples that are on their way.
 import type { Generation } from '../../../protocols/bus/nats-generation.ts'
-import type { ClusterNodeStatus, ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
+import type { ClusterNodeStatus, ClusterStatus, StopCheck } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes, hasLeft, otherNodes } from '../../../protocols/http/node-states.ts'
-import type { NodeId, ShardId } from '../../model/ids.ts'
+import type { NodeId } from '../../model/ids.ts'
+import { describeLoss, lossesWithout, type ReplicaReport } from '../status/node-losses.ts'
 
-export type NodeReport = Readonly<{
-  /** The shards whose replica has caught up with its log. The table also lists replicas that have not. */
-  inSync: readonly ShardId[]
-  /** The shards whose replica lacks samples, because of damage or a pending import. */
-  incomplete: readonly ShardId[]
-  /** Whether the node has samples that the logs lack: spooled ones, or those of a lost log. */
-  hasUnsentSamples: boolean
-  isDiskFull: boolean
-}>
+export type NodeReport = ReplicaReport &
+  Readonly<{
+    /** Whether the node has samples that the logs lack: spooled ones, or those of a lost log. */
+    hasUnsentSamples: boolean
+    isDiskFull: boolean
+  }>
 
 export type StopFacts = Readonly<{
   status: ClusterStatus
@@ -24,56 +23,35 @@ export type StopFacts = Readonly<{
   managedServers: Generation['servers']
 }>
 
-/** Describes what must change before the node is stopped; empty if nothing. */
-export function stopObstacles(node: ClusterNodeStatus, facts: StopFacts): string[] {
+type Nodes = readonly ClusterNodeStatus[]
+
+export function stopCheck(node: ClusterNodeStatus, facts: StopFacts): StopCheck {
   const { status, reports } = facts
+  const check = (reasons: string[], warnings: string[] = []): StopCheck => ({
+    node: node.name,
+    ok: reasons.length === 0,
+    reasons,
+    ...(warnings.length > 0 && { warnings }),
+  })
+
   // A node that has left the hive has neither replicas nor work, so only its own unsent samples matter
-  if (hasLeft(node))
-    return unsentObstacles(
-      status.nodes.filter(({ number }) => number === node.number),
-      facts,
-    )
-  if (currentNodes(status).length === 1) return [`${node.name} is the only node`]
-  if (status.cutOff) return [`${status.node} has no contact to NATS`]
+  if (hasLeft(node)) return check(unsentObstacles([node], facts))
+  if (currentNodes(status).length === 1) return check([`${node.name} is the only node`])
+  if (status.cutOff) return check([`${status.node} has no contact to NATS`])
+
+  const losses = lossesWithout({ nodes: [node], kind: 'stop' }, { ...status, reports })
+  const reasons = losses.filter(({ isObstacle }) => isObstacle).map(({ reason }) => reason)
+  const warnings = losses.filter(({ isObstacle }) => !isObstacle).map((loss) => describeLoss(loss, [node]))
 
   const others = otherNodes(status, node.number).filter(({ number, alive }) => alive && reports.has(number))
-  if (others.length === 0) return ['no other node responds']
-  return [
-    ...replicaObstacles(node, others, facts),
-    ...workObstacles(others),
-    ...natsObstacles(node, others, facts),
-    ...unsentObstacles(status.nodes, facts),
-  ]
+  if (others.length > 0) reasons.push(...natsObstacles(node, others, facts), ...unsentObstacles(status.nodes, facts))
+  return check(reasons, warnings)
 }
-
-type Nodes = readonly ClusterNodeStatus[]
 
 function unsentObstacles(nodes: Nodes, { reports }: StopFacts): string[] {
   return nodes
     .filter(({ number }) => reports.get(number)?.hasUnsentSamples === true)
     .map(({ name }) => `${name} has samples that are not replicated yet`)
-}
-
-/** Finds the shards that depend on `node`, the node to be stopped. */
-function* replicaObstacles(node: ClusterNodeStatus, others: Nodes, { status, reports }: StopFacts): Iterable<string> {
-  const own = reports.get(node.number)
-  const needed = status.shards.filter(({ ready }, shard) => {
-    const inSync = others.map(({ number }) => reports.get(number)!).filter((report) => report.inSync.includes(shard))
-    // No other node is in sync. The shard may depend on `node` even if that has only a partial replica
-    if (inSync.length === 0) return true
-    // If the replica on `node` is incomplete too, stopping the node makes nothing worse
-    const isIntactHere = ready.includes(node.name) && own?.incomplete.includes(shard) !== true
-    return isIntactHere && inSync.every(({ incomplete }) => incomplete.includes(shard))
-  })
-  if (needed.length > 0)
-    yield `no other node has a complete, in-sync replica for ${needed.length} of ${status.shards.length} shards`
-}
-
-function* workObstacles(others: Nodes): Iterable<string> {
-  // `configuration` is a checksum, which is empty until the node has applied a configuration
-  const working = others.filter(({ configuration }) => configuration !== '')
-  if (working.length === 0) yield 'no other node is ready to scrape and to evaluate rules'
-  else if (working.every(({ scrapes }) => scrapes === 'handed-over')) yield 'no other node reaches the targets'
 }
 
 function* natsObstacles(node: ClusterNodeStatus, others: Nodes, facts: StopFacts): Iterable<string> {

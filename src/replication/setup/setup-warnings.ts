@@ -65,6 +65,13 @@ export class SetupWarnings {
     return node === membership.number ? receivers.missing : (this.#summaries.get(node)?.missingReceivers ?? [])
   }
 
+  /** The number of targets that only this live node knows. */
+  soleTargetsOf(node: number): number {
+    const { membership } = this.#deps
+    if (!membership.isAlive(node)) return 0
+    return (node === membership.number ? membership.soleTargetCount : this.#summaries.get(node)?.soleTargets) ?? 0
+  }
+
   metrics(): MetricFamily[] {
     const { table, number, soleTargetCount } = this.#deps.membership
     const member = nodeOf(table, number)?.name ?? ''
@@ -132,7 +139,11 @@ export class SetupWarnings {
 
     const own = summaryOf(this.#deps)
     try {
-      publish(bus, subjects.setup, { ...own, missingReceivers: receivers.missing })
+      publish(bus, subjects.setup, {
+        ...own,
+        missingReceivers: receivers.missing,
+        soleTargets: this.soleTargetsOf(own.node),
+      })
     } catch (thrown) {
       logger.debug({ err: messageOf(thrown) }, 'Cannot publish the checksums of flags and targets')
     }

@@ -23,6 +23,8 @@ export type NodeDetails = Readonly<{
   unsettled: () => readonly string[]
   /** The addresses of the receivers to which a node cannot connect. */
   missingReceiversOf?: (node: number) => readonly string[]
+  /** The number of targets that only one node knows. */
+  soleTargetsOf?: (node: number) => number
 }>
 
 export function clusterStatus(
@@ -36,9 +38,10 @@ export function clusterStatus(
   const space = diskSpaceOf(membership)
   const underWay = [...stepsLeft(membership, space), ...(details?.unsettled() ?? [])]
   const work = membership.workShares()
-  const receiverStatus = (node: number): Pick<ClusterNodeStatus, 'missingReceivers'> => {
+  const setupStatus = (node: number): Pick<ClusterNodeStatus, 'missingReceivers' | 'soleTargets'> => {
     const missingReceivers = details?.missingReceiversOf?.(node) ?? []
-    return missingReceivers.length === 0 ? {} : { missingReceivers }
+    const soleTargets = details?.soleTargetsOf?.(node) ?? 0
+    return { ...(missingReceivers.length > 0 && { missingReceivers }), ...(soleTargets > 0 && { soleTargets }) }
   }
 
   return {
@@ -60,7 +63,7 @@ export function clusterStatus(
       copying: table.rows.filter(({ learning }) => learning.includes(number)).length,
       workPercent: Math.round(100 * (work.get(number) ?? 0)),
       configuration: membership.configurationOf(number) ?? '',
-      ...receiverStatus(number),
+      ...setupStatus(number),
       ...diskStatus(membership, number, space),
     })),
     shards: table.rows.map(({ ready, learning }) => ({ ready: named(ready), copying: named(learning) })),
@@ -91,9 +94,6 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
   const copying = table.rows.reduce((sum, { learning }) => sum + learning.length, 0)
   const underReplicated = underReplicatedShards(membership)
   const leaving = table.nodes.filter(({ state }) => state === 'draining')
-  // Set only while this node's NATS servers have no table: the nodes that are connected to them
-  const { here: nodesWithoutTable } = membership
-  const members = currentNodes(table).length
   // After `lostMs` without a heartbeat, the hive replaces a node's replicas
   const isNotLost = (node: number): boolean => membership.sinceHeartbeatMs(node) <= lostMs
   const wrongClocks = currentNodes(table).filter(
@@ -103,11 +103,7 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
   const steps = [
     ...wrongClocks.map(({ name }) => `the clock of ${name} is wrong`),
     ...(membership.fence === null ? [] : [`this process takes no more writes: ${membership.fence.why}`]),
-    ...(nodesWithoutTable === undefined
-      ? []
-      : [
-          `the NATS servers of this node do not have the table: ${nodesWithoutTable.length} of ${members} nodes are there`,
-        ]),
+    ...missingTableSteps(membership),
     ...counted(copying, 'copy is being made', 'copies are being made'),
     ...counted(
       // `verified` is set while the remaining replicas are checked before one is dropped
@@ -135,6 +131,17 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
   // The planner returns the same array if it would change nothing
   const isAsPlanned = plannedRows(membership) === table.rows
   return steps.length > 0 || isAsPlanned ? steps : ['shards are about to move']
+}
+
+function missingTableSteps({ table, here }: NodeMembership): string[] {
+  if (here === undefined) return []
+
+  // A drained node sends heartbeats until it is stopped, but is not counted
+  const members = currentNodes(table)
+  const connected = members.filter(({ number }) => here.includes(number))
+  return [
+    `the NATS servers of this node do not have the table: ${connected.length} of ${members.length} nodes are there`,
+  ]
 }
 
 /** Replicas on unresponsive nodes are not counted, because they may be lost. */

@@ -1,11 +1,10 @@
 // Says whether a hive, as it is now, would survive the loss of any one machine. Machines are told apart by the hosts in
 // their addresses.
 import type { NatsRedundancy } from '../../../cluster/ports.ts'
-import type { ClusterNodeStatus, ClusterStatus, MachineLoss } from '../../../protocols/http/cluster-responses.ts'
+import type { ClusterNodeStatus, MachineLoss } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { machineOf } from '../../model/net/url.ts'
-
-type HiveState = Pick<ClusterStatus, 'nodes' | 'shards' | 'cutOff'>
+import { lossesWithout, namesOf, type HiveFacts } from './node-losses.ts'
 
 const answers = { yes: 'yes', degraded: 'only in part', no: 'no', unknown: 'cannot tell' } as const
 const natsWeaknesses = {
@@ -18,7 +17,7 @@ const natsWeaknesses = {
  * @param isInPods whether the nodes run in Kubernetes. Pods with different addresses may share a machine, so only
  * different zones prove that the machines differ.
  */
-export function machineLoss(hive: HiveState, nats: NatsRedundancy, isInPods: boolean): MachineLoss {
+export function machineLoss(hive: HiveFacts, nats: NatsRedundancy, isInPods: boolean): MachineLoss {
   if (hive.cutOff) return verdict('unknown', 'This node has no contact to NATS')
 
   const weakness = weaknessOf(hive, ({ address }) => machineOf(address))
@@ -40,28 +39,21 @@ function verdict(survives: MachineLoss['survives'], why = ''): MachineLoss {
  * Describes what the hive would lack after the loss of one failure domain; null if nothing.
  * @param domainOf the machine or zone of a node. All nodes of a domain fail together.
  */
-function weaknessOf(hive: HiveState, domainOf: (node: ClusterNodeStatus) => string): string | null {
+function weaknessOf(hive: HiveFacts, domainOf: (node: ClusterNodeStatus) => string): string | null {
   const live = currentNodes(hive).filter(({ alive }) => alive)
-  const missingShards = (nodes: readonly ClusterNodeStatus[]): number =>
-    hive.shards.filter(({ ready }) => !nodes.some(({ name }) => ready.includes(name))).length
-  if (missingShards(live) > 0) return 'Some shards are unavailable already'
+  if (hive.shards.some(({ ready }) => !live.some(({ name }) => ready.includes(name))))
+    return 'Some shards are unavailable already'
 
-  for (const lost of Map.groupBy(live, domainOf).values()) {
-    const rest = live.filter((node) => !lost.includes(node))
-    const names = lost.map(({ name }) => name).join(' and ')
-    if (rest.length === 0)
-      return lost.length === 1 ? `Only ${names} is running` : 'All running nodes are on one machine'
-    if (missingShards(rest) > 0)
-      return `Without ${names}, ${missingShards(rest)} of ${hive.shards.length} shards would be unavailable`
-    // A node hands over its scrapes when it cannot reach the targets
-    if (rest.every(({ scrapes }) => scrapes === 'handed-over'))
-      return `Without ${names}, no node would reach the targets`
+  const domains = [...Map.groupBy(live, domainOf).values()]
+  if (domains.length === 1)
+    return live.length === 1 ? `Only ${namesOf(live)} is running` : 'All running nodes are on one machine'
 
-    // A receiver to which none of the remaining nodes can connect
-    const receiver = rest[0]!.missingReceivers?.find((address) =>
-      rest.every(({ missingReceivers }) => missingReceivers?.includes(address)),
-    )
-    if (receiver !== undefined) return `Without ${names}, no node would reach the receiver at ${receiver}`
+  for (const nodes of domains) {
+    const loss = lossesWithout({ nodes, kind: 'stop' }, hive).find(({ isObstacle }) => isObstacle)
+    if (loss !== undefined) return `Without ${namesOf(nodes)}, ${loss.consequence}`
   }
-  return null
+
+  // What all nodes lack is no obstacle to a stop, but a hive that cannot page must not be called safe
+  const [present] = lossesWithout({ nodes: [], kind: 'stop' }, hive)
+  return present === undefined ? null : `Even with all machines, ${present.consequence}`
 }

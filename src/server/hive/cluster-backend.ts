@@ -4,7 +4,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import type { ClusterBackend } from '../../api/prometheus/cluster-routes.ts'
 import type { ClusterNode } from '../../../protocols/bus/cluster-table.ts'
 import { natsServerText, troubledNatsServers } from '../../../protocols/http/cluster-responses.ts'
-import { stopObstacles, type StopFacts } from '../../replication/maintenance/stop-obstacles.ts'
+import { stopCheck, type StopFacts } from '../../replication/maintenance/stop-obstacles.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import type { NatsHealth } from '../../../cluster/nats/server-health.ts'
 import { clusterStatus, type NodeDetails } from '../../replication/status/hive-status.ts'
@@ -64,8 +64,7 @@ export function clusterBackend(
       const status = this.status()
       const node = status.nodes.find((one) => one.number === number)!
       const managedServers = membership.table.nats?.servers ?? []
-      const reasons = stopObstacles(node, { status, reports, laggingServers, managedServers })
-      return { node: node.name, ok: reasons.length === 0, reasons }
+      return stopCheck(node, { status, reports, laggingServers, managedServers })
     },
     copies: replicas,
     drain: async (nodes) => membership.drain(nodes.map((node) => find(node).number)),

@@ -124,6 +124,7 @@ function apiBackendOf(
       natsFull: () => hive.natsFull(),
       warnings: () => [...storage.warnings(), ...(setupWarnings()?.list ?? [])],
       missingReceiversOf: (node) => setupWarnings()?.missingReceiversOf(node) ?? [],
+      soleTargetsOf: (node) => setupWarnings()?.soleTargetsOf(node) ?? 0,
       whyNotAvailable: () => storage.whyNotAvailable(),
       nodeReports: () => storage.nodeReports(),
       natsHealth: hive.natsHealth,

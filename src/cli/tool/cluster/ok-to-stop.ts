@@ -23,13 +23,15 @@ export async function okToStop(node: string, wait: string, deps: OkToStopDepende
   const endMs = clock.monotonicMs() + waitMs
   for (let printed = ''; ; await clock.sleep(pollEveryMs)) {
     const check = await requestCheck(client, node).catch((thrown: unknown) => failedCheck(node, thrown))
+    const isLast = check.ok || clock.monotonicMs() >= endMs
+    if (isLast) for (const warning of check.warnings ?? []) io.printError(`Warning: ${warning}.`)
     if (check.ok) {
       io.print(`It is OK to stop ${check.node}`)
       return exitCodes.success
     }
 
     const reasons = check.reasons.join('; ')
-    if (clock.monotonicMs() >= endMs) {
+    if (isLast) {
       io.print(`Do not stop ${check.node}: ${reasons}`)
       return exitCodes.failure
     }

@@ -8,7 +8,7 @@ import {
 } from '../../../../protocols/http/cluster-responses.ts'
 import { findNode } from '../../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../../base/errors.ts'
-import { stopObstacles, type NodeReport } from '../../../replication/maintenance/stop-obstacles.ts'
+import { stopCheck, type NodeReport } from '../../../replication/maintenance/stop-obstacles.ts'
 import type { ApiClient } from '../api-client.ts'
 
 /** Under load, some records are always on their way to a replica. */
@@ -28,7 +28,7 @@ export async function olderStopCheck(client: ApiClient, status: ClusterStatus, n
     .filter(({ number, shards }) => number !== node.number && shards > 0 && !reports.has(number))
     .map((other) => `${other.name} does not respond`)
   const reasons = [
-    ...stopObstacles(node, { status, reports, laggingServers, managedServers: [] }),
+    ...stopCheck(node, { status, reports, laggingServers, managedServers: [] }).reasons,
     ...unresponsive,
     ...status.underWay,
   ]

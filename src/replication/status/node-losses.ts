@@ -1,0 +1,161 @@
+// Finds what a hive would lack without some of its nodes. The status (machine-loss.ts), `ok-to-stop` and `drain` all
+// ask `lossesWithout`, so they cannot contradict each other. It needs only the hive's status, so tools can call it too.
+import type { ClusterNodeStatus, ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
+import { currentNodes } from '../../../protocols/http/node-states.ts'
+import type { NodeId, ShardId } from '../../model/ids.ts'
+
+type Nodes = readonly ClusterNodeStatus[]
+
+/** The result of a test query on the replicas of one node. */
+export type ReplicaReport = Readonly<{
+  /** The shards whose replica has caught up with its log. The table also lists replicas that have not. */
+  inSync: readonly ShardId[]
+  /** The shards whose replica lacks samples, because of damage or a pending import. */
+  incomplete: readonly ShardId[]
+}>
+
+export type HiveFacts = Pick<ClusterStatus, 'nodes' | 'shards' | 'cutOff'> &
+  Readonly<{
+    /** If the nodes were tested just now: the reports of those that respond. Otherwise the table is trusted. */
+    reports?: ReadonlyMap<NodeId, ReplicaReport>
+  }>
+
+export type Departure = Readonly<{
+  /** Elements of the hive's `nodes`. */
+  nodes: Nodes
+  /** After a `stop`, planned or not, the nodes return. In a `drain`, they hand over their replicas, and leave. */
+  kind: 'stop' | 'drain'
+}>
+
+export type Loss = Readonly<{
+  /** Completes "Without these nodes, …". */
+  consequence: string
+  /** How `ok-to-stop` words it. */
+  reason: string
+  /** What prevents the loss, as a sentence without its full stop. */
+  advice: string
+  /** Whether the nodes must keep running because of it. Other losses are only named. */
+  isObstacle: boolean
+}>
+
+/** The worst loss comes first. */
+export function lossesWithout(departure: Departure, hive: HiveFacts): Loss[] {
+  const remaining = remainingNodes(departure, hive)
+  if (remaining.length === 0) return [noNodeLoss]
+
+  return [
+    ...shardLosses(departure, remaining, hive),
+    ...workLosses(remaining),
+    ...receiverLosses(departure, remaining),
+    ...soleTargetLosses(departure),
+  ]
+}
+
+/** Two sentences: the consequence, and the advice. */
+export function describeLoss({ consequence, advice }: Loss, without: Nodes): string {
+  return `Without ${namesOf(without)}, ${consequence}. ${advice}`
+}
+
+export const namesOf = (nodes: Nodes): string => nodes.map(({ name }) => name).join(' and ')
+
+const noNodeLoss: Loss = {
+  consequence: 'no node would be running',
+  reason: 'no other node responds',
+  advice: 'Start another node',
+  isObstacle: true,
+}
+
+/** The nodes that would do the work. */
+function remainingNodes({ nodes, kind }: Departure, hive: HiveFacts): Nodes {
+  const others = currentNodes(hive).filter((node) => !nodes.includes(node))
+  if (kind === 'stop') return others.filter(({ number, alive }) => alive && (hive.reports?.has(number) ?? true))
+
+  // `drain --dead` is run while NATS is down. No heartbeat arrives then, so all other nodes seem to be down
+  return others.filter(({ state, alive }) => state === 'member' && (alive || hive.cutOff))
+}
+
+function* shardLosses(departure: Departure, remaining: Nodes, hive: HiveFacts): Iterable<Loss> {
+  const isDrain = departure.kind === 'drain'
+  const lost = hive.shards.filter((_, shard) =>
+    isDrain ? isGivenUp(shard, departure.nodes, hive) : isUnavailable(shard, departure.nodes, remaining, hive),
+  )
+  if (lost.length === 0) return
+
+  const shards = `${lost.length} of ${hive.shards.length} shards`
+  yield {
+    consequence: isDrain ? `${shards} would lose their older samples` : `${shards} would be unavailable`,
+    reason: `no other node has a complete, in-sync replica for ${shards}`,
+    advice: 'Start a node that has a replica of them',
+    isObstacle: true,
+  }
+}
+
+/** A drain copies a shard from any node that runs, and waits for one that is down, unless that is drained too. */
+function isGivenUp(shard: ShardId, drained: Nodes, { shards }: HiveFacts): boolean {
+  return shards[shard]!.ready.every((holder) => drained.some(({ name, alive }) => name === holder && !alive))
+}
+
+function isUnavailable(shard: ShardId, stopped: Nodes, remaining: Nodes, { shards, reports }: HiveFacts): boolean {
+  const isListed = ({ name }: ClusterNodeStatus): boolean => shards[shard]!.ready.includes(name)
+  const isInSync = (node: ClusterNodeStatus): boolean =>
+    reports?.get(node.number)?.inSync.includes(shard) ?? isListed(node)
+  const isComplete = ({ number }: ClusterNodeStatus): boolean =>
+    reports?.get(number)?.incomplete.includes(shard) !== true
+
+  // With no other node in sync, the shard may depend on a stopped node even if that has only a partial replica
+  const inSync = remaining.filter(isInSync)
+  if (inSync.length === 0) return true
+  // If the replicas of the stopped nodes are incomplete too, the stop makes nothing worse
+  return !inSync.some(isComplete) && stopped.filter(isListed).some(isComplete)
+}
+
+function* workLosses(remaining: Nodes): Iterable<Loss> {
+  // `configuration` is a checksum, which is empty until the node has applied a configuration. It is also empty for a
+  // node without heartbeats, of which nothing is known
+  const working = remaining.filter(({ alive, configuration }) => !alive || configuration !== '')
+  if (working.length === 0)
+    yield {
+      consequence: 'no node would be ready to scrape and to evaluate rules',
+      reason: 'no other node is ready to scrape and to evaluate rules',
+      advice: 'Wait until another node has started',
+      isObstacle: true,
+    }
+  // A node hands over its scrapes when it cannot reach the targets
+  else if (working.every(({ scrapes }) => scrapes === 'handed-over'))
+    yield {
+      consequence: 'no node would reach the targets',
+      reason: 'no other node reaches the targets',
+      advice: 'Check the DNS and the firewalls of the other machines',
+      isObstacle: true,
+    }
+}
+
+function* receiverLosses({ nodes }: Departure, remaining: Nodes): Iterable<Loss> {
+  for (const address of remaining[0]!.missingReceivers ?? []) {
+    const reaches = ({ missingReceivers = [] }: ClusterNodeStatus): boolean => !missingReceivers.includes(address)
+    if (remaining.some(reaches)) continue
+
+    yield {
+      consequence: `no node would reach the receiver at ${address}`,
+      reason: `no other node reaches the receiver at ${address}`,
+      advice: 'Make it reachable from another machine',
+      // A receiver that no node reaches must not prevent every reboot and upgrade
+      isObstacle: nodes.some((node) => node.alive && reaches(node)),
+    }
+  }
+}
+
+/** These are no obstacle: while a change of the configuration spreads, the first node that has it must be restartable. */
+function* soleTargetLosses({ nodes }: Departure): Iterable<Loss> {
+  for (const { name, soleTargets = 0 } of nodes) {
+    if (soleTargets === 0) continue
+
+    const targets = soleTargets === 1 ? '1 target' : `${soleTargets} targets`
+    yield {
+      consequence: `${targets} that only ${name} knows would vanish without an alert`,
+      reason: `no other node knows ${targets} of ${name}`,
+      advice: 'Give its jobs and target files to the other nodes',
+      isObstacle: false,
+    }
+  }
+}

@@ -1,0 +1,106 @@
+// The status, `ok-to-stop` and `drain` must agree on what is lost without a node.
+import { expect, it } from 'vitest'
+import { drainWarnings } from '../../../src/cli/tool/cluster/drain-warnings.ts'
+import { stopCheck } from '../../../src/replication/maintenance/stop-obstacles.ts'
+import { machineLoss } from '../../../src/replication/status/machine-loss.ts'
+
+const noMail = { missingReceivers: ['localhost:25'] }
+const mailLoss = 'Without a, no node would reach the receiver at localhost:25'
+const mailWarning = `${mailLoss}. Make it reachable from another machine`
+
+/** What the three commands say about the node a. */
+function verdicts({ ready = ['a', 'b', 'c'], cutOff = false, ...changes }) {
+  const healthy = { state: 'member', alive: true, configuration: '1' }
+  const nodes = ['a', 'b', 'c'].map((name, number) => ({
+    ...healthy,
+    number,
+    name,
+    address: `http://${name}`,
+    ...changes[name],
+  }))
+  const status = { node: 'b', nodes, shards: [{ ready }], cutOff }
+  const reportOf = ({ name }) => ({ inSync: ready.includes(name) ? [0] : [], incomplete: [] })
+  const reports = new Map(nodes.filter(({ alive }) => alive).map((node) => [node.number, reportOf(node)]))
+
+  const { reasons, warnings = [] } = stopCheck(nodes[0], { status, reports, laggingServers: [], managedServers: [] })
+  const survives = machineLoss(status, 'redundant', false).text.replace(/^.*?: /, '')
+  return { survives, reasons, warnings, drain: drainWarnings(status, ['a']) }
+}
+
+it.each([
+  { name: 'a healthy hive', hive: {}, expected: {} },
+  { name: 'a receiver on two machines', hive: { c: noMail }, expected: {} },
+  {
+    name: 'a receiver on one machine',
+    hive: { b: noMail, c: noMail },
+    expected: {
+      survives: `no. ${mailLoss}`,
+      reasons: ['no other node reaches the receiver at localhost:25'],
+      drain: [mailWarning],
+    },
+  },
+  {
+    name: 'a receiver whose other machine is down',
+    hive: { b: noMail, c: { alive: false } },
+    expected: {
+      survives: `no. ${mailLoss}`,
+      reasons: ['no other node reaches the receiver at localhost:25'],
+      drain: [mailWarning],
+    },
+  },
+  {
+    name: 'a receiver whose other machine is draining',
+    hive: { b: noMail, c: { state: 'draining' } },
+    expected: { drain: [mailWarning] },
+  },
+  {
+    name: 'a receiver on no machine',
+    hive: { a: noMail, b: noMail, c: noMail },
+    expected: {
+      survives: 'no. Even with all machines, no node would reach the receiver at localhost:25',
+      warnings: [mailWarning],
+      drain: [mailWarning],
+    },
+  },
+  {
+    name: 'targets that one node reaches',
+    hive: { b: { scrapes: 'handed-over' }, c: { scrapes: 'handed-over' } },
+    expected: {
+      survives: 'no. Without a, no node would reach the targets',
+      reasons: ['no other node reaches the targets'],
+      drain: [expect.stringContaining('Without a, no node would reach the targets')],
+    },
+  },
+  {
+    name: 'targets that one node knows',
+    hive: { a: { soleTargets: 2 } },
+    expected: {
+      warnings: [expect.stringContaining('2 targets that only a knows')],
+      drain: [expect.stringContaining('2 targets that only a knows')],
+    },
+  },
+  {
+    name: 'a single replica, which a drain moves',
+    hive: { ready: ['a'] },
+    expected: {
+      survives: 'no. Without a, 1 of 1 shards would be unavailable',
+      reasons: ['no other node has a complete, in-sync replica for 1 of 1 shards'],
+    },
+  },
+  {
+    name: 'a single replica on a dead node',
+    hive: { ready: ['a'], a: { alive: false } },
+    expected: {
+      survives: 'no. Some shards are unavailable already',
+      reasons: ['no other node has a complete, in-sync replica for 1 of 1 shards'],
+      drain: [expect.stringContaining('Without a, 1 of 1 shards would lose their older samples')],
+    },
+  },
+  {
+    name: 'no heartbeats',
+    hive: { cutOff: true, a: { alive: false }, b: noMail, c: { alive: false, configuration: '' } },
+    expected: { survives: 'cannot tell. This node has no contact to NATS', reasons: ['b has no contact to NATS'] },
+  },
+])('with $name', ({ hive, expected }) => {
+  expect(verdicts(hive)).toEqual({ survives: 'yes', reasons: [], warnings: [], drain: [], ...expected })
+})
