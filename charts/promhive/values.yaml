@@ -168,6 +168,11 @@ scrapeConfigs:
       - source_labels: [__meta_kubernetes_service_annotation_prometheus_io_path]
         regex: (.+)
         target_label: __metrics_path__
+      # the IPv6 address of an endpoint without a port has no brackets
+      - source_labels: [__address__]
+        regex: ([\da-f]*:[\da-f]*:[\da-f:]*)
+        target_label: __address__
+        replacement: '[$1]'
       - source_labels: [__address__, __meta_kubernetes_service_annotation_prometheus_io_port]
         regex: (.+?)(?::\d+)?;(\d+)
         target_label: __address__
@@ -207,7 +212,7 @@ scrapeConfigs:
         target_label: __address__
         replacement: $2:$1
       - source_labels: [__meta_kubernetes_pod_annotation_prometheus_io_port, __meta_kubernetes_pod_ip]
-        regex: (\d+);(([A-Fa-f0-9]{1,4}::?){1,7}[A-Fa-f0-9]{1,4})
+        regex: (\d+);(.*:.*)
         target_label: __address__
         replacement: '[$2]:$1'
       - regex: __meta_kubernetes_pod_label_(.+)

@@ -334,7 +334,7 @@ data:
         - __meta_kubernetes_pod_annotation_prometheus_io_port
         - __meta_kubernetes_pod_ip
         target_label: __address__
-      - regex: (\d+);(([A-Fa-f0-9]{1,4}::?){1,7}[A-Fa-f0-9]{1,4})
+      - regex: (\d+);(.*:.*)
         replacement: '[$2]:$1'
         source_labels:
         - __meta_kubernetes_pod_annotation_prometheus_io_port
@@ -368,6 +368,11 @@ data:
         source_labels:
         - __meta_kubernetes_service_annotation_prometheus_io_path
         target_label: __metrics_path__
+      - regex: ([\da-f]*:[\da-f]*:[\da-f:]*)
+        replacement: '[$1]'
+        source_labels:
+        - __address__
+        target_label: __address__
       - regex: (.+?)(?::\d+)?;(\d+)
         replacement: $1:$2
         source_labels:
@@ -4144,7 +4149,7 @@ spec:
             - --kubernetes.configs
             - --kubernetes.configs.file-namespaces=monitoring
             - --cluster.listen-address=0.0.0.0:9094
-            - --cluster.advertise-address=$(POD_IP):9094
+            - --cluster.advertise-address=[$(POD_IP)]:9094
             - --cluster.reconnect-timeout=5m
             - --cluster.peer=promhive-alertmanager-0.promhive-alertmanager-peers:9094
             - --cluster.peer=promhive-alertmanager-1.promhive-alertmanager-peers:9094

@@ -269,7 +269,7 @@ data:
         - __meta_kubernetes_pod_annotation_prometheus_io_port
         - __meta_kubernetes_pod_ip
         target_label: __address__
-      - regex: (\d+);(([A-Fa-f0-9]{1,4}::?){1,7}[A-Fa-f0-9]{1,4})
+      - regex: (\d+);(.*:.*)
         replacement: '[$2]:$1'
         source_labels:
         - __meta_kubernetes_pod_annotation_prometheus_io_port
@@ -303,6 +303,11 @@ data:
         source_labels:
         - __meta_kubernetes_service_annotation_prometheus_io_path
         target_label: __metrics_path__
+      - regex: ([\da-f]*:[\da-f]*:[\da-f:]*)
+        replacement: '[$1]'
+        source_labels:
+        - __address__
+        target_label: __address__
       - regex: (.+?)(?::\d+)?;(\d+)
         replacement: $1:$2
         source_labels:

@@ -11,6 +11,7 @@ import { parseAlertmanagerFlags } from '../../src/config/alertmanager/alertmanag
 import { parseConfig } from '../../src/config/prometheus-config.ts'
 import { parseServeFlags, unsupportedFlags } from '../../src/config/serve-flags.ts'
 import { labelPairs, labelsFrom } from '../../src/model/labels.ts'
+import { parseAddress } from '../../src/model/net/address.ts'
 import { compileRelabel } from '../../src/relabel/relabel.ts'
 import { actedOnFlags } from '../../src/server/prometheus/settings.ts'
 import { chartDirectory as chart, helm } from '../support/kubernetes/helm.ts'
@@ -259,12 +260,23 @@ describe('manifests in examples/kubernetes', () => {
     }
   })
 
+  it.each(['10.0.0.1', 'fd00::1'])('let an Alertmanager advertise the address %s of its pod', (ip) => {
+    const flag = '--cluster.advertise-address='
+    const given = containerOf(read('hive.yaml'), 'promhive-alertmanager').args.find((arg) => arg.startsWith(flag))!
+    expect(parseAddress(given.slice(flag.length).replace('$(POD_IP)', ip))).toEqual({ host: ip, port: 9094 })
+  })
+
   const endpoint = {
     __address__: '10.0.0.1:8080',
     __meta_kubernetes_namespace: 'shop',
     __meta_kubernetes_service_name: 'web',
   }
   const annotation = (name: string): string => `__meta_kubernetes_service_annotation_prometheus_io_${name}`
+  const annotatedPod = (ip: string): Labels => ({
+    __meta_kubernetes_pod_ip: ip,
+    __meta_kubernetes_pod_annotation_prometheus_io_scrape: 'true',
+    __meta_kubernetes_pod_annotation_prometheus_io_port: '9100',
+  })
   it.each<[string, job: string, discovered: Labels, expected: Labels | null]>([
     ['a kubelet', 'kubernetes-nodes', { __meta_kubernetes_node_name: 'n1', __metrics_path__: '/metrics' }, { job: 'kubelet', node: 'n1', metrics_path: '/metrics' }],
     [
@@ -280,6 +292,9 @@ describe('manifests in examples/kubernetes', () => {
       { __address__: '10.0.0.1:9100', __metrics_path__: '/m', __scheme__: 'https', __param_module: 'x', namespace: 'shop', service: 'web' },
     ],
     ['one with IPv6', 'kubernetes-service-endpoints', { ...endpoint, __address__: '[fd00::1]:80', [annotation('scrape')]: 'true', [annotation('port')]: '9100' }, { __address__: '[fd00::1]:9100' }],
+    ['one with IPv6 and no port', 'kubernetes-service-endpoints', { ...endpoint, __address__: 'fd00::1', [annotation('scrape')]: 'true', [annotation('port')]: '9100' }, { __address__: '[fd00::1]:9100' }],
+    ['a pod', 'kubernetes-pods', annotatedPod('10.0.0.1'), { __address__: '10.0.0.1:9100' }],
+    ['a pod with the first IPv6 address of a range', 'kubernetes-pods', annotatedPod('fd00:1::'), { __address__: '[fd00:1::]:9100' }],
   ])('scrape with the labels that usual rules ask for: %s', (_, name, discovered, expected) => {
     const text = find(read('promhive.yaml'), 'ConfigMap', 'promhive').data!['prometheus.yml']!
     const { config } = parseConfig(text, 'p.yml', { readFile: () => new Uint8Array(), glob: () => [], env: () => undefined })

@@ -46,7 +46,8 @@
 {{- end }}
 {{- end }}
 {{- if $peers }}
-{{- $flags = concat $flags (list "cluster.listen-address=0.0.0.0:9094" "cluster.advertise-address=$(POD_IP):9094") }}
+{{- /* an IPv6 address needs the brackets, and an IPv4 address may have them */}}
+{{- $flags = concat $flags (list "cluster.listen-address=0.0.0.0:9094" "cluster.advertise-address=[$(POD_IP)]:9094") }}
 {{- /* a restarted pod has a new address, and the old one would count as a failed peer for six hours */}}
 {{- $flags = append $flags "cluster.reconnect-timeout=5m" }}
 {{- range $i := until (int .replicaCount) }}

@@ -1,6 +1,7 @@
 // The ports of saved receivers. Destinations are checked for each request, because templates and redirects choose them
 // only then.
 import { PromhiveError } from '../../base/errors.ts'
+import { printAddress } from '../../model/net/address.ts'
 import type { ReceiverDependencies } from './dependencies.ts'
 import type { Destinations } from './destinations.ts'
 
@@ -17,8 +18,7 @@ export function confinedPorts({ http, mail }: Ports, destinations: Destinations)
     },
     mail: {
       async send(message, server, signal) {
-        const { host, port } = server
-        demand(destinations.mailRefusalOf(`${host.includes(':') ? `[${host}]` : host}:${port}`))
+        demand(destinations.mailRefusalOf(printAddress(server)))
         return mail.send(message, server, signal)
       },
     },

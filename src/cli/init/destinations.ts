@@ -1,6 +1,7 @@
 // Where notifications go: read from the flags of `promhive init`, or asked for.
 import { resolve } from 'node:path'
 import { PromhiveError } from '../../base/errors.ts'
+import { printAddress, splitHostPort } from '../../model/net/address.ts'
 import type { Dialog } from './dialog.ts'
 
 /** An entry of a receiver, such as one of `slack_configs`. */
@@ -43,7 +44,8 @@ type Mail = Readonly<{ to: string; server: string; user: string; from: string }>
 const defaultMailServer = 'localhost:25'
 
 function mailTo({ to, server, user, from }: Mail, password: Destination['options']): Destination {
-  const smarthost = /:\d+$/.test(server) ? server : `${server}:587`
+  const { host, port } = splitHostPort(server)
+  const smarthost = printAddress({ host, port: port || 587 })
   // A mail server on this machine rarely has a valid certificate, and the connection does not leave the machine
   const isLocal = /^(localhost|127\.0\.0\.1|\[::1\]):/.test(smarthost)
   const sender = from || (user.includes('@') ? user : to.split(',')[0]!.trim())

@@ -285,7 +285,8 @@ type Place = Readonly<{ scheme: string; host: string }>
 
 /** Null if the text is neither a host nor a URL without a path. */
 function placeOf(endpoint: string): Place | null {
-  const [, scheme = 'https', host] = /^(?:(https?):\/\/)?([^/\s:]+(?::\d+)?)\/?$/.exec(endpoint) ?? []
+  const [, scheme = 'https', host] =
+    /^(?:(https?):\/\/)?((?:[^/\s:]+|\[[\da-fA-F:.]+\])(?::\d+)?)\/?$/.exec(endpoint) ?? []
   return host === undefined ? null : { scheme, host }
 }
 

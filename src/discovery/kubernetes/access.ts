@@ -3,6 +3,7 @@
 import { PromhiveError } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { defaultHttpClientOptions, defaultTlsOptions, type HttpClientOptions } from '../../model/http-options.ts'
+import { printAddress } from '../../model/net/address.ts'
 import { isNull } from '../../yaml/scalar.ts'
 import { parseYaml, type YamlNode } from '../../yaml/tree.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -51,7 +52,7 @@ function fromPod(wantsNamespace: boolean, { disk, environment }: Surroundings): 
   if (wantsNamespace && ownNamespace === '')
     throw new PromhiveError('CONFIG_INVALID', 'could not read own namespace name (empty file)')
   return {
-    server: `https://${host.includes(':') ? `[${host}]` : host}:${port}`,
+    server: `https://${printAddress({ host, port })}`,
     http: {
       ...defaultHttpClientOptions,
       authorization: { type: 'Bearer', credentials: '', credentialsFile: `${account}/token` },

@@ -2,6 +2,7 @@
 import { messageOf } from '../../base/errors.ts'
 import { always, duration, field, int, list, text } from '../../schema/schema.ts'
 import { type Labels, labelsFrom } from '../../model/labels.ts'
+import { printAddress } from '../../model/net/address.ts'
 import type { TargetGroup } from '../../model/target-group.ts'
 import type { Resolver } from '../../ports/resolver.ts'
 import { discoverySection, type OptionsOf, plainOptions } from '../section.ts'
@@ -64,10 +65,7 @@ async function targetsOf(resolver: Resolver, name: string, { type, port }: DnsDi
       ['__meta_dns_mx_record_target', meta['mx'] ?? ''],
       ['__meta_dns_ns_record_target', meta['ns'] ?? ''],
     ])
-  const hostPort = (host: string, at: number): string => {
-    const bare = host.replace(/\.+$/, '')
-    return `${bare.includes(':') ? `[${bare}]` : bare}:${at}`
-  }
+  const hostPort = (host: string, at: number): string => printAddress({ host: host.replace(/\.+$/, ''), port: at })
   switch (type) {
     case 'SRV':
       return (await resolver.resolve(name, 'SRV')).map((r) =>

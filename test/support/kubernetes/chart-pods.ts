@@ -49,7 +49,10 @@ export async function startPods(objects, api = new KubernetesApi()) {
     const local = (text) =>
       text
         .replaceAll('$(POD_NAME)', pod.name)
-        .replace(/(?:0\.0\.0\.0|\$\(POD_IP\)):(\d+)/g, (address, port) => pod.addresses.get(Number(port)) ?? address)
+        .replace(
+          /(?:0\.0\.0\.0|\[\$\(POD_IP\)\]):(\d+)/g,
+          (address, port) => pod.addresses.get(Number(port)) ?? address,
+        )
         .replace(/[\w.-]+:\d+/g, (address) => addresses.get(address) ?? address)
         .replace(mounted, (path) => home + path)
     for (const { name: volumeName, mountPath } of volumeMounts) {

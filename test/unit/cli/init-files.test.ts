@@ -72,6 +72,18 @@ it('names machine and fault in each title, and gives PagerDuty the severity', ()
   ])
 })
 
+it.each([
+  ['mail:25', 'mail:25'],
+  ['2001:db8::25', '[2001:db8::25]:587'],
+  ['[2001:db8::25]', '[2001:db8::25]:587'],
+  ['[2001:db8::25]:465', '[2001:db8::25]:465'],
+])('takes the mail server %s as %s', async (server, smarthost) => {
+  const lines = ['email', 'a@example.org', server]
+  const ask = async (_, otherwise = '') => lines.shift() ?? otherwise
+  const [{ options }] = await askForDestinations({ ask, askSecret: ask }, new Map())
+  expect(options.smarthost).toBe(smarthost)
+})
+
 it('keeps the answers of a failed attempt', async () => {
   const answers = new Map()
   const attempt = async (...lines) => {

@@ -51,6 +51,7 @@ it.each([
   ['OCI', 'bucket: a, provider: default, max_request_retries: 5, request_retry_interval: 3', { retries: { writeAttempts: 5, delayMs: 3_000, delayMsMax: 3_000 } }],
   ['SWIFT', 'container_name: a, auth_url: "http://x/v1/auth", connect_timeout: 3s', { authVersion: 1, http: { connections: { connectTimeoutMs: 3_000 } } }],
   ['SWIFT', 'container_name: a, auth_url: "http://v2/identity", project_name: p', { authVersion: 3, projectDomainName: 'Default' }],
+  ['COS', 'secret_id: a, secret_key: b, endpoint: "http://[fd00::1]:9000"', { url: 'http://[fd00::1]:9000/' }],
   ['FILESYSTEM', 'directory: /a, bucket: b', { directory: '/a' }],
 ])('%s with { %s } is accepted', (type, settings, expected) => {
   expect(parseObjstoreConfig(`type: ${type}\nconfig: { ${settings} }\n`, 'bucket.yml').config).toMatchObject(expected)
