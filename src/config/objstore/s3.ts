@@ -20,10 +20,7 @@ export type S3Options = BucketTransport &
     account: SigV4Options
     /** The region in the endpoint's name; '' if there is none. */
     likelyRegion: string
-    /**
-     * Whether a bucket in another region of AWS than its endpoint is reached by that region's host for both IPv4 and
-     * IPv6.
-     */
+    /** Whether a bucket of AWS is reached at its region's host for both IPv4 and IPv6. */
     dualStack: boolean
     sessionToken: string
     stsEndpoint: string
@@ -145,7 +142,7 @@ const accountOf = (region: string, accessKey: string, secretKey: Secret): SigV4O
 
 /** AWS endpoints contain the region: `s3.eu-west-1.amazonaws.com`. */
 function regionOf(endpoint: string): string {
-  return /^s3[.-](?:dualstack\.)?([a-z]{2,}-[a-z-]+-\d+)\.amazonaws\.com/.exec(endpoint)?.[1] ?? ''
+  return /^s3(?:-fips)?[.-](?:dualstack\.)?([a-z]{2,}-[a-z-]+-\d+)\.amazonaws\.com/.exec(endpoint)?.[1] ?? ''
 }
 
 const standardHeaders = [

@@ -5,8 +5,9 @@ import type { GcsOptions } from '../../config/objstore/clouds.ts'
 import { googleLogin } from '../../cloud/google.ts'
 import { BucketClient } from './client.ts'
 import { loginApi, type BucketPorts } from './requests.ts'
-import { S3Bucket } from './s3.ts'
+import { S3Bucket, type S3Dialect } from './s3.ts'
 
+const host = 'storage.googleapis.com'
 const scope = 'https://www.googleapis.com/auth/devstorage.read_write'
 
 /** Throws CONFIG_INVALID for credentials of a kind that is not supported. */
@@ -14,21 +15,22 @@ export function gcsBucket(options: GcsOptions & Readonly<{ prefix: string }>, po
   const { bucket, serviceAccount, http, timeoutMs, partBytes } = options
   const login = googleLogin(ports, scope, { text: serviceAccount.reveal() })
   const logins = loginApi(ports, http)
-  const dialect = {
+  const client = new BucketClient({ ...options, http: { ...login.http, ...http } }, ports)
+  const dialect: S3Dialect = {
     name: `gs://${bucket}`,
-    url: () => `https://storage.googleapis.com/${bucket}/`,
-    client: new BucketClient({ ...options, http: { ...login.http, ...http } }, ports),
+    host,
+    url: () => `https://${host}/${bucket}/`,
+    client,
     timeoutMs,
     partBytes,
     putHeaders: {},
     contentHeaders: {},
     listsByMarker: false,
     checksumHeaders: (body: Uint8Array) => ({ 'x-goog-hash': `crc32c=${crc32cText(body)}` }),
-    sign: async ({ headers }: Readonly<{ headers: Readonly<Record<string, string>> }>) => ({
-      'user-agent': ports.userAgent,
-      ...headers,
-      ...(await login.authorize(logins)),
-    }),
+    async send(request) {
+      const headers = { 'user-agent': ports.userAgent, ...request.headers, ...(await login.authorize(logins)) }
+      return client.request({ ...request, headers })
+    },
     mend: () => false,
   }
   return new S3Bucket(dialect, options.prefix)

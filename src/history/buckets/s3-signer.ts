@@ -1,37 +1,23 @@
-// Signs the requests to an S3 bucket, and learns from error responses what a signature depends on: the bucket's region,
-// the service's time, and when credentials expire.
-import { awsDomain } from '../../base/aws/domain.ts'
+// Signs and sends the requests to an S3 bucket, and learns from error responses what a signature depends on: the
+// bucket's region, the service's time, and when credentials expire.
 import { hexOf, hmacSha1, sha256 } from '../../base/digests.ts'
 import { signRequest, unsignedPayload, type AwsCredentials } from '../../base/aws/sigv4.ts'
 import type { S3Options } from '../../config/objstore/s3.ts'
 import { AwsAccount } from '../../cloud/aws.ts'
 import type { Api } from '../../cloud/api.ts'
-import type { HttpResponse } from '../../ports/http.ts'
+import type { HttpRequest, HttpResponse } from '../../ports/http.ts'
+import { isRedirect } from '../../ports/http-request.ts'
 import { refusesCredentials, type BucketClient } from './client.ts'
 import { aheadMsOf, errorIn, loginApi, requestTo, type BucketPorts } from './requests.ts'
-
-export type UnsignedRequest = Readonly<{
-  method: string
-  url: string
-  headers: Readonly<Record<string, string>>
-  body: Uint8Array | undefined
-}>
+import { isRegionName, S3Endpoint } from './s3-endpoint.ts'
 
 const defaultRegion = 'us-east-1'
 const wrongRegionCodes =
   /^(AuthorizationHeaderMalformed|InvalidRegion|PermanentRedirect|IllegalLocationConstraintException)$/
-/** A region becomes part of a host name and of a header. */
-const regionName = /^[\w-]{1,64}$/
-/**
- * The public endpoints of AWS, after the bucket's name if that is in the host. Private and FIPS endpoints are never
- * replaced.
- */
-const awsEndpoint =
-  /(?<=^https?:\/\/(?:[^/]*\.)?)s3(?:[.-](?:dualstack\.)?[a-z]{2,}-[a-z-]+-\d+)?\.amazonaws\.com(?:\.cn)?(?=\/)/
+const redirectsMax = 10
 
 export class S3Signer {
-  /** The URL of the bucket, with a trailing slash. */
-  url: string
+  readonly endpoint: S3Endpoint
   readonly #options: S3Options
   readonly #ports: BucketPorts
   readonly #client: BucketClient
@@ -42,7 +28,6 @@ export class S3Signer {
 
   constructor(options: S3Options, ports: BucketPorts, client: BucketClient) {
     const { environment: given } = ports
-    this.url = options.url
     this.#options = options
     this.#ports = ports
     this.#client = client
@@ -53,6 +38,7 @@ export class S3Signer {
       given['AWS_REGION'] ||
       given['AWS_DEFAULT_REGION'] ||
       defaultRegion
+    this.endpoint = new S3Endpoint(options, this.#region)
     const environment = {
       ...given,
       // Thanos also reads these older names
@@ -63,8 +49,34 @@ export class S3Signer {
     this.#account = new AwsAccount({ ...options.account, region: this.#region }, { ...ports, environment })
   }
 
+  /** Follows redirects itself, because a signature is valid for only one URL. */
+  async send(request: HttpRequest, region = this.#region): Promise<HttpResponse> {
+    let response = await this.#sendToEndpoint({ ...request, headers: await this.#sign(request, region) })
+
+    for (let redirects = 0, from = request.url; redirects < redirectsMax; redirects++) {
+      const to = redirectOf(response, request.method, from)
+      if (to === null) break
+      const next = { ...request, url: to.href }
+      const isPresigned = to.searchParams.has('X-Amz-Signature') || to.searchParams.has('Signature')
+      response = await this.#client.request(isPresigned ? next : { ...next, headers: await this.#sign(next, region) })
+      from = to.href
+    }
+    return response
+  }
+
+  async #sendToEndpoint(request: HttpRequest): Promise<HttpResponse> {
+    try {
+      const response = await this.#client.request(request)
+      this.endpoint.noteResponse(request.url)
+      return response
+    } catch (thrown) {
+      if (request.signal?.aborted !== true) this.endpoint.noteUnreachable(request.url)
+      throw thrown
+    }
+  }
+
   /** Returns the headers of the request together with those of the signature. */
-  async sign(request: UnsignedRequest, region = this.#region): Promise<Record<string, string>> {
+  async #sign(request: HttpRequest, region: string): Promise<Record<string, string>> {
     const { account, sessionToken, signatureVersion, checksum, bucketInHost } = this.#options
     const credentials =
       account.accessKey === ''
@@ -99,28 +111,33 @@ export class S3Signer {
   }
 
   #moveTo(region: string): void {
-    if (!regionName.test(region)) return
+    if (!isRegionName(region)) return
     this.#region = region
-    this.url = this.url.replace(
-      awsEndpoint,
-      `s3.${this.#options.dualStack ? 'dualstack.' : ''}${region}.${awsDomain(region)}`,
-    )
+    this.endpoint.moveTo(region)
   }
 
   /**
    * Requests the bucket's region, which services name in the response to a request that is signed for the default one.
    */
   async #locate(): Promise<string> {
-    const request = { method: 'GET', key: '' } as const
-    const headers = await this.sign(
-      { ...request, url: `${this.url}?location=`, headers: {}, body: undefined },
-      defaultRegion,
-    )
-    const response = await this.#client.request(requestTo(this.url, 'location=', headers, request))
+    const request = requestTo(this.endpoint.url, 'location=', {}, { method: 'GET', key: '' })
+    const response = await this.send(request, defaultRegion)
     const location =
       /<LocationConstraint[^>]*>([^<]+)</.exec(new TextDecoder().decode(response.body))?.[1]?.trim() ?? ''
     return location === 'EU' ? 'eu-west-1' : location || errorIn(response).region || defaultRegion
   }
+}
+
+/** Where the request must be repeated; null if the response is no redirect that can be followed. */
+function redirectOf({ status, headers }: HttpResponse, method: HttpRequest['method'], from: string): URL | null {
+  const location = headers['location']
+  // The other statuses would turn an upload into a GET, whose success proves nothing
+  const keepsMethod = status >= 307 || method === 'GET'
+  if (location === undefined || !isRedirect(status) || !keepsMethod) return null
+
+  const to = URL.parse(location, from)
+  // Samples and session tokens must not leave TLS
+  return to?.protocol === 'https:' || to?.protocol === new URL(from).protocol ? to : null
 }
 
 /** The parameters that version 2 signs, of those that a bucket uses, sorted. */
@@ -128,7 +145,7 @@ const subresources = ['location', 'partNumber', 'uploadId', 'uploads']
 
 /** Source: docs.aws.amazon.com "Signing and authenticating REST requests (AWS signature version 2)". */
 function signVersion2(
-  request: UnsignedRequest,
+  request: HttpRequest,
   bucketInHost: string,
   credentials: AwsCredentials,
   nowMs: number,

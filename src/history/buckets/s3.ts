@@ -5,7 +5,7 @@ import { utf8Bytes } from '../../base/bytes.ts'
 import { md5 } from '../../base/digests.ts'
 import type { S3Options } from '../../config/objstore/s3.ts'
 import { readXml } from '../../cloud/xml.ts'
-import type { HttpResponse } from '../../ports/http.ts'
+import type { HttpRequest, HttpResponse } from '../../ports/http.ts'
 import { BucketClient } from './client.ts'
 import {
   completed,
@@ -19,12 +19,14 @@ import {
 } from './requests.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
 import { below, pagesOf, sizeIn, type Page } from './listing.ts'
-import { S3Signer, type UnsignedRequest } from './s3-signer.ts'
+import { S3Signer } from './s3-signer.ts'
 
 /** Differences between the services that speak S3's protocol. */
 export type S3Dialect = Readonly<{
   /** Name of the bucket in messages: `s3://name`. */
   name: string
+  /** The host as it is configured. Records of deletions name the bucket by it, so it does not follow `url`. */
+  host: string
   /** URL of the bucket, with a slash at its end. It may change when the region is discovered. */
   url: () => string
   client: BucketClient
@@ -39,7 +41,8 @@ export type S3Dialect = Readonly<{
   listsByMarker: boolean
   /** Headers with the checksum of a body, which the service verifies. */
   checksumHeaders: (body: Uint8Array) => Readonly<Record<string, string>>
-  sign: (request: UnsignedRequest) => Promise<Record<string, string>>
+  /** Signs the request, and makes one attempt. */
+  send: (request: HttpRequest) => Promise<HttpResponse>
   mend: (code: string, response: HttpResponse) => boolean | Promise<boolean>
 }>
 
@@ -52,7 +55,7 @@ export class S3Bucket implements Bucket {
   /** @param prefix '' or a path that ends with a slash. */
   constructor(dialect: S3Dialect, prefix: string) {
     this.name = `${dialect.name}${prefix === '' ? '' : `/${prefix.slice(0, -1)}`}`
-    this.address = `${this.name} at ${URL.parse(dialect.url())?.host ?? ''}`
+    this.address = `${this.name} at ${dialect.host}`
     this.#dialect = dialect
     this.#prefix = prefix
   }
@@ -146,12 +149,10 @@ export class S3Bucket implements Bucket {
   }
 
   async #send(asked: ObjectRequest): Promise<HttpResponse> {
-    const { method, key, headers = {}, body } = asked
-    const { url: bucket, sign, client } = this.#dialect
+    const { method, key, headers = {} } = asked
+    const { url: bucket, send } = this.#dialect
     const url = bucket() + (key === '' ? '' : (this.#prefix + key).split('/').map(encodeURIComponent).join('/'))
-    const query = queryText(asked.query)
-    const signed = await sign({ method, url: query === '' ? url : `${url}?${query}`, headers, body })
-    const response = await client.request(requestTo(url, query, signed, asked))
+    const response = await send(requestTo(url, queryText(asked.query), headers, asked))
     // completing an upload takes long, so its status is sent first, and an error is only in the body
     const hasFailed = method === 'POST' && response.status === 200 && errorIn(response).code !== ''
     return hasFailed ? { ...response, status: 500 } : response
@@ -182,15 +183,16 @@ function decodePage(body: Uint8Array, listsByMarker: boolean): Page<BucketObject
 /** Throws CONFIG_INVALID if the key for SSE-C cannot be used. */
 export function s3Bucket(options: S3Options & Readonly<{ prefix: string }>, ports: BucketPorts): S3Bucket {
   const contentHeaders = options.customerKeyFile === '' ? {} : customerKeyHeaders(options.customerKeyFile, ports)
-  const client = new BucketClient(options, ports)
+  const client = new BucketClient({ ...options, http: { ...options.http, followRedirects: false } }, ports)
   const signer = new S3Signer(options, ports, client)
   const dialect: S3Dialect = {
     ...options,
-    url: () => signer.url,
+    host: URL.parse(options.url)?.host ?? '',
+    url: () => signer.endpoint.url,
     client,
     contentHeaders,
     checksumHeaders: (body) => (options.checksum === 'md5' ? { 'content-md5': base64(md5(body)) } : {}),
-    sign: (request) => signer.sign(request),
+    send: (request) => signer.send(request),
     mend: (code, response) => signer.mend(code, response),
   }
   return new S3Bucket(dialect, options.prefix)

@@ -61,6 +61,7 @@ function world(yaml, intercept = () => null, { hosts = ['s3'], environment = {},
     requests,
     logs,
     config,
+    configured,
     bucket,
     run,
     list,
@@ -102,18 +103,71 @@ it('falls back to the default region if AWS_REGION is that of another service', 
 })
 
 it.each([
-  ['', 'blocks.s3.dualstack.af-south-1.amazonaws.com'],
-  ['disable_dualstack: true, region: af-south-1', 'blocks.s3.af-south-1.amazonaws.com'],
-])('follows a bucket of AWS to the host of its region with { %s }', async (settings, regional) => {
-  const yaml = s3(settings).replace('endpoint: s3', 'endpoint: s3.amazonaws.com')
+  ['s3', '', ['s3.dualstack.us-east-1', 's3.dualstack.af-south-1']],
+  ['s3', 'region: af-south-1', ['s3.dualstack.af-south-1']],
+  ['s3', 'disable_dualstack: true, region: af-south-1', ['s3.af-south-1']],
+  ['s3.af-south-1', '', ['s3.dualstack.af-south-1']],
+  ['s3-fips.us-east-1', '', ['s3-fips.us-east-1']],
+  ['s3-fips-us-gov-west-1', '', ['s3-fips-us-gov-west-1']],
+])('reaches a bucket at the endpoint %s of AWS with { %s } by %j', async (endpoint, settings, names) => {
+  const yaml = s3(settings).replace('endpoint: s3', `endpoint: ${endpoint}.amazonaws.com`)
   const moved = error(301, 'PermanentRedirect', '', { 'x-amz-bucket-region': 'af-south-1' })
-  const hosts = ['blocks.s3.amazonaws.com', regional]
-  const { put, requests } = world(yaml, ({ url }) => (url.host === regional ? null : moved), {
+  const hosts = names.map((name) => `blocks.${name}.amazonaws.com`)
+  const { put, requests, configured } = world(yaml, ({ url }) => (url.host === hosts.at(-1) ? null : moved), {
     hosts,
     host: s3Host('blocks', 'key', true),
   })
   await put()
   expect(requests.map(({ url }) => url.host)).toEqual(hosts)
+  // Stored deletions belong to this address
+  expect(configured.address).toBe(`s3://blocks at blocks.${endpoint}.amazonaws.com`)
+})
+
+it("stays with the configured endpoint of AWS if the region's host cannot be reached", async () => {
+  const yaml = s3().replace('endpoint: s3', 'endpoint: s3.eu-west-1.amazonaws.com')
+  const [regional, configured] = ['blocks.s3.dualstack.eu-west-1.amazonaws.com', 'blocks.s3.eu-west-1.amazonaws.com']
+  const intercept = ({ url }, count) => (url.host === regional || count === 3 ? reset() : null)
+  const { put, requests } = world(yaml, intercept, {
+    hosts: [regional, configured],
+    host: s3Host('blocks', 'key', true),
+  })
+  await put('a')
+  await put('b')
+  expect(requests.map(({ url }) => url.host)).toEqual([regional, configured, configured, configured])
+})
+
+/** A bucket whose endpoint redirects all requests. */
+function redirected(status, origin, query = '') {
+  const intercept = ({ url }) =>
+    url.host === 's3'
+      ? error(status, 'Moved', '', { location: origin + url.pathname + (query || url.search) })
+      : query === ''
+        ? null
+        : { status: 200, body: bytes('presigned') }
+  return world(s3(), intercept, { hosts: ['s3', 'other'] })
+}
+
+it('signs a redirected request for its new host', async () => {
+  const { put, list, requests } = redirected(307, 'https://other')
+  await put()
+  expect(await list()).toMatchObject([{ key: 'x' }])
+  expect(requests[1].headers['authorization']).not.toBe(requests[0].headers['authorization'])
+})
+
+it('adds no signature to a redirect that has its own', async () => {
+  const { bucket, run, requests } = redirected(302, 'https://other', '?X-Amz-Signature=1')
+  expect(await run(bucket.get('x'))).toEqual(bytes('presigned'))
+  expect(requests[1].headers).not.toHaveProperty('authorization')
+})
+
+it.each([
+  ['leaves TLS', 307, 'http://other'],
+  ['would drop the upload', 302, 'https://other'],
+  ['never ends', 307, 'https://s3'],
+])('names a redirect that %s', async (_, status, origin) => {
+  const { put, requests } = redirected(status, origin)
+  await expect(put()).rejects.toThrow('Moved')
+  expect(requests.filter(({ url }) => url.host !== 's3')).toEqual([])
 })
 
 it.each([
