@@ -11,7 +11,7 @@ import { redactUrl } from '../model/net/url.ts'
 import { pause } from '../ports/pause.ts'
 import { doubledWaitMs } from '../base/back-off.ts'
 
-type More = Partial<Pick<HttpRequest, 'method' | 'headers' | 'body' | 'unixSocket' | 'timeoutMs'>>
+type More = Partial<Pick<HttpRequest, 'method' | 'headers' | 'body' | 'unixSocket' | 'isDirect' | 'timeoutMs'>>
 
 /** The limits for repeating rate-limited requests: their number, and the wait that a server may ask for. */
 const retriesMax = 4

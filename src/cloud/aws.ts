@@ -1,8 +1,9 @@
 // An AWS account: region and credentials, from the same places and in the same order as in AWS' own tools.
 //
 //   keys of the section ─▶ environment ─▶ web identity (a pod's role) ─▶ profile in ~/.aws ─▶ container ─▶ instance metadata        role_arn: a role assumed with them
-import { awsDomain } from '../base/aws/domain.ts'
+import { awsHost } from '../base/aws/domain.ts'
 import { PromhiveError } from '../base/errors.ts'
+import { ifUsable } from '../base/file-errors.ts'
 import { hasOptionalFile } from '../ports/disk.ts'
 import { signRequest, type AwsCredentials, type AwsRequest } from '../base/aws/sigv4.ts'
 import { decodeText } from '../base/text-file.ts'
@@ -28,7 +29,7 @@ type Call = Readonly<{
 /** Credentials in the format of container and instance metadata. */
 type Given = Readonly<{ AccessKeyId?: string; SecretAccessKey?: string; Token?: string; Expiration?: string }>
 
-const instanceMetadata = 'http://169.254.169.254/latest'
+const instanceMetadata = { ipv4: 'http://169.254.169.254', ipv6: 'http://[fd00:ec2::254]' }
 const containerMetadata = 'http://169.254.170.2'
 const metadataTimeoutMs = 5_000
 /** How long before their expiry credentials are renewed. */
@@ -66,7 +67,8 @@ export class AwsAccount {
     const { region } = this.#access
     this.#region ||= region || this.#env('AWS_REGION') || this.#env('AWS_DEFAULT_REGION')
     for (const profile of [this.#regionProfile, '']) this.#region ||= this.#profile(profile).get('region') ?? ''
-    if (this.#region === '') this.#region = await (await this.#metadata(api))('placement/region')
+    // Unlike credentials, Prometheus does not request the region through the section's proxy
+    if (this.#region === '') this.#region = await (await this.#metadata(api, { isDirect: true }))('placement/region')
     return this.#region
   }
 
@@ -121,7 +123,9 @@ export class AwsAccount {
   #serviceUrl(service: string): string {
     const named = this.#env(`AWS_ENDPOINT_URL_${service.toUpperCase()}`) || this.#env('AWS_ENDPOINT_URL')
     if (named !== '' && this.#env('AWS_IGNORE_CONFIGURED_ENDPOINT_URLS').toLowerCase() !== 'true') return named
-    return `https://${service}.${this.#region}.${awsDomain(this.#region)}`
+
+    const isFips = (service === 'sts' && this.#access.useFipsStsEndpoint === true) || this.#isOn('use_fips_endpoint')
+    return `https://${awsHost(service, this.#region, { isFips, isDualStack: this.#isOn('use_dualstack_endpoint') })}`
   }
 
   /** The current credentials. Logs in if there are none, or if they expire soon. */
@@ -204,16 +208,7 @@ export class AwsAccount {
     const external: [string, string][] = externalId === '' ? [] : [['ExternalId', externalId]]
     const body = new URLSearchParams([...Object.entries(form), ...external, ...tagged]).toString()
     await this.region(api)
-    const response = await this.#send(
-      api,
-      {
-        service: 'sts',
-        endpoint: this.#access.useFipsStsEndpoint === true ? this.#serviceUrl('sts-fips') : '',
-        headers: formHeaders,
-        body,
-      },
-      own,
-    )
+    const response = await this.#send(api, { service: 'sts', endpoint: '', headers: formHeaders, body }, own)
     return sessionOf(readXml(response, 'AssumeRoleResponse').get('AssumeRoleResult', 'Credentials'))
   }
 
@@ -256,7 +251,7 @@ export class AwsAccount {
   }
 
   async #ofInstance(api: Api): Promise<Session> {
-    const read = await this.#metadata(api)
+    const read = await this.#metadata(api, { isDirect: false })
     const role = (await read('iam/security-credentials/')).split('\n')[0]!.trim()
     return given(JSON.parse(await read(`iam/security-credentials/${role}`)) as Given)
   }
@@ -265,24 +260,43 @@ export class AwsAccount {
    * Returns a reader of instance metadata. Like AWS' SDK, it falls back to version 1 if no token arrives,
    * as in a container that is one hop too far from the instance.
    */
-  async #metadata(api: Api): Promise<(path: string) => Promise<string>> {
+  async #metadata(api: Api, { isDirect }: Readonly<{ isDirect: boolean }>): Promise<(path: string) => Promise<string>> {
     if (this.#env('AWS_EC2_METADATA_DISABLED').toLowerCase() === 'true')
       throw new PromhiveError('DISCOVERY', 'no AWS credentials or region found')
-    const request = async (method: 'GET' | 'PUT', path: string, headers: Record<string, string>): Promise<string> =>
-      new TextDecoder().decode(
-        (await api.request(`${instanceMetadata}/${path}`, { method, headers, timeoutMs: metadataTimeoutMs })).body,
-      )
+    const url = this.#metadataUrl()
+    const request = async (method: 'GET' | 'PUT', path: string, headers: Record<string, string>): Promise<string> => {
+      const response = await api.request(`${url}/${path}`, { method, headers, timeoutMs: metadataTimeoutMs, isDirect })
+      return new TextDecoder().decode(response.body)
+    }
     const headers: Record<string, string> = {}
     try {
       headers['x-aws-ec2-metadata-token'] = await request('PUT', 'api/token', {
         'x-aws-ec2-metadata-token-ttl-seconds': '300',
       })
     } catch (thrown) {
-      const disabled =
-        this.#env('AWS_EC2_METADATA_V1_DISABLED') || this.#profile(this.#access.profile).get('ec2_metadata_v1_disabled')
-      if (disabled?.toLowerCase() === 'true') throw thrown
+      if (this.#isOn('ec2_metadata_v1_disabled')) throw thrown
     }
     return (path) => request('GET', `meta-data/${path}`, headers)
+  }
+
+  #metadataUrl(): string {
+    const mode = this.#setting('ec2_metadata_service_endpoint_mode').toLowerCase() || 'ipv4'
+    if (mode !== 'ipv4' && mode !== 'ipv6')
+      throw new PromhiveError('CONFIG_INVALID', `AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE is ${mode}, not IPv4 or IPv6`)
+
+    const endpoint = this.#setting('ec2_metadata_service_endpoint') || instanceMetadata[mode]
+    return `${endpoint.replace(/\/+$/, '')}/latest`
+  }
+
+  /** A key of the profile, which the variable `AWS_<KEY>` overrides; '' if neither is set. */
+  #setting(key: string): string {
+    return (
+      this.#env(`AWS_${key.toUpperCase()}`) || (ifUsable(() => this.#profile(this.#access.profile))?.get(key) ?? '')
+    )
+  }
+
+  #isOn(key: string): boolean {
+    return this.#setting(key).toLowerCase() === 'true'
   }
 
   /** The keys of a profile in both files; '' for the profile that the environment names, or `default`. */

@@ -160,9 +160,16 @@ export function azureTokens(
     if (service !== '' && env('IDENTITY_HEADER') !== '')
       return api.json<Token>(`${service}?api-version=2019-08-01&${query}`, {
         headers: { 'x-identity-header': env('IDENTITY_HEADER') },
+        isDirect: true,
       })
+    // Azure Arc sets these variables. Its machines lack the metadata service, and its agent has another protocol
+    if (service !== '' && env('IMDS_ENDPOINT') !== '')
+      throw new PromhiveError(
+        'CONFIG_INVALID',
+        'the managed identity of Azure Arc is not supported: log in with a client secret or a certificate',
+      )
     const url = `http://169.254.169.254/metadata/identity/oauth2/token?api-version=2018-02-01&${query}`
-    return api.json<Token>(url, { headers: { metadata: 'true' }, timeoutMs: metadataTimeoutMs })
+    return api.json<Token>(url, { headers: { metadata: 'true' }, timeoutMs: metadataTimeoutMs, isDirect: true })
   }
   const ask = (api: Api): Promise<Token> => {
     switch (identity.kind) {

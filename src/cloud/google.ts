@@ -93,7 +93,7 @@ function keyIn(text: string, path: string): KeyFile {
 function ofMachine(api: Api, environment: LoginPorts['environment'], scope: string): Promise<Token> {
   const host = environment['GCE_METADATA_HOST'] || '169.254.169.254'
   const url = `http://${host}/computeMetadata/v1/instance/service-accounts/default/token?scopes=${encodeURIComponent(scope)}`
-  return api.json<Token>(url, { headers: { 'metadata-flavor': 'Google' } })
+  return api.json<Token>(url, { headers: { 'metadata-flavor': 'Google' }, isDirect: true })
 }
 
 function ofUser(api: Api, { client_id = '', client_secret = '', refresh_token = '' }: KeyFile): Promise<Token> {

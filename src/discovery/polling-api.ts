@@ -1,6 +1,6 @@
 // The basis of mechanisms that regularly request all objects from an HTTP API.
 import { Api } from '../cloud/api.ts'
-import { environmentProxy, type HttpClientOptions } from '../model/http-options.ts'
+import { orEnvironmentProxy, type HttpClientOptions } from '../model/http-options.ts'
 import type { Labels } from '../model/labels.ts'
 import type { HttpClient } from '../ports/http.ts'
 import type { DiscoveryPorts, Mechanism } from './mechanism.ts'
@@ -21,10 +21,8 @@ export function pollingApi(
 ): Mechanism {
   const { kind, refreshIntervalMs: intervalMs } = options
   const client = ports.http.client(options.http)
-  const isProxyNamed = options.http.proxyUrl !== undefined || options.http.proxyFromEnvironment === true
   let loginClient: HttpClient | null = null
-  const logins = (): HttpClient =>
-    (loginClient ??= isProxyNamed ? client : ports.http.client({ ...options.http, ...environmentProxy }))
+  const logins = (): HttpClient => (loginClient ??= ports.http.client(orEnvironmentProxy(options.http)))
   const refresh = async (signal: AbortSignal) => {
     const by = (through: HttpClient): Api => new Api(through, ports.clock, intervalMs, ports.userAgent, signal)
     const targets = await find(by(client), () => by(logins()))

@@ -94,6 +94,13 @@ export const environmentProxy = {
   proxyFromEnvironment: true,
   noProxy: '169.254.0.0/16,fd00:ec2::/32,metadata.google.internal',
 } as const
+
+/** These options with the proxy of the environment, unless they name their own. */
+export function orEnvironmentProxy(options: HttpClientOptions): HttpClientOptions {
+  const namesProxy = options.proxyUrl !== undefined || options.proxyFromEnvironment === true
+  return namesProxy ? options : { ...options, ...environmentProxy }
+}
+
 /** Options for requests to clouds without options of their own, like those of the clouds' own libraries. */
 export const cloudHttpClientOptions: HttpClientOptions = { ...defaultHttpClientOptions, ...environmentProxy }
 

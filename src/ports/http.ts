@@ -55,6 +55,8 @@ export type HttpRequest = Readonly<{
   within?: Span | null | undefined
   /** Connects to this Unix socket instead of the host in the URL. */
   unixSocket?: string | undefined
+  /** Uses no proxy, whatever the client's options say: a metadata service would answer about the proxy's machine. */
+  isDirect?: boolean
 }>
 
 export type HttpResponse = Readonly<{

@@ -13,8 +13,11 @@ export function confinedPorts({ http, mail }: Ports, destinations: Destinations)
   }
   return {
     http: {
-      client: (options, name) =>
-        http.client({ ...options, checkUrl: ({ href }) => demand(destinations.refusalOf(href)) }, name),
+      client(options, name) {
+        const checkUrl = ({ href }: URL): void => demand(destinations.refusalOf(href))
+        // The server's proxy is part of its environment, also for the clients that use it by default
+        return http.client({ ...options, proxyFromEnvironment: false, checkUrl }, name)
+      },
     },
     mail: {
       async send(message, server, signal) {

@@ -125,7 +125,14 @@ function withAccount(options: StackitDiscovery, { disk, environment }: Discovery
       'CONFIG_INVALID',
       'stackit_sd: the service account key has no private key, and none is given',
     )
+  // STACKIT's own client requests tokens with the section's proxy and TLS settings
+  const { tls, proxyUrl, noProxy, proxyFromEnvironment, proxyConnectHeader } = http
   const oauth2 = {
+    ...(tls !== undefined && { tls }),
+    ...(proxyUrl !== undefined && { proxyUrl }),
+    ...(noProxy !== undefined && { noProxy }),
+    ...(proxyFromEnvironment !== undefined && { proxyFromEnvironment }),
+    ...(proxyConnectHeader !== undefined && { proxyConnectHeader }),
     clientId: credentials.sub ?? '',
     clientSecret: '',
     clientSecretFile: '',

@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { confinedPorts } from '../../../src/alerting/receivers/confined-ports.ts'
 import { Destinations } from '../../../src/alerting/receivers/destinations.ts'
-import { defaultHttpClientOptions } from '../../../src/model/http-options.ts'
+import { cloudHttpClientOptions, defaultHttpClientOptions } from '../../../src/model/http-options.ts'
 import { nodeHttp } from '../../../src/ports/node/http/http.ts'
 import { Exporter } from '../../support/exporter.ts'
 
@@ -37,4 +37,11 @@ it('checks requests, redirects, proxies and requests for tokens', async () => {
   ])
     await expect(post(url, options)).rejects.toThrow(`the destination ${bad} is not allowed`)
   expect(reached).toEqual([])
+})
+
+it("does not give saved receivers the proxy of the server's environment", () => {
+  const opened = []
+  const { http } = confinedPorts({ http: { client: (options) => opened.push(options) } }, new Destinations([]))
+  http.client(cloudHttpClientOptions)
+  expect(opened).toMatchObject([{ proxyFromEnvironment: false }])
 })

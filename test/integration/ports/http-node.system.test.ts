@@ -264,6 +264,16 @@ describe('proxies', () => {
     expect(seen.length).toBe(1)
   })
 
+  it('sends a direct request past proxy_url', async () => {
+    const { port } = await proxy()
+    const url = `http://127.0.0.1:${await plain((_, response) => response.end('direct'))}/`
+    const proxied = client({ proxyUrl: `http://127.0.0.1:${port}` })
+    const request = { method: 'GET', url, timeoutMs: 30_000, bodyBytesMax: 0 } as const
+
+    expect(text(await proxied.request(request))).toBe('through the proxy')
+    expect(text(await proxied.request({ ...request, isDirect: true }))).toBe('direct')
+  })
+
   it('speaks SOCKS5 with a name and a password', async () => {
     const target = await plain((_, response) => response.end('by socks'))
     const seen: string[] = []

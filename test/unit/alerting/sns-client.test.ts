@@ -17,4 +17,6 @@ it("AWS' own client takes TLS and proxies of http_config, and the authorities of
   expect(client(false, '/ca.pem')).toEqual({ ...own, tls: { ...defaultTlsOptions, caFile: '/ca.pem' } })
   const tls = { ...defaultTlsOptions, ca: 'PEM' }
   expect(client(true, '/ca.pem', { tls })).toEqual({ ...own, tls })
+  expect(client(true, '', { proxyUrl: undefined }).proxyFromEnvironment).toBe(true)
+  expect(client(false, '', { proxyUrl: undefined }).proxyFromEnvironment).toBeUndefined()
 })

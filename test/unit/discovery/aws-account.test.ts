@@ -179,6 +179,56 @@ it.each([
   expect(new TextDecoder().decode(await asked)).toBe('here')
 })
 
+const dualStack = { AWS_USE_DUALSTACK_ENDPOINT: 'true' }
+const fips = { AWS_USE_FIPS_ENDPOINT: 'TRUE' }
+const variantsFile = join(home, 'variants')
+writeFileSync(variantsFile, '[default]\nuse_fips_endpoint = true\nec2_metadata_service_endpoint_mode = IPv6\n')
+
+// The hosts are those that botocore resolves
+it.each([
+  ['sns', 'eu-west-1', dualStack, 'sns.eu-west-1.api.aws'],
+  ['ec2', 'cn-north-1', dualStack, 'ec2.cn-north-1.api.amazonwebservices.com.cn'],
+  ['kafka', 'eu-west-1', dualStack, 'kafka-api.eu-west-1.api.aws'],
+  ['sts', 'us-east-1', fips, 'sts-fips.us-east-1.amazonaws.com'],
+  ['sts', 'us-east-1', { ...fips, ...dualStack }, 'sts-fips.us-east-1.api.aws'],
+  ['sts', 'us-gov-west-1', fips, 'sts.us-gov-west-1.amazonaws.com'],
+  ['ecs', 'us-gov-west-1', fips, 'ecs-fips.us-gov-west-1.amazonaws.com'],
+  ['sts', 'us-east-1', { AWS_CONFIG_FILE: variantsFile }, 'sts-fips.us-east-1.amazonaws.com'],
+  [
+    'sts',
+    'us-east-1',
+    { AWS_CONFIG_FILE: variantsFile, AWS_USE_FIPS_ENDPOINT: 'false' },
+    'sts.us-east-1.amazonaws.com',
+  ],
+  ['sts', 'us-east-1', { AWS_CONFIG_FILE: home }, 'sts.us-east-1.amazonaws.com'],
+])('%s in %s with %j is at %s', async (service, region, environment, host) => {
+  const { ports, clock } = discoveryBench()
+  const account = new AwsAccount({ ...section, region }, { ...ports, environment })
+  const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
+  expect(await account.serviceUrl(api, service)).toBe(`https://${host}`)
+})
+
+it.each([
+  [{ AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE: 'IPv6' }, '[fd00:ec2::254]'],
+  [{ AWS_CONFIG_FILE: variantsFile }, '[fd00:ec2::254]'],
+  [{ AWS_CONFIG_FILE: variantsFile, AWS_EC2_METADATA_SERVICE_ENDPOINT: 'http://metadata:81/' }, 'metadata:81'],
+])('with %j, the simulated instance metadata is at %s', async (environment, host) => {
+  const { network, ports, clock } = discoveryBench()
+  const texts: Readonly<Record<string, string>> = {
+    '/latest/api/token': 'token',
+    '/latest/meta-data/placement/region': 'eu-west-1',
+    '/latest/meta-data/iam/security-credentials/': 'role',
+    '/latest/meta-data/iam/security-credentials/role': '{"AccessKeyId": "INSTANCE", "SecretAccessKey": "s"}',
+  }
+  network.serve(host, ({ url }) => ({ status: 200, body: new TextEncoder().encode(texts[url.pathname]) }))
+  const account = new AwsAccount(section, { ...ports, environment })
+  const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
+
+  const found = Promise.all([account.region(api), account.credentials(api)])
+  await clock.advance(1_000)
+  expect(await found).toMatchObject(['eu-west-1', { accessKey: 'INSTANCE' }])
+})
+
 /** An account whose role expires after an hour. `call` gives 'ok' or the error's message. */
 function assumedRole() {
   const { network, ports, clock } = discoveryBench()

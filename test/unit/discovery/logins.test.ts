@@ -84,6 +84,17 @@ it('Azure: a certificate that the environment names', async () => {
   expect(claims).toMatchObject({ iss: 'client', sub: 'client', aud: 'https://home/tenant/oauth2/v2.0/token' })
 })
 
+it('Azure: says that the identity of Azure Arc is not supported', async () => {
+  const { ports, clock } = discoveryBench()
+  const environment = { IDENTITY_ENDPOINT: 'http://agent:40342/token', IMDS_ENDPOINT: 'http://agent:40342' }
+  const authorize = azureTokens({ kind: 'machine', clientId: '' }, 'https://x/.default', 'https://home', {
+    ...ports,
+    environment,
+  })
+  const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
+  await expect(authorize(api)).rejects.toThrow('Azure Arc is not supported')
+})
+
 /** Notes for each request whether the environment's proxy may take it. */
 function noting(http: Http, seen: Map<string, boolean>): Http {
   return {
@@ -92,7 +103,7 @@ function noting(http: Http, seen: Map<string, boolean>): Http {
       const { proxyFromEnvironment = false } = options
       return {
         request(request) {
-          seen.set(new URL(request.url).host, proxyFromEnvironment)
+          seen.set(new URL(request.url).host, proxyFromEnvironment && request.isDirect !== true)
           // who signs with a token of OAuth2 asks for it on the way
           if (options.oauth2 !== undefined)
             seen.set(new URL(options.oauth2.tokenUrl).host, options.oauth2.proxyFromEnvironment === true)
@@ -113,6 +124,9 @@ const googleKey = JSON.stringify({
 const kubeconfig = `{current-context: c, contexts: [{name: c, context: {cluster: c, user: u}}], clusters: [{name: c, cluster: {server: 'https://api'}}],
   users: [{name: u, user: {auth-provider: {name: oidc, config: {idp-issuer-url: 'https://issuer', refresh-token: r}}}}]}`
 const azure = 'subscription_id: s, tenant_id: t, client_id: c, client_secret: s'
+const machine = 'subscription_id: s, authentication_method: ManagedIdentity'
+const stackitKey = JSON.stringify({ credentials: { privateKey: shortKey, tokenEndpoint: 'https://stackit/token' } })
+const stackit = `project: p, endpoint: 'https://iaas', service_account_key_path: '${written('stackit.json', stackitKey)}'`
 const id = '00000000-0000-0000-0000-000000000001'
 
 it.each<[section: string, through: Record<string, boolean>]>([
@@ -127,6 +141,10 @@ it.each<[section: string, through: Record<string, boolean>]>([
     `azure_sd_configs: [{${azure}, proxy_url: 'http://own'}]`,
     { 'login.microsoftonline.com': false, 'management.azure.com': false },
   ],
+  [`stackit_sd_configs: [{${stackit}}]`, { iaas: false, stackit: false }],
+  [`stackit_sd_configs: [{${stackit}, proxy_from_environment: true}]`, { iaas: true, stackit: true }],
+  [`azure_sd_configs: [{${machine}, proxy_from_environment: true}]`, { '169.254.169.254': false }],
+  ['ec2_sd_configs: [{access_key: a, secret_key: s, proxy_from_environment: true}]', { '169.254.169.254': false }],
   ['ec2_sd_configs: [{region: r, access_key: a, secret_key: s, role_arn: arn}]', { 'sts.r.amazonaws.com': false }],
 ])("discovery's login by the proxy of the environment: %s", async (section, through) => {
   const bench = discoveryBench()

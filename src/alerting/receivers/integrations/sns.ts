@@ -6,7 +6,7 @@ import { address, always, bool, field, map, struct, text, type ValueOf } from '.
 import { sigv4Config, toSigV4Options } from '../../../schema/sigv4.ts'
 import { AwsAccount } from '../../../cloud/aws.ts'
 import { Api } from '../../../cloud/api.ts'
-import { defaultTlsOptions, type HttpClientOptions } from '../../../model/http-options.ts'
+import { defaultTlsOptions, orEnvironmentProxy, type HttpClientOptions } from '../../../model/http-options.ts'
 import type { Notification } from '../../notification.ts'
 import { accept, exchange, filled, groupHash, userAgent } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
@@ -54,7 +54,7 @@ const loginTimeoutMs = 30_000
 
 /**
  * With `use_aws_http_client` or AWS_CA_BUNDLE, Alertmanager uses AWS' own client, which reads only TLS and proxies from
- * `http_config`, because a signed request needs no other credentials.
+ * `http_config`, because a signed request needs no other credentials. Its default proxy is that of the environment.
  * The bundle's authorities take the place of the system's; `ca` and `ca_file` come before it.
  */
 export function snsClient(
@@ -64,7 +64,7 @@ export function snsClient(
 ): HttpClientOptions {
   const bundle = environment['AWS_CA_BUNDLE'] ?? ''
   if (!options.use_aws_http_client && bundle === '') return http
-  const { basicAuth: _, authorization: __, oauth2: ___, httpHeaders: ____, ...rest } = http
+  const { basicAuth: _, authorization: __, oauth2: ___, httpHeaders: ____, ...rest } = orEnvironmentProxy(http)
   const tls = rest.tls ?? defaultTlsOptions
   const isBundleUsed = bundle !== '' && tls.ca === '' && tls.caFile === ''
   return { ...rest, followRedirects: true, enableHttp2: true, ...(isBundleUsed && { tls: { ...tls, caFile: bundle } }) }

@@ -162,7 +162,8 @@ class NodeHttpClient implements HttpClient {
       const headers = requestHeaders(request, hop, this.#options, this.#userAgent, this.#files)
       if (this.#tokens !== null && !hop.foreign && !headers.authorized)
         headers.list.push('authorization', await deadline.within(this.#tokens.authorization(request.timeoutMs)))
-      const proxy = request.unixSocket === undefined ? (this.#proxy?.(url) ?? null) : null
+      const isDirect = request.isDirect === true || request.unixSocket !== undefined
+      const proxy = isDirect ? null : (this.#proxy?.(url) ?? null)
       if (proxy !== null) this.#options.checkUrl?.(proxy)
       return await this.#send(request, this.#prepare(request, hop, headers, proxy), deadline)
     } catch (thrown) {
