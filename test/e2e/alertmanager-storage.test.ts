@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { Exporter } from '../support/exporter.ts'
-import { canMount } from '../support/namespaces.ts'
+import { canMount } from '../support/machines/namespace-rights.ts'
 import { freePort, Process, until } from '../support/processes.ts'
 import { node, program, ServerHome } from '../support/server.ts'
 

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { Exporter } from '../support/exporter.ts'
 import { onDiskOf, realHive, waitMs } from '../support/hive/real-hive.ts'
-import { canMount } from '../support/namespaces.ts'
+import { canMount } from '../support/machines/namespace-rights.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { freePort, until } from '../support/processes.ts'
 

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it } from 'vitest'
 import { hourMs, onDiskOf, realHive, waitMs } from '../support/hive/real-hive.ts'
-import { canMount } from '../support/namespaces.ts'
+import { canMount } from '../support/machines/namespace-rights.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { until } from '../support/processes.ts'
 

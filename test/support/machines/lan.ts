@@ -6,7 +6,7 @@
 //   m3 10.0.0.3 ──┘
 import { createServer, type RequestListener, type Server } from 'node:http'
 import { join } from 'node:path'
-import { namespacesMissing } from '../namespaces.ts'
+import { namespacesMissing } from './namespace-rights.ts'
 import { missingPrograms, temporaryDirectory } from '../processes.ts'
 import { Machine, repairAll, type Repair } from './machine.ts'
 import { Namespace } from './namespace.ts'

@@ -1,7 +1,7 @@
 // Whether tests may make namespaces of their own. Docker's default profile and some distributions forbid that.
 import { spawnSync } from 'node:child_process'
 import { tmpdir } from 'node:os'
-import { missingPrograms } from './processes.ts'
+import { missingPrograms } from '../processes.ts'
 
 /**
  * Tries a shell script in new namespaces, with a directory to mount on as `$0`.
