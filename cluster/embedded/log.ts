@@ -67,6 +67,8 @@ export interface EmbeddedLog extends Log, LogFiles {
    * segment.
    */
   beginSegment(): Promise<void>
+  /** The bytes on disk that would remain if each shard were trimmed up to and including its offset. */
+  bytesAfter(offsets: readonly number[]): number
 }
 
 /** Limits of one commit; the record that crosses a limit still belongs to it. */
@@ -282,6 +284,14 @@ class DiskLog implements EmbeddedLog {
   #trimmedAway(segment: Segment): boolean {
     for (const [shard, last] of segment.lastWithin) if (this.#shards.get(shard)!.trimmed <= last) return false
     return true
+  }
+
+  bytesAfter(offsets: readonly number[]): number {
+    const isNeeded = ([shard, last]: readonly [number, number]): boolean =>
+      last > (offsets[shard] ?? 0) && last >= this.#shards.get(shard)!.trimmed
+    const first = this.#segments.findIndex(({ lastWithin }) => lastWithin.entries().some(isNeeded))
+    // The last segment always stays
+    return this.#segments.slice(first < 0 ? -1 : first).reduce((sum, { size }) => sum + size, 0)
   }
 
   async close(): Promise<void> {

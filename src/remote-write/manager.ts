@@ -531,14 +531,16 @@ export class RemoteWrite implements Backlog {
     })
   }
 
+  droppableOffsets(untilMs: number): number[] {
+    return this.#bases.map((bases) => (bases.findLast(({ takenMs }) => takenMs <= untilMs) ?? bases[0])?.offset ?? 0)
+  }
+
   dropOldest(untilMs: number): Promise<boolean> {
     return this.#changes.run(async () => {
       const oldestMs = smallest(this.#bases.flatMap((bases) => bases.slice(1).map(({ takenMs }) => takenMs)))
       if (this.#timer === null || oldestMs > untilMs) return false
 
-      const offsets = this.#bases.map(
-        (bases) => (bases.findLast(({ takenMs }) => takenMs <= oldestMs) ?? bases[0]!).offset,
-      )
+      const offsets = this.droppableOffsets(oldestMs)
       await this.#giveUp(new Map(offsets.entries()), 'the size limit of the retention leaves no room for them')
       // This does not wait for the new positions to be saved, which a full disk would prevent. After a crash, endpoints
       // skip to the oldest base anyway.

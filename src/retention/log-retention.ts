@@ -10,6 +10,7 @@ import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import type { ShardId } from '../model/ids.ts'
 import type { Clock } from '../ports/clock.ts'
+import { spareBytes } from '../ports/disk-reserve.ts'
 import type { Disk } from '../ports/disk.ts'
 import type { Backlog } from '../storage/shared/backlog.ts'
 import type { LogAppender } from '../storage/main/appender.ts'
@@ -24,6 +25,8 @@ export interface OwnLog {
   readonly backlog: Backlog | null
   first(shard: ShardId): number
   end(shard: ShardId): number
+  /** The size that would remain if each shard released its records up to and including its offset. */
+  bytesAfter(offsets: readonly number[]): number
   /** Notes that the shard's snapshots need no record before this offset. */
   trim(shard: ShardId, before: number): Promise<void>
   beginSegment(): Promise<void>
@@ -43,8 +46,13 @@ export type LogRetentionDependencies = Readonly<{
   appender: Pick<LogAppender, 'barrier' | 'bytesAppended'>
 }>
 
-/** `limitBytes` is the size limit, and `roomBytes` what blocks and heads leave of it. Infinity without a limit. */
-export type LogRoom = Readonly<{ limitBytes: number; roomBytes: number }>
+export type LogRoom = Readonly<{
+  /** The size limit; Infinity if there is none. */
+  limitBytes: number
+  headBytes: number
+  /** The size of the blocks that retention keeps beside a log of this size. */
+  keptBlockBytes: (logBytes: number) => number
+}>
 
 /** A point in time by the clock, and by the newest sample. */
 type Moment = Readonly<{ clockMs: number; sampleMs: number }>
@@ -92,9 +100,9 @@ export class LogRetention {
     if (isDue) await this.#beginInterval(now, stepBytes).catch(report)
     this.#begun ??= now
 
-    if (room === null || room.roomBytes === Infinity) return
-    await this.#releaseEarlierRuns(room.roomBytes).catch(report)
-    await this.#fitBacklog(now, room.roomBytes).catch(report)
+    if (room === null || room.limitBytes === Infinity) return
+    await this.#releaseEarlierRuns(room.limitBytes - room.headBytes - room.keptBlockBytes(0)).catch(report)
+    await this.#fitBacklog(now, room).catch(report)
   }
 
   async #beginInterval(now: Moment, stepBytes: number): Promise<void> {
@@ -158,18 +166,34 @@ export class LogRetention {
   }
 
   /** Drops the oldest parts of a backlog until the log fits, but none of the protected intervals. */
-  async #fitBacklog(now: Moment, roomBytes: number): Promise<void> {
+  async #fitBacklog(now: Moment, room: LogRoom): Promise<void> {
     const { log } = this.#deps
     const { backlog } = log
+    if (backlog?.isBehind !== true) return
+
     const protectedMs = protectedIntervals * this.#intervalMs
     const old = this.#checkpoints.findLast((checkpoint) => elapsedMs(checkpoint, now) >= protectedMs)
     const untilMs = Math.max(now.clockMs - protectedMs, old?.clockMs ?? -Infinity)
+    const roomBytes = this.#backlogRoom(room, log.bytesAfter(backlog.droppableOffsets(untilMs)))
 
-    while (backlog?.isBehind === true && !this.#fits(roomBytes)) {
+    while (backlog.isBehind && !this.#fits(roomBytes)) {
       if (!(await backlog.dropOldest(untilMs))) return
       // While snapshots hold the same files, dropping more would free nothing
       if (!(await this.#renewSnapshots(log.heldBySnapshots()))) return
     }
+  }
+
+  /**
+   * The size above which a backlog costs a block. Blocks that do not even fit beside the protected intervals do not
+   * count, because they are removed whatever is dropped.
+   */
+  #backlogRoom({ limitBytes, headBytes, keptBlockBytes }: LogRoom, protectedBytes: number): number {
+    const { log, disk, options } = this.#deps
+    const blockBytes = keptBlockBytes(protectedBytes)
+    if (blockBytes > 0) return limitBytes - headBytes - blockBytes
+
+    // No block can be kept, but the size limit must still keep the disk from filling
+    return Math.max(limitBytes - headBytes, log.bytes + spareBytes(disk, options.dataDirectory))
   }
 }
 

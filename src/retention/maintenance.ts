@@ -307,10 +307,16 @@ export class Maintenance {
   /** The room that the log can take without costing history. An agent has no history, and a bucket keeps it. */
   #logRoom(blocks: MaintainResponse['blocks'], limits: RetentionLimits): LogRoom | null {
     if (this.shipping !== null || this.#deps.options.forgetsChunks === true) return null
-    if (limits.maxBytes <= 0) return { limitBytes: Infinity, roomBytes: Infinity }
-    const expired = new Set(planRetention(blocks, limits).beyondTime)
-    const keptBytes = blocks.reduce((sum, { meta, sizeBytes }) => sum + (expired.has(meta.ulid) ? 0 : sizeBytes), 0)
-    return { limitBytes: limits.maxBytes, roomBytes: limits.maxBytes - limits.headBytes - keptBytes }
+    const { maxBytes, headBytes } = limits
+    return {
+      limitBytes: maxBytes > 0 ? maxBytes : Infinity,
+      headBytes,
+      keptBlockBytes(logBytes) {
+        const { beyondTime, beyondSize } = planRetention(blocks, { ...limits, headBytes: headBytes + logBytes })
+        const removed = new Set([...beyondTime, ...beyondSize])
+        return blocks.reduce((sum, { meta, sizeBytes }) => sum + (removed.has(meta.ulid) ? 0 : sizeBytes), 0)
+      },
+    }
   }
 
   /**

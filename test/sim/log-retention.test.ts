@@ -5,6 +5,7 @@ import { operations } from '../../src/storage/shared/operations.ts'
 import { everything } from '../support/storage/model.ts'
 import { Life } from '../support/storage/sender-life.ts'
 import { smallWorld } from '../support/storage/world.ts'
+import { writeBlock } from '../support/tsdb/blocks.ts'
 
 const stepMs = 20_000
 const series = 20
@@ -150,6 +151,43 @@ it.each([
   await world.run(storage.configure({ ...storage.settings, blocks }))
   await world.run(storage.maintain())
   expect(await stored(life)).toBe(samplesIn(18))
+})
+
+it.each([
+  { disk: 'has room', freeBytes: Infinity, isDropped: false },
+  { disk: 'is nearly full', freeBytes: 10e6, isDropped: true },
+])(
+  'if no block fits anyway, and the disk $disk, a backlog is dropped: $isDropped',
+  async ({ freeBytes, isDropped }) => {
+    const life = await started(endpoint, { retentionBytes: 1000 })
+    life.world.disk.setFree(freeBytes)
+    life.answer = () => ({ status: 503 })
+    await run(life, 9)
+    await recover(life)
+    expect(life.received.samples.length < samplesIn(9)).toBe(isDropped)
+  },
+)
+
+it.each([
+  ['alone', 1.1],
+  ['beside the recent backlog', 0.97],
+])('a backlog is not dropped for a block that does not fit %s', async (_, shareOfRoom) => {
+  const retentionBytes = 500_000
+  const life = await started(endpoint)
+  const { world, storage } = life
+  // Without a limit, only a backlog of many megabytes is divided
+  vi.spyOn(storage.appender, 'bytesAppended', 'get').mockImplementation(() => 1000 * life.logBytes)
+  life.answer = () => ({ status: 503 })
+  await run(life, 9)
+
+  const [{ headBytes }] = await world.run(storage.workers.requestAll(operations.maintain, null))
+  const roomBytes = retentionBytes - headBytes - bytesLike(life, /^.data.0/)
+  const labels = { large: 'x'.repeat(shareOfRoom * roomBytes) }
+  const { ulid } = writeBlock(world.disk, '/data', [{ labels, samples: [[0, 1]] }])
+  await world.run(storage.configure({ ...storage.settings, blocks: { ...storage.settings.blocks, retentionBytes } }))
+  await run(life, 1)
+  await recover(life)
+  expect([world.disk.exists(`/data/${ulid}`), life.received.samples.length]).toEqual([false, samplesIn(10)])
 })
 
 it.each([

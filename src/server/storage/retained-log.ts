@@ -42,6 +42,10 @@ export class RetainedLog implements ReadableLog, OwnLog {
     this.#backlog = backlog
   }
 
+  bytesAfter(offsets: readonly number[]): number {
+    return this.#log.bytesAfter(offsets)
+  }
+
   beginSegment(): Promise<void> {
     return this.#log.beginSegment()
   }

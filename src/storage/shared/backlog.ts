@@ -10,6 +10,8 @@ export interface Backlog {
   baseBytes(): number
   /** Adds a base to each shard, up to which the log can later be released. */
   addBases(nowMs: number): Promise<void>
+  /** For each shard, the offset up to which `dropOldest` can release the log with this time. */
+  droppableOffsets(untilMs: number): number[]
   /** Releases the log up to the next bases, sent or not. Returns false if none were added by `untilMs`. */
   dropOldest(untilMs: number): Promise<boolean>
 }
