@@ -8,6 +8,7 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { printAddress, type Address } from '../../src/model/net/address.ts'
 import type { Clock } from '../../src/ports/clock.ts'
+import { freeBytesOf } from '../../src/ports/disk-reserve.ts'
 import type { Disk } from '../../src/ports/disk.ts'
 import type { Random } from '../../src/ports/random.ts'
 import { serverOn } from '../placement/plan-nats.ts'
@@ -147,7 +148,7 @@ async function joinerRoster(
   // `root` identifies the hive. An interrupted join of the same hive has passed the checks, which could now fail
   // because the table already has this node's name
   if (interrupted?.generation.root !== generation.root) {
-    const { freeBytes } = disk.space(dataDirectory)
+    const freeBytes = freeBytesOf(disk, dataDirectory)
     checkApplicant({ ...node, release, skewMsMax, freeBytes, nowMs: clock.nowMs() }, introduction)
     await checkPorts(node, introduction, deps)
   }

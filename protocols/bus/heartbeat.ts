@@ -18,7 +18,9 @@ export type DiskReport = Readonly<{
   /** The size above which retention deletes history; 0 if there is none. */
   limitBytes: number
   freeBytes: number
-  /** The part of the disk that is kept for new samples. Releases up to 0.7 do not send it. */
+  /** The file system reports no sizes. `freeBytes` is then huge, because releases up to 0.8 read only that. */
+  isSizeUnknown?: true
+  /** The free space that new replicas must leave for new samples. Releases up to 0.7 do not send it. */
   reservedBytes?: number
   replicas: readonly ReplicaSize[]
   /** The number of shards in the hive when the replicas were measured. */

@@ -12,7 +12,7 @@
 // such as its claim in a bucket, its paused targets, and the record of a takeover from Prometheus.
 import { largest } from '../base/extremes.ts'
 import type { Logger } from '../base/logger.ts'
-import { spareBytes } from '../ports/disk-reserve.ts'
+import { lackingBytes } from '../ports/disk-reserve.ts'
 import type { Disk } from '../ports/disk.ts'
 import type { Random } from '../ports/random.ts'
 import { broughtDirectory, removeOldBlocks, seal } from '../replication/replicas/sealed-blocks.ts'
@@ -61,8 +61,9 @@ async function obstacleOf(
   const merges = overlappingRuns([...sizes.keys()].sort((a, b) => a.minTime - b.minTime))
     .filter((run) => run.length > 1)
     .map((run) => run.reduce((sum, meta) => sum + sizes.get(meta)!, 0))
-  const lackingBytes = headBytes + Math.max(0, largest(merges)) - spareBytes(disk, dataDirectory)
-  return lackingBytes > 0 ? `the disk lacks ${Math.ceil(lackingBytes / 1e6)} MB to rewrite them` : null
+  const bytes = headBytes + Math.max(0, largest(merges))
+  const missingBytes = lackingBytes(disk, dataDirectory, { kind: 'addition', bytes })
+  return missingBytes > 0 ? `the disk lacks ${Math.ceil(missingBytes / 1e6)} MB to rewrite them` : null
 }
 
 /**

@@ -21,7 +21,10 @@ export function isFinishDue(disk: Disk, dataDirectory: string): boolean {
   const source = readState(disk, migrationSourceFile(dataDirectory), format)
   if (source === null || typeof source === 'string' || !source.sharesDisk) return false
 
-  const { freeBytes, totalBytes, rootBytes = 0 } = disk.space(dataDirectory)
+  const space = disk.space(dataDirectory)
+  if (space === null) return false
+
+  const { freeBytes, totalBytes, rootBytes = 0 } = space
   const isFilling = freeBytes < freeShareMin * (totalBytes - rootBytes)
   // The blocks may have been removed by hand
   return isFilling && ifUsable(() => blockNames(disk, source.directory))?.length !== 0

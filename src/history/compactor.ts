@@ -8,6 +8,7 @@ import type { Logger } from '../base/logger.ts'
 import type { Labels } from '../model/labels.ts'
 import { SampleColumns } from '../model/samples.ts'
 import type { Clock } from '../ports/clock.ts'
+import { checkRoom, lackingBytes, withinRoom } from '../ports/disk-reserve.ts'
 import type { Disk } from '../ports/disk.ts'
 import type { BlockMeta } from '../tsdb/block/meta.ts'
 import { PageCache } from '../tsdb/block/pages.ts'
@@ -56,13 +57,14 @@ export type CompactionResult =
   | Readonly<{ kind: 'empty' }>
   | Readonly<{ kind: 'failed'; blamed: readonly string[]; why: string }>
 
-/** Whether the blocks, their copies and the new block fit on the disk, and as much again stays free. */
+/** Whether the disk has room for the downloaded blocks and the new one, which downsampling can make twice as large. */
 export function hasRoomFor(
   { parents }: CompactionJob,
   { disk, directory }: Pick<CompactorDependencies, 'disk' | 'directory'>,
 ): boolean {
   disk.makeDirectory(directory)
-  return disk.space(directory).freeBytes >= 4 * parents.reduce((sum, entry) => sum + entry.bytes, 0)
+  const bytes = 3 * parents.reduce((sum, entry) => sum + entry.bytes, 0)
+  return lackingBytes(disk, directory, { kind: 'rewrite', bytes }) === 0
 }
 
 /** Carries out a job. The old blocks stay. Throws as the bucket and the disk do. */
@@ -129,12 +131,13 @@ async function merged(
   const readers: BlockReader[] = []
   try {
     for (const { block } of parents) readers.push(openBlock(disk, directory, block.ulid))
-    const steps =
+    const writing =
       resolutionMs !== from
         ? downsampleBlock(disk, directory, readers[0]!, from, resolutionMs)
         : from === 0
           ? compactBlocks(disk, directory, readers, undefined, 'xor', joinedBytesMax)
           : joinCoarseBlocks(disk, directory, readers)
+    const steps = withinRoom(disk, directory, { kind: 'rewrite', bytes: 0 }, writing)
     let step = steps.next()
     for (; step.done !== true; step = steps.next()) await clock.sleep(0) // lets queries run in between
     return step.value
@@ -192,6 +195,7 @@ export async function downloadBlock(ulid: string, deps: Download): Promise<void>
 async function download({ bucket, disk, directory }: Download, key: string, sizeBytes: number): Promise<void> {
   const path = `${directory}/${key}`
   disk.makeDirectory(path.slice(0, path.lastIndexOf('/')))
+  checkRoom(disk, directory, { kind: 'transfer', bytes: sizeBytes })
   const file = disk.open(path, 'create')
   try {
     for (let offset = 0; offset < sizeBytes; offset += copiedAtOnceBytes)

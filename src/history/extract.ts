@@ -1,5 +1,6 @@
 // Copies the samples of one shard back from this server's blocks in the bucket, for a repair
 // (src/replication/repair/bucket-repair.ts).
+import { Room } from '../ports/disk-reserve.ts'
 import { appendAll } from '../base/append-all.ts'
 import { ByteWriter } from '../base/bytes.ts'
 import { PromhiveError } from '../base/errors.ts'
@@ -44,12 +45,15 @@ export async function extractShard(request: BucketExtraction, deps: ExtractionDe
     return (placementHash(bytes) & (modulus - 1)) === shard
   }
   const sources = partsFor(ranges, deps).map((part) => seriesOf(part, deletions, deps, isOfShard))
+  const room = new Room(disk, directory, 'transfer')
   const writer = new BlockWriter(disk, directory, lateBlockUlid(shard, minTime, maxTime, 0))
   try {
     let series = 0
     for await (const [labels, chunks] of merged(sources)) {
       writer.add(labels, chunks)
-      if (++series % seriesPerStep === 0) await clock.sleep(0) // lets queries run in between
+      if (++series % seriesPerStep !== 0) continue
+      room.check()
+      await clock.sleep(0) // lets queries run in between
     }
     const description = { minTime, maxTime, compaction: newCompaction(writer.ulid), shard: { shard, generation } }
     for (const _ of writer.finishing(() => description)) await clock.sleep(0)

@@ -2,6 +2,7 @@
 // bytes. Readers ask for bytes without waiting; where some are missing, they say which (MissingBytes), the bytes are
 // fetched, and the reader asks again.
 import { PromhiveError } from '../base/errors.ts'
+import { freeBytesOf } from '../ports/disk-reserve.ts'
 import type { Disk, DiskFile } from '../ports/disk.ts'
 import { pageBytes, type PagedFiles } from '../tsdb/block/pages.ts'
 import type { ByteRange } from './buckets/bucket.ts'
@@ -112,7 +113,7 @@ export class FetchedFiles implements PagedFiles {
   }
 
   #allowedBytes(): number {
-    return Math.min(this.#bytesMax, (this.#bytes + this.#disk.space(this.#directory).freeBytes) * leftFreeShare)
+    return Math.min(this.#bytesMax, (this.#bytes + freeBytesOf(this.#disk, this.#directory)) * leftFreeShare)
   }
 
   #makeRoom(bytes: number, wanted: FetchedFile): boolean {

@@ -2,6 +2,7 @@
 //
 // The new block lists the deletions among its sources. It thus has more sources than the old one, so that every reader
 // and compactor, also those of Thanos, prefers it. An interrupted purge leaves both, which is harmless.
+import { withinRoom } from '../ports/disk-reserve.ts'
 import { Cancel } from '../base/cancel.ts'
 import { finishSteps } from '../base/steps.ts'
 import { labelsEqual, labelValue } from '../model/labels.ts'
@@ -72,9 +73,8 @@ export async function purgeBlock(
     const hints = [...compaction.hints, ...deletions.map(({ id }) => printExemption({ id, ...rangeOf(block) }))]
     const description = { minTime, maxTime, compaction: { ...compaction, sources, hints }, shard: null }
     const ulid = isPatch(block.ulid) ? patchUlid(name) : name
-    const meta = finishSteps(
-      writeSeries(disk, directory, ulid, description, remaining(reader, deletedIn(block, deletions)!)),
-    )
+    const writing = writeSeries(disk, directory, ulid, description, remaining(reader, deletedIn(block, deletions)!))
+    const meta = finishSteps(withinRoom(disk, directory, { kind: 'rewrite', bytes: 0 }, writing))
     const as = {
       labels: storedLabelsOf(block),
       source: 'compactor',

@@ -141,9 +141,7 @@ async function writeAdded(
     for (const part of parts) blocks.push(BlockReader.open(disk, cache, `${from}/${part}`))
     // Of a time that the bucket has, usually nothing is written
     if (present.length === 0)
-      finishSteps(
-        checkSpaceForRange(disk, blocks, { minTime: startMs, maxTime: endMs }, { directory, keepsReserve: false }),
-      )
+      finishSteps(checkSpaceForRange(disk, blocks, { minTime: startMs, maxTime: endMs }, directory))
 
     let series = 0
     for (const { labels, chunks } of mergedSeries(blocks, startMs, endMs)) {

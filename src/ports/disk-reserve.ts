@@ -1,8 +1,11 @@
-// The last part of a disk is reserved for new samples and the state of alerts. Work that only rearranges or copies
-// stored samples waits for space instead, because a full disk ends all scrapes, and with them the alerts.
+// Decides whether work may write to a disk. A full disk ends all scrapes, and with them the alerts, so its last part is
+// reserved for new samples and the state of alerts. These never ask for room; everything else that writes much does.
+//
+// The reserve is no fixed barrier, because a disk that is already inside it would then fill with unmerged blocks. Work
+// may instead take a share of the free space, whose size depends on the kind of work.
 import { PromhiveError } from '../base/errors.ts'
 import { stepsWhile, type Steps } from '../base/steps.ts'
-import type { Disk } from './disk.ts'
+import type { Disk, DiskSpace } from './disk.ts'
 
 const reserveShare = 0.1
 /** On a large disk, a fixed share would hold up merges while there is still room for weeks. */
@@ -10,51 +13,113 @@ const reserveBytesMax = 2 ** 30
 /** On a network file system, each check is a request to its server. */
 const stepsPerCheck = 8
 
+const mostPercent = 90
+const smallPercent = 5
+
+/** The percentage of the free space that work may take even if that reaches into the reserve. */
+const percentByKind = {
+  /** Frees what it has read, or removes what it has written: a merge, a conversion, the cleaning of tombstones. */
+  rewrite: mostPercent,
+  /** Retention and repairs wait for it: an upload, or a download that replaces local files. */
+  transfer: mostPercent,
+  /** An operator waits for it: a snapshot, a backup, an export. */
+  order: mostPercent,
+  /** Keeps its space for good, and can wait: an import, a new replica, a merge of blocks that have other links. */
+  addition: smallPercent,
+} as const
+
+export type WorkKind = keyof typeof percentByKind
+/** `bytes` is an estimate of what the work writes; 0 if nothing is known. */
+export type DiskWork = Readonly<{ kind: WorkKind; bytes: number }>
+
+type MeasuredDisk = Pick<Disk, 'space'>
+
 export function reserveBytes(totalBytes: number): number {
   return Math.min(Math.ceil(totalBytes * reserveShare), reserveBytesMax)
 }
 
-/** The free space beyond the reserve; negative if a part of the reserve is in use. */
-export function spareBytes(disk: Pick<Disk, 'space'>, directory: string): number {
-  const { freeBytes, totalBytes } = disk.space(directory)
-  // Some network and FUSE file systems report no sizes
-  return totalBytes === 0 ? Infinity : freeBytes - reserveBytes(totalBytes)
+/** The decision: how much of the free space this kind of work must leave. */
+export function keptBytes({ freeBytes, totalBytes }: DiskSpace, kind: WorkKind): number {
+  return Math.min(reserveBytes(totalBytes), Math.floor((freeBytes * (100 - percentByKind[kind])) / 100))
 }
 
-/** Throws STORAGE_FULL unless so many bytes fit beside the reserve. */
-export function checkRoom(disk: Pick<Disk, 'space'>, directory: string, bytes: number): void {
-  const lackingBytes = bytes - spareBytes(disk, directory)
-  if (lackingBytes <= 0) return
+/** The inverse of `keptBytes`, for messages and plans: the free space with which the work may run. */
+export function neededFreeBytes({ totalBytes }: DiskSpace, { kind, bytes }: DiskWork): number {
+  return Math.ceil(Math.min(bytes + reserveBytes(totalBytes), (bytes * 100) / percentByKind[kind]))
+}
 
-  const megabytes = (count: number): string => `${Math.ceil(count / 1e6)} MB`
-  const reserve = megabytes(reserveBytes(disk.space(directory).totalBytes))
-  throw new PromhiveError(
-    'STORAGE_FULL',
-    `the disk needs ${megabytes(lackingBytes)} more free space, because its last ${reserve} are kept for new samples`,
-  )
+/** How much space must be freed before the work may run; 0 if it may run now. */
+export function lackingBytes(disk: MeasuredDisk, directory: string, work: DiskWork): number {
+  const space = disk.space(directory)
+  if (space === null || work.bytes <= space.freeBytes - keptBytes(space, work.kind)) return 0
+  return neededFreeBytes(space, work) - space.freeBytes
+}
+
+/** The free space beyond the reserve; negative if a part of the reserve is in use, and Infinity if it is unknown. */
+export function spareBytes(disk: MeasuredDisk, directory: string): number {
+  const space = disk.space(directory)
+  return space === null ? Infinity : space.freeBytes - reserveBytes(space.totalBytes)
+}
+
+/** Throws STORAGE_FULL unless the work may run now. */
+export function checkRoom(disk: MeasuredDisk, directory: string, work: DiskWork): void {
+  const bytes = lackingBytes(disk, directory, work)
+  if (bytes > 0) throw lackOfRoom(bytes)
 }
 
 /**
- * Runs steps that write about so many bytes, and that remove their files when they are cancelled. Throws like
- * `checkRoom`, also in between, because the estimate may be too low and other threads write too.
+ * The room of one piece of work that writes in several parts. What it must leave is decided once, at its start:
+ * otherwise each part would take its share of the rest, until nothing is left.
  */
-export function* keepingReserve<T>(
-  disk: Pick<Disk, 'space'>,
-  directory: string,
-  bytes: number,
-  steps: Steps<T>,
-): Steps<T> {
-  checkRoom(disk, directory, bytes)
+export class Room {
+  readonly #disk: MeasuredDisk
+  readonly #directory: string
+  readonly #keptBytes: number
 
+  constructor(disk: MeasuredDisk, directory: string, kind: WorkKind) {
+    this.#disk = disk
+    this.#directory = directory
+    const space = disk.space(directory)
+    this.#keptBytes = space === null ? 0 : keptBytes(space, kind)
+  }
+
+  /** Throws STORAGE_FULL if the room is used up, or would be after writing so many more bytes. */
+  check(bytes = 0): void {
+    const excessBytes = bytes + this.#keptBytes - freeBytesOf(this.#disk, this.#directory)
+    if (excessBytes > 0) throw lackOfRoom(excessBytes)
+  }
+}
+
+/** Infinity if the file system reports no sizes, so that work runs until a write fails. */
+export function freeBytesOf(disk: MeasuredDisk, directory: string): number {
+  return disk.space(directory)?.freeBytes ?? Infinity
+}
+
+/**
+ * Runs steps that remove their files when they are cancelled. Throws like `checkRoom`, also in between, because the
+ * estimate may be too low and other threads write too.
+ */
+export function* withinRoom<T>(disk: MeasuredDisk, directory: string, work: DiskWork, steps: Steps<T>): Steps<T> {
+  checkRoom(disk, directory, work)
+
+  const room = new Room(disk, directory, work.kind)
   let count = 0
   const result = yield* stepsWhile(steps, () => {
-    if (++count % stepsPerCheck === 0) checkRoom(disk, directory, 0)
+    if (++count % stepsPerCheck === 0) room.check()
     return true
   })
   return result!.value
 }
 
-/** Whether work has ended at the reserve, or on a full disk. */
+function lackOfRoom(bytes: number): PromhiveError {
+  const megabytes = Math.ceil(bytes / 1e6)
+  return new PromhiveError(
+    'STORAGE_FULL',
+    `the disk needs at least ${megabytes} MB more free space, so that new samples still have room`,
+  )
+}
+
+/** Whether work has ended for lack of room, or on a full disk. */
 export function lacksRoom(thrown: unknown): thrown is PromhiveError {
   return thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL'
 }

@@ -43,8 +43,8 @@ export interface Disk {
   lock(path: string): DiskLock
   /** Disks that are always local lack this method. */
   isOnNfs?(path: string): boolean
-  /** Free and total bytes of the file system with this path. */
-  space(path: string): DiskSpace
+  /** Of the file system with this path. Null if it reports no sizes, as ramfs and some network file systems do. */
+  space(path: string): DiskSpace | null
   /** What `du` counts for one entry; a symbolic link is not followed. Disks in memory lack this method. */
   allocation?(path: string): Allocation
 }

@@ -104,6 +104,7 @@ export class Maintenance {
   /** The end of the last samples that the size limit has removed before their time, and that limit. */
   #shortened: Readonly<{ untilMs: number; maxBytes: number }> | null = null
   #isRetentionPaused = false
+  #hasReportedUnknownSize = false
   /** The limit for the blocks' size, in the form in which nodes of a hive compare it. */
   #sizeLimit = ''
   #blocks: MaintainResponse['blocks'] = []
@@ -147,7 +148,7 @@ export class Maintenance {
     const { shipping } = this
     if (shipping === null || !(this.#waitsForUploads || shipping.isDown())) return null
     const { disk, options, appender } = this.#deps
-    const diskBytes = disk.space(options.dataDirectory).totalBytes
+    const diskBytes = disk.space(options.dataDirectory)?.totalBytes ?? Infinity
     const roomBytes = uploadRoomBytes(this.#blocks, {
       shards: appender.shards,
       rangeMs: options.chunkRangeMs,
@@ -168,10 +169,15 @@ export class Maintenance {
   }
 
   #bytesMax({ blocks: { retentionBytes: bytes, retentionPercentage } }: Settings): number {
-    const { disk, options } = this.#deps
-    return retentionPercentage > 0
-      ? retentionBytes(bytes, retentionPercentage, disk.space(options.dataDirectory).totalBytes)
-      : bytes
+    if (retentionPercentage <= 0) return bytes
+    const { disk, options, logger } = this.#deps
+    const space = disk.space(options.dataDirectory)
+    if (space !== null) return retentionBytes(bytes, retentionPercentage, space.totalBytes)
+
+    if (!this.#hasReportedUnknownSize)
+      logger.warn({}, 'the file system reports no size, so the retention cannot use a percentage: set a size instead')
+    this.#hasReportedUnknownSize = true
+    return bytes
   }
 
   async run(settings: Settings): Promise<void> {

@@ -22,6 +22,7 @@ import type { HistoryIdentity, SourceExtent } from '../history/sources.ts'
 import { objstoreConfigOf } from '../history/buckets/open.ts'
 import { printLabels, type Labels } from '../model/labels.ts'
 import type { Clock } from '../ports/clock.ts'
+import { freeBytesOf } from '../ports/disk-reserve.ts'
 import type { Compute, WorkerEntry } from '../ports/compute.ts'
 import { makeDurableDirectory, replaceFile, type Disk } from '../ports/disk.ts'
 import type { MetricsRegistry } from '../base/metrics.ts'
@@ -295,7 +296,7 @@ async function startParts(
 
   // Uploads, and the checks of uploaded blocks that precede the expiry of local ones
   const freeBytes = (): number =>
-    membership === null ? disk.space(dataDirectory).freeBytes : freeBytesForWindow(membership)
+    membership === null ? freeBytesOf(disk, dataDirectory) : freeBytesForWindow(membership)
   const checks = new BlockChecks({ ...shared, check: (request) => client.call('check', request) })
   const shipping = new Shipping({
     ...shared,

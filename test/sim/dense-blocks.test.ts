@@ -4,7 +4,6 @@ import { utf8Text } from '../../src/base/bytes.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { markDense } from '../../src/data-directory/dense-mark.ts'
 import { hasLayout } from '../../src/data-directory/layout.ts'
-import { reserveBytes } from '../../src/ports/disk-reserve.ts'
 import { simulatedCompute } from '../../src/ports/simulated/compute.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { storageMetrics } from '../../src/server/storage/storage-metrics.ts'
@@ -136,7 +135,7 @@ it.each([
   },
   {
     reason: 'space',
-    cause: ({ disk }) => disk.setFree(reserveBytes(disk.space().totalBytes) + 100),
+    cause: ({ disk }) => disk.setFree(100),
     end: ({ disk }) => disk.setFree(1e12),
   },
   { reason: 'sidecar', options: { sidecarSign: 'thanos.shipper.json' } },

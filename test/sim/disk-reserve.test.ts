@@ -1,14 +1,16 @@
-// Merges, imports and repairs leave the last space of a disk to new samples, say so, and continue when there is room.
-import { expect, it, onTestFinished } from 'vitest'
-import { reserveBytes, spareBytes } from '../../src/ports/disk-reserve.ts'
+// Merges, imports and repairs run inside the reserve if they are small beside the free space. Otherwise they leave it to
+// new samples, say so, and continue when there is room.
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { spareBytes } from '../../src/ports/disk-reserve.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { linkBlock } from '../../src/tsdb/block/directory.ts'
+import { ulidFrom } from '../../src/tsdb/block/ulid.ts'
 import { smallWorld } from '../support/storage/world.ts'
 import { StoredHive, windowMs } from '../support/hive/stored-hive.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
 
 const complete = { missing: 0, wrong: 0, warnings: [] }
-const reason = 'the disk needs 1 MB more free space, because its last 1074 MB are kept for new samples'
+const reason = 'the disk needs at least 1 MB more free space, so that new samples still have room'
 
 async function hiveOf(names: string, options) {
   const hive = await new StoredHive(1, options).start(...names.split(''))
@@ -16,12 +18,10 @@ async function hiveOf(names: string, options) {
   return hive
 }
 
-/** Leaves only the reserve. Returns a function that frees the disk. */
-function fill({ world }, name) {
-  const disk = world.disk(name)
-  const { freeBytes, totalBytes } = disk.space()
-  disk.setFree(reserveBytes(totalBytes) - 100_000)
-  return () => disk.setFree(freeBytes)
+/** Makes the disk report too little space for any block, but accept samples. Returns a function that ends this. */
+function fill({ world }, name, freeBytes = 500) {
+  const space = vi.spyOn(world.disk(name), 'space').mockReturnValue({ freeBytes, totalBytes: 2 ** 40 })
+  return () => space.mockRestore()
 }
 
 async function maintainTwice(hive) {
@@ -31,6 +31,81 @@ async function maintainTwice(hive) {
 }
 
 const statusOf = ({ world }) => world.nodes[0].member.unsettled().join('; ')
+
+it('small merges, imports, repairs and new replicas use the reserve', async () => {
+  const hive = await hiveOf('a', { shards: 2 })
+  hive.world.disk('a').setFree(10e6)
+  await hive.write(8)
+  await maintainTwice(hive)
+  expect(hive.blocks('a').length).toBeLessThan(7)
+
+  hive.world.startNode('b')
+  hive.world.disk('b').setFree(10e6)
+  await hive.settle()
+  const block = hive.backfill('a')
+  await hive.maintain()
+  hive.flip('b', `${hive.blocks('b')[0]}/chunks/000001`)
+  await hive.scrub()
+  await hive.settle()
+  await hive.wait(5)
+  expect([hive.world.disk('a').exists(block), statusOf(hive), await hive.read('b')]).toEqual([false, '', complete])
+})
+
+it('a merge of blocks with other links frees nothing, and so waits where another one runs', async () => {
+  const hive = await hiveOf('a', { shards: 1 })
+  const disk = hive.world.disk('a')
+  fill(hive, 'a')
+  await hive.write(8)
+  await maintainTwice(hive)
+  for (const block of hive.blocks('a')) linkBlock(disk, block, `/snapshot${block}`)
+
+  fill(hive, 'a', 20_000)
+  await maintainTwice(hive)
+  expect(hive.blocks('a')).toHaveLength(7)
+
+  disk.remove('/snapshot')
+  await maintainTwice(hive)
+  expect(hive.blocks('a').length).toBeLessThan(7)
+})
+
+it('a merge that has outgrown its room is repeated only with more space', async () => {
+  const hive = await hiveOf('a', { shards: 1 })
+  const disk = hive.world.disk('a')
+  // The blocks share no labels, which the estimate assumes
+  for (const label of 'xyz') {
+    const minTime = hive.startMs - windowMs
+    const rows = [{ labels: { large: label.repeat(2e6) }, samples: [[minTime, 1]] }]
+    writeBlock(disk, '/data', rows, { ulid: ulidFrom(minTime, label), minTime, maxTime: hive.startMs })
+  }
+  const free = fill(hive, 'a')
+  await hive.maintain()
+  await hive.settle()
+  free()
+
+  const opened = vi.spyOn(disk, 'open')
+  const attempts = () => opened.mock.calls.filter(([path]) => path.endsWith('.tmp-for-creation/chunks/000001')).length
+  disk.setFree(1.5 * disk.stat(`${hive.blocks('a')[0]}/index`).sizeBytes)
+  await maintainTwice(hive)
+  await maintainTwice(hive)
+  expect([attempts(), hive.blocks('a').length]).toEqual([1, 3])
+  expect(hive.world.node('a').storage.diskWait).toMatch(/space/)
+
+  disk.setFree(100e6)
+  await maintainTwice(hive)
+  expect([attempts(), hive.blocks('a').length]).toEqual([2, 1])
+})
+
+it('a file system without sizes has room for replicas', async () => {
+  const hive = await hiveOf('a', { shards: 2 })
+  vi.spyOn(hive.world.disk('a'), 'space').mockReturnValue(null)
+  await hive.write(8)
+  await maintainTwice(hive)
+  hive.world.startNode('b')
+  vi.spyOn(hive.world.disk('b'), 'space').mockReturnValue(null)
+  await hive.settle()
+  expect(hive.blocks('b').length).toBeGreaterThan(0)
+  expect([statusOf(hive), await hive.read('b')]).toEqual(['', complete])
+})
 
 it('a merge waits, but tombstones can be cleaned', async () => {
   const hive = await hiveOf('a', { shards: 1 })
@@ -66,7 +141,7 @@ it('a merge that does not fit lets later ones pass', async () => {
   const large = hive.blocks('a')
   expect(large).toHaveLength(2)
 
-  disk.setFree(reserveBytes(disk.space().totalBytes) + 1_500_000)
+  fill(hive, 'a', 500_000)
   await hive.write(8)
   await maintainTwice(hive)
   expect(hive.blocks('a')).toEqual(expect.arrayContaining(large))

@@ -6,7 +6,6 @@ import { finishResharding, prepareResharding } from '../../src/data-directory/fo
 import { reshardingDirectory } from '../../src/data-directory/layout.ts'
 import { needsOneWorker, writeWorkerCount } from '../../src/data-directory/worker-count.ts'
 import { equals } from '../../src/model/matcher.ts'
-import { reserveBytes } from '../../src/ports/disk-reserve.ts'
 import { replaceFile } from '../../src/ports/disk.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { simulatedRandom } from '../../src/ports/simulated/random.ts'
@@ -92,7 +91,7 @@ it('discards its preparation if the hive has the old shards', async () => {
 
 it.each([
   ['its storage is damaged', (disk) => disk.remove(`/data/${writeBlock(disk, '/data', [oldSeries]).ulid}/index`)],
-  ['the disk lacks 1 MB to rewrite them', (disk) => disk.setFree(reserveBytes(disk.space().totalBytes) + 500)],
+  ['the disk lacks 1 MB to rewrite them', (disk) => disk.setFree(5_000)],
 ])('keeps its shards if %s', async (why, cause) => {
   const { disk, prepare, warnings } = await singleServer()
   cause(disk)

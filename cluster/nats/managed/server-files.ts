@@ -19,6 +19,8 @@ export const configFile = 'nats.conf'
  * stay tiny after a start on a nearly full disk.
  */
 const diskShare = 0.5
+/** For a file system that reports no sizes, on which NATS would allow itself nothing. */
+const assumedDiskBytes = 2 ** 41
 const handshakeSeconds = 5
 
 /** Returns the directory in which the server must run. */
@@ -35,7 +37,8 @@ export function writeServerFiles(plan: ServerPlan, { directory, listen, secret, 
     disk.makePrivate?.(`${home}/${name}.pem`)
   }
 
-  const config = configOf(plan, listen, Math.floor(disk.space(home).totalBytes * diskShare))
+  const diskBytes = disk.space(home)?.totalBytes ?? assumedDiskBytes
+  const config = configOf(plan, listen, Math.floor(diskBytes * diskShare))
   disk.write(`${home}/${configFile}`, utf8Bytes(`${JSON.stringify(config, null, 2)}\n`))
   return home
 }

@@ -13,6 +13,7 @@ import type { Logger } from '../../../src/base/logger.ts'
 import { Serial } from '../../../src/base/serial.ts'
 import type { Address } from '../../../src/model/net/address.ts'
 import type { Timer, Clock } from '../../../src/ports/clock.ts'
+import { freeBytesOf } from '../../../src/ports/disk-reserve.ts'
 import type { Random } from '../../../src/ports/random.ts'
 import { clientAddress, locally, routeAddress } from '../../generations/addresses.ts'
 import type { LocalServer, ServerPlan } from '../../generations/ports.ts'
@@ -175,7 +176,7 @@ export class NatsSupervisor implements LocalServer {
     const { listen, disk, directory, clock } = this.#deps
     const { server, plan } = run
     // While the disk is full, the server is left running: without JetStream, it still relays heartbeats
-    if (server.hasStorageFailed && disk.space(directory).freeBytes < freeBytesMin) throw new Error('the disk is full')
+    if (server.hasStorageFailed && freeBytesOf(disk, directory) < freeBytesMin) throw new Error('the disk is full')
 
     const failure = await this.#failureOf(run)
     if (failure !== null) {

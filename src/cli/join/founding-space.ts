@@ -1,7 +1,7 @@
 // Estimates the disk space that a single server needs to become the first node of a hive.
 import { largest } from '../../base/extremes.ts'
 import { ifUsable } from '../../base/file-errors.ts'
-import { spareBytes } from '../../ports/disk-reserve.ts'
+import { lackingBytes } from '../../ports/disk-reserve.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { isForeign } from '../../storage/worker/block-owners.ts'
 import { blockNames } from '../../tsdb/block/directory.ts'
@@ -25,8 +25,8 @@ export function spaceProblem(disk: Disk, directory: string, getsOneShard: boolea
   const unlinkedSizes = blocks.map((name) => sizeOf(directory, [name], ({ nlink }) => nlink === 1))
   const rewrittenBytes = linkedBytes + largest([0, ...unlinkedSizes])
 
-  const missingBytes = logBytes + headBytes + rewrittenBytes - spareBytes(disk, directory)
-  if (missingBytes <= 0) return null
+  const missingBytes = lackingBytes(disk, directory, { kind: 'addition', bytes: logBytes + headBytes + rewrittenBytes })
+  if (missingBytes === 0) return null
   const remedy = linkedBytes > 0 ? 'run `sudo promhive migrate --finish`, or make room' : 'make room'
   return `a hive needs ${Math.ceil(missingBytes / 1e6)} MB more than ${directory} has free, so ${remedy}`
 }

@@ -15,6 +15,7 @@ import { serviceDirectory, serviceSecretFile } from '../../config/init-layout.ts
 import { pathsToRead } from '../../config/node/named-paths.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import { printAddress, type Address } from '../../model/net/address.ts'
+import { freeBytesOf } from '../../ports/disk-reserve.ts'
 import type { Account } from '../../ports/systemd.ts'
 import { addressOf, checkApplicant, checkPorts, findMember, tableOf } from '../../../cluster/generations/admission.ts'
 import { MemberClient } from '../../../cluster/nats/managed/member-client.ts'
@@ -139,7 +140,8 @@ async function checkMachine(client: MemberClient, seed: Address, options: JoinFl
   // The member describes its hive: the table, and its own release, time and disk usage
   const introduction = await client.send(member, 'introduce', { dialed: member.host })
 
-  const { freeBytes } = disk.space(files.locate(files.exists(dataDirectory) ? dataDirectory : dirname(dataDirectory)))
+  const existing = files.exists(dataDirectory) ? dataDirectory : dirname(dataDirectory)
+  const freeBytes = freeBytesOf(disk, files.locate(existing))
   const applicant = { ...node, release: buildInfo.version, nowMs: clock.nowMs(), skewMsMax: toleranceMs, freeBytes }
   checkApplicant(applicant, introduction)
   await checkPorts(node, introduction, { client, network: localNetwork })

@@ -107,8 +107,8 @@ export async function prepare(
     const old = { configFile: valueOf(one.flags, 'config.file'), account: one.account }
     checkNamedFiles(context, old, { configFile: one === prometheus ? configFile : old.configFile, account })
   }
-  for (const line of await checkSpaceForMove(context, oldDirectory, dataDirectory, retentionBytesOf(words)))
-    context.say(line)
+  const move = { from: oldDirectory, to: dataDirectory, owner: account.uid, retentionBytes: retentionBytesOf(words) }
+  for (const line of await checkSpaceForMove(context, move)) context.say(line)
 
   printSettings(context, found, translations)
   for (const { path } of privateFiles) context.say(`The Alertmanager's group will be allowed to read ${path}.`)

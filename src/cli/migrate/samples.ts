@@ -1,5 +1,6 @@
 // Copies Prometheus' data directory to Promhive's.
 import { unlessAbsent } from '../../base/file-errors.ts'
+import { Room } from '../../ports/disk-reserve.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { blockNames, deleteBlock } from '../../tsdb/block/directory.ts'
 import { copyBlock, copyTree } from '../tool/tsdb/copy.ts'
@@ -9,8 +10,10 @@ export const headFolders = ['chunks_head', 'wbl', 'wal']
 
 /** The first pass, while Prometheus still runs and may change or remove blocks. `copyRest` corrects the result. */
 export function copyBlocks(disk: Disk, from: string, to: string): void {
+  // Prometheus may write to the same disk
+  const room = new Room(disk, to, 'addition')
   for (const ulid of blockNames(disk, from))
-    if (!disk.exists(`${to}/${ulid}`)) unlessAbsent(() => copyBlock(ulid, from, to))
+    if (!disk.exists(`${to}/${ulid}`)) unlessAbsent(() => copyBlock(ulid, from, to, { room }))
 }
 
 /** Completes the copy after Prometheus has stopped. */
@@ -25,11 +28,12 @@ export function copyRest(disk: Disk, from: string, to: string): void {
 
   for (const ulid of blockNames(disk, to))
     if (!disk.exists(`${from}/${ulid}`) || !isCurrent(ulid)) deleteBlock(disk, to, ulid)
-  for (const ulid of blockNames(disk, from)) if (!disk.exists(`${to}/${ulid}`)) copyBlock(ulid, from, to)
+  for (const name of headFolders) disk.remove(`${to}/${name}`)
 
-  for (const name of headFolders) {
-    disk.remove(`${to}/${name}`)
-    if (disk.exists(`${from}/${name}`)) copyTree(`${from}/${name}`, `${to}/${name}`, { mayLink: false })
-  }
+  // Nothing monitors until this is done
+  const room = new Room(disk, to, 'order')
+  for (const ulid of blockNames(disk, from)) if (!disk.exists(`${to}/${ulid}`)) copyBlock(ulid, from, to, { room })
+  for (const name of headFolders)
+    if (disk.exists(`${from}/${name}`)) copyTree(`${from}/${name}`, `${to}/${name}`, { room, mayLink: () => false })
   disk.syncDirectory(to)
 }

@@ -3,13 +3,14 @@
 import { readdirSync, statSync, type Stats } from 'node:fs'
 import { unlessAbsent } from '../../base/file-errors.ts'
 import { parseServeFlags } from '../../config/serve-flags.ts'
-import { reserveBytes } from '../../ports/disk-reserve.ts'
+import { neededFreeBytes } from '../../ports/disk-reserve.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { Host } from '../../ports/host.ts'
 import { blockNames, openBlocks } from '../../tsdb/block/directory.ts'
 import { isDense } from '../../tsdb/block/meta.ts'
 import { PageCache } from '../../tsdb/block/pages.ts'
 import { isUlid } from '../../tsdb/block/ulid.ts'
+import { isLinkable } from '../tool/tsdb/copy.ts'
 import { bytesToCopy, planExport, type PlannedBlock } from '../tool/tsdb/export-plan.ts'
 import { nearestExisting, shareMount } from './directories.ts'
 import { finishCommand, refusal } from './plan.ts'
@@ -42,38 +43,42 @@ export const sharedBytes = (
   names: readonly string[] = readdirSync(directory).filter(isUlid),
 ): number => sizeOf(directory, names, ({ nlink }) => nlink > 1)
 
-/**
- * Returns lines for the plan, or throws if the move itself lacks space.
- * @param retentionBytes Prometheus' size limit; 0 if it has none.
- */
-export async function checkSpaceForMove(
-  host: Host,
-  from: string,
-  to: string,
-  retentionBytes: number,
-): Promise<string[]> {
-  const canLink = await shareMount(host, from, to)
-  const copiedBlocks = canLink ? [] : blockNames(host.disk, from).filter((ulid) => !host.disk.exists(`${to}/${ulid}`))
-  // The head is stored three times: as a copy, in Promhive's log, and in its snapshots
-  const { summary, neededBytes, freeBytes } = estimate(
-    host,
-    to,
-    sizeOf(from, copiedBlocks),
-    3 * sizeOf(from, headFolders),
-  )
-  if (neededBytes > freeBytes)
-    throw refusal(`${summary} Make room there, or choose another directory with --storage.tsdb.path`)
+/** `owner` is the user who copies, and `retentionBytes` Prometheus' size limit; 0 if it has none. */
+type Move = Readonly<{ from: string; to: string; owner: number; retentionBytes: number }>
 
-  if (!canLink) {
+/** Returns lines for the plan, or throws if the move itself lacks space. */
+export async function checkSpaceForMove(host: Host, { from, to, owner, retentionBytes }: Move): Promise<string[]> {
+  const isOneMount = await shareMount(host, from, to)
+  const owners = { source: statSync(from).uid, target: owner }
+  const isCopied = (file: Stats): boolean => !isOneMount || !isLinkable(file, owners)
+  const blocks = blockNames(host.disk, from)
+  const missingBlocks = blocks.filter((ulid) => !host.disk.exists(`${to}/${ulid}`))
+  const copiedBytes = sizeOf(from, missingBlocks, isCopied)
+  // The head is stored three times: as a copy, in Promhive's log, and in its snapshots
+  const { summary, neededBytes, freeBytes } = estimate(host, to, copiedBytes, 3 * sizeOf(from, headFolders))
+  const ownerNote =
+    isOneMount && copiedBytes > 0
+      ? [
+          `${mebibytes(copiedBytes)} of blocks are copied instead of linked, because Prometheus' user does not own them.`,
+        ]
+      : []
+  if (neededBytes > freeBytes)
+    throw refusal(
+      [summary, ...ownerNote, 'Make room there, or choose another directory with --storage.tsdb.path'].join(' '),
+    )
+
+  if (!isOneMount) {
     const warning = `WARNING: that is less than the retention size of ${mebibytes(retentionBytes)}, so the disk can fill up.`
     return retentionBytes > freeBytes ? [summary, warning] : [summary]
   }
 
-  const laterBytes = Math.max(neededBytes + sizeOf(from, blockNames(host.disk, from)), retentionBytes)
+  const linkedBytes = sizeOf(from, blocks, (file) => !isCopied(file))
+  const laterBytes = Math.max(neededBytes + linkedBytes, retentionBytes)
   return [
     summary,
-    `Blocks are shared by hard links, but the old ones never expire. Until you run \`${finishCommand}\`, ` +
-      `the need grows to about ${mebibytes(laterBytes)} within one retention period.`,
+    ...ownerNote,
+    `${copiedBytes > 0 ? 'Any other blocks' : 'Blocks'} are shared by hard links, but the old ones never expire. ` +
+      `Until you run \`${finishCommand}\`, the need grows to about ${mebibytes(laterBytes)} within one retention period.`,
     ...(laterBytes > freeBytes ? ['WARNING: that is more than is free. Finish soon after the move.'] : []),
   ]
 }
@@ -116,11 +121,12 @@ function plannedBlocks(disk: Disk, from: string, to: string): PlannedBlock[] {
 }
 
 function estimate(host: Host, to: string, blockBytes: number, headBytes: number) {
-  const { freeBytes, totalBytes } = host.disk.space(nearestExisting(host, to))
-  const keptBytes = blockBytes === 0 ? marginBytes : Math.max(marginBytes, reserveBytes(totalBytes))
-  const neededBytes = blockBytes + headBytes + keptBytes
-  const summary = `${to} needs about ${mebibytes(neededBytes)}, and has ${mebibytes(freeBytes)} free.`
-  return { summary, neededBytes, freeBytes }
+  const space = host.disk.space(nearestExisting(host, to))
+  const copyBytes = space === null ? 0 : neededFreeBytes(space, { kind: 'addition', bytes: blockBytes })
+  const neededBytes = Math.max(copyBytes, blockBytes + marginBytes) + headBytes
+  const free = space === null ? 'its file system does not say how much is' : `has ${mebibytes(space.freeBytes)}`
+  const summary = `${to} needs about ${mebibytes(neededBytes)}, and ${free} free.`
+  return { summary, neededBytes, freeBytes: space?.freeBytes ?? Infinity }
 }
 
 /** The size limit among the arguments of `promhive serve`; 0 if there is none. */

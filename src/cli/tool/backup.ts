@@ -5,6 +5,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { finishSteps } from '../../base/steps.ts'
 import { hasDenseBlocks, markDense } from '../../data-directory/dense-mark.ts'
 import { protectSecrets } from '../../documents/kinds.ts'
+import { checkRoom } from '../../ports/disk-reserve.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import { verifyBlock } from '../../tsdb/block/verify.ts'
 import type { ApiClient } from './api-client.ts'
@@ -52,7 +53,11 @@ function backUpOnce(destination: string, deps: BackupDependencies): Promise<Writ
       const odd = states.flatMap(({ files }) => files).find((file) => file.path.split(/[/\\]/).includes('..'))
       if (odd !== undefined)
         throw new PromhiveError('DECODE', `the server lists ${JSON.stringify(odd.path)}, which is outside the backup`)
-      await download(backup.name, [...states, ...blocks.map((block) => ({ ...block, directory }))], deps)
+
+      const downloads = [...states, ...blocks.map((block) => ({ ...block, directory }))]
+      // The destination may be on the disk of a server
+      checkRoom(disk, directory, { kind: 'order', bytes: bytesOf(downloads.flatMap(({ files }) => files)) })
+      await download(backup.name, downloads, deps)
       for (const { name } of blocks) checkBlock(disk, `${directory}/${name}`)
       mergeState(
         disk,

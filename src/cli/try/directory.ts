@@ -2,6 +2,7 @@
 import { mkdtempSync, readdirSync, rmSync, statfsSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
+import { measureSpace } from '../../ports/node/disk-space.ts'
 
 const bytesAlwaysAllowed = 2 * 2 ** 30
 /** On a large disk, a trial may also take this share of the free space, so that it lasts for days. */
@@ -21,15 +22,16 @@ export function makeTrialDirectory(): string {
 /** Why the trial must not write any more; null if it may. */
 export function whyFull(directory: string): string | null {
   try {
-    const { bavail, bsize, type } = statfsSync(directory)
-    if (bavail * bsize < freeBytesMin)
+    const space = measureSpace(directory)
+    if (space !== null && space.freeBytes < freeBytesMin)
       return `less than ${freeBytesMin / 2 ** 20} MiB are free in ${tmpdir()}: set TMPDIR to another directory`
     const paths = readdirSync(directory, { recursive: true, encoding: 'utf8' })
     const bytes = paths.reduce(
       (sum, path) => sum + (statSync(join(directory, path), { throwIfNoEntry: false })?.size ?? 0),
       0,
     )
-    const bytesMax = Math.max(bytesAlwaysAllowed, type === tmpfsType ? 0 : freeShareMax * bavail * bsize)
+    const mayGrow = space !== null && statfsSync(directory).type !== tmpfsType
+    const bytesMax = Math.max(bytesAlwaysAllowed, mayGrow ? freeShareMax * space.freeBytes : 0)
     return bytes > bytesMax
       ? `its samples have reached ${Math.round(bytesMax / 2 ** 30)} GiB: set TMPDIR to a larger disk`
       : null

@@ -1,13 +1,13 @@
 // The file system of the machine, with node:fs.
 // Reads and writes block the thread, except for those of the log, which use libuv's thread pool.
 import * as fs from 'node:fs'
-import { dirname } from 'node:path'
 import { PromhiveError } from '../../base/errors.ts'
 import { pathExists } from './exists.ts'
 import { errnoOf, isShortage } from '../../base/file-errors.ts'
-import type { Disk, DiskFile, DiskSpace } from '../disk.ts'
+import type { Disk, DiskFile } from '../disk.ts'
 import { checkRoom } from '../disk-reserve.ts'
 import { isForeignFile } from '../foreign-files.ts'
+import { measureSpace } from './disk-space.ts'
 import { linkOrCopy } from './link.ts'
 import { lockFile } from './lock.ts'
 import { makeDirectory } from './make-directory.ts'
@@ -43,7 +43,10 @@ export function nodeDisk(): Disk {
     makeDirectory: (path) => attempt('create directory', path, () => makeDirectory(path)),
     makePrivate,
     rename: (from, to) => attempt('rename', from, () => fs.renameSync(from, to)),
-    link: (from, to) => attempt('link', from, () => linkOrCopy(from, to, (bytes) => checkRoom({ space }, to, bytes))),
+    link(from, to) {
+      const checkCopy = (bytes: number): void => checkRoom({ space: measureSpace }, to, { kind: 'addition', bytes })
+      attempt('link', from, () => linkOrCopy(from, to, checkCopy))
+    },
     remove: (path) => attempt('remove', path, () => fs.rmSync(path, { recursive: true, force: true })),
     syncDirectory(path) {
       attempt('sync directory', path, () => {
@@ -65,7 +68,7 @@ export function nodeDisk(): Disk {
       }),
     lock: lockFile,
     isOnNfs,
-    space: (path) => attempt('measure the space of', path, () => space(path)),
+    space: (path) => attempt('measure the space of', path, () => measureSpace(path)),
   }
 }
 
@@ -203,18 +206,6 @@ class NodeFile implements DiskFile {
 /** Converts a Buffer to a plain Uint8Array, because some methods differ (`slice` of a Buffer shares memory). */
 function asBytes(buffer: Buffer): Uint8Array {
   return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength)
-}
-
-/** Space of the file system with this path. If the path does not exist, uses the nearest existing parent. */
-function space(path: string): DiskSpace {
-  for (let at = path; ; at = dirname(at)) {
-    try {
-      const { bavail, bfree, blocks, bsize } = fs.statfsSync(at)
-      return { freeBytes: bavail * bsize, totalBytes: blocks * bsize, rootBytes: Math.max(0, bfree - bavail) * bsize }
-    } catch (thrown) {
-      if (errnoOf(thrown) !== 'ENOENT' || dirname(at) === at) throw thrown
-    }
-  }
 }
 
 function attempt<T>(verb: string, path: string, action: () => T): T {

@@ -6,7 +6,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import { Serial } from '../../base/serial.ts'
 import type { ShardId } from '../../model/ids.ts'
 import { untilSecond, type Clock, type Timer } from '../../ports/clock.ts'
-import { reserveBytes } from '../../ports/disk-reserve.ts'
+import { keptBytes } from '../../ports/disk-reserve.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { diskSpaceOf, type Membership } from '../../../actors/membership/membership.ts'
 import { housekeepingEveryMs, pollEveryMs } from '../../../actors/membership/timers.ts'
@@ -79,15 +79,14 @@ export class DiskRoom {
     const { disk, dataDirectory, limitBytes } = this.#deps
     if (this.#sizes === null) return undefined
     try {
-      // Downloads count as free space, because the full size of their replicas is counted anyway.
       const stagedBytes = this.#stagedBytes()
-      const { freeBytes, totalBytes } = disk.space(dataDirectory)
-      return {
-        ...this.#sizes,
-        limitBytes: limitBytes(),
-        freeBytes: freeBytes + stagedBytes,
-        reservedBytes: reserveBytes(totalBytes),
-      }
+      const space = disk.space(dataDirectory)
+      const sizes = { ...this.#sizes, limitBytes: limitBytes() }
+      if (space === null) return { ...sizes, freeBytes: Number.MAX_SAFE_INTEGER, isSizeUnknown: true }
+
+      // Downloads count as free space, because the full size of their replicas is counted anyway.
+      const freeBytes = space.freeBytes + stagedBytes
+      return { ...sizes, freeBytes, reservedBytes: keptBytes({ ...space, freeBytes }, 'addition') }
     } catch (thrown) {
       // A failing disk must not stop the heartbeats.
       if (thrown instanceof PromhiveError) return { ...this.#sizes, limitBytes: 0, freeBytes: 0 }

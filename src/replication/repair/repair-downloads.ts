@@ -44,7 +44,8 @@ export class RepairDownloads {
     }
 
     const refusedBytes = (this.#refusedBytes[request.shard] ??= new Map<string, number>())
-    checkRoom(disk, dataDirectory, this.#downloadingBytes + (refusedBytes.get(lossId) ?? 0))
+    const expectedBytes = this.#downloadingBytes + (refusedBytes.get(lossId) ?? 0)
+    checkRoom(disk, dataDirectory, { kind: 'addition', bytes: expectedBytes })
     const extract = await peers.request(node, request, transferDeadlineMs).catch((thrown: unknown) => {
       if (!lacksRoom(thrown)) throw thrown
       throw new PromhiveError('STORAGE_FULL', `on ${nodeOf(membership.table, node)!.name}, ${thrown.message}`)
@@ -55,7 +56,7 @@ export class RepairDownloads {
     refusedBytes.set(lossId, bytes)
     this.#downloadingBytes += bytes
     try {
-      checkRoom(disk, dataDirectory, this.#downloadingBytes)
+      checkRoom(disk, dataDirectory, { kind: 'addition', bytes: this.#downloadingBytes })
       refusedBytes.delete(lossId)
       await fetcher.fetchTransfer(node, extract, directory)
       return extract

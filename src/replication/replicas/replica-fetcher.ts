@@ -8,6 +8,7 @@
 // A transfer's id is called `copy` in messages.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
+import { checkRoom } from '../../ports/disk-reserve.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import { isDamaged } from '../../tsdb/block/directory.ts'
 import type { CopiedFile, FileTransfer } from '../../../protocols/bus/peer-message.ts'
@@ -222,6 +223,8 @@ export class ReplicaFetcher {
 
     const folder = path.slice(0, path.lastIndexOf('/'))
     makeDurableDirectory(disk, folder)
+    // New replicas and repairs have passed a stricter check, but a replica that catches up has not
+    checkRoom(disk, folder, { kind: 'transfer', bytes })
     const file = disk.open(`${path}.part`, 'create')
     try {
       for (let position = 0; position < bytes;) {

@@ -75,7 +75,8 @@ export function clusterStatus(
 
 function diskStatus(membership: NodeMembership, node: number, space: DiskSpace): Pick<ClusterNodeStatus, 'disk'> {
   const report = membership.diskOf(node)
-  if (report === undefined) return {}
+  // Without a size or a limit, there is no capacity to show
+  if (report === undefined || (report.isSizeUnknown && report.limitBytes === 0)) return {}
   const used = usedBytes(report)
   // A node has room if one of the shards that it lacks would fit. If it has all shards, its current data must fit
   const otherSizes = membership.table.rows.flatMap(({ ready }, shard) =>

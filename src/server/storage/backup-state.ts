@@ -4,6 +4,7 @@ import { filesBelow } from '../../replication/replicas/replica-fetcher.ts'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { entryFiles, incidentsFile, pushedGroupsFile, stateFolders } from '../../../protocols/http/backup-responses.ts'
 import type { Steps } from '../../base/steps.ts'
+import { checkRoom } from '../../ports/disk-reserve.ts'
 import { directoryOf, type Disk } from '../../ports/disk.ts'
 import { documentKinds } from '../../documents/kinds.ts'
 
@@ -61,6 +62,7 @@ export function* copyIncidents(
   const from = `${dataDirectory}/${incidentsFile}`
   const to = `${backup}/${incidentsFile}`
   if (!folders.includes(directoryOf(incidentsFile)) || !disk.exists(from)) return
+  checkRoom(disk, backup, { kind: 'order', bytes: disk.stat(from).sizeBytes })
   disk.makeDirectory(directoryOf(to))
   const piece = new Uint8Array(1 << 20)
   const source = disk.open(from, 'read')

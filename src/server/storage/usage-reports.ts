@@ -8,7 +8,7 @@ import { takeSlices } from '../../base/slices.ts'
 import { matchersKey, type Matcher } from '../../model/matcher.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { reserveBytes, spareBytes } from '../../ports/disk-reserve.ts'
-import type { Disk } from '../../ports/disk.ts'
+import type { Disk, DiskSpace } from '../../ports/disk.ts'
 import type { ConversionStatus } from '../../retention/dense-conversion.ts'
 import { measureDirectory } from '../../retention/usage/directory-usage.ts'
 import { forecast } from '../../retention/usage/forecast.ts'
@@ -83,12 +83,12 @@ export class UsageReports {
     const { blocks, headBytes, headFromMs } = await this.#ofWorkers()
     const denseBlocks = new Set(blocks.filter(({ isDense }) => isDense).map(({ ulid }) => ulid))
     const directory = (await takeSlices(measureDirectory(disk, dataDirectory, denseBlocks), clock))!.value
-    const { freeBytes, totalBytes, rootBytes = 0 } = disk.space(dataDirectory)
+    const space = disk.space(dataDirectory)
 
     const options = storage.settings.blocks
     const retention = {
       timeMs: options.retentionMs,
-      sizeBytes: retentionBytes(options.retentionBytes, options.retentionPercentage, totalBytes),
+      sizeBytes: retentionBytes(options.retentionBytes, options.retentionPercentage, space?.totalBytes ?? 0),
     }
     const nowMs = clock.nowMs()
     const periods = periodsOf(blocks)
@@ -97,10 +97,7 @@ export class UsageReports {
       nowMs,
       isInHive: storage.hive !== null,
       hasBucket: storage.shipping !== null,
-      disk:
-        totalBytes === 0
-          ? null
-          : { usedBytes: totalBytes - rootBytes - freeBytes, freeBytes, reserveBytes: reserveBytes(totalBytes) },
+      disk: space && fullnessOf(space),
       directory,
       oldestMs: oldestMs === Infinity ? null : oldestMs,
       retention,
@@ -120,6 +117,10 @@ export class UsageReports {
       conversion: progressOf(storage.conversion),
     }
   }
+}
+
+function fullnessOf({ freeBytes, totalBytes, rootBytes = 0 }: DiskSpace): StorageData['disk'] {
+  return { usedBytes: totalBytes - rootBytes - freeBytes, freeBytes, reserveBytes: reserveBytes(totalBytes) }
 }
 
 function progressOf({ afterMs, dense, pending, savedBytes, holds }: ConversionStatus): ConversionProgress | null {

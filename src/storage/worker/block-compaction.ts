@@ -6,7 +6,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { ThreadMemory } from '../../base/query-memory/account.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { Clock } from '../../ports/clock.ts'
-import { keepingReserve, lacksRoom } from '../../ports/disk-reserve.ts'
+import { lacksRoom, withinRoom } from '../../ports/disk-reserve.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { isOfLateRecords, mergedFormat } from '../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
@@ -18,6 +18,7 @@ import type { BlockDeletions } from './block-deletions.ts'
 import type { BlockMetrics } from './block-metrics.ts'
 import { isForeign, overlap } from './block-owners.ts'
 import { hashFilterOf, passes } from './foreign-blocks.ts'
+import { MergeRoom } from './merge-room.ts'
 import { waitingForUpload } from './uploaded-blocks.ts'
 import type { WorkerBlocks } from './blocks.ts'
 import type { Shard } from './shard.ts'
@@ -46,6 +47,7 @@ export type BlockCompactionDependencies = Readonly<{
 
 export class BlockCompaction {
   readonly #deps: BlockCompactionDependencies
+  readonly #room: MergeRoom
   readonly conversion: BlockConversion
   options: BlockOptions
   /**
@@ -58,6 +60,7 @@ export class BlockCompaction {
 
   constructor(deps: BlockCompactionDependencies) {
     this.#deps = deps
+    this.#room = new MergeRoom({ ...deps, directory: deps.setup.dataDirectory })
     this.conversion = new BlockConversion({ ...deps, awaitsImport: (block) => this.#awaitsImport(block) })
     this.options = deps.setup.blocks
   }
@@ -128,7 +131,7 @@ export class BlockCompaction {
   /**
    * Merges blocks into one. If one of them is closed or gets tombstones in the meantime, the merge is cancelled and
    * planned again.
-   * @param cause an operator's order may use the disk's reserve, because cleaning tombstones is a way to free space.
+   * @param cause a planned merge waits for disk space, whereas an operator's order fails without it.
    */
   *#compact(
     plan: readonly BlockReader[],
@@ -152,8 +155,11 @@ export class BlockCompaction {
     )
     // A dense result is read back and compared, which leaves many more dead buffers
     const merging = mergedFormat(plan) === 'dense' ? memory.limitingBuffers(writing) : writing
+    // An order is always tried, because deletions may leave very little of a block
     const steps =
-      cause === 'ordered' ? merging : keepingReserve(disk, setup.dataDirectory, this.#bytesOf(plan), merging)
+      cause === 'ordered'
+        ? withinRoom(disk, setup.dataDirectory, { kind: 'rewrite', bytes: 0 }, merging)
+        : this.#room.run(plan, this.#keptShare(plan[0]!), merging)
     this.#deps.metrics.writing++
     try {
       const made = yield* this.#deps.blocks.whileUnchanged(plan, steps)
@@ -186,10 +192,9 @@ export class BlockCompaction {
     }
   }
 
-  /** The expected size of a merge's result. A wide block loses the series of other shards. */
-  #bytesOf(plan: readonly BlockReader[]): number {
-    const isNarrowed = this.#filterFor(plan[0]!) !== undefined
-    return plan.reduce((sum, block) => sum + (isNarrowed ? this.#deps.blocks.sizeOf(block) : block.sizeBytes), 0)
+  /** A wide block loses the series of other shards. */
+  #keptShare(block: BlockReader): number {
+    return this.#filterFor(block) === undefined ? 1 : this.#deps.blocks.sizeOf(block) / block.sizeBytes
   }
 
   /**

@@ -5,7 +5,7 @@ import { isShortage } from '../../base/file-errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { ThreadMemory } from '../../base/query-memory/account.ts'
 import type { Steps } from '../../base/steps.ts'
-import { checkRoom, keepingReserve, lacksRoom } from '../../ports/disk-reserve.ts'
+import { checkRoom, lacksRoom, withinRoom } from '../../ports/disk-reserve.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { hasOtherLinks } from '../../tsdb/block/directory.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
@@ -67,7 +67,7 @@ export class BlockConversion {
     try {
       if (hasOtherLinks(disk, block.path)) return holds.linked
       // A block of histograms does not shrink at all
-      checkRoom(disk, setup.dataDirectory, block.sizeBytes)
+      checkRoom(disk, setup.dataDirectory, { kind: 'rewrite', bytes: block.sizeBytes })
       return null
     } catch (thrown) {
       return this.#holdAfter(thrown)
@@ -99,7 +99,8 @@ export class BlockConversion {
 
     const { sizeBytes } = block
     const converting = convertBlock(disk, setup.dataDirectory, block, setup.blockSegmentBytesMax)
-    const made = yield* blocks.whileUnchanged([block], keepingReserve(disk, setup.dataDirectory, sizeBytes, converting))
+    const steps = withinRoom(disk, setup.dataDirectory, { kind: 'rewrite', bytes: sizeBytes }, converting)
+    const made = yield* blocks.whileUnchanged([block], steps)
     if (made === null) return { kind: 'held', hold: holds.changed }
 
     const dense = made.value && blocks.addWritten(made.value.ulid)

@@ -12,6 +12,7 @@ import type { Logger } from '../../base/logger.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { finishSteps, type Steps } from '../../base/steps.ts'
 import type { Clock } from '../../ports/clock.ts'
+import { withinRoom } from '../../ports/disk-reserve.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import { isDamaged, linkBlock } from '../../tsdb/block/directory.ts'
 import { headBytes } from '../../tsdb/head/series-usage.ts'
@@ -362,7 +363,9 @@ export class HeadCuts {
    */
   snapshotTo(directory: string, heads: readonly Shard[], hints: HeldHints): Promise<void> {
     const closing = new PromhiveError('UNAVAILABLE', 'cannot make a snapshot: the storage is closing')
-    return this.#deps.jobs.promised(`snapshot ${directory}`, closing, this.#snapshotSteps(directory, heads, hints))
+    const writing = this.#snapshotSteps(directory, heads, hints)
+    const steps = withinRoom(this.#deps.disk, directory, { kind: 'order', bytes: 0 }, writing)
+    return this.#deps.jobs.promised(`snapshot ${directory}`, closing, steps)
   }
 
   *#snapshotSteps(directory: string, heads: readonly Shard[], hints: HeldHints): Steps {

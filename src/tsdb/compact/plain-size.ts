@@ -2,7 +2,7 @@
 // grow, but constants grow more than tenfold. So some chunks are converted.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Steps } from '../../base/steps.ts'
-import { reserveBytes } from '../../ports/disk-reserve.ts'
+import { freeBytesOf, lackingBytes, type DiskWork } from '../../ports/disk-reserve.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { decodeAt } from '../block/corrupt.ts'
 import { isDense } from '../block/meta.ts'
@@ -63,24 +63,25 @@ function shareWithin({ minTime, maxTime }: Range, range: Range): number {
   return Math.max(0, overlapMs) / Math.max(1, maxTime - minTime)
 }
 
-/** Where a plain block is written. An upload may use the disk's reserve, because retention waits for it. */
-export type PlainTarget = Readonly<{ directory: string; keepsReserve: boolean }>
-
-/** Throws STORAGE_FULL if some of the blocks are dense, and a plain block of the range would not fit. */
-export function* checkSpaceForRange(disk: Disk, blocks: readonly BlockReader[], range: Range, to: PlainTarget): Steps {
-  if (blocks.some(({ meta }) => isDense(meta))) checkSpaceForPlain(disk, yield* plainBytes(disk, blocks, range), to)
+/** Throws STORAGE_FULL unless the directory has room for a block of the range, which is on its way to a bucket. */
+export function* checkSpaceForRange(
+  disk: Disk,
+  blocks: readonly BlockReader[],
+  range: Range,
+  directory: string,
+): Steps {
+  checkSpaceForPlain(disk, directory, { kind: 'transfer', bytes: yield* plainBytes(disk, blocks, range) })
 }
 
-/** Throws STORAGE_FULL unless so many bytes fit. */
-export function checkSpaceForPlain(disk: Disk, bytes: number, { directory, keepsReserve }: PlainTarget): void {
-  const { freeBytes, totalBytes } = disk.space(directory)
-  const neededBytes = bytes + (keepsReserve ? reserveBytes(totalBytes) : 0)
-  // Some network and FUSE file systems report no sizes
-  if (totalBytes === 0 || neededBytes <= freeBytes) return
+/** Like `checkRoom`, but its message says why so much space is needed. */
+export function checkSpaceForPlain(disk: Disk, directory: string, work: DiskWork): void {
+  const missingBytes = lackingBytes(disk, directory, work)
+  if (missingBytes === 0) return
 
+  const freeBytes = freeBytesOf(disk, directory)
   throw new PromhiveError(
     'STORAGE_FULL',
-    `cannot write dense blocks in Prometheus' format: ${directory} needs about ${Math.ceil(neededBytes / 1e6)} MB, ` +
-      `and has ${Math.floor(freeBytes / 1e6)} MB free`,
+    `cannot write blocks in Prometheus' format: ${directory} needs about ` +
+      `${Math.ceil((freeBytes + missingBytes) / 1e6)} MB, and has ${Math.floor(freeBytes / 1e6)} MB free`,
   )
 }

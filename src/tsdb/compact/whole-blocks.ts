@@ -111,8 +111,7 @@ export function* writeWholeBlocks(
 ): Steps {
   sweepUnfinished(disk, to)
   for (const ulid of plan.obsolete) deleteBlock(disk, to, ulid)
-  for (const whole of plan.missing)
-    yield* writeWholeBlock(disk, from, to, whole, segmentBytesMax, { keepsReserve: true })
+  for (const whole of plan.missing) yield* writeWholeBlock(disk, from, to, whole, segmentBytesMax)
 }
 
 /** Writes one copy in steps. Throws PromhiveError. */
@@ -122,7 +121,6 @@ export function* writeWholeBlock(
   to: string,
   { ulid, startMs, endMs, parts, source = ulid }: WholeBlock,
   segmentBytesMax: number,
-  { keepsReserve } = { keepsReserve: false },
 ): Steps {
   const blocks: BlockReader[] = []
   const writer = new BlockWriter(disk, to, ulid, segmentBytesMax)
@@ -130,7 +128,7 @@ export function* writeWholeBlock(
   try {
     const cache = new PageCache(cacheBytes)
     for (const part of parts) blocks.push(BlockReader.open(disk, cache, `${from}/${part}`))
-    yield* checkSpaceForRange(disk, blocks, { minTime: startMs, maxTime: endMs }, { directory: to, keepsReserve })
+    yield* checkSpaceForRange(disk, blocks, { minTime: startMs, maxTime: endMs }, to)
 
     let series = 0
     for (const { labels, chunks } of mergedSeries(blocks, startMs, endMs)) {

@@ -3,6 +3,7 @@ import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, sym
 import { describe, expect, it } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { enterPhase, readMigration } from '../../../src/cli/migrate/plan.ts'
+import { checkSpaceForMove } from '../../../src/cli/migrate/space.ts'
 import { readableMetas } from '../../../src/cli/tool/tsdb/block-sources.ts'
 import { migrationReminder } from '../../../src/server/prometheus/migration-reminder.ts'
 import { smallWorld } from '../../../src/simulation/small-storage.ts'
@@ -13,6 +14,7 @@ import {
   openPromhive,
   type MonitoredMachine,
 } from '../../support/host/monitored-machine.ts'
+import { ownAccount } from '../../support/host/systemd.ts'
 import { isLong, variants } from '../../support/long-tests.ts'
 import { writeBlock } from '../../support/tsdb/blocks.ts'
 import { makeDense } from '../../support/tsdb/dense-directory.ts'
@@ -161,6 +163,24 @@ describe('the data directory', () => {
     expect(await migrate({ dryRun: true })).toMatch(/^\/var\/lib\/promhive needs.*\nWARNING.*51,200 MiB/m)
   })
 
+  it('needs room for the blocks that belong to another user, because they cannot be linked', async () => {
+    const { host, root, mounts, oldDirectory, block } = await monitoredMachine()
+    writeFileSync(`${oldDirectory}/${block}/padding`, Buffer.alloc(3 << 20))
+    mounts.set(root, withFree(66 / 1024))
+    const move = { from: oldDirectory, to: `${root}/var/lib/promhive`, owner: ownAccount.uid, retentionBytes: 0 }
+    expect((await checkSpaceForMove(host, move))[1]).toMatch(/^Blocks are shared/)
+    await expect(checkSpaceForMove(host, { ...move, owner: ownAccount.uid + 1 })).rejects.toThrow(
+      /needs about 68 MiB.* 4 MiB of blocks are copied/,
+    )
+  })
+
+  it('may be on a file system that reports no sizes', async () => {
+    const machine = await monitoredMachine()
+    machine.host.disk.space = () => null
+    expect(await machine.migrate()).toContain('does not say how much is free')
+    await expectServices(machine, promhive)
+  })
+
   it('is refused before anything stops if the service could not use it', async () => {
     const machine = await monitoredMachine()
     const { root, migrate } = machine
@@ -295,7 +315,7 @@ describe('after a conversion to dense blocks', () => {
     await machine.migrate(finish)
     expect(readdirSync(machine.oldDirectory)).toEqual([])
 
-    machine.mounts.set(machine.root, withFree(0.5))
+    machine.mounts.set(machine.root, withFree(0.05))
     await expect(machine.migrate(back)).rejects.toThrow('Make room')
     await expectServices(machine, promhive)
 

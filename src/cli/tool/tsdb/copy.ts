@@ -1,21 +1,34 @@
 // Durable copies of a data directory's files, for the moves between Prometheus and Promhive.
-import { constants, copyFileSync, linkSync, statSync } from 'node:fs'
+import { constants, copyFileSync, linkSync, statSync, type Stats } from 'node:fs'
+import type { Room } from '../../../ports/disk-reserve.ts'
 import { creationSuffix } from '../../../tsdb/block/writer.ts'
 import { toolPorts } from '../tool-io.ts'
 
 const { disk } = toolPorts
 
-/** Copies a file, or a directory with its contents. `mayLink` is for files that nobody changes in place. */
-export function copyTree(from: string, to: string, { mayLink }: Readonly<{ mayLink: boolean }>): void {
+/** The user ids of two data directories. */
+type Owners = Readonly<{ source: number; target: number }>
+
+/** `mayLink` is for files that nobody changes in place. Files that take new space must fit into `room`. */
+type CopyOptions = Readonly<{ room: Room; mayLink: (file: Stats) => boolean }>
+
+/** Copies a file, or a directory with its contents. Throws STORAGE_FULL before a file that does not fit. */
+export function copyTree(from: string, to: string, options: CopyOptions): void {
   if (disk.stat(from).isDirectory) {
     disk.makeDirectory(to)
-    for (const name of disk.list(from)) copyTree(`${from}/${name}`, `${to}/${name}`, { mayLink })
+    for (const name of disk.list(from)) copyTree(`${from}/${name}`, `${to}/${name}`, options)
     disk.syncDirectory(to)
     return
   }
-  if (mayLink && tryToLink(from, to)) return
 
-  copyFileSync(from, to, constants.COPYFILE_FICLONE | constants.COPYFILE_EXCL)
+  const source = statSync(from)
+  if (options.mayLink(source) && succeeds(() => linkSync(from, to))) return
+  // A clone, as on Btrfs and XFS, takes no space
+  if (!succeeds(() => copyFileSync(from, to, constants.COPYFILE_FICLONE_FORCE | constants.COPYFILE_EXCL))) {
+    options.room.check(source.size)
+    copyFileSync(from, to, constants.COPYFILE_EXCL)
+  }
+
   const file = disk.open(to, 'read')
   try {
     file.syncNow()
@@ -24,14 +37,22 @@ export function copyTree(from: string, to: string, { mayLink }: Readonly<{ mayLi
   }
 }
 
-function tryToLink(from: string, to: string): boolean {
+function succeeds(share: () => void): boolean {
   try {
-    linkSync(from, to)
+    share()
     return true
   } catch {
-    // Another file system, or one without hard links. Any other cause also fails the copy, which reports it
+    // Another file system, or one that cannot share files. Any other cause also fails the copy, which reports it
     return false
   }
+}
+
+/**
+ * Whether `copyBlock`, run by the owner of the target, makes a hard link of a file in the source, provided that both
+ * are on one mount. Linux lets only root link the files of other users.
+ */
+export function isLinkable(file: Stats, owners: Owners): boolean {
+  return file.uid === owners.target || (owners.source === 0 && owners.target === 0)
 }
 
 /** Whether `copyBlock` is likely to make hard links between these directories. */
@@ -42,17 +63,19 @@ export function canShareFiles(from: string, to: string): boolean {
 }
 
 /** `adjust` may replace files of the copy before it gets its name. */
-type BlockChanges = Readonly<{ name?: string; adjust?: (draft: string) => void }>
+type BlockCopy = Readonly<{ room: Room; name?: string; adjust?: (draft: string) => void }>
 
 /**
  * Copies a block between data directories, completely or not at all. Both programs replace the files of a block instead
- * of changing them, so directories with the same owner can share these files.
+ * of changing them, so they can share those that need no other owner.
  */
-export function copyBlock(ulid: string, from: string, to: string, { name = ulid, adjust }: BlockChanges = {}): void {
+export function copyBlock(ulid: string, from: string, to: string, { room, name = ulid, adjust }: BlockCopy): void {
   const draft = `${to}/${name}${creationSuffix}`
+  const owners = { source: statSync(from).uid, target: statSync(to).uid }
+  const mayLink = (file: Stats): boolean => isLinkable(file, owners) || owners.source === owners.target
   disk.remove(draft)
   try {
-    copyTree(`${from}/${ulid}`, draft, { mayLink: statSync(from).uid === statSync(to).uid })
+    copyTree(`${from}/${ulid}`, draft, { room, mayLink })
     adjust?.(draft)
     disk.rename(draft, `${to}/${name}`)
     disk.syncDirectory(to)

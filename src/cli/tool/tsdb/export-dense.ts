@@ -1,5 +1,6 @@
 // The part of `tsdb export` that puts plain copies of dense blocks (plain-copies.ts) into the target.
 import { messageOf } from '../../../base/errors.ts'
+import type { Room } from '../../../ports/disk-reserve.ts'
 import type { Disk } from '../../../ports/disk.ts'
 import { damagedFileOf } from '../../../tsdb/block/corrupt.ts'
 import { deleteBlock, openBlocks, setAsideBlock } from '../../../tsdb/block/directory.ts'
@@ -12,7 +13,13 @@ import { renamedMeta } from './exported-meta.ts'
 import { preparePlainCopy } from './plain-copies.ts'
 
 /** `source` and `target` are real paths, and may be the same. */
-export type Export = Readonly<{ source: string; target: string; nowMs: number; warn: (message: string) => void }>
+export type Export = Readonly<{
+  source: string
+  target: string
+  nowMs: number
+  warn: (message: string) => void
+  room: Room
+}>
 
 /** Within one directory, the copy replaces the block. A damaged block is then kept as `damaged-‹ULID›`. */
 export function exportDenseBlock(disk: Disk, block: BlockReader, job: Export): void {

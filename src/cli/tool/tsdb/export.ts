@@ -13,6 +13,7 @@ import { PromhiveError } from '../../../base/errors.ts'
 import { hasDenseBlocks, isUsedByServer, unmarkDense } from '../../../data-directory/dense-mark.ts'
 import { hasTakenOver } from '../../../data-directory/takeover.ts'
 import { SampleColumns } from '../../../model/samples.ts'
+import { Room } from '../../../ports/disk-reserve.ts'
 import { makeDurableDirectory, type DiskLock } from '../../../ports/disk.ts'
 import { decompressors } from '../../../server/storage/decompressors.ts'
 import { isDamage } from '../../../tsdb/block/corrupt.ts'
@@ -59,7 +60,8 @@ export async function exportForPrometheus(
       locks.push(lock)
       await lock.settled
     }
-    await exportAll({ source, target, nowMs: clock.nowMs(), warn: (message) => io.printError(`WARNING: ${message}`) })
+    const warn = (message: string): void => io.printError(`WARNING: ${message}`)
+    await exportAll({ source, target, nowMs: clock.nowMs(), warn, room: new Room(disk, target, 'order') })
   } finally {
     for (const lock of locks) lock.release()
   }
@@ -141,7 +143,7 @@ function directoriesOf(from: string, to: string): Pick<Export, 'source' | 'targe
 
 function checkSpace(plan: readonly PlannedBlock[], bytes: number, target: string): void {
   if (bytes > 0 && plan.some(({ block }) => isDense(block.meta)))
-    checkSpaceForPlain(disk, bytes, { directory: target, keepsReserve: true })
+    checkSpaceForPlain(disk, target, { kind: 'addition', bytes })
 }
 
 export function refuseHive(directory: string): void {
@@ -210,7 +212,7 @@ function exportBlock(block: BlockReader, job: Export): void {
       writeMeta(disk, copy, { ...exported, maxTime: Math.min(meta.maxTime, nowMs) })
   }
   if (source === target) adjust(path)
-  else copyBlock(meta.ulid, source, target, { name: exported.ulid, adjust })
+  else copyBlock(meta.ulid, source, target, { room: job.room, name: exported.ulid, adjust })
 }
 
 /** Finds the two-hour windows in which the heads have samples, and writes a block for each. */

@@ -5,7 +5,7 @@ import type { ImportSizes } from '../../../../protocols/bus/repair-messages.ts'
 import { modulusOf, shardOfHash } from '../../../../protocols/bus/shard-numbers.ts'
 import type { Steps } from '../../../base/steps.ts'
 import type { ShardId } from '../../../model/ids.ts'
-import { keepingReserve } from '../../../ports/disk-reserve.ts'
+import { withinRoom } from '../../../ports/disk-reserve.ts'
 import { mergedFormat, newCompaction } from '../../../tsdb/block/meta.ts'
 import { PageCache } from '../../../tsdb/block/pages.ts'
 import { BlockReader } from '../../../tsdb/block/reader.ts'
@@ -74,7 +74,8 @@ function* importedBytes(
   if (blocks.length === 0 || isImportedWhole(blocks, modulus)) return shareBytes
 
   const { ports, setup } = state
-  return yield* keepingReserve(ports.disk, setup.dataDirectory, shareBytes, mergedBytes(state, blocks, id, request))
+  const measuring = mergedBytes(state, blocks, id, request)
+  return yield* withinRoom(ports.disk, setup.dataDirectory, { kind: 'addition', bytes: shareBytes }, measuring)
 }
 
 /** The size of a block with a shard's series from all these blocks. */

@@ -6,7 +6,7 @@ import { PromhiveError } from '../../../base/errors.ts'
 import { smallest } from '../../../base/extremes.ts'
 import { stepsWhile, type Steps } from '../../../base/steps.ts'
 import type { Labels } from '../../../model/labels.ts'
-import { keepingReserve } from '../../../ports/disk-reserve.ts'
+import { withinRoom } from '../../../ports/disk-reserve.ts'
 import { linkBlock } from '../../../tsdb/block/directory.ts'
 import {
   blockHints,
@@ -256,7 +256,7 @@ function extractedFormat(blocks: readonly BlockReader[], { mayBeDense = false }:
   return mayBeDense ? mergedFormat(blocks) : 'plain'
 }
 
-/** Like `writeSteps`, but throws STORAGE_FULL instead of using the disk's reserve. */
+/** Like `writeSteps`, but throws STORAGE_FULL if the disk has no room for the block. */
 function writeIfRoom(state: WorkerState, blocks: readonly BlockReader[], request: Extraction, name?: string): Steps {
   const { span, modulus } = request
   const extractedBytes = ({ meta, sizeBytes }: BlockReader): number => {
@@ -264,7 +264,8 @@ function writeIfRoom(state: WorkerState, blocks: readonly BlockReader[], request
     return (sizeBytes * timeShare) / (isForeign(meta) ? modulus : 1)
   }
   const bytes = blocks.reduce((sum, block) => sum + extractedBytes(block), 0)
-  return keepingReserve(state.ports.disk, state.setup.dataDirectory, bytes, writeSteps(state, blocks, request, name))
+  const writing = writeSteps(state, blocks, request, name)
+  return withinRoom(state.ports.disk, state.setup.dataDirectory, { kind: 'addition', bytes }, writing)
 }
 
 /**

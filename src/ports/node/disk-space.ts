@@ -1,0 +1,59 @@
+// Measures a file system as `df` does.
+import { statfsSync, statSync, type StatsFs } from 'node:fs'
+import { dirname } from 'node:path'
+import { errnoOf, isShortage } from '../../base/file-errors.ts'
+import type { DiskSpace } from '../disk.ts'
+
+/** A file system that prefers transfers of up to this size also counts in them. */
+const usualUnitBytes = 4096
+const statTimeoutMs = 5_000
+
+/** By device: the result of `unitFromStat`. */
+const knownUnits = new Map<number, number>()
+
+/** If the path does not exist, measures its nearest existing parent. Throws Node's errors. */
+export function measureSpace(path: string): DiskSpace | null {
+  for (let at = path; ; at = dirname(at)) {
+    try {
+      return spaceAt(at)
+    } catch (thrown) {
+      if (errnoOf(thrown) !== 'ENOENT' || dirname(at) === at) throw thrown
+    }
+  }
+}
+
+function spaceAt(path: string): DiskSpace | null {
+  const counts = statfsSync(path)
+  const { bavail, bfree, blocks } = counts
+  if (blocks === 0) return null
+
+  const unit = unitBytes(path, counts)
+  return { freeBytes: bavail * unit, totalBytes: blocks * unit, rootBytes: Math.max(0, bfree - bavail) * unit }
+}
+
+/**
+ * Linux counts blocks in units of `frsize`, whereas `bsize` is the best size of a transfer. They differ on virtiofs,
+ * which serves the bind mounts of Docker Desktop: 4 KiB and 1 MiB. Older versions of Node do not return `frsize`.
+ */
+function unitBytes(path: string, { bsize, frsize = 0 }: Pick<StatsFs, 'bsize'> & Partial<StatsFs>): number {
+  if (process.platform !== 'linux') return bsize
+  if (frsize > 0) return frsize
+  if (bsize <= usualUnitBytes) return bsize
+
+  const { dev } = statSync(path)
+  try {
+    if (!knownUnits.has(dev)) knownUnits.set(dev, unitFromStat(path) ?? bsize)
+  } catch (thrown) {
+    // Without the program, this falls back to the unit that Prometheus uses. A passing failure is not remembered
+    if (!isShortage(thrown)) knownUnits.set(dev, bsize)
+  }
+  return knownUnits.get(dev) ?? bsize
+}
+
+/** Runs `stat` with options that both coreutils and BusyBox have. Null if it prints no size. */
+function unitFromStat(path: string): number | null {
+  const { execFileSync } = process.getBuiltinModule('node:child_process')
+  const options = { encoding: 'utf8', stdio: 'pipe', timeout: statTimeoutMs } as const
+  const unit = Number(execFileSync('stat', ['-f', '-c', '%S', '--', path], options))
+  return unit > 0 ? unit : null
+}
