@@ -1,12 +1,16 @@
 // Promhive and a real Prometheus get the same three days of samples under the same size limit, with and without remote
-// write. Promhive must never keep less history, apart from one block.
+// write. Promhive must never keep less history, apart from one block. On a nearly full disk, it must store samples for
+// at least as long as Prometheus, and as the last release without a reserve.
 import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { encodeSnappy } from '../../protocols/remote/snappy.ts'
 import { seededRng } from '../../src/base/rng.ts'
-import { freePort, Process, until } from '../support/processes.ts'
-import { program, Server, ServerHome } from '../support/server.ts'
+import { hasNamespaces, onDiskOf } from '../support/hive/real-hive.ts'
+import { freePort, Process, temporaryDirectory, until } from '../support/processes.ts'
+import { launcherOf } from '../support/releases.ts'
+import { compressed, encodeV1, type WireSeries } from '../support/remote-write.ts'
+import { program, Server, ServerHome, type ServerOptions } from '../support/server.ts'
 import { referenceMissing, referenceProgram } from './reference.ts'
 
 const hourMs = 3_600_000
@@ -57,25 +61,44 @@ async function endpoint(status: number): Promise<object> {
   }
 }
 
-async function startBoth(config: string, flags: readonly string[]): Promise<[ours: Server, theirs: Server]> {
-  const home = new ServerHome({ config, flags, launcher: process.env['TWIN_LAUNCHER'] ?? program })
-  onTestFinished(() => home.remove())
-  const ours = await home.start('--storage.tsdb.block-reload-interval=1s')
-  onTestFinished(async () => void (await ours.stop('SIGKILL')))
+const ownLauncher = process.env['TWIN_LAUNCHER'] ?? program
 
-  const address = `127.0.0.1:${await freePort()}`
-  const paths = [`--config.file=${home.path}/prometheus.yml`, `--storage.tsdb.path=${home.path}/reference`]
-  const child = new Process(referenceProgram, [...paths, `--web.listen-address=${address}`, ...flags])
-  const theirs = new Server(child, `http://${address}`)
-  onTestFinished(async () => void (await theirs.stop('SIGKILL')))
-  await until('Prometheus is ready', async () => (await fetch(`${theirs.url}/-/ready`)).ok, 60_000)
-  return [ours, theirs]
+function homeOf(options: ServerOptions): ServerHome {
+  const home = new ServerHome(options)
+  onTestFinished(() => home.remove())
+  return home
 }
 
-async function write({ url }: Server, body: Uint8Array): Promise<void> {
+async function startPromhive(options: ServerOptions): Promise<Server> {
+  const server = await homeOf(options).start('--storage.tsdb.block-reload-interval=1s')
+  onTestFinished(async () => void (await server.stop('SIGKILL')))
+  return server
+}
+
+async function startPrometheus(options: ServerOptions): Promise<Server> {
+  const { path, dataDirectory, wrap } = homeOf(options)
+  const address = `127.0.0.1:${await freePort()}`
+  const paths = [`--config.file=${path}/prometheus.yml`, `--storage.tsdb.path=${dataDirectory}`]
+  const [command, ...words] = [...wrap, referenceProgram, ...paths, `--web.listen-address=${address}`]
+  const server = new Server(new Process(command!, [...words, ...(options.flags ?? [])]), `http://${address}`)
+  onTestFinished(async () => void (await server.stop('SIGKILL')))
+  await until('Prometheus is ready', async () => (await fetch(`${server.url}/-/ready`)).ok, 60_000)
+  return server
+}
+
+async function startBoth(config: string, flags: readonly string[]): Promise<[ours: Server, theirs: Server]> {
+  return [await startPromhive({ config, flags, launcher: ownLauncher }), await startPrometheus({ config, flags })]
+}
+
+async function post({ url }: Server, body: Uint8Array): Promise<Readonly<{ status: number; text: string }>> {
   const headers = { 'content-encoding': 'snappy', 'content-type': 'application/x-protobuf' }
   const response = await fetch(`${url}/api/v1/write`, { method: 'POST', headers, body })
-  expect(response.status, await response.text()).toBe(204)
+  return { status: response.status, text: await response.text() }
+}
+
+async function write(server: Server, body: Uint8Array): Promise<void> {
+  const { status, text } = await post(server, body)
+  expect(status, text).toBe(204)
 }
 
 const keptHours = async (server: Server): Promise<number> =>
@@ -126,5 +149,85 @@ describe.skipIf(referenceMissing).each([
     const dropsBacklog = hasLimit && status === 503
     for (const said of [notices, ours.log])
       expect([/before their retention time/.test(said), /given up/.test(said)]).toEqual([hasLimit, dropsBacklog])
+  })
+})
+
+const diskMiB = 100
+const fullDiskHours = 10 * 24
+const releaseWithoutReserve = '6b3aa632'
+
+/** An hour of 400 series of containers, with a sample a minute. Labels take most of an unmerged block. */
+function containerRequest(startMs: number, hour: number): Uint8Array {
+  const series = Array.from({ length: 400 }, (_, i): WireSeries => {
+    const pod = Math.floor(i / 20)
+    const labels = {
+      __name__: `container_metric_${i % 20}`,
+      container: 'app',
+      id: `/kubepods/burstable/pod${pod}`,
+      instance: `node${pod % 3}:10250`,
+      job: 'kubelet',
+      namespace: `team${pod % 7}`,
+      pod: `web-${pod}`,
+    }
+    const minutes = Array.from({ length: 60 }, (_, minute) => hour * 60 + minute)
+    return {
+      labels: Object.entries(labels),
+      samples: minutes.map((minute) => [i % 3 === 0 ? minute : 1, startMs + minute * 60_000]),
+    }
+  })
+  return new Uint8Array(compressed(encodeV1(series)))
+}
+
+/** Time runs much faster here than merges expect, so a server gets some seconds to free space. */
+async function stores(server: Server, body: Uint8Array): Promise<boolean> {
+  for (let attempt = 0; attempt < 5; attempt++) {
+    // Prometheus may end on a full disk
+    const response = await post(server, body).catch(() => null)
+    if (response?.status === 204) return true
+    await sleep(1_000)
+  }
+  return false
+}
+
+describe.skipIf(referenceMissing || !hasNamespaces())(`a nearly full disk ${referenceMissing}`, () => {
+  it.for([90, 95, 99])('starts %i percent full', { timeout: 1_200_000 }, async (percent, { skip }) => {
+    const directory = temporaryDirectory()
+    onTestFinished(() => directory.remove())
+    const olderLauncher = launcherOf(releaseWithoutReserve, directory.path)
+    if (olderLauncher === '') skip()
+
+    const fill = `fallocate -l ${(diskMiB * percent) / 100}MiB "$0/other-files" && exec "$@"`
+    const wrap = (data: string): string[] => [...onDiskOf(`${diskMiB}m`)(data), 'sh', '-c', fill, data]
+    const flags = ['--web.enable-remote-write-receiver', '--storage.tsdb.retention.time=8d']
+    const options = { config: '{}', flags, wrap }
+    // By default, Prometheus allocates 512 MiB for each new block, and so could not write any on this disk
+    const smallSegments = '--storage.tsdb.max-block-chunk-segment-size=1MB'
+    const servers = {
+      ours: await startPromhive({ ...options, launcher: ownLauncher }),
+      older: await startPromhive({ ...options, launcher: olderLauncher }),
+      prometheus: await startPrometheus({ ...options, flags: [...flags, smallSegments] }),
+    }
+
+    const stored = { ours: 0, older: 0, prometheus: 0 }
+    const startMs = (Math.floor(Date.now() / (2 * hourMs)) * 2 - fullDiskHours) * hourMs
+    for (let hour = 0; hour < fullDiskHours; hour++) {
+      const names = (['ours', 'older', 'prometheus'] as const).filter((name) => stored[name] === hour)
+      if (names.length === 0) break
+
+      const pace = sleep(500)
+      const body = containerRequest(startMs, hour)
+      await Promise.all(
+        names.map(async (name) => {
+          if (await stores(servers[name], body)) stored[name]++
+        }),
+      )
+      await pace
+    }
+
+    console.log(`${percent} % full, hours stored of ${fullDiskHours}: ${JSON.stringify(stored)}`)
+    expect(stored.ours).toBeGreaterThanOrEqual(Math.max(stored.older, stored.prometheus))
+    const hoursInWeek = Math.min(stored.ours, 7 * 24)
+    const lastMs = startMs + stored.ours * hourMs - 1
+    expect(await servers.ours.value('sum(count_over_time(container_metric_0[7d]))', lastMs)).toBe(20 * 60 * hoursInWeek)
   })
 })
