@@ -53,6 +53,17 @@ describe.skipIf(natsMissing)(`a founder ${natsMissing}`, { timeout: 3 * waitMs }
     expect(server.log).not.toMatch(/no space left/i)
   })
 
+  it.skipIf(!canMount())('and a second node run on file systems without sizes', async () => {
+    const onRamfs = 'mkdir -p "$0" && mount -t ramfs none "$0" && exec "$@"'
+    const hive = new ManagedHive({ wrap: (data) => ['unshare', '-rm', 'sh', '-c', onRamfs, data] })
+    await hive.start('a', '--cluster.init')
+    await until('a write is accepted', () => hive.write('a'), waitMs)
+    await hive.start('b', hive.joinFlag('a'))
+    await hive.settled('a', 'b')
+    expect((await hive.status('a')).nodes.map(({ shards }) => shards > 0)).toEqual([true, true])
+    await hive.expectAllWrites('a', 'b')
+  })
+
   it('with fewer shards keeps its labels and deletions in the bucket', async () => {
     const hive = new ManagedHive()
     const node = await nodeOf(launcher)

@@ -1,5 +1,5 @@
-// Merges, imports and repairs run inside the reserve if they are small beside the free space. Otherwise they leave it to
-// new samples, say so, and continue when there is room.
+// Merges, imports and repairs run inside the reserve if they are small beside the free space. Otherwise they leave it
+// to new samples, say so, and continue when there is room.
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { spareBytes } from '../../src/ports/disk-reserve.ts'
 import { operations } from '../../src/storage/shared/operations.ts'

@@ -6,7 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { encodeSnappy } from '../../protocols/remote/snappy.ts'
 import { seededRng } from '../../src/base/rng.ts'
-import { hasNamespaces, onDiskOf } from '../support/hive/real-hive.ts'
+import { onDiskOf } from '../support/hive/real-hive.ts'
+import { canMount } from '../support/machines/namespace-rights.ts'
 import { freePort, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { launcherOf } from '../support/releases.ts'
 import { compressed, encodeV1, type WireSeries } from '../support/remote-write.ts'
@@ -189,7 +190,7 @@ async function stores(server: Server, body: Uint8Array): Promise<boolean> {
   return false
 }
 
-describe.skipIf(referenceMissing || !hasNamespaces())(`a nearly full disk ${referenceMissing}`, () => {
+describe.skipIf(referenceMissing || !canMount())(`a nearly full disk ${referenceMissing}`, () => {
   it.for([90, 95, 99])('starts %i percent full', { timeout: 1_200_000 }, async (percent, { skip }) => {
     const directory = temporaryDirectory()
     onTestFinished(() => directory.remove())
