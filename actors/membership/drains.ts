@@ -1,5 +1,7 @@
-// The changes to the table by which an operator drains nodes, or takes one back. Each returns null if there is nothing
-// to change.
+// The changes to the table by which an operator drains nodes, takes one back, or gives it targets on loopback. Null
+// means that there is nothing to change.
+import { isNamedAfter, withAssigned } from '../../cluster/placement/local-targets.ts'
+import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import { nodeOf, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { hasLeft, type NodeState } from '../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -27,6 +29,25 @@ export function withRestored(table: ClusterTable, number: NodeId): Change | null
   if (node.state === 'member') return null
   if (hasLeft(node)) checkRoom(table, node.name, 'BAD_REQUEST')
   return withState(table, [node], 'member')
+}
+
+/** Throws NOT_FOUND or BAD_REQUEST. An instance need not be `known`, so that it can be assigned before it is added. */
+export function withInstancesOn(
+  table: ClusterTable,
+  number: NodeId,
+  instances: readonly string[],
+  known: readonly WorkItem[],
+): Pick<ClusterTable, 'localInstances'> {
+  const { name, state } = find(table, number)
+  const refusal = (why: string): Error =>
+    new PromhiveError('BAD_REQUEST', `cannot assign targets to ${name}: ${why}`, { node: number })
+
+  if (state !== 'member') throw refusal('it is drained. Choose a member')
+  if (instances.length === 0 || instances.includes('')) throw refusal('give the label instance of each target')
+  const named = instances.find((instance) => table.nodes.some((node) => isNamedAfter({ instance }, node)))
+  if (named !== undefined) throw refusal(`the instance ${named} names its node. Change that label instead`)
+
+  return { localInstances: withAssigned(table.localInstances ?? [], number, instances, known) }
 }
 
 function find(table: ClusterTable, node: NodeId): ClusterNode {

@@ -41,10 +41,10 @@ export interface WorkShare {
    */
   isMoving?(item: WorkItem): boolean
   /**
-   * Whether the nodes' configurations give an item different keys, as they do while a change to a target's labels is
-   * rolled out.
+   * Whether the next owner of a target may continue none of its series. It may know the target with other labels while
+   * an edit is rolled out, and the node on the machine of a local target may not have that target at all.
    */
-  hasDifferentKeys?(item: WorkItem): boolean
+  mayEndOnHandover?(item: WorkItem): boolean
   /** Calls the handler when this node may have gained or lost items. Returns a function that unsubscribes. */
   onChange(handler: () => void): () => void
 }

@@ -22,7 +22,8 @@ import type { DiskReport, Heartbeat, ScrapeTrouble, SentHeartbeat, SlowPart } fr
 import { subjects } from '../../protocols/bus/subjects.ts'
 import { publish, serve, subscribe } from '../../cluster/messaging.ts'
 import { LifeCycle } from '../runtime/life-cycle.ts'
-import { withDraining, withRestored } from './drains.ts'
+import type { LocalTargetHome } from '../../cluster/placement/local-target-homes.ts'
+import { withDraining, withInstancesOn, withRestored } from './drains.ts'
 import { BackloggedNodes } from './backlogged-nodes.ts'
 import { FullNodes } from './full-nodes.ts'
 import { isEstablished, memberMachine, needsNoAdmission, type Fence } from './member-machine.ts'
@@ -297,6 +298,11 @@ export class NodeMembership implements Membership {
     return this.#assigner.soleTargetCount
   }
 
+  /** The targets on loopback that this node knows, with their machines. */
+  get localTargets(): readonly LocalTargetHome[] {
+    return this.#assigner.localTargets
+  }
+
   idleReasonOf(node: ClusterNode): IdleReason | undefined {
     return this.#assigner.nodes.idleReasonOf(node)
   }
@@ -420,6 +426,13 @@ export class NodeMembership implements Membership {
   /** Makes a draining or drained node a member again. Throws NOT_FOUND, or BAD_REQUEST if the hive is full. */
   async restore(node: NodeId): Promise<void> {
     await this.#localTable.change((table) => withRestored(table, node), changeDeadlineMs)
+  }
+
+  /** Gives the targets on loopback with these `instance` labels to a node's machine. Throws NOT_FOUND or BAD_REQUEST. */
+  async assign(node: NodeId, instances: readonly string[]): Promise<void> {
+    const known = this.#assigner.known.targets()
+    await this.#localTable.change((table) => withInstancesOn(table, node, instances, known), changeDeadlineMs)
+    this.#assigner.assign()
   }
 
   /** Distributes targets and rule groups evenly now, even if the nodes differ only slightly. */

@@ -3,11 +3,7 @@
 //
 // Heartbeats carry a checksum of each node's targets. A node's inventory is fetched only if its checksum has differed
 // from this node's for two rounds, and then at most once per round, however quickly the targets change.
-//
-// An inventory has two hashes of each target: of its key (URL and labels), and of its name (job and URL). A local
-// target, such as localhost:9100, belongs to one machine (cluster/placement/local-targets.ts).
 import { sendRequest } from '../../cluster/messaging.ts'
-import type { Affinity } from '../../cluster/placement/local-targets.ts'
 import type { Inventory, MissingTargets } from '../../cluster/placement/node-facts.ts'
 import type { WorkItem } from '../../cluster/placement/work-item.ts'
 import type { Bus } from '../../cluster/ports.ts'
@@ -23,27 +19,9 @@ export const compareEveryMs = 10_000
  * times, and the last one would otherwise take the target over, and report it as down.
  */
 const confirmationsMin = 3
-/**
- * Replaces `confirmationsMin` if the node on a local target's machine has the target's name with other labels. A change
- * of labels is probably being rolled out then, and gets time to reach all nodes.
- */
-const relabelledConfirmationsMin: Readonly<Record<Affinity, number>> = {
-  // The target is bound to that machine, as one with the old labels is. It gets `up` 0 after half an hour
-  bound: 1_800_000 / compareEveryMs,
-  // The target's labels are new. After five minutes, it counts as a separate target that another machine may scrape
-  preferred: 300_000 / compareEveryMs,
-  // The compared node is not on the target's machine
-  none: confirmationsMin,
-}
 
 /** `checksum` is undefined for a release up to 0.7. */
-export type ComparedNode = Readonly<{
-  number: NodeId
-  checksum: number | undefined
-  isConfiguredAlike: boolean
-  /** How firmly a local target belongs to the machine of this node. */
-  affinityOf: (target: WorkItem) => Affinity
-}>
+export type ComparedNode = Readonly<{ number: NodeId; checksum: number | undefined; isConfiguredAlike: boolean }>
 
 export class TargetComparison {
   /** Of this node's targets at the last round. */
@@ -108,7 +86,7 @@ class Difference {
   #confirmations = new Map<number, number>()
 
   /** Returns false while a target awaits confirmation. */
-  update(targets: readonly WorkItem[], { keys, names }: Inventory, node: ComparedNode): boolean {
+  update(targets: readonly WorkItem[], { keys }: Inventory, node: ComparedNode): boolean {
     // While configurations differ, the polls of inventories.ts show who has a target. Only local targets are compared
     // here then, and those that the node already lacked before.
     const isCompared = ({ keyHash, local }: WorkItem): boolean =>
@@ -116,12 +94,7 @@ class Difference {
     const lacking = targets.filter((target) => !keys.has(target.keyHash) && isCompared(target))
     this.#confirmations = new Map(lacking.map(({ keyHash }) => [keyHash, (this.#confirmations.get(keyHash) ?? 0) + 1]))
 
-    const isConfirmed = (target: WorkItem): boolean => {
-      const isRelabelled = target.local !== undefined && names.has(target.nameHash!)
-      const needed = isRelabelled ? relabelledConfirmationsMin[node.affinityOf(target)] : confirmationsMin
-      return this.#confirmations.get(target.keyHash)! >= needed
-    }
-    const confirmed = lacking.filter(isConfirmed)
+    const confirmed = lacking.filter(({ keyHash }) => this.#confirmations.get(keyHash)! >= confirmationsMin)
     const missing = new Set(confirmed.map(({ keyHash }) => keyHash))
 
     const hasChanged = missing.symmetricDifference(this.missing ?? new Set()).size > 0

@@ -14,14 +14,17 @@
 //   release 0.1   shares work only with nodes that send its checksum   `sharesByChecksum`, `checksumForOlder`
 //   up to 0.3     selects a target's slot by its full key              `usesFullKeys`
 //   up to 0.7     neither compares nor pins targets                    `isOlder`
+//   up to 0.8     pins by labels, and does not pin probes              `#allPinByInstance`
 import type { ClusterNode, ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { allRead, recordFormats } from '../../protocols/bus/older-members.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import { machineOf } from '../../src/model/net/url.ts'
 import { candidatesOf, type NodeFacts } from '../../cluster/placement/node-facts.ts'
 import type { SlotWeights } from '../../cluster/placement/plan-work.ts'
 import { costsBySlot, SlotCosts } from '../../cluster/placement/slot-costs.ts'
 import { withFullKey, type WorkItem } from '../../cluster/placement/work-item.ts'
-import { affinityOf, isNamedAfter, recordsAfter } from '../../cluster/placement/local-targets.ts'
+import { localTargetHomes, type LocalTargetHome } from '../../cluster/placement/local-target-homes.ts'
+import { isNamedAfter, withScraped } from '../../cluster/placement/local-targets.ts'
 import { isPinned, ownerOf, soleTargets, type Assignment } from '../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import type { Heartbeat, SentHeartbeat, WorkCosts } from '../../protocols/bus/heartbeat.ts'
@@ -236,14 +239,12 @@ export class WorkAssigner {
   }
 
   #compareTargets(targets: readonly WorkItem[], candidates: readonly NodeId[]): void {
-    const assignment = this.#assignment()
-    const others = assignment.nodes
-      .filter(({ number }) => number !== this.#node.number && candidates.includes(number))
-      .map((node) => ({
-        number: node.number,
-        checksum: this.#liveness.latestOf(node.number)?.targets,
-        isConfiguredAlike: this.nodes.configurationOf(node.number) === this.nodes.appliedChecksum,
-        affinityOf: (target: WorkItem) => affinityOf(assignment, target, node),
+    const others = candidates
+      .filter((number) => number !== this.#node.number)
+      .map((number) => ({
+        number,
+        checksum: this.#liveness.latestOf(number)?.targets,
+        isConfiguredAlike: this.nodes.configurationOf(number) === this.nodes.appliedChecksum,
       }))
     void this.#comparison.compare(targets, others)
   }
@@ -254,24 +255,23 @@ export class WorkAssigner {
    */
   #recordLocalTargets(targets: readonly WorkItem[]): void {
     const { number, table } = this.#node
-    if (!this.nodes.candidates.includes(number)) return
-
     const assignment = this.#assignment()
-    // A target whose label `instance` names a node needs no record
-    const unnamed = targets.filter(
-      (target) => isPinned(assignment, target) && !table.nodes.some((node) => isNamedAfter(target, node)),
-    )
-    const scraped = unnamed.filter((target) => {
+    const scraped = targets.filter((target) => {
+      // A target whose label `instance` names a node needs no record
+      if (!isPinned(assignment, target) || table.nodes.some((node) => isNamedAfter(target, node))) return false
       const { node, reason } = ownerOf(assignment, target)
       return node === number && reason === 'own-machine'
     })
 
-    const step = (newest: ClusterTable): Partial<ClusterTable> | null => {
-      const hive = { nodes: assignment.nodes, localInstances: newest.localInstances }
-      const localInstances = recordsAfter(hive, number, unnamed, scraped)
+    const step = ({ localInstances: records = [] }: ClusterTable): Partial<ClusterTable> | null => {
+      const localInstances = withScraped(records, number, scraped, { recordsLabels: !this.#allPinByInstance })
       return localInstances && { localInstances }
     }
     if (step(table) !== null) this.#deps.localTable.change(step, heartbeatEveryMs).catch(() => {})
+  }
+
+  get #allPinByInstance(): boolean {
+    return allRead(this.#node.table, recordFormats.localInstances)
   }
 
   /** The number of targets that no other member knows; undefined while this node takes no work. */
@@ -279,6 +279,10 @@ export class WorkAssigner {
     const { number } = this.#node
     if (!this.nodes.candidates.includes(number)) return undefined
     return soleTargets(this.#assignment(), number, this.known.targets()).length
+  }
+
+  get localTargets(): LocalTargetHome[] {
+    return localTargetHomes(this.#assignment(), this.#node.number, this.known.targets())
   }
 
   /** Recomputes this node's share of the work. */
@@ -290,7 +294,8 @@ export class WorkAssigner {
     const nodes = this.#node.table.nodes.map((node) => this.#factsOf(node))
     const { work: slots, localInstances, nats } = this.#node.table
     const rules = rulesForLocalTargets(nodes, { runsNatsItself: nats !== undefined })
-    return { slots, nodes, localInstances, usesFullKeys: this.#usesFullKeys, ...rules }
+    const placesProbesBySlot = !this.#allPinByInstance
+    return { slots, nodes, localInstances, usesFullKeys: this.#usesFullKeys, placesProbesBySlot, ...rules }
   }
 
   #factsOf(node: ClusterNode): NodeFacts {

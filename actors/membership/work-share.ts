@@ -100,9 +100,9 @@ export class OwnWork implements WorkShare {
     return this.#ownerOf(this.#current, item) !== this.#node || this.#lastElsewhere(item, movingMs) !== undefined
   }
 
-  /** Whether nodes know a target under different labels, because only some have loaded a change. */
-  hasDifferentKeys(item: WorkItem): boolean {
-    return hasDifferentKeys(this.#current, item)
+  mayEndOnHandover(item: WorkItem): boolean {
+    const isBackOnItsMachine = isPinned(this.#current, item) && ownerOf(this.#current, item).reason === 'own-machine'
+    return isBackOnItsMachine || hasDifferentKeys(this.#current, item)
   }
 
   /** Why an item has its owner, in words; undefined if the table simply assigns it. */
@@ -190,6 +190,7 @@ function isSameAssignment(a: Assignment, b: Assignment): boolean {
     a.usesFullKeys === b.usesFullKeys &&
     isSameList(a.slots, b.slots) &&
     a.pinsLocalTargets === b.pinsLocalTargets &&
+    a.placesProbesBySlot === b.placesProbesBySlot &&
     isSameList(a.localInstances ?? [], b.localInstances ?? [], (x, y) => x.hash === y.hash && x.node === y.node) &&
     a.prefersFirstNode === b.prefersFirstNode &&
     isSameList(a.nodes, b.nodes, hasSameFacts)

@@ -374,9 +374,8 @@ export class ScrapePool {
   #handOver(target: Target): void {
     for (const collection of [this.#active, this.#leaving]) {
       const running = collection.get(target.key)
-      // If the new owner may give the target other labels, all series may vanish. The target is then left for `#apply`,
-      // which retires it like one that discovery has removed.
-      if (running === undefined || this.#slotting.share?.hasDifferentKeys?.(this.#itemOf(running)) === true) continue
+      // If all series may vanish, the target is left for `#apply`, which retires it like one that discovery has removed
+      if (running === undefined || this.#slotting.share?.mayEndOnHandover?.(this.#itemOf(running)) === true) continue
       collection.delete(target.key)
       running.scrape.isHandedOver = true
       // A target that was leaving, or was never scraped, needs no last scrape

@@ -29,6 +29,5 @@ export function ownerText({ nodes }: Assignment, ownership: Ownership, isTarget:
   if (reason === 'stand-in') return `Node ${owner} stands in for ${nameOf(insteadOf)}, which ${why}`
 
   const error = `not scraped: this address means the machine of ${nameOf(insteadOf)}, which ${why}`
-  const isLasting = obstacle === 'left' || obstacle === 'not-discovered'
-  return isLasting ? `${error}. To choose another machine, set the label instance="NODE:PORT"` : error
+  return obstacle === 'left' ? `${error}. To choose another, run promhive cluster assign NODE INSTANCE` : error
 }

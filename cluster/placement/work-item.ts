@@ -2,9 +2,9 @@
 // target of the whole hive, so an item has hashes in place of URLs and labels.
 //
 // A target on a loopback address or a Unix socket is usually local: its address means another program on each machine.
-// The exceptions are probes, targets behind a proxy, and the embedded Pushgateway.
+// The exceptions are probes of other hosts, targets behind a proxy, and the embedded Pushgateway.
 import { labelValue, type Labels } from '../../src/model/labels.ts'
-import { isLoopbackUrl, isProbeUrl } from '../../src/model/net/url.ts'
+import { isLoopbackUrl, isProbeUrl, probesLoopback } from '../../src/model/net/url.ts'
 import { hashOf, mixed } from './plan-work.ts'
 
 /** Something that one node does for the whole hive. */
@@ -22,12 +22,12 @@ export type WorkItem = Readonly<{
   job: string
   /** Whether two nodes must not do it at the same time. */
   isExclusive: boolean
-  /** Only of a target on loopback or a Unix socket, except probes: its label `instance`, which may name a node. */
+  /** Only of a target on loopback or a Unix socket: its label `instance`, which selects its machine. */
   instance?: string
-  /** Of a local target: the hash of its labels, which identify its series. */
+  /** Of a local target: the hash of its labels, by which release 0.8 recorded its machine. */
   labelsHash?: number
-  /** Set for a local target: the kind of its address. */
-  local?: 'loopback' | 'socket'
+  /** Set for a local target: the kind of its address. A `probe` asks a local prober about a local address. */
+  local?: 'loopback' | 'socket' | 'probe'
 }>
 
 /** @param isSameEverywhere whether its loopback address gives the same samples on every machine. */
@@ -42,17 +42,18 @@ export function targetItem(
   const item = { keyHash, fullKeyHash: hashOf(key), nameHash: hashOf(`${job}\xff${url}`), job, isExclusive: false }
 
   const hasLoopbackUrl = isLoopbackUrl(url)
-  // A probe, such as one by a local blackbox exporter, reports on another host, so it is not tied to a machine
-  if ((!hasLoopbackUrl && unixSocket === '') || isProbeUrl(url)) return item
+  if (!hasLoopbackUrl && unixSocket === '') return item
 
   const instance = labelValue(labels, 'instance')
-  if (hasLoopbackUrl && isSameEverywhere) return { ...item, instance }
-  return { ...item, instance, labelsHash: hashOf(labels.join('\xff')), local: hasLoopbackUrl ? 'loopback' : 'socket' }
+  const localItem = { ...item, instance, labelsHash: hashOf(labels.join('\xff')) }
+  const isShared = hasLoopbackUrl && isSameEverywhere
+  if (isProbeUrl(url)) return probesLoopback(url) && !isShared ? { ...localItem, local: 'probe' } : item
+  return isShared ? { ...item, instance } : { ...localItem, local: hasLoopbackUrl ? 'loopback' : 'socket' }
 }
 
 /** Whether an item is a target on a loopback address, local or not. Probes do not count. */
-export function isLoopback({ instance, local }: WorkItem): boolean {
-  return instance !== undefined && local !== 'socket'
+export function isLoopback({ instance, local = 'loopback' }: WorkItem): boolean {
+  return instance !== undefined && local === 'loopback'
 }
 
 /** The item as releases up to 0.3 place it. */

@@ -3,7 +3,8 @@
 //   by slot      The usual rule. The hash of the item's key selects a slot, and the table assigns each slot to a node.
 //                If that node cannot do the item, another one stands in.
 //   pinned       For a local target, such as localhost:9100, whose address means another program on each machine. Only
-//                one machine may scrape it (local-targets.ts). If that one cannot, another node records `up` 0.
+//                one machine may scrape it (local-targets.ts), as configured there. While no node works on that
+//                machine, another node records `up` 0.
 //   first node   For loopback targets that are not pinned, such as the embedded Pushgateway, in a hive that runs NATS
 //                itself. They stay with the hive's first node. Older nodes there place all loopback targets this way.
 //
@@ -33,6 +34,8 @@ export type Assignment = Readonly<{
   usesFullKeys?: boolean
   /** Whether the rule "pinned" is in use. */
   pinsLocalTargets?: boolean
+  /** Whether that rule leaves out probes, as it must while a member runs a release up to 0.8. */
+  placesProbesBySlot?: boolean
   /** Whether the rule "first node" is in use. */
   prefersFirstNode?: boolean
 }>
@@ -47,7 +50,7 @@ const nobody: NodeId = 0
  * - `assigned`: the table gives its slot to the node.
  * - `own-machine`: the target is on the node's machine.
  * - `stand-in`: the node of the slot cannot do it.
- * - `unscraped`: the node of a local target cannot scrape it, so the owner records `up` 0 without a request.
+ * - `unscraped`: no node works on the machine of a local target, so the owner records `up` 0 without a request.
  */
 export type Ownership = Readonly<
   | { node: NodeId; reason: 'assigned' | 'own-machine' }
@@ -59,22 +62,24 @@ export function ownerOf(assignment: Assignment, item: WorkItem): Ownership {
   return isPinned(assignment, item) ? ownerOfPinned(assignment, item) : ownerOfUnpinned(assignment, item)
 }
 
-export function isPinned({ pinsLocalTargets }: Assignment, { local }: WorkItem): boolean {
-  return pinsLocalTargets === true && local !== undefined
+export function isPinned({ pinsLocalTargets, placesProbesBySlot }: Assignment, { local }: WorkItem): boolean {
+  return pinsLocalTargets === true && local !== undefined && (local !== 'probe' || placesProbesBySlot !== true)
 }
 
 function ownerOfPinned(assignment: Assignment, target: WorkItem): Ownership {
   const candidates = candidatesOf(assignment.nodes)
   const onMachine = nodesOnMachineOf(assignment, target)
-  const scraper = onMachine.find((node) => candidates.includes(node) && !lacks(node, target))
-  if (scraper === undefined) return ownerOfUnscraped(target, onMachine, candidates)
+  // A node that lacks the target owns it all the same. An edit has reached only some nodes then, which is no outage
+  const working = onMachine.filter((node) => candidates.includes(node))
+  const [owner] = preferring(working, (node) => !lacks(node, target))
+  if (owner === undefined) return ownerOfUnscraped(target, onMachine, candidates)
 
   // An older node does not pin targets. All nodes must then follow its rules, or each could leave the target to another
-  if (scraper.isOlder === true) return ownerOfUnpinned(assignment, target)
-  return { node: scraper.number, reason: 'own-machine' }
+  if (owner.isOlder === true && !lacks(owner, target)) return ownerOfUnpinned(assignment, target)
+  return { node: owner.number, reason: 'own-machine' }
 }
 
-/** Chooses the node that records `up` 0 for a pinned target that no node on its machine can scrape. */
+/** Chooses the node that records `up` 0 for a pinned target on whose machine no node works. */
 function ownerOfUnscraped(
   target: WorkItem,
   onMachine: readonly NodeFacts[],
@@ -84,8 +89,7 @@ function ownerOfUnscraped(
   const unscraped = { reason: 'unscraped', insteadOf: home.number, obstacle: obstacleOf(home, target)! } as const
 
   // Nothing is recorded during a restart, so that alerts stay as they are
-  const mayBeRestarting = home.isLongAbsent !== true && !lacks(home, target)
-  if (mayBeRestarting) return { ...unscraped, node: nobody }
+  if (home.isLongAbsent !== true) return { ...unscraped, node: nobody }
 
   const { holders } = placementOf(candidates, target, { usesFullKeys: false })
   const recorder = holders.find((node) => node.isOlder !== true && !lacks(node, target))

@@ -104,7 +104,7 @@ export type TableRow = Readonly<{
   logs?: readonly LaterLog[] | undefined
 }>
 
-/** The node that first scraped a local target, such as localhost:9100. `hash` is of its labels or its `instance`. */
+/** The node of local targets, such as localhost:9100. `hash` is of their `instance`, or of one target's labels. */
 export type LocalInstance = Readonly<{ hash: number; node: NodeId }>
 
 export type ClusterTable = Readonly<{

@@ -23,7 +23,8 @@ export const recordFormats = {
   incidents: 4,
   shardIsolation: 5,
   denseBlocks: 6,
-  newest: 6,
+  localInstances: 7,
+  newest: 7,
 } as const
 
 function membersWithout({ nodes }: ClusterTable, format: number): ClusterNode[] {

@@ -1,6 +1,9 @@
 // The response of /api/v1/cluster: plain data for `promhive cluster` and status pages.
 import type { NodeState } from './node-states.ts'
 
+/** A target on loopback or at a Unix socket, which only one machine scrapes. */
+export type LocalTargetStatus = Readonly<{ job: string; instance: string }>
+
 export type ClusterNodeStatus = Readonly<{
   number: number
   name: string
@@ -18,6 +21,8 @@ export type ClusterNodeStatus = Readonly<{
   missingReceivers?: readonly string[]
   /** The number of targets that no other member knows, if any. */
   soleTargets?: number
+  /** The targets on loopback that mean the node's machine, as far as the responding node knows them. */
+  localTargets?: readonly LocalTargetStatus[]
   /** The number of shards whose queries the node answers, and of shards that it is copying. */
   shards: number
   copying: number

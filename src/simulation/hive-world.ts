@@ -45,6 +45,9 @@ import { oldOffsets, oldSequences } from './old-counters.ts'
 import { smallWorld } from './small-storage.ts'
 import type { HiveWorldOptions, MachinePorts, NodeLinks } from './world-options.ts'
 
+/** A group of targets in a response of HTTP service discovery. */
+export type DiscoveredGroup = Readonly<{ targets: readonly string[]; labels?: Readonly<Record<string, string>> }>
+
 /** A running node. `member` connects its storage to the hive, and `roles` runs its scrapes, rules and queries. */
 export type HiveNode = Readonly<{
   name: string
@@ -102,6 +105,8 @@ export class HiveWorld {
   readonly unregistered = new Set<string>()
   /** By node: the addresses that its service discovery finds beside those that all nodes find. */
   readonly extraTargets = new Map<string, readonly string[]>()
+  /** By node: further groups that its service discovery returns (loopback-edits.ts). */
+  readonly loopbackJobs = new Map<string, readonly DiscoveredGroup[]>()
   /** Share of calls that the pager refuses. */
   pagerFails = 0
   /** Wall time at which a node of a second hive last exited, to join the first hive; −Infinity if none has. */

@@ -98,7 +98,7 @@ export class Workload {
     world.network.serve(registry, async ({ from }) => {
       while (world.unregistered.has(from)) await world.clock.sleep(1_000)
       const targets = [...registered.map((host) => `${host}:80`), ...(world.extraTargets.get(from) ?? [])]
-      const body = utf8Bytes(JSON.stringify([{ targets }]))
+      const body = utf8Bytes(JSON.stringify([{ targets }, ...(world.loopbackJobs.get(from) ?? [])]))
       return { status: 200, headers: { 'content-type': 'application/json' }, body }
     })
     world.network.serve('pager', ({ body, from }) => this.#receiveCall(utf8Text(body!), from))

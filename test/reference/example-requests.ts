@@ -169,6 +169,7 @@ async function hive(ask: Ask): Promise<void> {
   await ask('POST /api/v1/cluster/drain', { node: 'node-2' }, { status: 404 })
   await ask('POST /api/v1/cluster/drain-dead', { node: 'node-2' }, { status: 400 })
   await ask('POST /api/v1/cluster/restore', { node: 'node-1' })
+  await ask('POST /api/v1/cluster/assign', { node: 'node-1', instance: 'localhost:9100' })
   await ask('POST /api/v1/cluster/rebalance')
   await ask('POST /api/v1/cluster/reshard', { shards: '2' })
 }

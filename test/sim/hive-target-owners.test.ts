@@ -49,6 +49,8 @@ async function hiveOf(discovered, flags = []) {
   return {
     world,
     wait,
+    assign: (name, instance) =>
+      world.run(world.node('b').membership.assign(world.node(name).membership.number, [instance])),
     /** By node: the labels of its targets. */
     labels,
     valueOf: async (text) => (await query(text)).values[0],
@@ -81,15 +83,9 @@ it.each([
     begin: (world) => world.run(world.node('b').membership.drain(1)),
     end: (world) => world.run(world.node('b').membership.restore(1)),
   },
-  {
-    why: 'does not know this target',
-    begin: (_, discovered) => (discovered.a = []),
-    end: (_, discovered) => (discovered.a = [local]),
-  },
 ])('a loopback target is down while its node $why', async ({ why, idle, begin, end }) => {
-  const discovered = { a: [local], b: [local], c: [local] }
-  const { world, wait, valueOf, clientsOf, targetsOf } = await hiveOf(discovered)
-  await begin(world, discovered)
+  const { world, wait, valueOf, clientsOf, targetsOf } = await hiveOf({ a: [local], b: [local], c: [local] })
+  await begin(world)
   await wait(80)
   expect(await valueOf('up')).toBe(0)
   expect(await targetsOf('b')).toMatchObject([{ lastError: expect.stringContaining(`machine of a, which ${why}`) }])
@@ -97,70 +93,86 @@ it.each([
   const { samples } = clusterMetrics(world.node('b').membership).find(({ name }) => name.endsWith('idle_node'))
   expect(samples.map(({ labels }) => labels)).toEqual(idle ? [['member', 'a', 'reason', idle]] : [])
 
-  await end(world, discovered)
+  await end(world)
   await wait(50)
   expect([await valueOf('up'), clientsOf(local)]).toEqual([1, ['a']])
 })
 
-it('a loopback target that only the second node has stays up while discovery fails on the first', async () => {
-  const { world, wait, valueOf } = await hiveOf({ a: [], b: [local] })
-  await wait(30)
-  world.network.partition('a', 'sd', true)
-  await wait(100)
-  expect(await valueOf('min_over_time(up[5m])')).toBe(1)
-})
-
-it('a restarted node does not take the loopback target that the first node has removed', async () => {
+it('a loopback target ends when its node removes it, although a restarted node still has it', async () => {
   const discovered = { a: [local], b: [local] }
   const { world, wait, valueOf, clientsOf } = await hiveOf(discovered)
   await world.run(world.stopNode('b'))
   discovered.a = []
   world.startNode('b')
   await wait(80)
-  expect([await valueOf('up'), clientsOf(local)]).toEqual([0, ['a']])
+  expect([await valueOf('up'), await valueOf('min_over_time(up[5m])'), clientsOf(local)]).toEqual([undefined, 1, ['a']])
 })
 
-it('a loopback target stays with the second node if the first gets it later', async () => {
+it('a loopback target does not stay down if its node returns without it', async () => {
+  const discovered = { a: [local], b: [local] }
+  const { world, wait, valueOf } = await hiveOf(discovered)
+  world.crash('a')
+  await wait(80)
+  expect(await valueOf('up')).toBe(0)
+
+  discovered.a = []
+  world.startNode('a')
+  await wait(50)
+  expect(await valueOf('up')).toBeUndefined()
+})
+
+it('a loopback target that the second node gets first waits for the first node, visibly', async () => {
   const discovered = { a: [], b: [local] }
-  const { wait, valueOf, clientsOf } = await hiveOf(discovered)
+  const { world, wait, valueOf, clientsOf } = await hiveOf(discovered)
   await wait(40)
+  expect(await valueOf('count_over_time(up[5m])')).toBeUndefined()
+  expect(world.node('b').membership.localTargets).toEqual([
+    { job: 'j', instance: local, members: [1], isLacking: true },
+  ])
+
   discovered.a = [local]
-  await wait(40)
-  expect([await valueOf('last_over_time(up[15s])'), clientsOf(local)]).toEqual([1, ['b']])
+  await wait(30)
+  expect([await valueOf('min_over_time(up[5m])'), clientsOf(local)]).toEqual([1, ['a']])
 })
 
-it('the second node keeps its loopback target over a restart while the first is dead', async () => {
-  const { world, wait, valueOf } = await hiveOf({ a: [], b: [local] })
-  await wait(40)
+it('the second node keeps an assigned target over a rename, and over a restart while the first is dead', async () => {
+  const { world, wait, assign, labels, valueOf, clientsOf } = await hiveOf({ a: [], b: [local] })
+  await assign('b', local)
+  await wait(20)
+  labels.b = { job: 'renamed' }
+  await wait(20)
   world.crash('a')
   await world.run(world.stopNode('b'))
   world.startNode('b')
   await wait(90)
-  expect(await valueOf('min_over_time(up[1m])')).toBe(1)
+  expect([await valueOf('min_over_time(up{job="renamed"}[1m])'), clientsOf(local)]).toEqual([1, ['b']])
 })
 
-it.each(['a', 'b'])('a loopback target stays up on its machine if %s gets a new label first', async (node) => {
-  const { wait, labels, valueOf, clientsOf } = await hiveOf({ a: [local], b: [local] })
-  labels[node] = { team: 'new' }
+it('an assignment before a drain moves a loopback target without a gap', async () => {
+  const { world, wait, assign, valueOf } = await hiveOf({ a: [local], b: [local], c: [local] })
+  await assign('c', local)
+  await world.run(world.node('b').membership.drain(1))
   await wait(80)
-  expect([await valueOf('min(up)'), clientsOf(local)]).toEqual([1, ['a']])
+  expect(await valueOf('sum_over_time(up[100s:1s])')).toBe(100)
+  expect([await valueOf('count(machine)'), await valueOf('machine{name="c"}')]).toEqual([1, 1])
+  await expect(assign('a', local)).rejects.toThrow('it is drained')
+  await expect(assign('c', 'b:9100')).rejects.toThrow('names its node')
 })
 
 it.each([
-  { name: 'another path', own: { job: 'own', __metrics_path__: '/own' }, seconds: 70 },
-  { name: 'only other labels', own: { job: 'own' }, seconds: 340 },
-])('the second machine scrapes its own target with the same instance and $name', async ({ own, seconds }) => {
-  const { wait, labels, valueOf } = await hiveOf({ a: [local], b: [local] })
-  labels.b = own
-  await wait(seconds)
-  expect(await valueOf('min(min_over_time(up[10m]))')).toBe(1)
-  expect(await valueOf('count(machine{job="j", name="a"} or machine{job="own", name="b"})')).toBe(2)
-
-  // It turns out to be a slow rollout, after which the first machine must still be watched
-  labels.a = own
-  await wait(50)
-  expect(await valueOf('last_over_time(machine{job="own", name="a"}[15s])')).toBe(1)
-  expect(await valueOf('last_over_time(machine{name="b"}[15s])')).toBeUndefined()
+  { node: 'a', edit: { team: 'new' } },
+  { node: 'b', edit: { team: 'new' } },
+  { node: 'a', edit: { job: 'renamed' } },
+  { node: 'b', edit: { job: 'renamed' } },
+])('a loopback target stays up on its machine if $node gets $edit first', async ({ node, edit }) => {
+  const { wait, labels, valueOf, clientsOf } = await hiveOf({ a: [local], b: [local] })
+  labels[node] = edit
+  await wait(80)
+  expect([await valueOf('sum(up)'), await valueOf('min(min_over_time(up[5m]))'), clientsOf(local)]).toEqual([
+    1,
+    1,
+    ['a'],
+  ])
 })
 
 it('the second machine does not scrape another path into the series of the first', async () => {
@@ -192,7 +204,8 @@ it('another node scrapes the embedded Pushgateway on loopback', async () => {
 })
 
 it('scrapes the targets that only one node knows, and says why it has them', async () => {
-  const { wait, valueOf, targetsOf } = await hiveOf({ a: [], b: [local, ...apps] })
+  const { wait, assign, valueOf, targetsOf } = await hiveOf({ a: [], b: [local, ...apps] })
+  await assign('b', local)
   await wait(30)
   expect(await valueOf('sum(up)')).toBe(21)
   expect(new Set((await targetsOf('b')).map(({ ownerReason }) => ownerReason))).toEqual(

@@ -26,6 +26,8 @@ export interface ClusterBackend {
   drainDead?(nodes: readonly string[]): Promise<void>
   /** Uses a node again that is drained or being drained. */
   restore(node: string): Promise<void>
+  /** Gives the targets on loopback with these `instance` labels to the machine of a node. */
+  assign(node: string, instances: readonly string[]): Promise<void>
   /** Distributes the work as evenly as possible over the nodes. */
   rebalance(): Promise<void>
   /** Splits the shards until there are this many. Throws BAD_REQUEST if that is impossible. */
@@ -78,6 +80,7 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
       await cluster.drainDead(nodesIn(form))
     }),
     commandRoute('restore', (form) => cluster.restore(form.first('node'))),
+    commandRoute('assign', (form) => cluster.assign(form.first('node'), form.all('instance'))),
     commandRoute('rebalance', () => cluster.rebalance()),
     commandRoute('reshard', (form) => cluster.reshard(Number(form.first('shards')))),
   ]

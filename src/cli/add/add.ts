@@ -8,6 +8,7 @@
 // A target's name is its `instance` label. The nodes of a hive share the target files, so a loopback address can be
 // listed once for each node.
 import { PromhiveError } from '../../base/errors.ts'
+import { shellWord } from '../../base/escapes.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
 import { isLoopbackUrl } from '../../model/net/url.ts'
 import { describeDisks, identifyExporter, knownExporters, nodeExporterPort, portOf } from '../init/exporters.ts'
@@ -73,7 +74,13 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
     for (const line of describeDisks(existing?.instance ?? instance, target.disks ?? null)) io.printError(line)
   }
 
-  if (kind === 'sites') await warnOfExporter(argument.url, io)
+  if (kind !== 'sites') return
+  await warnOfExporter(argument.url, io)
+  // Unlike an exporter, a site keeps its URL as its name, and so does not name this node
+  if (isLoopbackUrl(argument.url.href) && files.nodeName !== null) {
+    const command = `promhive cluster assign ${shellWord(files.nodeName)} ${shellWord(targets[0]!.labels['instance']!)}`
+    io.printError(`In a hive, a new loopback address means the oldest member's machine. To choose this one: ${command}`)
+  }
 }
 
 /** Says that the target is listed already, and which of the flags therefore have no effect. */

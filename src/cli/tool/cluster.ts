@@ -14,8 +14,9 @@ import { denseNotice, hasDenseBlocks } from '../../data-directory/dense-mark.ts'
 import { ApiClient } from './api-client.ts'
 import { backUp, bytesOf } from './backup.ts'
 import { exitCodes, type ExitCode } from './check/io.ts'
+import { assignmentReport } from './cluster/assignment-report.ts'
 import { readClusterStatus } from './cluster/cluster-status.ts'
-import { drainWarnings } from './cluster/drain-warnings.ts'
+import { drainWarnings, needsAssignment } from './cluster/drain-warnings.ts'
 import { isDrainComplete } from './drain-progress.ts'
 import { okToStop } from './cluster/ok-to-stop.ts'
 import { giveToOwner, restoreBackup } from './restore-backup.ts'
@@ -34,6 +35,7 @@ type Options = Readonly<{
   /** A duration for `ok-to-stop`; false after --no-wait. */
   wait?: boolean | string
   dead?: boolean
+  force?: boolean
   for?: string
   acceptLosses?: boolean
 }>
@@ -92,11 +94,19 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
   const drain: Command = verb(
     'drain <node...>',
     'Moves all data and work of nodes to others, so that they can be switched off.',
-    (hive, _, { wait, dead }) =>
-      dead === true ? hive.drainDead(drain.args, wait !== false) : hive.drain(drain.args, wait !== false),
+    (hive, _, { wait, dead, force }) =>
+      dead === true
+        ? hive.drainDead(drain.args, wait !== false)
+        : hive.drain(drain.args, { wait: wait !== false, force: force === true }),
   )
     .option('--dead', 'the nodes are gone for good: if NATS has lost its quorum with them, start it anew on the others')
+    .option('--force', 'drain even if targets on loopback are left without a machine')
     .option(...noWait)
+  const assign: Command = verb(
+    'assign <node> <instance...>',
+    'Gives targets on loopback, selected by their label instance, to the machine of a node.',
+    (hive, node) => hive.assign(node, assign.args.slice(1)),
+  )
   verb('restore <node>', 'Uses a drained node again.', (hive, node, { wait }) =>
     hive.order('restore', node, wait !== false),
   ).option(...noWait)
@@ -189,8 +199,23 @@ class Hive {
     return this.#follow(await this.#sendOrder(what, parameters), ({ settled }) => !wait || settled)
   }
 
-  async drain(names: readonly string[], wait: boolean): Promise<ExitCode> {
-    await this.#warnOfLosses(names)
+  async assign(node: string, instances: readonly string[]): Promise<ExitCode> {
+    const parameters = instances.map((instance): [string, string] => ['instance', instance])
+    const status = await this.#sendOrder('assign', [['node', node], ...parameters])
+    for (const line of assignmentReport(status, node, instances)) this.#io.print(line)
+    return exitCodes.success
+  }
+
+  async drain(
+    names: readonly string[],
+    { wait, force }: Readonly<{ wait: boolean; force: boolean }>,
+  ): Promise<ExitCode> {
+    const before = await this.#warnOfLosses(names)
+    if (!force && needsAssignment(before, names)) {
+      this.#io.printError('Nothing was drained. First assign or remove these targets, or give --force.')
+      return exitCodes.failure
+    }
+
     const parameters = names.map((name): [string, string] => ['node', name])
     let status = await this.#sendOrder('drain', parameters)
 
@@ -213,9 +238,11 @@ class Hive {
     return this.#follow(status, (latest) => !wait || isDrainComplete(latest, names))
   }
 
-  async #warnOfLosses(drained: readonly string[]): Promise<void> {
+  /** Returns the status that the warnings are based on. */
+  async #warnOfLosses(drained: readonly string[]): Promise<ClusterStatus> {
     const status = await readClusterStatus(this.#client)
     for (const warning of drainWarnings(status, drained)) this.#io.printError(`Warning: ${warning}.`)
+    return status
   }
 
   async #sendOrder(order: string, parameters: [string, string][]): Promise<ClusterStatus> {

@@ -119,5 +119,11 @@ export function machineOf(url: string): string {
   return isLoopbackUrl(url) ? 'localhost' : (URL.parse(url)?.hostname ?? url)
 }
 
-/** Whether a scrape asks a prober, which reports on its `target` and not on its own machine. */
+/** Whether a scrape asks a prober, which reports on its `target`. */
 export const isProbeUrl = (url: string): boolean => /[?&]target=/.test(url)
+
+/** Whether a probe's `target` is on the prober's own machine. That may be a URL, `host:port` or a bare host. */
+export function probesLoopback(url: string): boolean {
+  const target = URL.parse(url)?.searchParams.get('target') ?? ''
+  return target === '::1' || isLoopbackUrl(target.includes('://') ? target : `tcp://${target}`)
+}

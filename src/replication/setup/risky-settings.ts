@@ -1,13 +1,16 @@
 // Settings that work on a single server, but in a hive only under a condition that the operator has to meet.
+import type { LocalTargetHome } from '../../../cluster/placement/local-target-homes.ts'
 import { isNamedAfter } from '../../../cluster/placement/local-targets.ts'
 import type { WorkItem } from '../../../cluster/placement/work-item.ts'
+import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { quote } from '../../model/labels.ts'
 import { isLoopbackUrl } from '../../model/net/url.ts'
+import { assignCommand, describeTargets } from '../status/local-target-texts.ts'
 import type { NodeSetup } from './node-setup.ts'
 
 export type RiskySetting = Readonly<{
-  kind: 'otlp-deltas' | 'filesystem-bucket' | 'loopback-targets' | 'loopback-destinations'
+  kind: 'otlp-deltas' | 'filesystem-bucket' | 'loopback-targets' | 'unscraped-targets' | 'loopback-destinations'
   warning: string
 }>
 
@@ -43,6 +46,8 @@ export function* riskySettings(setup: NodeSetup): Iterable<RiskySetting> {
       warning: `A target at a loopback address is scraped from only one machine. To watch the others too, use host names in ${[...jobs].join(', ')}`,
     }
 
+  yield* unscrapedTargets(membership)
+
   const destinations = {
     remote_write: config().remoteWrite,
     remote_read: config().remoteRead,
@@ -55,5 +60,18 @@ export function* riskySettings(setup: NodeSetup): Iterable<RiskySetting> {
     yield {
       kind: 'loopback-destinations',
       warning: `A loopback address means whichever node does the work at the moment. Unless all nodes run on one machine, use host names in ${sections.join(', ')}`,
+    }
+}
+
+/** Names the local targets whose machine was drained, or does not have them in its configuration. */
+function* unscrapedTargets({ localTargets, table }: NodeSetup['membership']): Iterable<RiskySetting> {
+  const whyUnscraped = ({ members: [home] }: LocalTargetHome): string =>
+    home === undefined ? 'a drained node' : `${nodeOf(table, home)!.name}, where they are not configured`
+  const lacking = localTargets.filter(({ isLacking }) => isLacking)
+
+  for (const [why, targets] of Map.groupBy(lacking, whyUnscraped))
+    yield {
+      kind: 'unscraped-targets',
+      warning: `Nobody scrapes ${describeTargets(targets)}: these addresses mean the machine of ${why}. To choose another machine: ${assignCommand(targets)}`,
     }
 }

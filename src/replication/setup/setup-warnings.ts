@@ -75,6 +75,7 @@ export class SetupWarnings {
   metrics(): MetricFamily[] {
     const { table, number, soleTargetCount } = this.#deps.membership
     const member = nodeOf(table, number)?.name ?? ''
+    const riskyKinds = new Set(this.#risky.map(({ kind }) => kind))
     const countOf = (kind: string): number =>
       new Set(this.#lasting.filter((one) => one.kind === kind).map(({ warning }) => warning)).size
 
@@ -101,9 +102,9 @@ export class SetupWarnings {
       },
       {
         name: 'promhive_cluster_risky_setting',
-        help: 'Is 1 for each kind of setting with which results can depend on the node: otlp-deltas, filesystem-bucket, loopback-targets or loopback-destinations.',
+        help: 'Is 1 for each kind of setting with which results can depend on the node: otlp-deltas, filesystem-bucket, loopback-targets, unscraped-targets or loopback-destinations.',
         kind: 'gauge',
-        samples: this.#risky.map(({ kind }) => ({ suffix: '', labels: ['kind', kind], value: 1 })),
+        samples: [...riskyKinds].map((kind) => ({ suffix: '', labels: ['kind', kind], value: 1 })),
       },
       {
         name: 'promhive_cluster_sole_targets',

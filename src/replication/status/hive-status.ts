@@ -9,6 +9,7 @@ import { diskSpaceOf, plannedRows } from '../../../actors/membership/membership.
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import { lostMs } from '../../../actors/membership/timers.ts'
 import { capacityBytes, usedBytes, type DiskSpace } from '../../../cluster/placement/disk-space.ts'
+import type { LocalTargetHome } from '../../../cluster/placement/local-target-homes.ts'
 import { shardsWithoutRoom } from '../../../cluster/placement/plan-shards.ts'
 import { wantedShards } from '../../../cluster/placement/plan-splits.ts'
 import type { ClusterTable } from '../../../protocols/bus/cluster-table.ts'
@@ -32,7 +33,7 @@ export function clusterStatus(
   membership: NodeMembership,
   details: NodeDetails | undefined,
 ): Omit<ClusterStatus, 'recordsKept' | 'natsFull' | 'warnings'> {
-  const { table, isApart } = membership
+  const { table, isApart, localTargets } = membership
   const names = new Map(table.nodes.map(({ number, name }) => [number, name]))
   const named = (numbers: readonly number[]): string[] => numbers.map((number) => names.get(number) ?? String(number))
   const space = diskSpaceOf(membership)
@@ -64,6 +65,7 @@ export function clusterStatus(
       workPercent: Math.round(100 * (work.get(number) ?? 0)),
       configuration: membership.configurationOf(number) ?? '',
       ...setupStatus(number),
+      ...localTargetStatus(localTargets, number),
       ...diskStatus(membership, number, space),
     })),
     shards: table.rows.map(({ ready, learning }) => ({ ready: named(ready), copying: named(learning) })),
@@ -71,6 +73,11 @@ export function clusterStatus(
     settled: underWay.length === 0,
     underWay,
   }
+}
+
+function localTargetStatus(homes: readonly LocalTargetHome[], node: number): Pick<ClusterNodeStatus, 'localTargets'> {
+  const own = homes.filter(({ members }) => members.includes(node))
+  return own.length === 0 ? {} : { localTargets: own.map(({ job, instance }) => ({ job, instance })) }
 }
 
 function diskStatus(membership: NodeMembership, node: number, space: DiskSpace): Pick<ClusterNodeStatus, 'disk'> {

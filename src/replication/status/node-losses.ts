@@ -1,8 +1,10 @@
 // Finds what a hive would lack without some of its nodes. The status (machine-loss.ts), `ok-to-stop` and `drain` all
 // ask `lossesWithout`, so they cannot contradict each other. It needs only the hive's status, so tools can call it too.
-import type { ClusterNodeStatus, ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
+import { isNamedAfter, replaces } from '../../../cluster/placement/local-targets.ts'
+import type { ClusterNodeStatus, ClusterStatus, LocalTargetStatus } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
+import { assignCommand, describeTargets } from './local-target-texts.ts'
 
 type Nodes = readonly ClusterNodeStatus[]
 
@@ -48,6 +50,7 @@ export function lossesWithout(departure: Departure, hive: HiveFacts): Loss[] {
     ...workLosses(remaining),
     ...receiverLosses(departure, remaining),
     ...soleTargetLosses(departure),
+    ...localTargetLosses(departure, hive),
   ]
 }
 
@@ -157,5 +160,38 @@ function* soleTargetLosses({ nodes }: Departure): Iterable<Loss> {
       advice: 'Give its jobs and target files to the other nodes',
       isObstacle: false,
     }
+  }
+}
+
+/** These are no obstacle either: the node returns from a stop, and its machine could never be rebooted otherwise. */
+function* localTargetLosses(departure: Departure, hive: HiveFacts): Iterable<Loss> {
+  const effect = departure.kind === 'drain' ? 'would be down for good' : 'would be down after a minute'
+  const loss = (targets: readonly LocalTargetStatus[], advice: string): Loss => ({
+    consequence: `${describeTargets(targets)} would have no machine, and ${effect}`,
+    reason: `no other node is on the machine of ${describeTargets(targets)}`,
+    advice,
+    isObstacle: false,
+  })
+
+  const { assignable, named } = targetsWithoutMachine(departure, hive)
+  if (assignable.length > 0) yield loss(assignable, `To choose another machine, run \`${assignCommand(assignable)}\``)
+  if (named.length > 0) yield loss(named, 'To choose another machine, name its node in the label instance')
+}
+
+/** The targets on loopback on whose machines no node would be left. The `named` have a node's name in `instance`. */
+export function targetsWithoutMachine(
+  { nodes, kind }: Departure,
+  hive: HiveFacts,
+): Record<'assignable' | 'named', LocalTargetStatus[]> {
+  const others = currentNodes(hive).filter((node) => !nodes.includes(node))
+  const keyOf = ({ job, instance }: LocalTargetStatus): string => JSON.stringify([job, instance])
+  const kept = new Set(others.flatMap(({ localTargets = [] }) => localTargets.map(keyOf)))
+  const lostWith = ({ localTargets = [] }: ClusterNodeStatus) => localTargets.filter((one) => !kept.has(keyOf(one)))
+
+  const isNamed = (target: LocalTargetStatus): boolean => hive.nodes.some((node) => isNamedAfter(target, node))
+  const unreplaced = nodes.filter((old) => kind === 'stop' || !others.some((node) => replaces(node, old)))
+  return {
+    assignable: unreplaced.flatMap(lostWith).filter((target) => !isNamed(target)),
+    named: nodes.flatMap(lostWith).filter(isNamed),
   }
 }

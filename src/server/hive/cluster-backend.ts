@@ -69,6 +69,7 @@ export function clusterBackend(
     copies: replicas,
     drain: async (nodes) => membership.drain(nodes.map((node) => find(node).number)),
     restore: async (node) => membership.restore(find(node).number),
+    assign: async (node, instances) => membership.assign(find(node).number, instances),
     rebalance: () => membership.rebalance(),
     reshard: (shards) => membership.reshard(shards),
   }

@@ -1,6 +1,6 @@
 // The status, `ok-to-stop` and `drain` must agree on what is lost without a node.
 import { expect, it } from 'vitest'
-import { drainWarnings } from '../../../src/cli/tool/cluster/drain-warnings.ts'
+import { drainWarnings, needsAssignment } from '../../../src/cli/tool/cluster/drain-warnings.ts'
 import { stopCheck } from '../../../src/replication/maintenance/stop-obstacles.ts'
 import { machineLoss } from '../../../src/replication/status/machine-loss.ts'
 
@@ -103,4 +103,39 @@ it.each([
   },
 ])('with $name', ({ hive, expected }) => {
   expect(verdicts(hive)).toEqual({ survives: 'yes', reasons: [], warnings: [], drain: [], ...expected })
+})
+
+const ownMetrics = { localTargets: [{ job: 'prometheus', instance: 'localhost:9090' }] }
+
+it('names the targets on loopback of a node, and the command that gives them another machine', () => {
+  const loss = 'Without a, localhost:9090 of job "prometheus" would have no machine, and would be down'
+  const advice = 'To choose another machine, run `promhive cluster assign NODE localhost:9090`'
+  expect(verdicts({ a: ownMetrics })).toEqual({
+    survives: 'yes',
+    reasons: [],
+    warnings: [`${loss} after a minute. ${advice}`],
+    drain: [`${loss} for good. ${advice}`],
+  })
+})
+
+it.each([
+  { name: 'its node runs', a: ownMetrics, warnings: 1, isRefused: true },
+  { name: 'its node is dead', a: { ...ownMetrics, alive: false }, warnings: 1, isRefused: false },
+  { name: 'its drain has begun', a: { ...ownMetrics, state: 'draining' }, warnings: 1, isRefused: false },
+  {
+    name: 'it names its node',
+    a: { localTargets: [{ job: 'db', instance: 'a:9187' }] },
+    warnings: 1,
+    isRefused: false,
+  },
+  { name: 'its machine has another node', a: ownMetrics, b: ownMetrics, warnings: 0, isRefused: false },
+  { name: 'a replacement has joined', a: ownMetrics, b: { name: 'a-2' }, warnings: 0, isRefused: false },
+])('a drain with a target on loopback is refused: $isRefused, if $name', ({ a, b, warnings, isRefused }) => {
+  const healthy = { state: 'member', alive: true, configuration: '1' }
+  const nodes = [
+    { ...healthy, number: 1, name: 'a', ...a },
+    { ...healthy, number: 2, name: 'b', ...b },
+  ]
+  const status = { nodes, shards: [] }
+  expect([drainWarnings(status, ['a']).length, needsAssignment(status, ['a'])]).toEqual([warnings, isRefused])
 })

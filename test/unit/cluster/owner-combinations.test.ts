@@ -1,6 +1,6 @@
 // `ownerOf` over all combinations of facts. Node 1 has the slot, and is the machine of the local target.
 import { expect, it } from 'vitest'
-import { localInstancesMax, recordsAfter, withRecords } from '../../../cluster/placement/local-targets.ts'
+import { localInstancesMax, withAssigned, withScraped } from '../../../cluster/placement/local-targets.ts'
 import { targetItem } from '../../../cluster/placement/work-item.ts'
 import { ownerOf } from '../../../cluster/placement/work-owner.ts'
 
@@ -9,7 +9,8 @@ const localAt = (instance) => itemAt('localhost', { labels: ['instance', instanc
 const remote = itemAt('app')
 const local = itemAt('localhost')
 const missingTargets = new Set([remote.keyHash, local.keyHash])
-const localInstances = withRecords([], 1, [local.labelsHash])
+const byInstance = { recordsLabels: false }
+const localInstances = withScraped([], 1, [local], byInstance)
 
 const conditions = [
   [{}, { absence: 'down' }, { absence: 'wrong-clock', isLongAbsent: true }, { isFull: true, isLongAbsent: true }],
@@ -81,17 +82,23 @@ it.each([
   },
   {
     name: 'no other machine scrapes a local target',
-    applies: (nodes) => !works(nodes[0], nodes) || nodes[0].missingTargets,
+    applies: (nodes) => !works(nodes[0], nodes),
     holds: (nodes) => decide(nodes, local).reason === 'unscraped',
   },
   {
-    name: 'a local target has an owner, except during a restart',
-    applies: (nodes) => nodes[0].absence !== 'down' && nodes.some((node) => couldScrape(node, nodes)),
+    name: 'no other node takes a local target that its working node lacks',
+    applies: (nodes) => works(nodes[0], nodes) && nodes[0].missingTargets,
+    holds: (nodes) => decide(nodes, local).node === 1,
+  },
+  {
+    name: 'a local target has an owner once its node has stopped working for long',
+    applies: (nodes) =>
+      nodes[0].isLongAbsent && !works(nodes[0], nodes) && nodes.some((node) => couldScrape(node, nodes)),
     holds: (nodes) => takersOf(nodes, local).length > 0,
   },
   {
     name: 'a local target has no owner during a restart',
-    applies: ([first]) => first.absence === 'down' && !first.missingTargets,
+    applies: ([first]) => first.absence === 'down',
     holds: (nodes) => decide(nodes, local).node === 0,
   },
 ])('$name', ({ applies, holds }) => {
@@ -135,31 +142,44 @@ it('a namesake does not stand in for a node that is only down', () => {
   expect(decide(nodes, local).reason).toBe('unscraped')
 })
 
-const [own, common] = ['own', 'common'].map((job) => itemAt('localhost', { labels: ['instance', 'i', 'job', job] }))
+const ownerIn = (records, item, rules = {}) => {
+  const nodes = [{}, {}, {}].map(nodeWith)
+  return ownerOf({ slots: [3], nodes, localInstances: records, pinsLocalTargets: true, ...rules }, item).node
+}
+
 it.each([
-  { name: 'is older', first: { isOlder: true }, owner: 1 },
-  { name: 'lacks that job', first: { missingTargets: new Set([own.keyHash]) }, owner: 1 },
-  { name: 'has that job too', first: {}, owner: 2 },
-])('if node 2 scrapes an instance while node 1 $name, another job of it goes to node $owner', ({ first, owner }) => {
-  const records = recordsAfter({ nodes: [first, {}].map(nodeWith) }, 2, [own, common], [own])
-  const nodes = [{}, {}].map(nodeWith)
-  expect(ownerOf({ slots: [1], nodes, localInstances: records, pinsLocalTargets: true }, common).node).toBe(owner)
+  ['http%3A%2F%2Flocalhost%3A3000', 1],
+  ['localhost%3A3000%2Fhealth', 1],
+  ['127.0.0.1', 1],
+  ['%3A%3A1', 1],
+  ['%5B%3A%3A1%5D%3A22', 1],
+  ['unix%3A%2F%2F%2Frun%2Fdb.sock', 1],
+  ['http%3A%2F%2Fshop%2Flocalhost', 3],
+  ['localhost.example%3A22', 3],
+])('a local prober with the target %s is scraped by node %i', (target, owner) => {
+  const probe = itemAt(`localhost:9115/probe?target=${target}&module=`)
+  expect(ownerIn([], probe)).toBe(owner)
+  expect(ownerIn([], probe, { placesProbesBySlot: true, prefersFirstNode: true }), 'beside 0.8').toBe(3)
+  expect(ownerIn([], itemAt(`prober:9115/probe?target=${target}&module=`)), 'on another host').toBe(3)
 })
 
-it('a renamed job returns from another machine to the replacement of its node', () => {
-  const before = recordsAfter({ nodes: [{}, {}].map(nodeWith) }, 1, [common], [common])
-  const nodes = [{ absence: 'left' }, {}, { name: 'n0' }].map(nodeWith)
-  const records = recordsAfter({ nodes, localInstances: withRecords(before, 2, [own.labelsHash]) }, 3, [own], [])
-  expect(records).toContainEqual({ hash: own.labelsHash, node: 3 })
+it('the owners of release 0.8 stay, even if they share an instance, until that is assigned', () => {
+  const [own, common] = ['own', 'common'].map((job) => itemAt('localhost', { labels: ['instance', 'i', 'job', job] }))
+  const recordsLabels = true
+  const records = withScraped(withScraped([], 1, [common], { recordsLabels }), 2, [own], { recordsLabels })
+  expect([common, own].map((item) => ownerIn(records, item))).toEqual([1, 2])
+
+  const assigned = withAssigned(records, 3, ['i'], [own, common])
+  expect([common, own].map((item) => ownerIn(assigned, item))).toEqual([3, 3])
 })
 
 it('a node never replaces the record of another, and drops its former ones only for room', () => {
-  const many = Array.from({ length: localInstancesMax }, (_, port) => port)
-  expect(withRecords(localInstances, 2, [local.labelsHash])).toBeNull()
-  expect(withRecords(localInstances, 1, [many[0]])).toHaveLength(2)
+  const many = Array.from({ length: localInstancesMax }, (_, port) => localAt(`localhost:${port}`))
+  expect(withScraped(localInstances, 2, [local], byInstance)).toBeNull()
+  expect(withScraped(localInstances, 1, [many[0]], byInstance)).toHaveLength(2)
 
-  const full = withRecords(localInstances, 2, many)
+  const full = withScraped(localInstances, 2, many, byInstance)
   expect(full).toHaveLength(localInstancesMax)
-  expect(withRecords(full, 2, many)).toBeNull()
-  expect(withRecords(full, 2, many.slice(-1)).map(({ node }) => node)).toEqual([1, 2])
+  expect(withScraped(full, 2, many, byInstance)).toBeNull()
+  expect(withScraped(full, 2, many.slice(-1), byInstance).map(({ node }) => node)).toEqual([1, 2])
 })

@@ -23,6 +23,7 @@ function newHive() {
     configuration = 'same',
     host = 'n',
     missing = [],
+    localTargets = [],
   }) {
     const number = nodes.length
     nodes.push({
@@ -49,6 +50,7 @@ function newHive() {
       membership: {
         number,
         table: { nodes },
+        localTargets,
         isAlive: () => true,
         configurationOf: (node) => nodes[node].configuration,
       },
@@ -68,6 +70,13 @@ it.each([
   [{ urls: ['http://[::1]:9100/metrics', 'http://LOCALHOST/metrics'] }, /in job "j"$/],
   [{ urls: ['http://localhost.example:9100/metrics', 'http://127.0.0.1.example/metrics'] }, null],
   [{ urls: ['http://127.0.0.1:9115/probe?module=a&target=b'] }, null],
+  [{ urls: ['http://127.0.0.1:9115/probe?module=a&target=localhost'] }, /in job "j"$/],
+  [
+    { localTargets: [{ job: 'j', instance: 'localhost:1', members: [0], isLacking: true }] },
+    /^Nobody scrapes localhost:1 of job "j".* of n0, where they are not configured.* assign NODE localhost:1$/,
+  ],
+  [{ localTargets: [{ job: 'j', instance: 'localhost:1', members: [], isLacking: true }] }, /of a drained node/],
+  [{ localTargets: [{ job: 'j', instance: 'localhost:1', members: [0], isLacking: false }] }, null],
   [
     { yaml: 'remote_write: [{url: "http://u:p@localhost/w"}]\nremote_read: [{url: "http://store/r"}]' },
     /in remote_write$/,

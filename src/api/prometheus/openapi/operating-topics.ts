@@ -131,6 +131,19 @@ export const hive: ApiTopic = {
     },
     {
       methods: ['POST', 'PUT'],
+      path: '/api/v1/cluster/assign',
+      right: 'admin',
+      needs: adminApi,
+      summary: 'Assign targets on loopback',
+      description: 'From now on, only the machine of this node scrapes them. Returns the state of the hive.',
+      parameters: [
+        required('node', 'Name or number of the node.'),
+        required('instance', 'The label `instance` of the targets.', listOf(text)),
+      ],
+      response: data(typeNamed('ClusterStatus')),
+    },
+    {
+      methods: ['POST', 'PUT'],
       path: '/api/v1/cluster/rebalance',
       right: 'admin',
       needs: adminApi,

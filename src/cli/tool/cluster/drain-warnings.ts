@@ -1,16 +1,29 @@
-// What `promhive cluster drain` says before it gives its order. It asks no question and refuses nothing, because
-// scripts drain nodes too, and the operator may have no choice.
-import type { ClusterStatus } from '../../../../protocols/http/cluster-responses.ts'
+// What `promhive cluster drain` says before it gives its order. It asks no question, because scripts drain nodes too.
+// It refuses only what would page for healthy targets, and what one more command prevents.
+import type { ClusterNodeStatus, ClusterStatus } from '../../../../protocols/http/cluster-responses.ts'
 import { currentNodes, findNode } from '../../../../protocols/http/node-states.ts'
-import { describeLoss, lossesWithout } from '../../../replication/status/node-losses.ts'
+import { describeLoss, lossesWithout, targetsWithoutMachine } from '../../../replication/status/node-losses.ts'
 
 /** Describes what the hive will lack without these nodes. */
 export function drainWarnings(status: ClusterStatus, names: readonly string[]): string[] {
+  const nodes = drainedNodes(status, names)
+  return nodes.length === 0
+    ? []
+    : lossesWithout({ nodes, kind: 'drain' }, status).map((loss) => describeLoss(loss, nodes))
+}
+
+/** Whether these nodes scrape targets on loopback that `promhive cluster assign` should first give to another. */
+export function needsAssignment(status: ClusterStatus, names: readonly string[]): boolean {
+  const nodes = drainedNodes(status, names)
+  // The targets of a dead node are down already, and a drain that has begun may be repeated
+  const makesNothingWorse = nodes.every(({ alive, state }) => !alive || state !== 'member')
+  return !makesNothingWorse && targetsWithoutMachine({ nodes, kind: 'drain' }, status).assignable.length > 0
+}
+
+/** Empty for an unknown name and for the last member, which the hive refuses with a message of its own. */
+function drainedNodes(status: ClusterStatus, names: readonly string[]): ClusterNodeStatus[] {
   const named = names.map((name) => findNode(status.nodes, name))
   const nodes = currentNodes(status).filter((node) => named.includes(node))
   const leavesMember = status.nodes.some((node) => node.state === 'member' && !nodes.includes(node))
-  // The hive refuses an unknown name and the last member with a message of its own
-  if (named.includes(undefined) || !leavesMember || nodes.length === 0) return []
-
-  return lossesWithout({ nodes, kind: 'drain' }, status).map((loss) => describeLoss(loss, nodes))
+  return named.includes(undefined) || !leavesMember ? [] : nodes
 }

@@ -1,0 +1,19 @@
+// Names targets on loopback in warnings, and the command that gives them another machine.
+import type { LocalTargetStatus } from '../../../protocols/http/cluster-responses.ts'
+import { shellWord } from '../../base/escapes.ts'
+import { quote } from '../../model/labels.ts'
+
+const namedMax = 10
+
+/** For example: `localhost:9090 of job "prometheus"`. */
+export function describeTargets(targets: readonly LocalTargetStatus[]): string {
+  const names = [...new Set(targets.map(({ instance, job }) => `${instance} of job ${quote(job)}`))]
+  const rest = names.length > namedMax ? ` and ${names.length - namedMax} more` : ''
+  return names.slice(0, namedMax).join(', ') + rest
+}
+
+/** Lists all instances, so that the command can be copied into a shell. */
+export function assignCommand(targets: readonly LocalTargetStatus[]): string {
+  const instances = new Set(targets.map(({ instance }) => instance))
+  return `promhive cluster assign NODE ${Array.from(instances, shellWord).join(' ')}`
+}

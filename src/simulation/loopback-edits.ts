@@ -1,0 +1,66 @@
+// Adds, changes, renames and removes a job on loopback, on each node at its own times, and so in any order. Beside it
+// runs a job that nobody edits. Checks that only one node scrapes them, and that no edit makes a target seem down.
+import { Cancel } from '../base/cancel.ts'
+import type { Rng } from '../base/rng.ts'
+import { intervalMs } from './configuration.ts'
+import { nodeNames } from './faults.ts'
+import type { DiscoveredGroup, HiveWorld } from './hive-world.ts'
+
+export const unedited = 'localhost:9100'
+export const edited = 'localhost:9187'
+const prober = 'localhost:9115'
+
+const original: DiscoveredGroup = { targets: [edited], labels: { job: 'db' } }
+const versions: readonly (readonly DiscoveredGroup[])[] = [
+  [],
+  [original],
+  [{ targets: [edited], labels: { job: 'renamed' } }],
+  [{ targets: [edited], labels: { job: 'db', team: 'new' } }],
+  [{ targets: [edited], labels: { job: 'db', __metrics_path__: '/new' } }],
+  [{ targets: [prober], labels: { job: 'db', instance: edited, __param_target: `http://${edited}` } }],
+]
+/** Longer than the comparison of targets takes to confirm a difference. */
+const pauseMsMax = 90_000
+/** The time that all nodes get to discover and scrape the last version. */
+const settleMs = 30_000
+
+export function editLoopbackJobs(world: HiveWorld, rng: Rng, endMs: number, report: (promise: string) => void): void {
+  const lastEditMs = endMs - settleMs
+  for (const node of nodeNames) {
+    const edit = (atMs: number, groups: readonly DiscoveredGroup[]): void =>
+      void world.clock.after(atMs, () => world.loopbackJobs.set(node, [{ targets: [unedited] }, ...groups]))
+    for (let atMs = 0; atMs < lastEditMs; atMs += rng.below(pauseMsMax))
+      edit(atMs, versions[rng.below(versions.length)]!)
+    edit(lastEditMs, [original])
+  }
+
+  watchScrapers(world, report)
+  world.clock.after(endMs - intervalMs, () => void checkOutages(world, endMs, report))
+}
+
+/** Compares node numbers within each hive: a clone continues its node, and a second hive has its own first node. */
+function watchScrapers(world: HiveWorld, report: (promise: string) => void): void {
+  const firstScrapers = new Map<string, number>()
+  for (const address of [unedited, edited, prober])
+    world.network.serve(address, ({ from }) => {
+      const membership = world.node(from)?.membership
+      if (membership === undefined) return { status: 200 }
+
+      const key = `${address === unedited ? unedited : edited} in hive ${membership.table.hive}`
+      const first = firstScrapers.get(key) ?? membership.number
+      firstScrapers.set(key, first)
+      if (first !== membership.number) report(`${from} scrapes ${key}, which node ${first} has scraped before`)
+      return { status: 200 }
+    })
+}
+
+/** Both jobs mean the same machine, so the edited one may be down only while the other one is. */
+async function checkOutages(world: HiveWorld, runMs: number, report: (promise: string) => void): Promise<void> {
+  const machineIsDown = `min_over_time(up{instance="${unedited}"}[${5 * intervalMs}ms] offset -${2 * intervalMs}ms) == 0`
+  const onlyEditedIsDown = `up{instance="${edited}"} == 0 unless on () ${machineIsDown}`
+  const query = `count_over_time((${onlyEditedIsDown})[${runMs}ms:${intervalMs}ms])`
+
+  const queries = world.nodes[0]?.roles.queries
+  const result = await queries?.ruleQuery(query, world.clock.nowMs() - 2 * intervalMs, new Cancel()).catch(() => null)
+  if ((result?.labels.length ?? 0) > 0) report(`${edited} was down after an edit, although its machine worked`)
+}
