@@ -428,7 +428,7 @@ export class NodeMembership implements Membership {
     await this.#localTable.change((table) => withRestored(table, node), changeDeadlineMs)
   }
 
-  /** Gives the targets on loopback with these `instance` labels to a node's machine. Throws NOT_FOUND or BAD_REQUEST. */
+  /** Gives the targets on loopback with these instances to a node's machine. Throws NOT_FOUND or BAD_REQUEST. */
   async assign(node: NodeId, instances: readonly string[]): Promise<void> {
     const known = this.#assigner.known.targets()
     await this.#localTable.change((table) => withInstancesOn(table, node, instances, known), changeDeadlineMs)

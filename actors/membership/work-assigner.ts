@@ -19,6 +19,7 @@ import type { ClusterNode, ClusterTable } from '../../protocols/bus/cluster-tabl
 import { allRead, recordFormats } from '../../protocols/bus/older-members.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import { machineOf } from '../../src/model/net/url.ts'
+import { ownMetricsJob } from '../../src/scrape/own-metrics.ts'
 import { candidatesOf, type NodeFacts } from '../../cluster/placement/node-facts.ts'
 import type { SlotWeights } from '../../cluster/placement/plan-work.ts'
 import { costsBySlot, SlotCosts } from '../../cluster/placement/slot-costs.ts'
@@ -282,7 +283,8 @@ export class WorkAssigner {
   }
 
   get localTargets(): LocalTargetHome[] {
-    return localTargetHomes(this.#assignment(), this.#node.number, this.known.targets())
+    const targets = this.known.targets().filter(({ job }) => job !== ownMetricsJob)
+    return localTargetHomes(this.#assignment(), this.#node.number, targets)
   }
 
   /** Recomputes this node's share of the work. */

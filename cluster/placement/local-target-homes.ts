@@ -1,6 +1,5 @@
 // Lists the machine of each local target that a node knows, for the status, its warnings, `ok-to-stop` and `drain`.
 import type { NodeId } from '../../src/model/ids.ts'
-import { ownMetricsJob } from '../../src/scrape/own-metrics.ts'
 import { isNamedAfter, nodesOnMachineOf } from './local-targets.ts'
 import { lacks, type NodeFacts } from './node-facts.ts'
 import type { WorkItem } from './work-item.ts'
@@ -15,7 +14,7 @@ export function localTargetHomes(assignment: Assignment, own: NodeId, targets: r
   const others = assignment.nodes.filter((node) => node !== ownNode && node.absence === undefined)
   // Such a target, like the node's own exporter, is meant to end with the node
   const isPrivate = (target: WorkItem): boolean =>
-    target.job === ownMetricsJob || (isNamedAfter(target, ownNode) && others.every((other) => lacks(other, target)))
+    isNamedAfter(target, ownNode) && others.every((other) => lacks(other, target))
 
   return targets
     .filter((target) => isPinned(assignment, target) && !isPrivate(target))

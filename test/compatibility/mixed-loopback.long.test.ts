@@ -1,7 +1,7 @@
 // A hive of 0.8.0 is upgraded node by node, on whole machines. Each target on loopback must stay on its machine, also
 // over later edits, until a command gives it another.
 import { randomBytes } from 'node:crypto'
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { ports, startJoined, untilReady } from '../support/machines/deployment.ts'
@@ -74,6 +74,10 @@ it.skipIf(missing !== '')(
     await startJoined(first, serve(first), null)
     await startJoined(second, serve(second), first)
     await expectNow('common m1', 'own m2')
+    // The release records its choice up to ten seconds after the first scrape
+    const savedTable = () =>
+      JSON.parse(JSON.parse(readFileSync(second.fileOnDisk('node/promhive/table.json'), 'utf8')).table)
+    await expect.poll(() => savedTable().localInstances.map((record) => record.node), patience).toContain(2)
 
     await upgrade(second)
     reload(second, common, own, added)
