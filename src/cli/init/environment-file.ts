@@ -1,10 +1,16 @@
 // Reads a file of systemd's EnvironmentFile= as systemd does, so that a check sees the values that the service gets.
 // The syntax only resembles a shell's, so this also reports the lines whose author probably meant something else.
 // Source: systemd.exec(5), and the behaviour of systemd 252.
+import { isUtf8 } from 'node:buffer'
 
 /** `message` never contains a value. `isCorrupted`: the variable's value is almost certainly not the intended one. */
 export type Mistake = Readonly<{ line: number; name: string; message: string; isCorrupted: boolean }>
-export type EnvironmentFile = Readonly<{ variables: ReadonlyMap<string, string>; mistakes: readonly Mistake[] }>
+export type EnvironmentFile = Readonly<{
+  variables: ReadonlyMap<string, string>
+  mistakes: readonly Mistake[]
+  /** The first assignment that is not valid UTF-8. systemd then takes none of the file's variables. */
+  undecodableLine?: number
+}>
 
 const comment = /[#;](?:\\[^]?|[^\\\r\n])*/
 /** A quote that is not closed extends to the end of the file. */
@@ -14,6 +20,24 @@ const barePart = /(?:\\[^]?|[^\\\r\n])*/
 const assignment = `=[ \\t]*(?<quoted>(?:(?:${quotedPart.source})[ \\t]*)*)(?<bare>${barePart.source})`
 const statements = new RegExp(`${comment.source}|(?<key>[^ \\t\\r\\n][^=\\r\\n]*)(?:${assignment})?`, 'g')
 
+export function decodeEnvironmentFile(bytes: Uint8Array): EnvironmentFile {
+  // `decodeText` would remove a byte order mark, which systemd does not
+  const file = parseEnvironmentFile(Buffer.from(bytes).toString())
+
+  // In Latin-1, each character is one byte. Comments may have any encoding
+  const text = Buffer.from(bytes).toString('latin1')
+  for (const { 0: statement, index, groups = {} } of text.matchAll(statements)) {
+    if (groups['bare'] !== undefined && !isValidText(Buffer.from(statement, 'latin1')))
+      return { ...file, undecodableLine: lineAt(text, index) }
+  }
+  return file
+}
+
+/** Besides malformed UTF-8, systemd rejects noncharacters such as U+FFFF. */
+const isValidText = (bytes: Buffer): boolean => isUtf8(bytes) && !/\p{Noncharacter_Code_Point}/u.test(bytes.toString())
+
+const lineAt = (text: string, index: number): number => text.slice(0, index).split('\n').length
+
 export function parseEnvironmentFile(text: string): EnvironmentFile {
   const variables = new Map<string, string>()
   const mistakes: Mistake[] = []
@@ -22,7 +46,7 @@ export function parseEnvironmentFile(text: string): EnvironmentFile {
     const { key = '', quoted = '', bare } = groups
     const name = key.replace(/[ \t]+$/, '')
     const report = (message: string, isCorrupted = false): void =>
-      void mistakes.push({ line: text.slice(0, index).split('\n').length, name, message, isCorrupted })
+      void mistakes.push({ line: lineAt(text, index), name, message, isCorrupted })
 
     if (/^\ufeff?([#;]|$)/.test(statement)) {
       if (/\n[ \t]*[^#;\s]/.test(statement))
@@ -58,6 +82,6 @@ function corruptionOf(quoted: string, bare: string): string | null {
   if (withoutEscapedBackslashes(quoted + bare).includes('\\\r'))
     return 'systemd does not continue a line that ends in CRLF. Save the file with LF'
   if (/\\\w/.test(withoutEscapedBackslashes(bare)))
-    return 'systemd removes a backslash outside of quotes. Put the value in single quotes'
+    return 'systemd removes a backslash outside of quotes. Write it twice'
   return null
 }

@@ -3,7 +3,7 @@
 // ARGS="--flag=value …". This module also reads and writes that syntax.
 import { readText, type ConfigFiles } from '../../config/config-files.ts'
 import { reachable } from './addresses.ts'
-import { parseEnvironmentFile, type EnvironmentFile } from './environment-file.ts'
+import { decodeEnvironmentFile, type EnvironmentFile } from './environment-file.ts'
 import { flagsFile, serviceDirectory } from './setup.ts'
 
 type Files = Pick<ConfigFiles, 'readFile'>
@@ -20,8 +20,7 @@ export const loginAdvice = (status: number): string =>
 /** Empty if the file does not exist, or if this user may not read it. */
 export function readEnvironmentFile(path: string, files: Files): EnvironmentFile {
   try {
-    // `readText` would remove a byte order mark, which systemd does not
-    return parseEnvironmentFile(Buffer.from(files.readFile(path)).toString())
+    return decodeEnvironmentFile(files.readFile(path))
   } catch {
     return { variables: new Map(), mistakes: [] }
   }

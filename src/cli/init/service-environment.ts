@@ -40,7 +40,8 @@ export function serviceEnvironment(disk: ConfigFiles): ServiceEnvironment {
 
   // Files override Environment=, and later files override earlier ones
   const variables = variablesOf(splitWords(unitProperty('Environment')))
-  for (const file of files.values()) for (const [name, value] of file.variables) variables.set(name, value)
+  const acceptedFiles = [...files.values()].filter(({ undecodableLine }) => undecodableLine === undefined)
+  for (const file of acceptedFiles) for (const [name, value] of file.variables) variables.set(name, value)
 
   const running = runningVariables(unitProperty('MainPID'))
   const implicit: Environment = (name) =>

@@ -1,7 +1,7 @@
 import { chmodSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { parseEnvironmentFile } from '../../../src/cli/init/environment-file.ts'
+import { decodeEnvironmentFile, parseEnvironmentFile } from '../../../src/cli/init/environment-file.ts'
 import { exposedSecretWarnings, syntaxFindings } from '../../../src/cli/tool/check/service-variables.ts'
 import { temporaryDirectory } from '../../support/processes.ts'
 
@@ -29,6 +29,15 @@ it.each([
 
   expect(parseEnvironmentFile(text).variables.get('A')).toBe(value)
   expect([...errors.map((one) => `error ${one}`), ...warnings.map((one) => `warning ${one}`)].join()).toMatch(finding)
+})
+
+it.each([
+  ['A=a\nUNUSED=gr\xfcn', ['a.env:2: this is not valid UTF-8, so systemd rejects the whole file']],
+  ['A="\xef\xbf\xbf"', [expect.stringContaining('a.env:1:')]],
+  ['# gr\xfcn\nA=gr\xc3\xbcn \xef\xbf\xbd', []],
+])('finds in the bytes %j what makes systemd reject the file', (latin1, errors) => {
+  const files = new Map([['a.env', decodeEnvironmentFile(Buffer.from(latin1, 'latin1'))]])
+  expect(syntaxFindings(files, new Set(['A'])).errors).toEqual(errors)
 })
 
 it.each([

@@ -7,11 +7,17 @@ import { variablesFile } from '../../init/setup.ts'
 
 type Files = ServiceEnvironment['files']
 
-/** The lines that systemd reads differently than they look. Only a corrupted variable that is in use is an error. */
+/**
+ * The lines that systemd reads differently than they look. Only a rejected file, and a corrupted variable that is in
+ * use, are errors.
+ */
 export function syntaxFindings(files: Files, used: ReadonlySet<string>): { errors: string[]; warnings: string[] } {
   const errors: string[] = []
   const warnings: string[] = []
-  for (const [path, { mistakes }] of files) {
+  for (const [path, { mistakes, undecodableLine }] of files) {
+    if (undecodableLine !== undefined)
+      errors.push(`${path}:${undecodableLine}: this is not valid UTF-8, so systemd rejects the whole file`)
+
     for (const { line, name, message, isCorrupted } of mistakes) {
       const findings = isCorrupted && (name === 'ARGS' || used.has(name)) ? errors : warnings
       findings.push(`${path}:${line}: ${message}`)
