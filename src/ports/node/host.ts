@@ -1,4 +1,4 @@
-// The machine that this process runs on.
+// The machine that this process runs on. docs/internals/platforms.md lists the programs and options that may be used.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -13,10 +13,11 @@ export function nodeHost(ports: Pick<Host, 'clock' | 'disk' | 'http'>): Host {
 }
 
 async function run(command: readonly string[], { account, environment }: RunOptions = {}): Promise<Output> {
-  const [name, ...words] = [...(account ? switchTo(account) : []), ...command]
+  const [name, ...words] = account ? [...endingWithParent, ...switchTo(account), ...command] : command
   const env = environment ? { PATH: process.env['PATH'], ...environment } : process.env
   // Detached, so that Ctrl-C or a lost SSH connection does not end it
-  const child = spawn(name!, words, { cwd: '/', env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] })
+  const child = spawn(name!, words, { cwd: '/', env, detached: true, stdio: 'pipe' })
+  if (!account) child.stdin.end()
   const output = { stdout: '', stderr: '' }
   child.stdout.setEncoding('utf8').on('data', (text: string) => (output.stdout += text))
   child.stderr.setEncoding('utf8').on('data', (text: string) => (output.stderr += text))
@@ -30,11 +31,20 @@ async function run(command: readonly string[], { account, environment }: RunOpti
 }
 
 /**
- * The prefix that runs a program as this user. The program is killed when this process ends, so that it cannot
- * interfere with a repeated command.
+ * The prefix that kills a program when this process ends, so that it cannot interfere with a repeated command. A
+ * subshell waits until the pipe from this process closes, and then kills the program's own process group. The option of
+ * `setpriv` for this is missing on RHEL 8.
  */
+const endingWithParent = [
+  'sh',
+  '-c',
+  'exec 3<&0 </dev/null; (read -r _ <&3; kill -s KILL 0) >/dev/null 2>&1 & exec "$@" 3<&-',
+  'sh',
+]
+
+/** The prefix that runs a program as this user. */
 function switchTo({ uid, gid, groups }: Account): string[] {
-  return ['setpriv', `--reuid=${uid}`, `--regid=${gid}`, `--groups=${[gid, ...groups].join(',')}`, '--pdeathsig=KILL']
+  return ['setpriv', `--reuid=${uid}`, `--regid=${gid}`, `--groups=${[gid, ...groups].join(',')}`]
 }
 
 function asUser<T>({ uid, gid, groups }: Account, work: () => T): T {
