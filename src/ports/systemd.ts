@@ -7,6 +7,8 @@ export interface Systemd {
   isBooted(): boolean
   /** As `systemctl show` prints them, with a line for each value of a repeated setting. */
   properties(unit: string): Promise<Readonly<Record<string, string>>>
+  /** The text of the unit's file, followed by its drop-ins. */
+  unitText(unit: string): Promise<string>
   /** The main processes of all running services, or of this one. */
   mainProcesses(unit?: string): Promise<MainProcess[]>
   /** The last lines of the unit's journal; '' if it cannot be read. */

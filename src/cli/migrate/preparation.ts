@@ -29,11 +29,15 @@ import { getData, getJson, getText, observe } from './observation.ts'
 import { refusal, type MigrateFlags, type Observation, type OldService, type Plan } from './plan.ts'
 import { grantCommands, privateFilesOf } from './private-files.ts'
 import { findService, type RunningService } from './running-services.ts'
+import { checkSharedVariables } from './shared-variables.ts'
 import { checkSpaceForMove, retentionBytesOf } from './space.ts'
+import { inheritedDependencies } from './unit-dependencies.ts'
 import {
   checkTemporaryDirectories,
   checkUnits,
   dropInFile,
+  droppedDirectives,
+  goVariable,
   serviceFilesFor,
   sharedEnvironment,
 } from './unit-settings.ts'
@@ -91,6 +95,13 @@ export async function prepare(
     groups: [...new Set(found.flatMap((one) => [one.account.gid, ...one.account.groups]))],
   }
   const environment = sharedEnvironment(found)
+  const variableNotes = checkSharedVariables(
+    found.map((one) => ({
+      unit: one.unit,
+      variables: sharedEnvironment([one]),
+      configuration: settingsOf(one).join('\n'),
+    })),
+  )
 
   const privateFiles =
     alertmanager === null
@@ -111,6 +122,7 @@ export async function prepare(
   for (const line of await checkSpaceForMove(context, move)) context.say(line)
 
   printSettings(context, found, translations)
+  for (const line of variableNotes) context.say(line)
   for (const { path } of privateFiles) context.say(`The Alertmanager's group will be allowed to read ${path}.`)
 
   // The unit must allow writes to the directories of log files, such as `query_log_file`
@@ -270,15 +282,19 @@ function printSettings(context: Context, found: readonly Found[], translations: 
   const variables = Object.keys(sharedEnvironment(found))
   if (variables.length > 0) context.say(`It also gets the variables ${variables.join(', ')}.`)
 
-  // The resource limits that the old services have, and that Promhive will not get
-  const limits = found.flatMap(({ properties, environment }) =>
-    ['MemoryMax', 'MemoryHigh', 'CPUQuotaPerSecUSec', 'GOMEMLIMIT'].filter(
-      (name) => (properties[name] ?? environment[name] ?? 'infinity') !== 'infinity',
-    ),
-  )
-  const unitSettings = ['ExecStartPre', 'ExecStartPost', 'RuntimeDirectory'].filter((name) =>
-    found.some(({ properties }) => properties[name]),
-  )
-  const dropped = new Set([...translations.flatMap((translation) => translation.dropped), ...limits, ...unitSettings])
+  const dependencies = inheritedDependencies(found)
+  if (dependencies.length > 0) context.say('Its unit gets these lines for the dependencies of the old ones:')
+  for (const line of dependencies) context.say(`  ${line}`)
+
+  const goVariables = found
+    .flatMap(({ environment }) => Object.keys(environment))
+    .filter((name) => goVariable.test(name))
+  const dropped = new Set([...translations.flatMap((translation) => translation.dropped), ...goVariables])
   if (dropped.size > 0) context.say(`Not carried over: ${[...dropped].join(', ')}.`)
+
+  for (const service of found) {
+    const names = droppedDirectives(service).map((name) => `${name}=`)
+    if (names.length > 0) context.say(`Not carried over from ${service.unit}: ${names.join(', ')}.`)
+  }
+  context.say("Promhive's unit has its own restarts, limits and sandbox. To add to them: systemctl edit promhive")
 }

@@ -4,15 +4,20 @@ import { basename } from 'node:path'
 import type { Host } from '../../ports/host.ts'
 import type { MainProcess } from '../../ports/systemd.ts'
 import { refusal } from './plan.ts'
+import { parseUnitFile, type Directives } from './unit-file.ts'
 
 export type RunningService = MainProcess &
   Readonly<{
     properties: Readonly<Record<string, string>>
+    directives: Directives
     /** The output of --help, which shows the default paths. Debian has changed these. */
     help: string
   }>
 
 const programNames = { prometheus: /^prometheus[23]?$/, alertmanager: /^(prometheus-)?alertmanager$/ }
+
+/** RHEL 8's `systemctl show` omits these properties. */
+const unprintedProperties = ['BindPaths', 'BindReadOnlyPaths', 'IPAddressAllow', 'IPAddressDeny']
 
 /** Null if none runs. @param chosen the unit that the user has named. */
 export async function findService(
@@ -35,5 +40,9 @@ async function describe(host: Host, main: MainProcess): Promise<RunningService> 
   const { unit, executable, account } = main
   if (!host.disk.exists(executable)) throw refusal(`${executable} is missing, so ${unit} could not be started again`)
   const { stdout, stderr } = await host.run([executable, '--help'], { account })
-  return { ...main, properties: await host.systemd.properties(unit), help: stdout + stderr }
+
+  const directives = parseUnitFile(await host.systemd.unitText(unit))
+  const properties = { ...(await host.systemd.properties(unit)) }
+  for (const name of unprintedProperties) properties[name] ??= directives.get(name)?.join(' ') ?? ''
+  return { ...main, properties, directives, help: stdout + stderr }
 }

@@ -9,10 +9,11 @@ import { flagsFile } from '../init/setup.ts'
 import { isTemporary } from './directories.ts'
 import { ownUnit, refusal, type Plan } from './plan.ts'
 import type { RunningService } from './running-services.ts'
+import { dependencyDirectives, inheritedDependencies } from './unit-dependencies.ts'
 
 export const dropInFile = `/etc/systemd/system/${ownUnit}.d/migration.conf`
 
-type Unit = Pick<RunningService, 'unit' | 'properties' | 'environment'>
+type Unit = Pick<RunningService, 'unit' | 'properties' | 'directives' | 'environment'>
 
 /** These change which files or networks the program sees, or run something that it may rely on. */
 const unsupportedSettings = [
@@ -36,9 +37,25 @@ const dependents = ['BoundBy', 'ConsistsOf', 'RequiredBy', 'TriggeredBy', 'Uphel
 /** Settings whose values are copied from all old units to Promhive's unit. */
 const inheritedLists = ['AmbientCapabilities', 'IPAddressAllow', 'IPAddressDeny']
 
-/** Variables that systemd or a shell sets, that hold the old flags, or that tune Go's runtime. */
+/** The directives whose effect Promhive's unit has too, and those without any. The plan names all others. */
+const keptDirectives = new Set([
+  ...dependencyDirectives,
+  ...inheritedLists,
+  'Description',
+  'Documentation',
+  'Environment',
+  'EnvironmentFile',
+  'ExecStart',
+  'Group',
+  'SupplementaryGroups',
+  'User',
+])
+
+/** Variables that tune Go's runtime. */
+export const goVariable = /^GO(DEBUG|GC|MAXPROCS|MEMLIMIT)$/
+/** Variables that systemd or a shell sets, or that hold the old flags. */
 const unwantedVariable =
-  /^(ARGS|GO(DEBUG|GC|MAXPROCS|MEMLIMIT)|HOME|INVOCATION_ID|JOURNAL_STREAM|LANG|LOGNAME|MEMORY_PRESSURE_\w+|NOTIFY_SOCKET|PATH|PIDFILE|PWD|SHELL|SHLVL|SYSTEMD_\w+|USER|_|(CACHE|CONFIGURATION|LOGS|RUNTIME|STATE)_DIRECTORY)$/
+  /^(ARGS|HOME|INVOCATION_ID|JOURNAL_STREAM|LANG|LOGNAME|MEMORY_PRESSURE_\w+|NOTIFY_SOCKET|PATH|PIDFILE|PWD|SHELL|SHLVL|SYSTEMD_\w+|USER|_|(CACHE|CONFIGURATION|LOGS|RUNTIME|STATE)_DIRECTORY)$/
 
 export function checkUnits(units: readonly Unit[]): void {
   for (const { unit, properties, environment } of units) {
@@ -92,12 +109,20 @@ export function checkTemporaryDirectories(service: Unit, settings: readonly stri
 export function sharedEnvironment(units: readonly Unit[]): Record<string, string> {
   const shared: Record<string, string> = {}
   for (const [name, value] of units.flatMap(({ environment }) => Object.entries(environment))) {
-    if (unwantedVariable.test(name)) continue
+    if (unwantedVariable.test(name) || goVariable.test(name)) continue
     if ((shared[name] ?? value) !== value)
       throw refusal(`the services have different values of $${name}. With --keep-alertmanager, they stay separate`)
     shared[name] = value
   }
   return shared
+}
+
+/** The names of the unit's directives that Promhive's unit does not get. */
+export function droppedDirectives({ directives }: Unit): string[] {
+  // Promhive's unit has this line too
+  const isUsualTarget = (name: string): boolean =>
+    name === 'WantedBy' && directives.get(name)!.join() === 'multi-user.target'
+  return [...directives.keys()].filter((name) => !keptDirectives.has(name) && !isUsualTarget(name)).sort()
 }
 
 export function flagsText(words: readonly string[], environment: Readonly<Record<string, string>>): string {
@@ -132,6 +157,7 @@ export function serviceFilesFor(
   const dropIn = [
     '# Written by `promhive migrate`: the service has the same access as those that it has replaced.',
     '[Unit]',
+    ...inheritedDependencies(units),
     ...writableDirectories.map((path) => `RequiresMountsFor=${quoted(path)}`),
     '[Service]',
     `User=${account.uid}`,

@@ -18,6 +18,7 @@ export function nodeSystemd(run: Host['run']): Systemd {
   return {
     isBooted: () => pathExists('/run/systemd/system'),
     properties,
+    unitText: (unit) => systemctl(['cat', '--', unit]),
 
     async mainProcesses(unit = '*.service') {
       const listing = await systemctl(['show', '--property=Id,MainPID', '--', unit])

@@ -52,6 +52,11 @@ export class FakeSystemd implements Systemd {
     }
   }
 
+  async unitText(unit: string): Promise<string> {
+    const path = `${this.#root}/etc/systemd/system/${unit}`
+    return [path, ...globSync(`${path}.d/*.conf`).sort()].map((file) => readFileSync(file, 'utf8')).join('\n')
+  }
+
   async mainProcesses(unit?: string): Promise<MainProcess[]> {
     const all = Array.from(this.#running.values(), ({ process }) => process)
     return all.filter((process) => unit === undefined || process.unit === unit)
@@ -95,8 +100,7 @@ export class FakeSystemd implements Systemd {
   async reloadUnits(): Promise<void> {
     this.#units.clear()
     for (const path of globSync(`${this.#root}/etc/systemd/system/*.service`)) {
-      const files = [path, ...globSync(`${path}.d/*.conf`).sort()]
-      const lines = files.flatMap((file) => readFileSync(file, 'utf8').split('\n'))
+      const lines = (await this.unitText(basename(path))).split('\n')
       this.#units.set(basename(path), readAssignments(lines.filter((line) => !line.startsWith('#'))))
     }
   }
