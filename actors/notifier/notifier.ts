@@ -41,6 +41,8 @@ const ownLabel = 'embedded'
 
 /** `relabel`: the entry's own alert_relabel_configs. */
 export type AlertmanagerConnection = Readonly<{
+  /** The options of `client`. */
+  http: AlertmanagerOptions['http']
   url: string
   client: HttpClient
   timeoutMs: number
@@ -189,7 +191,13 @@ export class Notifier<R> {
   /** The separate Alertmanagers to which alerts are sent, for other requests to them. `url` is that of their alerts. */
   connections(): AlertmanagerConnection[] {
     return [...this.#entries.values()].flatMap(({ alertmanagers, client, options, relabelAlerts: relabel }) =>
-      Array.from(alertmanagers.keys(), (url) => ({ url, client, timeoutMs: options.timeoutMs, relabel })),
+      Array.from(alertmanagers.keys(), (url) => ({
+        url,
+        client,
+        http: options.http,
+        timeoutMs: options.timeoutMs,
+        relabel,
+      })),
     )
   }
 

@@ -5,6 +5,7 @@
 // nodes that run NATS. A joining node requests an introduction and the configuration files from a member.
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Address } from '../../src/model/net/address.ts'
+import type { ServerRoute } from '../../src/model/net/server-route.ts'
 import type { ClusterStatus } from '../http/cluster-responses.ts'
 import type { Generation } from './nats-generation.ts'
 
@@ -67,19 +68,33 @@ export type FileElsewhere = Readonly<{ path: string; digest: string }>
 /** The absolute paths in a server's flags and configuration. `certificates` include their keys. It writes to `logs`. */
 export type NamedPaths = Readonly<Record<'files' | 'certificates' | 'globs' | 'logs', readonly string[]>>
 
+/**
+ * The environment variables of a member's process on which its work depends. Only those that choose a proxy are sent
+ * with their values. The others may be the credentials of that one machine.
+ */
+export type ServiceVariables = Readonly<{ proxy: Readonly<Record<string, string>>; otherNames: readonly string[] }>
+
 export type ServiceConfiguration = ServiceFiles &
   Readonly<{
     elsewhere: readonly FileElsewhere[]
     /** Release 0.7 sends neither of these. `outside` has the named files outside the directory, by absolute paths. */
     named?: NamedPaths
     outside?: ServiceFiles
+    /** Absent before release 0.9. */
+    variables?: ServiceVariables
   }>
 
 /**
  * An address that the hive scrapes successfully, or a `receiver` of notifications or alerts that accepts connections.
- * Probers and node exporters are on loopback, and each node needs its own.
+ * Probers and node exporters are on loopback, and each node needs its own. The address is the one that the member
+ * dials, so it may be that of a proxy.
  */
-export type Endpoint = Address & Readonly<{ kind: 'remote' | 'prober' | 'nodeExporter' | 'receiver' }>
+export type Endpoint = Address &
+  Readonly<{
+    kind: 'remote' | 'prober' | 'nodeExporter' | 'receiver'
+    /** Set if the configuration has proxy settings for it. Absent before release 0.9. */
+    route?: ServerRoute
+  }>
 
 /** `dialed` is the host to which the request was sent. With `seenAs`, it lets a node find its own address. */
 export type MemberMessages = {

@@ -48,7 +48,7 @@ export type SetupSummary = Readonly<{
   node: NodeId
   flags: NamedChecksums
   jobs: NamedChecksums
-  /** The loopback addresses of receivers and Alertmanagers at which the sender's machine has no server. */
+  /** The addresses of receivers and Alertmanagers to which the sender cannot connect. */
   missingReceivers?: readonly string[]
   /** The number of the sender's targets that no other member knows. */
   soleTargets?: number

@@ -17,7 +17,7 @@ export type ClusterNodeStatus = Readonly<{
   slow?: 'network' | 'disk' | undefined
   /** Set while the node's scrapes fail; `handed-over` once others have reached its targets, and scrape them. */
   scrapes?: 'failing' | 'handed-over' | undefined
-  /** The loopback addresses of receivers and Alertmanagers to which the node cannot connect, if any. */
+  /** The addresses of receivers and Alertmanagers to which the node cannot connect, if any. */
   missingReceivers?: readonly string[]
   /** The number of targets that no other member knows, if any. */
   soleTargets?: number

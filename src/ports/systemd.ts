@@ -11,6 +11,8 @@ export interface Systemd {
   unitText(unit: string): Promise<string>
   /** The main processes of all running services, or of this one. */
   mainProcesses(unit?: string): Promise<MainProcess[]>
+  /** The variables that every service gets, including those of DefaultEnvironment=. */
+  defaultEnvironment(): Promise<Readonly<Record<string, string>>>
   /** The last lines of the unit's journal; '' if it cannot be read. */
   log(unit: string, lines: number): Promise<string>
 

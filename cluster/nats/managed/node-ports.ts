@@ -18,7 +18,7 @@ async function closedPorts(peer: Address): Promise<number[]> {
   return addresses.filter((_, i) => !areOpen[i]).map(({ port }) => port)
 }
 
-export async function acceptsConnection(address: Address): Promise<boolean> {
+async function acceptsConnection(address: Address): Promise<boolean> {
   const socket = await openSocket(address, connectMs, AbortSignal.timeout(connectMs)).catch(() => null)
   socket?.destroy()
   return socket !== null

@@ -1,12 +1,15 @@
-// Finds the servers to which the receivers of a configuration connect.
+// Finds the servers to which the receivers of a configuration connect, and the proxies that lead there.
 import { ifUsable } from '../../base/file-errors.ts'
 import { Secret } from '../../base/secret.ts'
 import { decodeText } from '../../base/text-file.ts'
-import { parseAddress, printAddress, type Address } from '../../model/net/address.ts'
+import { parseAddress, printAddress } from '../../model/net/address.ts'
+import { directRoute, routeOfUrl, type ServerRoute } from '../../model/net/server-route.ts'
 import type { Disk } from '../../ports/disk.ts'
+import { toHttpClientOptions } from '../../schema/http-client.ts'
 import type { RouteOptions } from '../routing/route.ts'
 import type { Destinations } from './destinations.ts'
 import { namedIntegrations, type AnyEntry } from './integrations.ts'
+import { pushoverUrl } from './integrations/pushover.ts'
 import type { ReceiverOptions } from './receiver.ts'
 
 export const urlKeys = ['url', 'api_url', 'webhook_url'] as const
@@ -14,8 +17,6 @@ type UrlKey = (typeof urlKeys)[number]
 type Entry = AnyEntry & Readonly<Partial<Record<UrlKey, string | Secret> & Record<`${UrlKey}_file`, string>>>
 /** Returns '' if the file cannot be read. */
 type ReadText = (path: string) => string
-
-const defaultPorts: Readonly<Record<string, number>> = { 'http:': 80, 'https:': 443, 'socks5:': 1080 }
 
 export function entriesOf(receiver: ReceiverOptions): Entry[] {
   return namedIntegrations.flatMap(([name]) => receiver[`${name}_configs` as keyof ReceiverOptions] as readonly Entry[])
@@ -25,20 +26,24 @@ type Routing = Readonly<{ route: RouteOptions; receivers: readonly ReceiverOptio
 
 /**
  * The servers of an Alertmanager's file and of its saved configurations. Leaves out receivers without a route, and
- * servers that a template, the environment or the integration chooses.
+ * servers that a template or the integration chooses.
  */
-export function receiverAddresses(
+export function receiverRoutes(
   { config, saved }: Readonly<{ config: Routing; saved: ReadonlyMap<string, Routing> }>,
   destinations: Destinations,
   disk: Pick<Disk, 'read'>,
-): Address[] {
-  const ofFile = addressesOf(config, (path) => ifUsable(() => decodeText(disk.read(path))) ?? '')
+): ServerRoute[] {
+  const ofFile = serverRoutesOf(config, (path) => ifUsable(() => decodeText(disk.read(path))) ?? '')
   // Saved receivers may read no files, and may connect only to the allowed destinations
-  const ofSaved = [...saved.values()].flatMap((one) => addressesOf(one, () => ''))
-  return [...ofFile, ...ofSaved.filter((address) => destinations.allowsServer(printAddress(address)))]
+  const ofSaved = [...saved.values()].flatMap((one) => serverRoutesOf(one, () => ''))
+  const isAllowed = ({ server, proxy: { proxyUrl } }: ServerRoute): boolean => {
+    const proxy = routeOfUrl(proxyUrl ?? '', {})?.server ?? []
+    return [server, proxy].flat().every((address) => destinations.allowsServer(printAddress(address)))
+  }
+  return [...ofFile, ...ofSaved.filter(isAllowed)]
 }
 
-function addressesOf({ route, receivers }: Routing, readText: ReadText): Address[] {
+function serverRoutesOf({ route, receivers }: Routing, readText: ReadText): ServerRoute[] {
   const used = new Set(receiversOf(route))
   return receivers
     .filter(({ name }) => used.has(name))
@@ -46,14 +51,22 @@ function addressesOf({ route, receivers }: Routing, readText: ReadText): Address
       const mailServers = receiver.email_configs.flatMap(({ smarthost }) => parseAddress(smarthost) ?? [])
       // Pushover's `url` is a link in its message
       const entries = entriesOf({ ...receiver, pushover_configs: [] })
-      const urls = entries.flatMap((entry) => urlsOf(entry, readText))
-      return [...mailServers, ...urls.flatMap((url) => addressOfUrl(url) ?? [])]
+      return [
+        ...mailServers.map(directRoute),
+        ...entries.flatMap((entry) => routesOfEntry(entry, urlsOf(entry, readText))),
+        ...receiver.pushover_configs.flatMap((entry) => routesOfEntry(entry, [pushoverUrl])),
+      ]
     })
 }
 
-export function addressOfUrl(text: string): Address | null {
-  const url = URL.parse(text)
-  return url === null || url.host.includes('{') ? null : parseAddress(url.host, defaultPorts[url.protocol])
+function routesOfEntry({ http_config }: AnyEntry, urls: readonly string[]): ServerRoute[] {
+  const options = http_config === undefined || http_config === null ? null : toHttpClientOptions(http_config)
+  const routes = urls.flatMap((url) => routeOfUrl(url, options ?? {}) ?? [])
+  if (routes.length > 0) return routes
+
+  // The server is unknown, but its proxy may be known
+  const toProxy = routeOfUrl(options?.proxyUrl ?? '', {})
+  return toProxy === null ? [] : [toProxy]
 }
 
 function receiversOf({ receiver, routes }: RouteOptions): (string | null)[] {
@@ -61,10 +74,6 @@ function receiversOf({ receiver, routes }: RouteOptions): (string | null)[] {
 }
 
 function urlsOf(entry: Entry, readText: ReadText): string[] {
-  if (entry.http_config?.proxy_from_environment === true) return []
-  const proxy = textOf(entry.http_config?.proxy_url)
-  if (proxy !== '') return [proxy]
-
   return urlKeys.map((key) => {
     const file = entry[`${key}_file`] ?? ''
     return file === '' ? textOf(entry[key]) : readText(file).trim()

@@ -16,6 +16,7 @@ import { pathsToRead } from '../../config/node/named-paths.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import { printAddress, type Address } from '../../model/net/address.ts'
 import { freeBytesOf } from '../../ports/disk-reserve.ts'
+import { nodeRouteTester } from '../../ports/node/http/route-tester.ts'
 import type { Account } from '../../ports/systemd.ts'
 import { addressOf, checkApplicant, checkPorts, findMember, tableOf } from '../../../cluster/generations/admission.ts'
 import { MemberClient } from '../../../cluster/nats/managed/member-client.ts'
@@ -25,6 +26,7 @@ import { isFree } from '../free-port.ts'
 import type { NewFile } from '../init/new-files.ts'
 import { blackbox, createServiceUser, unitFiles } from '../init/service.ts'
 import { dataDirectory, flagsFile } from '../init/setup.ts'
+import { joinedEnvironment } from './joined-environment.ts'
 import type { MachineFiles } from './machine-files.ts'
 import { contentOf, fetchFiles, remainingProblems, type MemberFiles } from './member-files.ts'
 import { nodeFiles, serviceUnit, targetPaths, type CommandDependencies, type NodeService } from './node-service.ts'
@@ -97,14 +99,16 @@ async function setUp(seed: Address, options: JoinFlags, deps: CommandDependencie
       ? parseSecret(await dialog.askSecret('Secret of the hive'), 'this text')
       : readSecret(secretFile)
 
-  const { fetched, outside, words } = await checkMachine(new MemberClient(secret), seed, options, deps)
+  const { fetched, outside, words, environment } = await checkMachine(new MemberClient(secret), seed, options, deps)
   io.print('This machine has passed all checks.')
+  for (const notice of environment.notices) io.print(notice)
 
   const setsUpProber = await maySetUpProber(fetched, options, deps)
   // While the dialog is open, Ctrl-C does not end the command
   dialog.close()
   const files = withoutWritten(service.files, [
-    ...nodeFiles(secret, unitSettingsFor(fetched.named, webPortsOf(flagsOf(words)))),
+    ...nodeFiles(secret, [...unitSettingsFor(fetched.named, webPortsOf(flagsOf(words))), ...environment.unitSettings]),
+    ...environment.files,
     ...unitFiles(),
     ...(setsUpProber ? [blackbox.dropIn] : []),
     ...copiesOf([...outside, ...fetched.files]),
@@ -129,7 +133,7 @@ async function setUp(seed: Address, options: JoinFlags, deps: CommandDependencie
 
 /**
  * Throws if this machine cannot join. Returns the member's files, those of them to write outside the service's
- * directory, and the arguments for the new service.
+ * directory, and the arguments and variables for the new service.
  */
 async function checkMachine(client: MemberClient, seed: Address, options: JoinFlags, deps: CommandDependencies) {
   const { service, io } = deps
@@ -159,18 +163,23 @@ async function checkMachine(client: MemberClient, seed: Address, options: JoinFl
   // --force turns these problems into warnings
   const plan = await planOutside(fetched, new Set(), options, deps)
   const endpoints = await client.send(member, 'endpoints', null)
+  const environment = await joinedEnvironment(fetched, service)
+  const tester = nodeRouteTester(environment.variables)
+  // These may explain the problems below
+  for (const warning of environment.warnings) io.printError(`Warning: ${warning}.`)
+
   const problems = [
     ...plan.problems,
     ...remainingProblems(fetched, plan.writes, files),
-    await unreachedTargets(endpoints),
-    await unreachedReceivers(endpoints, webPortsOf(flagsOf(words))),
+    await unreachedTargets(endpoints, tester),
+    await unreachedReceivers(endpoints, webPortsOf(flagsOf(words)), tester),
   ]
   for (const problem of problems.filter((one) => one !== null)) {
     if (options.force !== true) throw refusal(`${problem}, or give --force`)
     io.printError(`Warning: ${problem}.`)
   }
   for (const warning of plan.warnings) io.printError(`Warning: ${warning}.`)
-  return { fetched, outside: plan.writes, words }
+  return { fetched, outside: plan.writes, words, environment }
 }
 
 /** Files and directories that this machine had before may belong to another user. */

@@ -1,7 +1,13 @@
 // Fetches the configuration of a hive's member for `join` and `cluster pull`, and finds what this machine would still
 // lack. The files are written as root, so the paths that the member sends are checked.
 import { basename, join, resolve } from 'node:path'
-import type { FileElsewhere, NamedPaths, ServiceFile, ServiceFiles } from '../../../protocols/bus/member-messages.ts'
+import type {
+  FileElsewhere,
+  NamedPaths,
+  ServiceFile,
+  ServiceFiles,
+  ServiceVariables,
+} from '../../../protocols/bus/member-messages.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { ConfigFiles } from '../../config/config-files.ts'
 import { serviceDirectory } from '../../config/init-layout.ts'
@@ -25,6 +31,8 @@ export type MemberFiles = Readonly<{
   outside: ServiceFiles | null
   /** Those of them that must be equal on all nodes. */
   elsewhere: readonly FileElsewhere[]
+  /** Null if the member runs a release before 0.9, which does not send them. */
+  variables: ServiceVariables | null
   /** The file with the member's flags. */
   flags: ServiceFile
   /** The command-line arguments in that file. */
@@ -40,7 +48,14 @@ export async function fetchFiles(
   { io, service }: CommandDependencies,
 ): Promise<MemberFiles> {
   const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot copy the configuration: ${why}`)
-  const { files, skipped, elsewhere, named, outside = null } = await client.send(member, 'serviceFiles', null)
+  const {
+    files,
+    skipped,
+    elsewhere,
+    named,
+    outside = null,
+    variables = null,
+  } = await client.send(member, 'serviceFiles', null)
   const forbidden =
     files.find(({ path }) => !isCopied(path)) ??
     outside?.files.find(({ path }) => path !== resolve(path) || !isOutside(path))
@@ -64,6 +79,7 @@ export async function fetchFiles(
     named: named ?? namedByService(words, { readFile, glob: service.files.glob }),
     outside,
     elsewhere,
+    variables,
     flags,
     words,
   }

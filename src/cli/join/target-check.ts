@@ -1,16 +1,20 @@
 // Tests whether a machine that is about to join reaches the targets and receivers of its hive. The new node takes over
-// targets within seconds, and would report those that it cannot reach as down. Nothing is sent on these connections.
-import { acceptsConnection } from '../../../cluster/nats/managed/node-ports.ts'
+// targets within seconds, and would report those that it cannot reach as down. Each test takes the route that the
+// new service will take, and sends the server nothing.
 import type { Endpoint } from '../../../protocols/bus/member-messages.ts'
 import { printAddress } from '../../model/net/address.ts'
+import { directRoute, type ServerRoute } from '../../model/net/server-route.ts'
 import { isLoopbackUrl } from '../../model/net/url.ts'
+import type { RouteTester } from '../../ports/route-tester.ts'
 
 const namedMax = 5
 
 /** Describes the first problem and its remedy; null if all targets accept a connection. */
-export async function unreachedTargets(endpoints: readonly Endpoint[]): Promise<string | null> {
-  const closed = await closedAmong(endpoints.filter(({ kind }) => kind !== 'receiver'))
-  const listOf = (kind: Endpoint['kind']): string[] => closed.filter((one) => one.kind === kind).map(printAddress)
+export async function unreachedTargets(endpoints: readonly Endpoint[], tester: RouteTester): Promise<string | null> {
+  const targets = endpoints.filter(({ kind }) => kind !== 'receiver')
+  const closed = await closedAmong(targets, tester)
+  const listOf = (kind: Endpoint['kind']): string[] =>
+    closed.filter((one) => one.kind === kind).map((one) => describe(one, tester))
 
   const [prober] = listOf('prober')
   if (prober !== undefined)
@@ -32,22 +36,34 @@ export async function unreachedTargets(endpoints: readonly Endpoint[]): Promise<
 export async function unreachedReceivers(
   endpoints: readonly Endpoint[],
   ownPorts: readonly number[],
+  tester: RouteTester,
 ): Promise<string | null> {
   const isOwn = (endpoint: Endpoint): boolean => isOnLoopback(endpoint) && ownPorts.includes(endpoint.port)
-  const closed = await closedAmong(endpoints.filter((one) => one.kind === 'receiver' && !isOwn(one)))
+  const closed = await closedAmong(
+    endpoints.filter((one) => one.kind === 'receiver' && !isOwn(one)),
+    tester,
+  )
   if (closed.length === 0) return null
 
   const remedy = closed.some(isOnLoopback)
     ? 'run that server here too, or give the hive a host name for it'
     : 'check its DNS and the firewalls there'
-  return `this machine cannot reach ${closed.map(printAddress).join(', ')}, where the hive sends notifications or samples, so ${remedy}`
+  return `this machine cannot reach ${closed.map((one) => describe(one, tester)).join(', ')}, where the hive sends notifications or samples, so ${remedy}`
 }
 
 function isOnLoopback(endpoint: Endpoint): boolean {
   return isLoopbackUrl(`tcp://${printAddress(endpoint)}`)
 }
 
-async function closedAmong(endpoints: readonly Endpoint[]): Promise<Endpoint[]> {
-  const accepts = await Promise.all(endpoints.map(acceptsConnection))
-  return endpoints.filter((_, i) => !accepts[i])
+const routeOf = (endpoint: Endpoint): ServerRoute => endpoint.route ?? directRoute(endpoint)
+
+function describe(endpoint: Endpoint, tester: RouteTester): string {
+  const route = routeOf(endpoint)
+  const proxy = tester.proxyOf(route)
+  return printAddress(route.server) + (proxy === null ? '' : ` through the proxy ${printAddress(proxy)}`)
+}
+
+async function closedAmong(endpoints: readonly Endpoint[], tester: RouteTester): Promise<Endpoint[]> {
+  const areOpen = await Promise.all(endpoints.map((endpoint) => tester.isOpen(routeOf(endpoint))))
+  return endpoints.filter((_, i) => !areOpen[i])
 }

@@ -28,6 +28,13 @@ export function nodeSystemd(run: Host['run']): Systemd {
         .flatMap(({ Id = '', MainPID = '0' }) => ifUsable(() => readProcess(Id, MainPID)) ?? [])
     },
 
+    async defaultEnvironment() {
+      // A value with special characters is printed as $'…', with backslashes as escapes
+      const unquoted = (line: string): string =>
+        line.replace(/=\$'(.*)'$/, (_, value: string) => `=${value.replace(/\\(.)/g, '$1')}`)
+      return readAssignments((await systemctl(['show-environment'])).split('\n').map(unquoted))
+    },
+
     log: (unit, lines) =>
       run(['journalctl', '--quiet', '--output=cat', `--lines=${lines}`, `--unit=${unit}`]).then(
         ({ stdout }) => stdout.trimEnd(),

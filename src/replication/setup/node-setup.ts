@@ -7,11 +7,12 @@ import type { FeatureName } from '../../config/features.ts'
 import type { PrometheusConfig } from '../../config/prometheus-config.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
 import type { NodeId } from '../../model/ids.ts'
+import type { ProxySettings } from '../../model/net/server-route.ts'
 
 /** What service discovery has found on this node, including the targets that other nodes scrape. */
 export type Discovered = Readonly<{
   targets: readonly WorkItem[]
-  alertmanagers: readonly Readonly<{ url: string }>[]
+  alertmanagers: readonly Readonly<{ url: string; http: ProxySettings }>[]
 }>
 
 export type NodeSetup = Readonly<{

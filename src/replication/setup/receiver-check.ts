@@ -1,65 +1,66 @@
-// Tests whether this node can connect to the servers that get its notifications, alerts and samples. It sends nothing.
+// Tests whether this node can connect to the servers that get its notifications, alerts and samples. It takes the route
+// of the real requests, and sends these servers nothing.
 import { printAddress, type Address } from '../../model/net/address.ts'
+import { distinctRoutes, type ServerRoute } from '../../model/net/server-route.ts'
 import { isLoopbackUrl } from '../../model/net/url.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { Sockets } from '../../ports/sockets.ts'
+import type { RouteTester } from '../../ports/route-tester.ts'
 
 export type ReceiverCheckDependencies = Readonly<{
-  /** The servers in use, perhaps with duplicates. */
-  addresses: () => readonly Address[]
-  sockets: Pick<Sockets, 'connect'>
+  /** The routes in use, perhaps with duplicates. */
+  routes: () => readonly ServerRoute[]
+  tester: RouteTester
   clock: Clock
 }>
 
-const timeoutMs = 3_000
-const addressesMax = 64
+const routesMax = 64
 /** A server that has accepted a connection is left alone for this long, because mail servers log each one. */
 const trustedForMs = 300_000
 
 export class ReceiverCheck {
-  /** The addresses on loopback at which the last poll found no server. */
+  /** The addresses that the last poll could not reach. All nodes name a receiver by the same address. */
   missing: readonly string[] = []
   readonly #deps: ReceiverCheckDependencies
-  /** By address: when it last accepted a connection. */
-  readonly #acceptedMs = new Map<string, number>()
+  /** By route, as JSON: when it was last open. */
+  readonly #openMs = new Map<string, number>()
 
   constructor(deps: ReceiverCheckDependencies) {
     this.#deps = deps
   }
 
-  /** Tests the addresses on loopback, because each machine needs a server of its own there. */
-  async pollLoopback(): Promise<void> {
+  /** Tests the routes for which each machine needs something of its own: a server on loopback, or variables. */
+  async poll(): Promise<void> {
     const sinceMs = this.#deps.clock.monotonicMs() - trustedForMs
-    const isDue = (address: string): boolean =>
-      isLoopbackUrl(`tcp://${address}`) && (this.#acceptedMs.get(address) ?? -Infinity) <= sinceMs
+    const due = distinctRoutes(this.#deps.routes()).filter(
+      (route) =>
+        this.#machineDependentAddress(route) !== null &&
+        (this.#openMs.get(JSON.stringify(route)) ?? -Infinity) <= sinceMs,
+    )
 
-    const due = this.#addresses().filter((address) => isDue(printAddress(address)))
-    const accepting = await this.#accepting(due)
-    this.missing = due.filter((address) => !accepting.includes(address)).map(printAddress)
+    const open = await this.#openAmong(due)
+    const closed = due.filter((route) => !open.includes(route))
+    this.missing = [...new Set(closed.map((route) => printAddress(this.#machineDependentAddress(route)!)))]
   }
 
-  /** The servers that this node reaches now, and that a new node must therefore reach too. */
-  reachable(): Promise<Address[]> {
-    return this.#accepting(this.#addresses().slice(0, addressesMax))
+  /** The routes that work from this node now, and that must therefore work from a new node too. */
+  reachable(): Promise<ServerRoute[]> {
+    return this.#openAmong(distinctRoutes(this.#deps.routes()).slice(0, routesMax))
   }
 
-  #addresses(): Address[] {
-    const all = this.#deps.addresses()
-    return [...new Map(all.map((address) => [printAddress(address), address])).values()]
+  /** The address by which a failure is reported; null if the route is the same from every machine. */
+  #machineDependentAddress(route: ServerRoute): Address | null {
+    if (route.proxy.proxyFromEnvironment === true) return route.server
+
+    const dialed = this.#deps.tester.proxyOf(route) ?? route.server
+    return isLoopbackUrl(`tcp://${printAddress(dialed)}`) ? dialed : null
   }
 
-  async #accepting(addresses: readonly Address[]): Promise<Address[]> {
-    const results = await Promise.all(addresses.map((address) => this.#accepts(address)))
-    return addresses.filter((_, i) => results[i])
-  }
+  async #openAmong(routes: readonly ServerRoute[]): Promise<ServerRoute[]> {
+    const { tester, clock } = this.#deps
+    const areOpen = await Promise.all(routes.map((route) => tester.isOpen(route)))
 
-  async #accepts(address: Address): Promise<boolean> {
-    const { sockets, clock } = this.#deps
-    const stream = await sockets.connect({ ...address, timeoutMs }).catch(() => null)
-    if (stream === null) return false
-
-    stream.close()
-    this.#acceptedMs.set(printAddress(address), clock.monotonicMs())
-    return true
+    const open = routes.filter((_, i) => areOpen[i])
+    for (const route of open) this.#openMs.set(JSON.stringify(route), clock.monotonicMs())
+    return open
   }
 }

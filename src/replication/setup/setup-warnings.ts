@@ -9,7 +9,7 @@ import { currentNodes, otherNodes } from '../../../protocols/http/node-states.ts
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
-import { machineOf } from '../../model/net/url.ts'
+import { isLoopbackUrl, machineOf } from '../../model/net/url.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import type { NodeSetup } from './node-setup.ts'
 import type { ReceiverCheck } from './receiver-check.ts'
@@ -17,7 +17,7 @@ import { riskySettings, type RiskySetting } from './risky-settings.ts'
 import { differenceKinds, differencesOf, summaryOf, type Difference } from './setup-differences.ts'
 
 export type SetupDependencies = NodeSetup &
-  Readonly<{ receivers: Pick<ReceiverCheck, 'missing' | 'pollLoopback'>; bus: Bus; clock: Clock; logger: Logger }>
+  Readonly<{ receivers: Pick<ReceiverCheck, 'missing' | 'poll'>; bus: Bus; clock: Clock; logger: Logger }>
 
 /** `node` is the name of the other node. */
 type NodeDifference = Difference & Readonly<{ node: string }>
@@ -58,7 +58,7 @@ export class SetupWarnings {
     return this.#warnings
   }
 
-  /** The loopback addresses of receivers to which a live node cannot connect. */
+  /** The addresses of receivers to which a live node cannot connect. */
   missingReceiversOf(node: number): readonly string[] {
     const { membership, receivers } = this.#deps
     if (!this.#hasSeveralMachines || !membership.isAlive(node)) return []
@@ -92,7 +92,7 @@ export class SetupWarnings {
       },
       {
         name: 'promhive_cluster_missing_receiver',
-        help: 'Is 1 for each receiver, Alertmanager or remote storage on loopback to which a node cannot connect.',
+        help: 'Is 1 for each receiver, Alertmanager or remote storage to which a node cannot connect. Only those on loopback or with proxy_from_environment are tested.',
         kind: 'gauge',
         samples: this.#missingReceivers.map(({ name, address }) => ({
           suffix: '',
@@ -136,7 +136,7 @@ export class SetupWarnings {
 
   #check(): void {
     const { bus, clock, logger, receivers } = this.#deps
-    if (this.#hasSeveralMachines) void receivers.pollLoopback()
+    if (this.#hasSeveralMachines) void receivers.poll()
 
     const own = summaryOf(this.#deps)
     try {
@@ -159,9 +159,7 @@ export class SetupWarnings {
     for (const [warning, same] of Map.groupBy(this.#lasting, (one) => one.warning))
       list.push(`${warning} (this node differs from ${same.map(({ node }) => node).join(', ')})`)
     for (const { name, address } of this.#missingReceivers)
-      list.push(
-        `The node ${name} cannot connect to the receiver at ${address}. Run that server on its machine too, or use a host name`,
-      )
+      list.push(`The node ${name} cannot connect to the receiver at ${address}. ${receiverAdvice(address)}`)
 
     for (const warning of list) if (!this.#warnings.includes(warning)) logger.warn({}, warning)
     this.#warnings = list
@@ -180,4 +178,10 @@ export class SetupWarnings {
       return [...differencesOf('flags', own, other), ...jobs].map((difference) => ({ ...difference, node: name }))
     })
   }
+}
+
+function receiverAdvice(address: string): string {
+  return isLoopbackUrl(`tcp://${address}`)
+    ? 'Run that server on its machine too, or use a host name'
+    : 'Check the proxy variables of its service, such as HTTPS_PROXY'
 }

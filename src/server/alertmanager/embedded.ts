@@ -1,8 +1,8 @@
 // The Alertmanager inside `promhive serve`. It has its own address, files and metrics, and gets alerts by function
 // calls.
-import type { Address } from '../../model/net/address.ts'
+import type { ServerRoute } from '../../model/net/server-route.ts'
 import type { Disk } from '../../ports/disk.ts'
-import { receiverAddresses } from '../../alerting/receivers/addresses.ts'
+import { receiverRoutes } from '../../alerting/receivers/addresses.ts'
 import { Destinations } from '../../alerting/receivers/destinations.ts'
 import type { Handler } from '../../api/edge/routes.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -29,7 +29,7 @@ export type EmbeddedAlertmanager = Readonly<{
   /** Null before the start. */
   running: () => Alertmanager | null
   /** The servers to which its receivers connect. */
-  receiverAddresses: (disk: Disk) => Address[]
+  receiverRoutes: (disk: Disk) => ServerRoute[]
   reload: () => Promise<void>
   stop: () => Promise<void>
 }>
@@ -71,8 +71,8 @@ export function embeddedAlertmanager(
     own: () => server.own,
     handler: (key) => server.handler(key),
     running: () => server.alertmanager,
-    receiverAddresses: (disk) =>
-      server.alertmanager === null ? [] : receiverAddresses(server.alertmanager, destinations, disk),
+    receiverRoutes: (disk) =>
+      server.alertmanager === null ? [] : receiverRoutes(server.alertmanager, destinations, disk),
     reload: () => server.reload(),
     stop: () => server.stop(),
   }

@@ -20,6 +20,7 @@ import { showStorageProblems } from '../storage/storage-notices.ts'
 import { notices } from '../../api/prometheus/notifications.ts'
 import type { DiscoveryPorts } from '../../discovery/mechanism.ts'
 import { refusedRetryMs } from '../../model/appender.ts'
+import { nodeRouteTester } from '../../ports/node/http/route-tester.ts'
 import { LoopWatch } from '../../ports/node/loop-watch.ts'
 import { actorSubjects } from '../hive/actor-subjects.ts'
 import type { Admin } from './admin.ts'
@@ -392,8 +393,10 @@ export class Server {
 
   async #watchSetup({ hive: { membership, bus }, managed }: HiveNode, roles: Roles): Promise<void> {
     const { watchSetup } = await import('../hive/watch-setup.ts')
+    const tester = nodeRouteTester(process.env)
     const { warnings, receivers } = await watchSetup({
-      ...this.#shared.outside,
+      disk: this.#shared.outside.disk,
+      tester,
       settings: this.#settings,
       alertmanager: this.#deps.alertmanager,
       config: () => this.#configuration.effective.config,
@@ -407,7 +410,12 @@ export class Server {
     this.#shared.metrics.collect(() => warnings.metrics())
 
     const { everyone } = opened(this.#opened)
-    managed?.ready(() => everyone!.request(channels.activeTargets, { health: ['up'] }), receivers)
+    managed?.ready({
+      targets: () => everyone!.request(channels.activeTargets, { health: ['up'] }),
+      jobs: () => this.#configuration.effective.config.scrapeJobs.map(({ options }) => options),
+      receivers: () => receivers.reachable(),
+      tester,
+    })
   }
 
   /** In a hive, serves the status of actors, and orders to them, to other programs on NATS. */

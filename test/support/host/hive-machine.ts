@@ -4,7 +4,7 @@ import { existsSync, globSync, mkdirSync, readFileSync, statSync } from 'node:fs
 import { onTestFinished } from 'vitest'
 import { peerCredentials } from '../../../cluster/nats/managed/certificates.ts'
 import { encodeTable } from '../../../protocols/bus/cluster-table.ts'
-import type { ServiceConfiguration } from '../../../protocols/bus/member-messages.ts'
+import type { Endpoint, ServiceConfiguration } from '../../../protocols/bus/member-messages.ts'
 import { serviceArguments } from '../../../src/cli/init/local-service.ts'
 import { invite } from '../../../src/cli/join/invite.ts'
 import { join, type JoinFlags } from '../../../src/cli/join/join.ts'
@@ -44,6 +44,9 @@ export async function hiveMachine(name: string) {
     failsAsNode: false,
     /** The flags with which the data directory became a member. */
     firstWords: [] as readonly string[],
+    /** The variables of the service's process, and what it wants a new machine to test. */
+    environment: {} as Record<string, string>,
+    endpoints: [] as Endpoint[],
     send: (configuration: ServiceConfiguration) => configuration,
   }
 
@@ -71,7 +74,10 @@ export async function hiveMachine(name: string) {
     const port = new PeerPort(nodeOptionsOf(flags).listen, peerCredentials(service.readSecret()))
     if (!service.isMember(flags)) state.firstWords = words
     write(`${dataOf(flags)}/promhive/member.json`, '')
-    port.handle('serviceFiles', () => state.send(readConfiguration(flags, loadedFiles, root)))
+    port.handle('serviceFiles', () =>
+      state.send(readConfiguration(flags, loadedFiles, { root, environment: state.environment })),
+    )
+    port.handle('endpoints', () => state.endpoints)
     respondAsHealthyNode(port, name)
     await port.listen()
     return () => port.close()
@@ -111,7 +117,6 @@ export async function hiveMachine(name: string) {
 }
 
 function respondAsHealthyNode(port: PeerPort, name: string): void {
-  port.handle('endpoints', () => [])
   port.handle('introduce', () => ({
     greeting: { contacts: [] },
     table: String(Buffer.from(table)),

@@ -17,6 +17,8 @@ export const ownAccount: Account = { uid: process.getuid!(), gid: process.getgid
 export class FakeSystemd implements Systemd {
   /** By unit. */
   readonly programs = new Map<string, ServiceProgram>()
+  /** What DefaultEnvironment= sets. */
+  readonly defaultVariables: Record<string, string> = {}
   readonly #root: string
   readonly #units = new Map<string, Settings>()
   readonly #enabled = new Set<string>()
@@ -60,6 +62,10 @@ export class FakeSystemd implements Systemd {
   async mainProcesses(unit?: string): Promise<MainProcess[]> {
     const all = Array.from(this.#running.values(), ({ process }) => process)
     return all.filter((process) => unit === undefined || process.unit === unit)
+  }
+
+  async defaultEnvironment(): Promise<Settings> {
+    return this.defaultVariables
   }
 
   async log(unit: string): Promise<string> {

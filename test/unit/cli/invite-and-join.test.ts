@@ -4,7 +4,7 @@ import { chmodSync, linkSync, rmSync, truncateSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { argumentsText } from '../../../src/cli/init/local-service.ts'
 import { unitFiles } from '../../../src/cli/init/service.ts'
-import { flagsFile } from '../../../src/cli/init/setup.ts'
+import { flagsFile, variablesFile } from '../../../src/cli/init/setup.ts'
 import { enterPhase } from '../../../src/cli/migrate/plan.ts'
 import { writeWorkerCount } from '../../../src/data-directory/worker-count.ts'
 import { hiveMachine, type HiveMachine } from '../../support/host/hive-machine.ts'
@@ -170,6 +170,61 @@ describe('invite', { timeout }, () => {
       expect(first.words(), step).toEqual(words)
       expect(first.systemd.running, step).toEqual(['promhive.service'])
     }
+  })
+})
+
+describe('join and the environment', { timeout }, () => {
+  const proxyFile = '/etc/promhive/local/proxy.env'
+  const dropIn = '/etc/systemd/system/promhive.service.d/override.conf'
+
+  it('carries the proxy over, names other variables, and prints no value', async () => {
+    const files = { [variablesFile]: 'AWS_REGION=eu', '/etc/promhive/more.yml': 'site: ${env:SITE:-a}\n# $UNUSED' }
+    const { first, second } = await twoMachines({ files })
+    const others = { AWS_REGION: 'eu', AWS_SECRET_ACCESS_KEY: 'hush', SITE: 'hush', UNUSED: 'hush' }
+    first.state.environment = { https_proxy: 'http://a:hush$@127.0.0.1:1', NO_PROXY: 'a,b', ...others }
+    await second.join(first)
+
+    expect(second.snapshot()[proxyFile]).toBe('100640 https_proxy="http://a:hush\\$@127.0.0.1:1"\nNO_PROXY="a,b"\n')
+    const { EnvironmentFile } = await second.systemd.properties('promhive.service')
+    expect(EnvironmentFile.split('\n').slice(-2)).toEqual([`-${proxyFile}`, `-${variablesFile}`])
+    expect(second.state.output).toContain('variables that are not copied: AWS_SECRET_ACCESS_KEY, SITE.')
+    expect(second.state.output).not.toContain('hush')
+
+    await second.pull(first)
+    expect(second.read(proxyFile)).not.toBe(null)
+  })
+
+  it.each([
+    { name: "the member's proxy", port: 1, prepare: () => {} },
+    {
+      name: 'the proxy in its own drop-in',
+      port: 2,
+      prepare: ({ write }) => write(dropIn, '[Service]\nEnvironment="HTTP_PROXY=http://127.0.0.1:2" A=b\n'),
+    },
+    {
+      name: 'the proxy that all its services have',
+      port: 3,
+      prepare: ({ systemd }) => (systemd.defaultVariables.http_proxy = 'http://127.0.0.1:3'),
+    },
+  ])('a new machine tests a receiver through $name', async ({ port, prepare }) => {
+    const { first, second } = await twoMachines()
+    const route = { server: { host: 'pager.invalid', port: 80 }, isHttps: false, proxy: { proxyFromEnvironment: true } }
+    first.state.environment = { HTTP_PROXY: 'http://127.0.0.1:1' }
+    first.state.endpoints = [{ kind: 'receiver', host: '127.0.0.1', port: 1, route }]
+    prepare(second)
+
+    await expect(second.join(first)).rejects.toThrow(`pager.invalid:80 through the proxy 127.0.0.1:${port},`)
+    await second.join(first, { force: true })
+    expect(second.read(proxyFile) !== null).toBe(port === 1)
+  })
+
+  it('warns of the proxy that a member of release 0.8 does not tell', async () => {
+    const files = { '/etc/alertmanager/main.yml': 'global: { http_config: { proxy_from_environment: true } }' }
+    const { first, second } = await twoMachines({ files })
+    first.state.send = ({ variables: _, ...older }) => older
+    await second.join(first)
+
+    expect(second.state.output).toMatch(/Warning: .*proxy_from_environment.*service has no proxy/)
   })
 })
 

@@ -1,9 +1,10 @@
 import { expect, it } from 'vitest'
-import { receiverAddresses } from '../../../src/alerting/receivers/addresses.ts'
+import { receiverRoutes } from '../../../src/alerting/receivers/addresses.ts'
 import { Destinations } from '../../../src/alerting/receivers/destinations.ts'
 import { utf8Bytes } from '../../../src/base/bytes.ts'
 import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
 import { printAddress } from '../../../src/model/net/address.ts'
+import { nodeRouteTester } from '../../../src/ports/node/http/route-tester.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { machineLoss } from '../../../src/replication/status/machine-loss.ts'
 import { ReceiverCheck } from '../../../src/replication/setup/receiver-check.ts'
@@ -27,45 +28,80 @@ route: { receiver: team }
 receivers: [{ name: team, webhook_configs: [{ url: 'http://127.0.0.1:9093/' }, { url: 'http://localhost:3/' }] }]
 `
 
-function checkWith(closed) {
+/** Nothing is dialed: the addresses in `closed` fail, and all others work. */
+function checkWith(closed, { yaml = text, environment = {} } = {}) {
   const clock = simulatedClock(0)
   const dialed = []
-  const connect = async (address) => {
-    dialed.push(printAddress(address))
-    if (closed.has(dialed.at(-1))) throw new Error('connection refused')
-    return { close() {} }
+  const { proxyOf } = nodeRouteTester(environment)
+  const isOpen = async (route) => {
+    dialed.push(printAddress(proxyOf(route) ?? route.server))
+    return !closed.has(dialed.at(-1))
   }
   const configOf = (yaml) => parseAlertmanagerConfig(yaml, 'a.yml').config
-  const alertmanager = { config: configOf(text), saved: new Map([['team', configOf(savedText)]]) }
+  const alertmanager = { config: configOf(yaml), saved: new Map([['team', configOf(savedText)]]) }
   const disk = { read: () => utf8Bytes('http://[::1]:2525/secret\r\n') }
-  const addresses = () => receiverAddresses(alertmanager, new Destinations(['http://127.0.0.1:9093']), disk)
-  const check = new ReceiverCheck({ addresses, sockets: { connect }, clock })
+  const routes = () => receiverRoutes(alertmanager, new Destinations(['http://127.0.0.1:9093']), disk)
+  const check = new ReceiverCheck({ routes, tester: { proxyOf, isOpen }, clock })
   return { check, clock, dialed }
 }
 
 it('lists the servers in use that accept connections', async () => {
-  const { check } = checkWith(new Set(['127.0.0.1:9093']))
-  expect((await check.reachable()).map(printAddress)).toEqual([
-    'localhost:25',
-    'chat.example:443',
-    '[::1]:2525',
-    'proxy.example:3128',
-  ])
+  const { check, dialed } = checkWith(new Set(['127.0.0.1:9093']))
+  const reachable = (await check.reachable()).map(({ server }) => printAddress(server))
+  expect(reachable).toEqual(['localhost:25', 'chat.example:443', '[::1]:2525', 'localhost:2'])
+  expect(dialed).toEqual(['localhost:25', 'chat.example:443', '[::1]:2525', 'proxy.example:3128', '127.0.0.1:9093'])
+})
+
+const viaEnvironment = 'http_config: { proxy_from_environment: true }'
+const proxyVariable = { HTTPS_PROXY: 'http://proxy.example:3128' }
+
+it.each([
+  {
+    entry: `webhook_configs: [{ url: 'https://pager.example', ${viaEnvironment} }]`,
+    environment: proxyVariable,
+    missing: [],
+  },
+  {
+    entry: `webhook_configs: [{ url: 'https://pager.example', ${viaEnvironment} }]`,
+    environment: {},
+    missing: ['pager.example:443'],
+  },
+  {
+    entry: `webhook_configs: [{ url: 'https://pager.example', ${viaEnvironment} }]`,
+    environment: { ...proxyVariable, no_proxy: '.example' },
+    missing: ['pager.example:443'],
+  },
+  {
+    entry: `pushover_configs: [{ user_key: a, token: b, url: 'https://link.example', ${viaEnvironment} }]`,
+    environment: {},
+    missing: ['api.pushover.net:443'],
+  },
+  {
+    entry: `webhook_configs: [{ url: 'https://pager.example', http_config: { proxy_url: 'http://localhost:3128' } }]`,
+    environment: {},
+    missing: ['localhost:3128'],
+  },
+])('polls $entry with the variables $environment', async ({ entry, environment, missing }) => {
+  const yaml = `{ route: { receiver: a }, receivers: [{ name: a, ${entry} }] }`
+  const closed = new Set(['pager.example:443', 'api.pushover.net:443', 'localhost:3128'])
+  const { check } = checkWith(closed, { yaml, environment })
+  await check.poll()
+  expect(check.missing).toEqual(missing)
 })
 
 it('polls only loopback, and a working server only every five minutes', async () => {
   const closed = new Set(['localhost:25'])
   const { check, clock, dialed } = checkWith(closed)
-  await check.pollLoopback()
+  await check.poll()
   expect([check.missing, dialed.splice(0).length]).toEqual([['localhost:25'], 3])
 
   closed.clear()
-  await check.pollLoopback()
+  await check.poll()
   expect([check.missing, dialed]).toEqual([[], ['localhost:25']])
 
   closed.add('[::1]:2525')
   await clock.advance(300_000)
-  await check.pollLoopback()
+  await check.poll()
   expect(check.missing).toEqual(['[::1]:2525'])
 })
 

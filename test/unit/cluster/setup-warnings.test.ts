@@ -42,7 +42,7 @@ function newHive() {
       settings: settingsOf(parseServeFlags(['--config.file=/p.yml', ...flags], { program: 'p', version: 'v' })),
       isBucketDirectory,
       config: () => config,
-      receivers: { missing, pollLoopback: async () => {} },
+      receivers: { missing, poll: async () => {} },
       discovered: () => ({
         targets: urls.map((url) => targetItem('j', { url, labels: [], key: url })),
         alertmanagers,

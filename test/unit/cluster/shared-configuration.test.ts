@@ -8,7 +8,8 @@ import { serviceArguments } from '../../../src/cli/init/local-service.ts'
 import { fetchFiles } from '../../../src/cli/join/member-files.ts'
 import { flagsOf, inheritedWords, withArguments } from '../../../src/cli/join/service-flags.ts'
 import { namedPaths } from '../../../src/config/node/named-paths.ts'
-import { scrapedEndpoints } from '../../../cluster/generations/scraped-endpoints.ts'
+import { hiveEndpoints } from '../../../cluster/generations/hive-endpoints.ts'
+import { nodeRouteTester } from '../../../src/ports/node/http/route-tester.ts'
 import { readServiceFiles } from '../../../src/server/hive/managed/service-files.ts'
 import { SharedTargets } from '../../../src/config/node/shared-targets.ts'
 import { nodeConfigFiles } from '../../../src/server/prometheus/config-files.ts'
@@ -167,8 +168,23 @@ remote_write: [{ tls_config: { ca_file: "\${env:CA}", cert_file: /own.pem, key_f
   })
 })
 
-it('a new machine tests only what works, and what it would have to scrape', () => {
-  const endpoints = scrapedEndpoints([
+function endpointsOf(targets, http = {}) {
+  const jobs = () => ['a', 'node'].map((jobName) => ({ jobName, http }))
+  return hiveEndpoints({ targets: async () => targets, jobs, receivers: async () => [], tester: nodeRouteTester({}) })
+}
+
+it("a new machine learns a job's proxy, but not its password for the targets", async () => {
+  const proxy = { proxyUrl: 'http://proxy:3128' }
+  const targets = [{ scrapePool: 'a', scrapeUrl: 'https://localhost/metrics', health: 'up' }]
+  const route = { server: { host: 'localhost', port: 443 }, isHttps: true, proxy }
+
+  expect(await endpointsOf(targets, { ...proxy, basicAuth: { password: 'secret' } })).toEqual([
+    { host: 'proxy', port: 3128, kind: 'remote', route },
+  ])
+})
+
+it('a new machine tests only what works, and what it would have to scrape', async () => {
+  const endpoints = await endpointsOf([
     { scrapePool: 'a', scrapeUrl: 'https://db/metrics', health: 'up' },
     { scrapePool: 'a', scrapeUrl: 'http://dead:1/metrics', health: 'down' },
     { scrapePool: 'a', scrapeUrl: 'http://127.0.0.1:9187/metrics', health: 'up' },

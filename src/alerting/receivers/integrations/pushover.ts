@@ -9,6 +9,8 @@ import type { PlainForm } from '../plain-form.ts'
 import { characters, truncate } from '../size-limit.ts'
 import type { Texts } from '../texts.ts'
 
+export const pushoverUrl = 'https://api.pushover.net/1/messages.json'
+
 const section = struct(
   'pushover.plain',
   {
@@ -83,10 +85,6 @@ function open(options: PushoverOptions, { client, files }: IntegrationDependenci
       user: texts.fill(secretOf(options.user_key, options.user_key_file, files, 'user_key_file')),
     }).sort(([a], [b]) => (a < b ? -1 : 1))
     const query = parameters.map(([name, value]) => `${name}=${escapeQuery(value)}`).join('&')
-    await post(
-      client,
-      { url: `https://api.pushover.net/1/messages.json?${query}`, headers: { 'Content-Type': 'text/plain' } },
-      signal,
-    )
+    await post(client, { url: `${pushoverUrl}?${query}`, headers: { 'Content-Type': 'text/plain' } }, signal)
   }
 }

@@ -115,10 +115,16 @@ async function addLayers(first: net.Socket, { target, tls, http2, proxy }: Layer
         throw new ProxyConnectError(thrown as Error)
       })
     }
-    if (proxy.tunnel && proxy.url.protocol.startsWith('socks5')) await socksTunnel(socket, proxy.url, target)
-    else if (proxy.tunnel) await connectTunnel(socket, proxy.url, target, proxy.headers)
+    if (proxy.tunnel) await openTunnel(socket, proxy.url, target, proxy.headers)
   }
   return tls === null ? socket : handshake(socket, tls, [target.host], http2 ? ['h2', 'http/1.1'] : ['http/1.1'])
+}
+
+/** Makes the proxy at the other end of the socket connect it to the target. */
+export function openTunnel(socket: net.Socket, proxy: URL, target: Address, headers: Proxy['headers']): Promise<void> {
+  return proxy.protocol.startsWith('socks5')
+    ? socksTunnel(socket, proxy, target)
+    : connectTunnel(socket, proxy, target, headers)
 }
 
 async function connectTunnel(

@@ -60,7 +60,7 @@ export class ConfigSharing implements SharedFiles {
     port.handle('serviceFiles', () => {
       // Only a service's directory is served. That of any other server may hold anything, such as a user's home
       if (settings.flags['cluster.secret-file'] === serviceSecretFile)
-        return readConfiguration(settings.flags, this.loadedFiles)
+        return readConfiguration(settings.flags, this.loadedFiles, { root: '', environment: process.env })
       throw new PromhiveError(
         'BAD_REQUEST',
         'that member is not a service that `cluster invite` or `join` has set up, so copy its files yourself, and use `promhive serve --cluster.join`',

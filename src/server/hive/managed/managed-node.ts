@@ -10,7 +10,7 @@ import type { NodeMembership } from '../../../../actors/membership/node-membersh
 import { parsePeerAddress } from '../../../../cluster/generations/addresses.ts'
 import { Generations } from '../../../../cluster/generations/generations.ts'
 import { hasOwnLineage, withLineage } from '../../../../cluster/generations/lineage.ts'
-import { scrapedEndpoints, type ScrapedTarget } from '../../../../cluster/generations/scraped-endpoints.ts'
+import { hiveEndpoints, type EndpointSources } from '../../../../cluster/generations/hive-endpoints.ts'
 import { clientServers } from '../../../../cluster/nats/managed/client-servers.ts'
 import { MemberClient } from '../../../../cluster/nats/managed/member-client.ts'
 import { localNetwork } from '../../../../cluster/nats/managed/node-ports.ts'
@@ -33,7 +33,6 @@ import { buildInfo } from '../../prometheus/build-info.ts'
 import { natsMemoryBytes, type Settings } from '../../prometheus/settings.ts'
 import { nodeNamed } from '../cluster-backend.ts'
 import type { MemberStorage } from '../member-storage.ts'
-import type { ReceiverCheck } from '../../../replication/setup/receiver-check.ts'
 import { ConfigSharing } from './config-sharing.ts'
 import { nodeOptionsOf } from './node-options.ts'
 import { withSelfMonitoring } from './self-monitoring.ts'
@@ -186,16 +185,10 @@ export class ManagedNode {
     return settings.flags['cluster.self-monitoring'] ? withSelfMonitoring(adapted, name, settings) : adapted
   }
 
-  /**
-   * Begins to tell joining machines the status of the hive, and the addresses that they must be able to reach.
-   * @param targets returns the targets of all nodes.
-   */
-  ready(targets: () => Promise<readonly ScrapedTarget[]>, receivers: Pick<ReceiverCheck, 'reachable'>): void {
+  /** Begins to tell joining machines the status of the hive, and the addresses that they must be able to reach. */
+  ready(sources: EndpointSources): void {
     this.#parts.port.handle('status', () => this.#backend!.status())
-    this.#parts.port.handle('endpoints', async () => {
-      const [scraped, notified] = await Promise.all([targets(), receivers.reachable()])
-      return [...scrapedEndpoints(scraped), ...notified.map((address) => ({ ...address, kind: 'receiver' as const }))]
-    })
+    this.#parts.port.handle('endpoints', () => hiveEndpoints(sources))
   }
 
   async close(): Promise<void> {

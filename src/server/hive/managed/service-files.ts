@@ -5,6 +5,7 @@
 //   named            all paths that the flags and the configuration name
 //   outside          the contents of the named files that are outside the service's directory
 //   elsewhere        only digests, of the files with jobs, rules or routes that are outside that directory
+//   variables        the environment variables on which the service depends
 import { hash } from 'node:crypto'
 import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
@@ -14,9 +15,9 @@ import { ifUsable } from '../../../base/file-errors.ts'
 import type { ConfigFiles } from '../../../config/config-files.ts'
 import { localDirectory, serviceDirectory, serviceSecretFile, targetDirectories } from '../../../config/init-layout.ts'
 import { namedPaths, pathsToRead } from '../../../config/node/named-paths.ts'
-import { processEnvironment } from '../../../config/node/environment.ts'
 import type { ServeFlags } from '../../../config/serve-flags.ts'
 import { nodeConfigFiles } from '../../prometheus/config-files.ts'
+import { serviceVariablesOf } from './service-variables.ts'
 
 /** Limits for the files inside and outside the directory. In base64, their sum fits into one response to a node. */
 const directoryBytesMax = 32 << 20
@@ -47,14 +48,22 @@ export const configFilesBelow = (root: string): ConfigFiles => ({
 })
 
 /** @param loadedFiles the main file of the configuration, and those with its jobs and rules. */
-export function readConfiguration(flags: ServeFlags, loadedFiles: readonly string[], root = ''): ServiceConfiguration {
+export function readConfiguration(
+  flags: ServeFlags,
+  loadedFiles: readonly string[],
+  { root, environment }: Readonly<{ root: string; environment: NodeJS.ProcessEnv }>,
+): ServiceConfiguration {
   const outsideDigests = [...loadedFiles, flags['alertmanager.config.file']]
     .filter(isOutside)
     .map((path) => ({ path: resolve(path), digest: digestOf(root + path) }))
 
-  const named = namedPaths(flags, configFilesBelow(root), processEnvironment)
+  const named = namedPaths(flags, configFilesBelow(root), (name) =>
+    Object.hasOwn(environment, name) ? environment[name] : undefined,
+  )
   const outside = readNamedOutside(named, root)
-  return { ...readServiceFiles(root + serviceDirectory), elsewhere: outsideDigests, named, outside }
+  const inside = readServiceFiles(root + serviceDirectory)
+  const variables = serviceVariablesOf(environment, [...inside.files, ...outside.files])
+  return { ...inside, elsewhere: outsideDigests, named, outside, variables }
 }
 
 /** Expands the patterns among the named paths, and reads the files that are outside the service's directory. */

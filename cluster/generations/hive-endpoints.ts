@@ -1,0 +1,66 @@
+// Selects the healthy targets and receivers that a new machine should test before it joins a hive, because it will have
+// to reach them too.
+import type { Endpoint } from '../../protocols/bus/member-messages.ts'
+import type { ActiveTarget } from '../../protocols/bus/status.ts'
+import { labelValue } from '../../src/model/labels.ts'
+import { routeOfUrl, type ProxySettings, type ServerRoute } from '../../src/model/net/server-route.ts'
+import { isLoopbackUrl, isProbeUrl } from '../../src/model/net/url.ts'
+import type { RouteTester } from '../../src/ports/route-tester.ts'
+
+type ScrapedTarget = Pick<ActiveTarget, 'scrapePool' | 'scrapeUrl' | 'health' | 'labels'>
+
+export type EndpointSources = Readonly<{
+  /** The targets of all nodes. */
+  targets: () => Promise<readonly ScrapedTarget[]>
+  jobs: () => readonly Readonly<{ jobName: string; http: ProxySettings }>[]
+  /** The routes to receivers that work from this node. */
+  receivers: () => Promise<readonly ServerRoute[]>
+  tester: Pick<RouteTester, 'proxyOf'>
+}>
+
+const endpointsMax = 256
+
+/**
+ * A new machine needs its own prober (such as the blackbox exporter) and node exporter on loopback. Returns null for
+ * other loopback targets, which the machine does not need.
+ */
+function localKindOf({ scrapePool, scrapeUrl, labels }: ScrapedTarget): Endpoint['kind'] | null {
+  if (isProbeUrl(scrapeUrl)) return 'prober'
+  if (scrapePool !== 'node') return null
+
+  // Each node scrapes its own exporter only if `instance` names a machine (src/config/own-machine.ts). With Debian's
+  // default, instance="localhost:9100", only the first node does
+  const namesMachine = !isLoopbackUrl(`http://${labelValue(labels, 'instance')}`)
+  return namesMachine ? 'nodeExporter' : null
+}
+
+export async function hiveEndpoints(sources: EndpointSources): Promise<Endpoint[]> {
+  const [targets, receivers] = await Promise.all([sources.targets(), sources.receivers()])
+  return [...scrapedEndpoints(targets, sources), ...receivers.map((route) => endpointOf('receiver', route, sources))]
+}
+
+function endpointOf(kind: Endpoint['kind'], route: ServerRoute, { tester }: EndpointSources): Endpoint {
+  const hasProxySettings = Object.keys(route.proxy).length > 0
+  return { ...(tester.proxyOf(route) ?? route.server), kind, ...(hasProxySettings && { route }) }
+}
+
+function scrapedEndpoints(targets: readonly ScrapedTarget[], sources: EndpointSources): Endpoint[] {
+  const settingsByJob = new Map(sources.jobs().map(({ jobName, http }) => [jobName, http]))
+  const found = new Map<string, Readonly<{ kind: Endpoint['kind']; route: ServerRoute }>>()
+  for (const target of targets.filter(({ health }) => health === 'up')) {
+    // The route of a job that only other nodes have is unknown
+    const settings = settingsByJob.get(target.scrapePool)
+    const route = settings === undefined ? null : routeOfUrl(target.scrapeUrl, settings)
+    if (route === null) continue
+
+    // Behind a proxy, a loopback address stands for the proxy's machine
+    const kind =
+      isLoopbackUrl(target.scrapeUrl) && sources.tester.proxyOf(route) === null ? localKindOf(target) : 'remote'
+    if (kind !== null) found.set(JSON.stringify(route), { kind, route })
+  }
+
+  // Keeps all local endpoints, and an evenly spaced sample of the remote ones
+  const step = Math.ceil(found.size / endpointsMax)
+  const sample = [...found.values()].filter(({ kind }, i) => kind !== 'remote' || i % step === 0)
+  return sample.map(({ kind, route }) => endpointOf(kind, route, sources))
+}

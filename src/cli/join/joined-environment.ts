@@ -1,0 +1,92 @@
+// Decides which environment variables the service of a joining machine gets.
+//
+// Those in promhive.env and variables.env arrive with the member's files. But the member may have more, for example from
+// `systemctl edit`. Of these, the proxy's are carried over, unless this machine has a proxy of its own. The others are
+// only named, because they may be meant for that one machine.
+import { join } from 'node:path'
+import { localDirectory, serviceDirectory } from '../../config/init-layout.ts'
+import { isProxyVariable } from '../../server/hive/managed/service-variables.ts'
+import { parseEnvironmentFile } from '../init/environment-file.ts'
+import { inFile, readEnvironmentFile, splitWords } from '../init/local-service.ts'
+import type { NewFile } from '../init/new-files.ts'
+import { variablesFile } from '../init/setup.ts'
+import { contentOf, type MemberFiles } from './member-files.ts'
+import { serviceUnit, type NodeService } from './node-service.ts'
+import { olderMemberWarnings } from './older-member.ts'
+
+type Variable = readonly [name: string, value: string]
+
+export type JoinedEnvironment = Readonly<{
+  /** All variables that the new service will have. */
+  variables: Readonly<Record<string, string>>
+  /** What gives the service the carried variables: files, and lines for its unit. */
+  files: readonly NewFile[]
+  unitSettings: readonly string[]
+  /** Like `warnings`, it has no values, which may be secret. */
+  notices: readonly string[]
+  warnings: readonly string[]
+}>
+
+/** It is in the directory that `cluster pull` leaves alone, because the member does not have this file. */
+const proxyFile = join(serviceDirectory, localDirectory, 'proxy.env')
+
+export async function joinedEnvironment(fetched: MemberFiles, service: NodeService): Promise<JoinedEnvironment> {
+  const own = await ownVariables(service)
+  const present = Object.fromEntries([...own, ...copiedVariables(fetched)])
+  const unchanged = { variables: present, files: [], unitSettings: [], notices: [] }
+  if (fetched.variables === null) return { ...unchanged, warnings: olderMemberWarnings(fetched, present) }
+
+  const isLacking = (name: string): boolean => !Object.hasOwn(present, name)
+  const warnings = lackingWarnings(fetched.variables.otherNames.filter(isLacking))
+  // The names are checked because root writes them to a file
+  const carried = Object.entries(fetched.variables.proxy).filter(([name]) => isProxyVariable(name) && isLacking(name))
+  if (carried.length === 0 || own.some(([name]) => isProxyVariable(name))) return { ...unchanged, warnings }
+
+  const text = carried.map(([name, value]) => `${name}="${inFile(value)}"\n`).join('')
+  return {
+    variables: { ...Object.fromEntries(carried), ...present },
+    // The URL of a proxy may have a password
+    files: [{ path: proxyFile, purpose: 'the proxy of the hive', text, isSecret: true }],
+    // The last file wins, so a proxy that is later put into variables.env takes effect
+    unitSettings: [`EnvironmentFile=-${proxyFile}`, `EnvironmentFile=-${variablesFile}`],
+    notices: [`The service gets the member's ${carried.map(([name]) => name).join(', ')}, from ${proxyFile}.`],
+    warnings,
+  }
+}
+
+function lackingWarnings(names: readonly string[]): string[] {
+  if (names.length === 0) return []
+  return [
+    `the member's service has variables that are not copied: ${names.join(', ')}. If this machine needs them too, move them to ${variablesFile} there, and run promhive cluster pull here`,
+  ]
+}
+
+/** The variables in the member's environment files, in the order in which the unit reads them. */
+function copiedVariables({ flags, files }: MemberFiles): Variable[] {
+  const privateFiles = files.filter(({ path }) => join(serviceDirectory, path) === variablesFile)
+  return [flags, ...privateFiles].flatMap((file) => [...parseEnvironmentFile(String(contentOf(file))).variables])
+}
+
+/**
+ * What the operator of this machine has set for the service. The drop-ins are read directly, because systemd ignores
+ * them while the unit itself is not installed.
+ */
+async function ownVariables({ host, files }: NodeService): Promise<Variable[]> {
+  const lines = files
+    .glob(`/etc/systemd/system/${serviceUnit}.d/*.conf`)
+    .flatMap((path) => String(files.readFile(path)).split('\n'))
+  const valuesOf = (setting: string): string[] =>
+    lines.flatMap((line) => new RegExp(`^\\s*${setting}\\s*=\\s*(.*?)\\s*$`).exec(line)?.[1] ?? [])
+
+  // In a unit, %% stands for %. A minus before a path allows the file to be missing
+  const assignments = valuesOf('Environment').flatMap((value) => splitWords(value.replaceAll('%%', '%')))
+  const paths = valuesOf('EnvironmentFile').map((path) => path.replace(/^-/, ''))
+  // An interrupted `join` may have left its own drop-in
+  const ownPaths = paths.filter((path) => path !== proxyFile && path !== variablesFile)
+
+  return [
+    ...Object.entries(await host.systemd.defaultEnvironment()),
+    ...assignments.map((assignment) => assignment.split(/=(.*)/s, 2) as [string, string]),
+    ...ownPaths.flatMap((path) => [...readEnvironmentFile(path, files).variables]),
+  ]
+}

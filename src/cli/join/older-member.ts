@@ -1,0 +1,22 @@
+// Joining a member of a release before 0.9. It tells neither its environment variables nor the receivers that it
+// reaches through the proxy which they name, so these cannot be copied or tested.
+import { isProxyVariable } from '../../server/hive/managed/service-variables.ts'
+import { variablesFile } from '../init/setup.ts'
+import { contentOf, type MemberFiles } from './member-files.ts'
+
+/** @param variables those that the new service will have. */
+export function olderMemberWarnings(
+  { files, outside }: MemberFiles,
+  variables: Readonly<Record<string, string>>,
+): string[] {
+  const usesProxy = [...files, ...(outside?.files ?? [])].some((file) =>
+    /^[^#\n]*proxy_from_environment["']?\s*:\s*(true|yes|on)/im.test(String(contentOf(file))),
+  )
+  if (!usesProxy) return []
+
+  const untested = "the configuration has proxy_from_environment, which cannot be tested with the member's release"
+  if (Object.keys(variables).some(isProxyVariable)) return [untested]
+  return [
+    `${untested}, and this machine's service has no proxy. If the member's has HTTP_PROXY or HTTPS_PROXY, move that to ${variablesFile} there, and run promhive cluster pull here`,
+  ]
+}

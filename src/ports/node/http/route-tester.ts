@@ -1,0 +1,55 @@
+// Connects to a server or its proxy by the rules of the HTTP client, and closes the connection again.
+//
+// If real requests use a tunnel, it is opened too, because a proxy may accept a connection and then refuse this machine.
+// In two cases, only the connection to the proxy is tested: it forwards plain HTTP without a tunnel, which nothing but a
+// request to the server could test, and a proxy with TLS needs the client's certificates.
+import { printAddress } from '../../../model/net/address.ts'
+import type { ServerRoute } from '../../../model/net/server-route.ts'
+import type { RouteTester } from '../../route-tester.ts'
+import { openSocket } from '../net/dial.ts'
+import { openTunnel } from './connect.ts'
+import { proxyRule } from './proxy-rules.ts'
+import { hostOf } from './wire.ts'
+
+const timeoutMs = 3_000
+
+/** @param environment the variables of the process that sends the real requests. */
+export function nodeRouteTester(environment: Readonly<Record<string, string | undefined>>): RouteTester {
+  function proxyUrlOf({ server, isHttps, proxy }: ServerRoute): URL | null {
+    const url = URL.parse(`${isHttps ? 'https' : 'http'}://${printAddress(server)}`)
+    return url && (proxyRule(proxy, environment)?.(url) ?? null)
+  }
+
+  async function connect(route: ServerRoute): Promise<void> {
+    const proxy = proxyUrlOf(route)
+    // The signal also ends a tunnel that is being opened
+    const socket = await openSocket(
+      proxy === null ? route.server : hostOf(proxy),
+      timeoutMs,
+      AbortSignal.timeout(timeoutMs),
+    )
+    socket.on('error', () => {})
+    try {
+      if (proxy !== null && canTestTunnel(proxy, route))
+        await openTunnel(socket, proxy, route.server, route.proxy.proxyConnectHeader ?? {})
+    } finally {
+      socket.destroy()
+    }
+  }
+
+  return {
+    proxyOf(route) {
+      const proxy = proxyUrlOf(route)
+      return proxy && hostOf(proxy)
+    },
+    isOpen: (route) =>
+      connect(route).then(
+        () => true,
+        () => false,
+      ),
+  }
+}
+
+function canTestTunnel({ protocol }: URL, { isHttps }: ServerRoute): boolean {
+  return protocol.startsWith('socks5') || (protocol === 'http:' && isHttps)
+}

@@ -1,0 +1,10 @@
+// Tests whether this machine reaches a server in the way that real requests do. The server receives no data.
+import type { Address } from '../model/net/address.ts'
+import type { ServerRoute } from '../model/net/server-route.ts'
+
+export interface RouteTester {
+  /** The proxy that requests go through; null if they go directly to the server. */
+  proxyOf(route: ServerRoute): Address | null
+  /** Never rejects. */
+  isOpen(route: ServerRoute): Promise<boolean>
+}
