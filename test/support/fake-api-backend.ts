@@ -412,7 +412,7 @@ export class FakeBackend implements ApiBackend {
   }
   readonly admin: ApiBackend['admin'] = {
     deleteSeries: (selectors, startMs, endMs) => this.#ask('deleteSeries', { selectors, startMs, endMs }, undefined),
-    cleanTombstones: () => this.#ask('cleanTombstones', null, undefined),
+    cleanTombstones: () => this.#ask('cleanTombstones', null, []),
     snapshot: (skipHead) =>
       this.#ask('snapshot', skipHead, { name: '20260102T133700Z-0123456789abcdef', warnings: [] }),
   }

@@ -14,7 +14,8 @@ import type { Verification, VerificationAction } from '../../../protocols/http/v
 
 export interface AdminBackend {
   deleteSeries(selectors: readonly (readonly Matcher[])[], startMs: number, endMs: number): Promise<void>
-  cleanTombstones(): Promise<void>
+  /** Returns a warning for each node of a hive that could not take part. */
+  cleanTombstones(): Promise<readonly string[]>
   /** Returns the name of the new directory in `snapshots` of the data directory, and what the snapshot may lack. */
   snapshot(skipHead: boolean): Promise<Readonly<{ name: string; warnings: readonly string[] }>>
   /** Takes a snapshot on every node, and keeps it for `readBackup` until `endBackup`. */
@@ -83,8 +84,8 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
       serverOnly: true,
       handler: async () => {
         enabled()
-        await backend.admin.cleanTombstones()
-        return noContent
+        const warnings = await backend.admin.cleanTombstones()
+        return warnings.length === 0 ? noContent : success(null, warnings)
       },
     },
     {

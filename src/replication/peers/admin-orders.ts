@@ -11,7 +11,8 @@ import type { Peers } from './peers.ts'
 
 /**
  * Returns the responses by node name. By default, it skips unresponsive nodes and throws if a node fails. Exceptions:
- * - `cleanTombstones` must erase deleted samples from every disk, so it fails while a node is down.
+ * - `cleanTombstones` cleans the nodes that respond. The result has an error for each of the others, because the deleted
+ *   samples stay on their disks.
  * - A snapshot or backup fails unless the live nodes, this one included, have all shards between them. A backup
  *   that is known to be incomplete needs only this node's part.
  * - A backup or verification tolerates nodes that fail: the result has the error in place of the node's response.
@@ -29,7 +30,6 @@ export async function orderOthers<Order extends AdminOrder>(
 ): Promise<Map<string, PeerResponse<Order> | Error>> {
   const tableBefore = membership.table
   const includesDownNodes = order.kind === 'cleanTombstones' || order.kind === 'verify'
-  const toleratesFailures = order.kind === 'startBackup' || order.kind === 'verify'
   const recipients = currentNodes(tableBefore).filter(({ number, name }) =>
     only === undefined ? includesDownNodes || membership.isAlive(number) : name === only,
   )
@@ -59,9 +59,15 @@ export async function orderOthers<Order extends AdminOrder>(
     throw new PromhiveError('UNAVAILABLE', `cannot create a complete snapshot: ${why}`, { shard })
   }
 
+  const isTolerated = (node: number, thrown: unknown): boolean => {
+    if (order.kind !== 'cleanTombstones') return order.kind === 'startBackup' || order.kind === 'verify'
+    // The node is down or starting. Any other failure, such as a full disk, fails the order
+    return node !== membership.number && thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
+  }
+
   const outcomeOf = <Response>(node: number, work: Promise<Response>): Promise<Response | Error> =>
     work.catch((thrown: unknown) => {
-      if (!toleratesFailures) throw thrown
+      if (!isTolerated(node, thrown)) throw thrown
       failures.set(node, messageOf(thrown))
       return thrown as Error
     })

@@ -39,7 +39,8 @@ import { writeOrigin } from '../../storage/shared/origin-file.ts'
 /**
  * Sends an order to the other nodes of a hive, or `only` to the one with that name
  * (src/replication/peers/admin-orders.ts). Rejects if any node fails, including this one, whose execution of the order
- * is `own`. Two orders tolerate failures: `verify`, and `startBackup` if the remaining nodes have all shards.
+ * is `own`. Three orders tolerate failures: `verify`, `cleanTombstones` if another node is unavailable, and
+ * `startBackup` if the remaining nodes have all shards.
  */
 export type OrderOthers = <Order extends AdminOrder>(
   order: Order,
@@ -137,8 +138,15 @@ export class Admin implements AdminBackend {
     if (isPending) await awaitDeletions(appender, clock).then(onDeleted)
   }
 
-  async cleanTombstones(): Promise<void> {
-    await this.#everywhere({ kind: 'cleanTombstones' })
+  async cleanTombstones(): Promise<readonly string[]> {
+    const outcomes = await this.#everywhere({ kind: 'cleanTombstones' })
+    return [...outcomes].flatMap(([node, outcome]) =>
+      outcome instanceof Error
+        ? [
+            `deleted samples may still be on the disk of ${node}, so repeat the request when it is back: ${outcome.message}`,
+          ]
+        : [],
+    )
   }
 
   async snapshot(skipHead: boolean): ReturnType<AdminBackend['snapshot']> {

@@ -57,7 +57,13 @@ export function DeleteSamples() {
       done: 'The samples are deleted. Blocks on the disk become smaller when they are compacted, or with the button below.',
     })
   }
-  const act = ({ path, done }: Order): void => attempt(() => sendChange('POST', path).then(() => setRemark(done)))
+  const act = ({ path, done }: Order): void =>
+    attempt(async () => {
+      // The response is empty unless it names nodes that are down
+      const response = await sendChange<'' | Readonly<{ warnings: readonly string[] }>>('POST', path)
+      if (response === '') setRemark(done)
+      else setProblem(response.warnings.join('. '))
+    })
   return (
     <section data-undimmed>
       <h2>Delete samples</h2>
