@@ -23,6 +23,13 @@ export type OtherMembers = Readonly<{
 /** Queries all other members by HTTP, and adopts the newest table among theirs. */
 export type FindOthers = () => Promise<OtherMembers>
 
+type LostTableDependencies = Readonly<{
+  clock: Clock
+  logger: Logger
+  /** Whether the table is expected to be missing, because NATS moves to new servers. */
+  isNatsMoving: () => boolean
+}>
+
 /** How long unresponsive members delay a restore, since they may be connected to servers that have the table. */
 const restoreDelayMsMax = 3 * unresponsiveMs
 
@@ -33,17 +40,19 @@ export class LostTable {
   readonly #localTable: LocalTable
   readonly #clock: Clock
   readonly #logger: Logger
+  readonly #isNatsMoving: () => boolean
   #pollsWithTable = 0
   #isPolling = false
   #hasWarned = false
   /** The last sign that no restore was needed: NATS had the table, or the hive seemed to be on other servers. */
   #lostSinceMs: number
 
-  constructor(own: NodeId, localTable: LocalTable, { clock, logger }: Readonly<{ clock: Clock; logger: Logger }>) {
+  constructor(own: NodeId, localTable: LocalTable, { clock, logger, isNatsMoving }: LostTableDependencies) {
     this.#own = own
     this.#localTable = localTable
     this.#clock = clock
     this.#logger = logger
+    this.#isNatsMoving = isNatsMoving
     this.#lostSinceMs = clock.monotonicMs()
   }
 
@@ -95,7 +104,7 @@ export class LostTable {
       return
     }
 
-    if (!this.#hasWarned)
+    if (!this.#hasWarned && !this.#isNatsMoving())
       this.#logger.warn(
         { hive: ownTable.hive },
         'These NATS servers do not have the table of the hive: asking the other members whether the hive has moved',
@@ -131,8 +140,11 @@ export class LostTable {
     const table = localTable.table!
     if (localTable.foreign !== null && !isOlder(table, localTable.foreign)) return
 
-    if (await localTable.create({ ...table, revision: table.revision + revisionsAhead }))
-      this.#logger.warn({ hive: table.hive }, 'NATS has lost the table of the hive: restoring it from this node')
+    if (!(await localTable.create({ ...table, revision: table.revision + revisionsAhead }))) return
+
+    if (this.#isNatsMoving())
+      this.#logger.info({ hive: table.hive }, 'Wrote the table of the hive to the new NATS servers')
+    else this.#logger.warn({ hive: table.hive }, 'NATS has lost the table of the hive: restoring it from this node')
   }
 }
 

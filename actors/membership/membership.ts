@@ -14,7 +14,7 @@ import type { BackloggedNodes } from './backlogged-nodes.ts'
 import type { FullNodes } from './full-nodes.ts'
 import type { Fence } from './member-machine.ts'
 import { lostMs } from './timers.ts'
-import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 import type { StorageFacts } from './storage-facts.ts'
 import type { InvariantMonitor } from './invariant-monitor.ts'
 
@@ -243,6 +243,8 @@ export interface Membership {
   refresh(): Promise<void>
   /** While NATS lacks the hive's table, the members whose heartbeats still arrive through NATS; otherwise undefined. */
   readonly here?: readonly NodeId[] | undefined
+  /** By shard: the log that the last planned move of NATS has left behind (retired-logs.ts); undefined without one. */
+  readonly retiredLogs?: readonly Offset[] | undefined
   /**
    * Marks this node as a learner again, because its replica lacks records that the log no longer has and must be
    * rebuilt.

@@ -30,6 +30,7 @@ import { isEstablished, memberMachine, needsNoAdmission, type Fence } from './me
 import { scopedBus } from './scoped-bus.ts'
 import { join, type Joined, type MembershipOptions, type MembershipDependencies } from './joining.ts'
 import { LostTable } from './lost-table.ts'
+import { isNatsMoving, RetiredLogs } from './retired-logs.ts'
 import { Liveness } from './liveness.ts'
 import { isLost, leaderOf, type KnownWork, type Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
@@ -40,7 +41,7 @@ import { WorkAssigner } from './work-assigner.ts'
 import type { IdleReason } from './working-nodes.ts'
 import type { OwnWork } from './work-share.ts'
 import { busyPollMs, heartbeatEveryMs, unresponsiveMs } from './timers.ts'
-import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 import { currentHeartbeat, knowsOfJoin } from './older-nodes.ts'
 import { NodeWarnings } from './node-warnings.ts'
 import { OwnIncarnation } from './own-incarnation.ts'
@@ -94,6 +95,7 @@ export class NodeMembership implements Membership {
   readonly #planner: Planner
   /** Restores the table if NATS has lost it. */
   readonly #lostTable: LostTable
+  readonly #retiredLogs: RetiredLogs
   /** Detects dead nodes by HTTP during a NATS outage, when there are no heartbeats. */
   readonly #unreachedNodes: UnreachedNodes
   /** Detects nodes that are alive, but much slower than the rest. */
@@ -137,7 +139,8 @@ export class NodeMembership implements Membership {
     })
     this.work = this.#assigner.work
 
-    this.#lostTable = new LostTable(number, localTable, deps)
+    this.#retiredLogs = new RetiredLogs(this.table)
+    this.#lostTable = new LostTable(number, localTable, { ...deps, isNatsMoving: () => isNatsMoving(this) })
     this.#planner = new Planner({
       ...deps,
       membership: this,
@@ -152,6 +155,7 @@ export class NodeMembership implements Membership {
       subscribe(this.bus, subjects.heartbeat, (sent) => this.#onHeartbeat(currentHeartbeat(sent))),
       // Shows a starting node that a hive exists. That node has no table yet, so the bus must be the unscoped one.
       serve(deps.bus, subjects.anyMember, () => null),
+      localTable.onChange((table) => this.#retiredLogs.note(table)),
       localTable.onChange(() => this.#applyChanges()),
       () => this.#assigner.stop(),
     ]
@@ -274,6 +278,10 @@ export class NodeMembership implements Membership {
   /** While NATS lacks the table: the members that are connected to the same NATS servers. */
   get here(): readonly number[] | undefined {
     return this.#localTable.isMissing ? this.#lostTable.nodesOnSameServers : undefined
+  }
+
+  get retiredLogs(): readonly Offset[] | undefined {
+    return this.#retiredLogs.byShard
   }
 
   learn(table: ClusterTable): void {

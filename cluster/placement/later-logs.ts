@@ -54,9 +54,7 @@ export function withRebasedLog(row: TableRow, node: NodeId, rebased: LaterLog): 
   const divergedBase = Math.max(before.base, before.stray?.base ?? 0)
   const stray = divergedNodes.length === 0 ? undefined : { nodes: divergedNodes, base: divergedBase }
 
-  const { splitMs } = before
-  const entry = { first, base, ...(splitMs !== undefined && { splitMs }), gone, owed, stray }
-  return { ...row, logs: row.logs!.with(-1, entry) }
+  return { ...row, logs: row.logs!.with(-1, { ...before, base, gone, owed, stray }) }
 }
 
 function unionOf(earlier: readonly NodeId[] | undefined, added: readonly NodeId[]): NodeId[] {

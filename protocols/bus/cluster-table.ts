@@ -8,7 +8,7 @@
 import { currentNodes, type NodeState } from '../http/node-states.ts'
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
-import { count, list, object, text, textOf, withDefault, type Shape } from '../../src/base/shape.ts'
+import { count, flag, list, object, text, textOf, withDefault, type Shape } from '../../src/base/shape.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 import { generationShape, type Generation } from './nats-generation.ts'
 import { modulusOf } from './shard-numbers.ts'
@@ -85,6 +85,8 @@ export type LaterLog = Readonly<{
    * parent's log.
    */
   splitMs?: number | undefined
+  /** Set if the previous log was not lost, but left behind by a planned move of NATS. Releases up to 0.8 drop it. */
+  isPlanned?: boolean | undefined
 }>
 
 export type TableRow = Readonly<{
@@ -166,6 +168,7 @@ const laterLogs = list(
     owed: withDefault<OwedSamples | undefined>(owed, undefined),
     stray: withDefault<DivergedReplicas | undefined>(object({ nodes: list(count), base: count }), undefined),
     splitMs: withDefault<number | undefined>(count, undefined),
+    isPlanned: withDefault<boolean | undefined>(flag, undefined),
   }),
 )
 const row = object({

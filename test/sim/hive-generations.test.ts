@@ -2,10 +2,15 @@
 // hundred. `promhive sim --joined` runs them too.
 import { expect, it, onTestFinished } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
+import { testQuery } from '../../src/replication/maintenance/test-query.ts'
+import { clusterMetrics } from '../../src/replication/status/hive-metrics.ts'
+import { clusterStatus } from '../../src/replication/status/hive-status.ts'
 import { waitFor } from '../../src/simulation/managed/events.ts'
 import { liveManagedHive } from '../../src/simulation/managed/managed-life.ts'
 import { ManagedWorld } from '../../src/simulation/managed/managed-world.ts'
 import { honest } from '../../src/simulation/mistakes.ts'
+import { Gaps } from '../../src/storage/shared/gaps.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 import { isLong } from '../support/long-tests.ts'
 
 const runs = Number(process.env['RUNS'] ?? (isLong ? 300 : 1))
@@ -60,6 +65,41 @@ it('NATS does not move to a machine that has died since the move was announced',
   world.startNode('d')
   await world.clock.advance(30_000)
   expect(hive.servers.hosts.sort()).toEqual(['a', 'b', 'd'])
+})
+
+it('a planned move of NATS is not reported as a loss, but a takeover is', options, async () => {
+  const { hive, world } = await hiveOfFour()
+  const a = world.node('a')
+  const logsReplaced = () =>
+    clusterMetrics(a.membership).find(({ name }) => name.endsWith('logs_replaced')).samples[0].value
+  /** The logs of all nodes, and the status and the query warnings of one. */
+  const reportsDuring = async (seconds) => {
+    const reports = []
+    world.say = (line) => reports.push(line)
+    for (let step = 0; step < 4 * seconds; step++) {
+      reports.push(...clusterStatus('h', a.membership, a.member).underWay)
+      const gaps = new Gaps({ startMs: 0 })
+      const response = a.storage.holders.requestAll(operations.labelNames, testQuery, undefined, gaps)
+      void response.then(() => reports.push(...gaps.warnings()))
+      await world.clock.advance(250)
+    }
+    return [...new Set(reports)].filter((line) => /NATS/.test(line)).join('\n')
+  }
+
+  await world.run(a.membership.drain(3))
+  const planned = await reportsDuring(30)
+  expect(hive.servers.hosts.sort()).toEqual(['a', 'b', 'd'])
+  expect(planned).toContain('are moving to the new NATS servers')
+  expect(planned).not.toMatch(/NATS (servers )?(of this node )?(ha(s|ve) lost|lacks? |do not have)/)
+  expect(logsReplaced()).toBe(0)
+
+  world.destroy('b')
+  world.destroy('d')
+  await world.run(hive.generationsOf(a).drainDead([2, 4]))
+  const lost = await reportsDuring(20)
+  expect(lost).toContain('NATS has lost the table')
+  expect(lost).toContain('NATS has lost the log')
+  expect(logsReplaced()).toBe(1)
 })
 
 it('a takeover reaches the other survivors before the command returns', options, async () => {

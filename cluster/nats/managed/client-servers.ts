@@ -20,9 +20,6 @@ export function clientServers(generations: Generations, deps: ClientDependencies
       if (issued?.id !== id) {
         const names = servers.map(({ name }) => name).join(', ')
         logger.info({ generation: number, servers: names }, 'Using the NATS servers of the hive')
-        if (issued !== null)
-          logger.info({}, 'The new NATS servers start empty: warnings about a lost table or log are expected now')
-
         issued = { id, tls: clientTls(natsCredentials(secret, id)) }
       }
       return { ...issued, addresses: generations.serverAddresses.map(printAddress) }

@@ -42,6 +42,8 @@ export type PollResult = Readonly<{
   acceptsGaps: boolean
   /** Whether this node has been unable to use NATS for some seconds. */
   isWithoutLogs: boolean
+  /** By shard: the log that a planned move of NATS has left behind. */
+  retiredLogs?: readonly Offset[] | undefined
 }>
 
 /** A replica that lacks more than this many records of its log is far behind: it would keep a query waiting. */
@@ -110,7 +112,9 @@ export class HiveView {
     if (gaps.isOfRule && this.#poll.isTakenOver) return
 
     // Another replica may have more records of a lost log, even a replica that the table no longer lists
-    if (this.#nodesWith('isLost', shard).length > 0) return gaps.lacksLog(shard)
+    const withoutLog = this.#nodesWith('isLost', shard)
+    if (withoutLog.some((one) => !this.#isInRetiredLog(shard, one))) return gaps.lacksLog(shard)
+    if (withoutLog.length > 0) return gaps.awaitsMovedLog(shard)
     // The end of the log is confirmed, so there are no unknown records
     if (this.#nodesWith('isSure', shard).length > 0) return
     // The newest samples may be missing: from an unknown time after crashes, or else since the replica was complete
@@ -153,6 +157,11 @@ export class HiveView {
   /** Undefined if the node has not reported the position of its replica. */
   #offsetOf(shard: ShardId, node: NodeId): Offset | undefined {
     return this.#poll.views.get(node)?.places[this.#indexOfShard.get(shard)!]?.offset
+  }
+
+  #isInRetiredLog(shard: ShardId, node: NodeId): boolean {
+    const log = this.#poll.views.get(node)?.places[this.#indexOfShard.get(shard)!]?.log
+    return log !== undefined && log === this.#poll.retiredLogs?.[shard]
   }
 
   #lacksSpooled(shard: ShardId, node: NodeId): boolean {

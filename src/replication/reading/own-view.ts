@@ -7,6 +7,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { endsAtBase } from '../replicas/log-changes.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
 import { replyMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
@@ -45,7 +46,7 @@ export async function ownView(
     applied: shards.map((shard) => hiveLog.writer(shard).discardedTo),
     acked: shards.map((shard) => hiveLog.writer(shard).ackedTo),
     isSure: ends.map(({ isSure }) => isSure),
-    isLost: shards.map((shard) => !workers.isFollowing(shard)),
+    isLost: shards.map((shard) => !workers.isFollowing(shard) && !awaitsFirstLog(shard, table, workers)),
     // After a crash, this node may not know its last records until NATS confirms the end of the log
     isForgotten: shards.map((shard) => hasCrashed && hiveLog.status.confirmed.firstEnd(shard) === undefined),
     // Converted from monotonic time to wall time
@@ -55,6 +56,15 @@ export async function ownView(
     kept: spooled,
     table: table.revision > revision ? encodeTable(table) : null,
   }
+}
+
+/** Whether a split has just created the replica, which then has all records of its shard, but no log yet. */
+function awaitsFirstLog(shard: ShardId, { rows }: Membership['table'], workers: StorageWorkers): boolean {
+  const row = rows[shard]
+  if (row === undefined) return true
+
+  const position = workers.positionOf(shard)
+  return row.logs?.at(-1)?.splitMs !== undefined && position !== null && endsAtBase(row, position)
 }
 
 /** The end of a log. `isSure`: NATS has confirmed it in time; otherwise it is the highest offset known here. */

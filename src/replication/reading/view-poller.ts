@@ -132,6 +132,7 @@ export class ViewPoller {
       unreached,
       acceptsGaps,
       isWithoutLogs,
+      retiredLogs: membership.retiredLogs,
       isTakenOver: unreached.every((node) => membership.isTakenOver(node)),
     })
   }

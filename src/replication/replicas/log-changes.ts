@@ -252,11 +252,13 @@ export class LogChanges {
     const nodes = owingNodes(row, membership.number, replica.offset, others)
     const owed = nodes.length > 0 ? { nodes, toMs: Math.round(clock.nowMs()) } : undefined
 
+    const isPlanned = first === membership.retiredLogs?.[shard] && !isRebased
     const next = {
       first: isRebased ? first : this.#chooseLogStart(Math.max(replica.offset, first)),
       base: replica.offset,
       gone,
       owed,
+      ...(isPlanned && { isPlanned }),
     }
     await membership.changeRow(shard, (newest) => {
       if (isDropped()) return null
@@ -264,10 +266,9 @@ export class LogChanges {
         ? withRebasedLog(newest, membership.number, next)
         : withNewLog(newest, membership.number, first, next)
     })
-    logger.warn(
-      { shard, behind: replica.offset },
-      'NATS has lost the log of a shard: a new log continues from the replica on this node',
-    )
+    const fields = { shard, behind: replica.offset }
+    if (isPlanned) logger.info(fields, 'The log of a shard continues on the new NATS servers')
+    else logger.warn(fields, 'NATS has lost the log of a shard: a new log continues from the replica on this node')
 
     // Queries cannot read the shard until a replica follows the new log, so this replica switches now instead of at its
     // next poll.

@@ -124,6 +124,10 @@ export class ReplicaRecovery implements OtherReplicas {
     return this.isListed(shard) && logOf(this.#deps.membership.table.rows[shard]!) === log
   }
 
+  isRetiredLog(shard: ShardId, log: Offset): boolean {
+    return this.#deps.membership.retiredLogs?.[shard] === log
+  }
+
   /** Whether the table has a row for the shard. A child's replica exists before its row. */
   isListed(shard: ShardId): boolean {
     return shard < this.#deps.membership.table.rows.length

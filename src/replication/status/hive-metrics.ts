@@ -10,12 +10,12 @@ import { slowNodes } from './impaired-nodes.ts'
 
 /**
  * Counts the logs that have replaced lost ones. `logs` lists a shard's logs after its first. A split also begins a log,
- * so only those after the last split count.
+ * so only those after the last split count, and not those of a planned move of NATS.
  */
 function replacedLogs({ rows }: ClusterTable): number {
   return rows.reduce((sum, { logs = [] }) => {
     const lastSplit = logs.findLastIndex(({ splitMs }) => splitMs !== undefined)
-    return sum + logs.slice(lastSplit + 1).length
+    return sum + logs.slice(lastSplit + 1).filter(({ isPlanned }) => isPlanned !== true).length
   }, 0)
 }
 

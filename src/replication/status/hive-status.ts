@@ -7,6 +7,7 @@
 // A node is apart (`isApart`, `cutOff`) while it is partitioned, or while the logs on NATS do not respond.
 import { diskSpaceOf, plannedRows } from '../../../actors/membership/membership.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
+import { isNatsMoving } from '../../../actors/membership/retired-logs.ts'
 import { lostMs } from '../../../actors/membership/timers.ts'
 import { capacityBytes, usedBytes, type DiskSpace } from '../../../cluster/placement/disk-space.ts'
 import type { LocalTargetHome } from '../../../cluster/placement/local-target-homes.ts'
@@ -141,8 +142,10 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
   return steps.length > 0 || isAsPlanned ? steps : ['shards are about to move']
 }
 
-function missingTableSteps({ table, here }: NodeMembership): string[] {
+function missingTableSteps(membership: NodeMembership): string[] {
+  const { table, here } = membership
   if (here === undefined) return []
+  if (isNatsMoving(membership)) return ['the table is moving to the new NATS servers']
 
   // A drained node sends heartbeats until it is stopped, but is not counted
   const members = currentNodes(table)

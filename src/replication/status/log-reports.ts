@@ -27,13 +27,18 @@ export function unsettledLogs(
     ({ ready }, shard) => ready[0] === membership.number && owedUntilMs(membership, shard) > -Infinity,
   ).length
   // A replica follows no log while it waits for a new one, which is normal during a split
-  const shardsWithoutLog = rows.filter(
-    (_, shard) => workers.isFollowing(shard) === false && !replicas.isSplitting(shard),
-  ).length
+  const withoutLog = [...rows.keys()].filter((shard) => !workers.isFollowing(shard) && !replicas.isSplitting(shard))
+  const isMoving = (shard: number): boolean => {
+    const retiredLog = membership.retiredLogs?.[shard]
+    return retiredLog !== undefined && workers.positionOf(shard)?.log === retiredLog
+  }
+  const shardsMoving = withoutLog.filter(isMoving).length
+  const shardsWithoutLog = withoutLog.length - shardsMoving
   const { outdated } = replicas
   const recordsSpooled = hiveLog.spool.unsentCount
 
   return [
+    ...(shardsMoving === 0 ? [] : [`the logs of ${shardsMoving} shards are moving to the new NATS servers`]),
     ...(shardsWithoutLog === 0
       ? []
       : [`the NATS servers lack the logs of ${shardsWithoutLog} shards: starting new logs`]),

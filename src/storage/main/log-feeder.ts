@@ -289,10 +289,11 @@ export class LogFeeder {
     // In a hive, the other nodes may help to recover
     const { logger, logDirectory, others } = this.#options
     if (others !== undefined && isLogLost(others, shard, { log: held.log!, offset: last }, why)) {
-      logger.warn(
-        { shard, applied: last, ...why },
-        'NATS lacks records that this node has: it finds where the log continues',
-      )
+      if (!others.isRetiredLog(shard, held.log!))
+        logger.warn(
+          { shard, applied: last, ...why },
+          'NATS lacks records that this node has: it finds where the log continues',
+        )
       return void this.#rejoinLog(owner, log, shard, last)
     }
     // A partial replica is meant to have only what the log still contains

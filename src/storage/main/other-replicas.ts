@@ -30,6 +30,8 @@ export interface OtherReplicas {
   isLogDown(shard: ShardId): Promise<boolean>
   /** Whether the log that begins at this offset is the one that the hive writes to now. */
   isCurrentLog(shard: ShardId, log: Offset): boolean
+  /** Whether the end of that log is expected, because NATS moves to other servers as planned. */
+  isRetiredLog(shard: ShardId, log: Offset): boolean
   /**
    * Called when NATS has lost a replica's log or its tail, or when that log is no longer in use. Resolves with the
    * position from which the replica continues, in the same log or a new one. Null means that it has diverged from the

@@ -31,6 +31,7 @@ export class Gaps {
   /** By shard: samples that were written from this time on may be missing. */
   readonly #from = new Map<number, number>()
   readonly #logLost = new Set<number>()
+  readonly #logMoving = new Set<number>()
   readonly #forgotten = new Set<number>()
   readonly #spooled = new Set<number>()
   readonly #stale = new Set<number>()
@@ -65,6 +66,11 @@ export class Gaps {
     this.#logLost.add(shard)
   }
 
+  /** Like `lacksLog`, while NATS moves to other servers as planned. */
+  awaitsMovedLog(shard: number): void {
+    this.#logMoving.add(shard)
+  }
+
   /**
    * The newest records may be missing: their writer and the node that acked them may both have crashed, and NATS has
    * not responded since.
@@ -95,6 +101,7 @@ export class Gaps {
         this.#until.size +
         this.#from.size +
         this.#logLost.size +
+        this.#logMoving.size +
         this.#forgotten.size +
         this.#stale.size +
         this.#spooled.size ===
@@ -130,6 +137,10 @@ export class Gaps {
     if (this.#logLost.size > 0)
       texts.push(
         `partial response: in ${share(this.#logLost.size)}, samples may be missing until their log continues, because the NATS servers have lost it`,
+      )
+    if (this.#logMoving.size > 0)
+      texts.push(
+        `partial response: in ${share(this.#logMoving.size)}, samples may be missing until NATS has moved to its new servers`,
       )
     if (this.#forgotten.size > 0)
       texts.push(

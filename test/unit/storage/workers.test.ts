@@ -91,6 +91,7 @@ async function started(
     others: {
       replaceIfPossible: () => false,
       isCurrentLog: () => true,
+      isRetiredLog: () => false,
       continueLog: () => Promise.resolve(null),
       mayWait,
       received: async function* () {},

@@ -16,6 +16,7 @@ const yes = () => true
 const no = () => false
 const healthyHive = {
   isCurrentLog: yes,
+  isRetiredLog: () => false,
   isPartial: no,
   replaceIfPossible: no,
   isMoving: no,

@@ -1,0 +1,34 @@
+// Remembers which logs a planned move of NATS leaves behind (cluster/generations/server-changes.ts).
+//
+// The new servers start empty, and the hive continues as it does when NATS has lost its storage. But the operator must be
+// able to tell the two apart. A log that was in use when the table announced the move is *retired*: its end is expected.
+// The loss of any later log is a failure again. So is a takeover by `drain --dead`, before which nothing was saved.
+import { logOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { lineageOf } from '../../protocols/bus/nats-generation.ts'
+import type { Offset } from '../../src/model/ids.ts'
+import type { Membership } from './membership.ts'
+
+export class RetiredLogs {
+  /** By shard, the first offset of its retired log. Undefined unless this process has seen a planned move. */
+  byShard: readonly Offset[] | undefined
+  #table: ClusterTable
+
+  constructor(table: ClusterTable) {
+    this.#table = table
+  }
+
+  /** To be called with each new table. */
+  note(table: ClusterTable): void {
+    const { nats, rows } = this.#table
+    this.#table = table
+    if (nats === undefined || table.nats === undefined || table.nats.id === nats.id) return
+
+    // The earlier table has the old logs, even if this node learns of the move only after it has ended
+    this.byShard = lineageOf(table.nats) === lineageOf(nats) ? rows.map(logOf) : undefined
+  }
+}
+
+/** Whether NATS moves as planned: some shard has yet to begin its log on the new servers. */
+export function isNatsMoving({ table, retiredLogs }: Pick<Membership, 'table' | 'retiredLogs'>): boolean {
+  return table.rows.some((row, shard) => logOf(row) === retiredLogs?.[shard])
+}
