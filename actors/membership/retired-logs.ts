@@ -1,8 +1,9 @@
 // Remembers which logs a planned move of NATS leaves behind (cluster/generations/server-changes.ts).
 //
-// The new servers start empty, and the hive continues as it does when NATS has lost its storage. But the operator must be
-// able to tell the two apart. A log that was in use when the table announced the move is *retired*: its end is expected.
-// The loss of any later log is a failure again. So is a takeover by `drain --dead`, before which nothing was saved.
+// The new servers start empty, and the hive continues as it does when NATS has lost its storage. But the operator must
+// be able to tell the two apart. A log that was in use when the table announced the move is *retired*: its end is
+// expected. The loss of any later log is a failure again. So is a takeover by `drain --dead`, before which nothing was
+// saved.
 import { logOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { lineageOf } from '../../protocols/bus/nats-generation.ts'
 import type { Offset } from '../../src/model/ids.ts'

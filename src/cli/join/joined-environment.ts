@@ -1,8 +1,8 @@
 // Decides which environment variables the service of a joining machine gets.
 //
-// Those in promhive.env and variables.env arrive with the member's files. But the member may have more, for example from
-// `systemctl edit`. Of these, the proxy's are carried over, unless this machine has a proxy of its own. The others are
-// only named, because they may be meant for that one machine.
+// Those in promhive.env and variables.env arrive with the member's files. But the member may have more, for example
+// from `systemctl edit`. Of these, the proxy's are carried over, unless this machine has a proxy of its own. The others
+// are only named, because they may be meant for that one machine.
 import { join } from 'node:path'
 import { localDirectory, serviceDirectory } from '../../config/init-layout.ts'
 import { isProxyVariable } from '../../server/hive/managed/service-variables.ts'

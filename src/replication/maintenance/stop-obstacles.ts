@@ -44,8 +44,8 @@ export function stopCheck(node: ClusterNodeStatus, facts: StopFacts): StopCheck 
   const warnings = losses.filter(({ isObstacle }) => !isObstacle).map((loss) => describeLoss(loss, [node]))
 
   const others = otherNodes(status, node.number).filter(({ number, alive }) => alive && reports.has(number))
-  if (others.length > 0) reasons.push(...natsObstacles(node, others, facts), ...unsentObstacles(status.nodes, facts))
-  return check(reasons, warnings)
+  if (others.length === 0) return check(reasons, warnings)
+  return check([...reasons, ...natsObstacles(node, others, facts), ...unsentObstacles(status.nodes, facts)], warnings)
 }
 
 function unsentObstacles(nodes: Nodes, { reports }: StopFacts): string[] {

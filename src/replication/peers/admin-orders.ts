@@ -11,8 +11,8 @@ import type { Peers } from './peers.ts'
 
 /**
  * Returns the responses by node name. By default, it skips unresponsive nodes and throws if a node fails. Exceptions:
- * - `cleanTombstones` cleans the nodes that respond. The result has an error for each of the others, because the deleted
- *   samples stay on their disks.
+ * - `cleanTombstones` cleans the nodes that respond. The result has an error for each of the others, because the
+ *   deleted samples stay on their disks.
  * - A snapshot or backup fails unless the live nodes, this one included, have all shards between them. A backup
  *   that is known to be incomplete needs only this node's part.
  * - A backup or verification tolerates nodes that fail: the result has the error in place of the node's response.

@@ -148,7 +148,7 @@ function* receiverLosses({ nodes }: Departure, remaining: Nodes): Iterable<Loss>
   }
 }
 
-/** These are no obstacle: while a change of the configuration spreads, the first node that has it must be restartable. */
+/** These are no obstacle: while a new configuration spreads, the first node that has it must be restartable. */
 function* soleTargetLosses({ nodes }: Departure): Iterable<Loss> {
   for (const { name, soleTargets = 0 } of nodes) {
     if (soleTargets === 0) continue
