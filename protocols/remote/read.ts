@@ -2,7 +2,7 @@
 // ReadResponse.
 //
 //   ReadRequest   1 queries*   2 accepted_response_types*        Query  1 start   2 end   3 matchers*   4 hints
-//   LabelMatcher  1 type (0 =, 1 !=, 2 =~, 3 !~)   2 name   3 value
+//   LabelMatcher  1 type (0 =, 1 !=, 2 =~, 3 !~)   2 name   3 value        ReadHints  2 function   7 range
 //   ReadResponse  1 results*      QueryResult  1 timeseries* (as in remote write)
 //
 // Source: prometheus prompb/remote.proto, types.proto.
@@ -20,7 +20,9 @@ export const readRequestBytesMax = 32 << 20
 const queriesMax = 1_000
 const matchersMax = 1_000
 
-export type ReadQuery = Readonly<{ startMs: number; endMs: number; matchers: readonly Matcher[] }>
+/** What the client does with the samples. `func` is '' without a function, and `rangeMs` 0 for an instant selector. */
+export type UseHints = Readonly<{ func: string; rangeMs: number }>
+export type ReadQuery = Readonly<{ startMs: number; endMs: number; matchers: readonly Matcher[]; hints?: UseHints }>
 export type ReadRequest = Readonly<{
   queries: readonly ReadQuery[]
   /** Numbers of ReadRequest.ResponseType, sorted by the client's preference: 0 SAMPLES, 1 STREAMED_XOR_CHUNKS. */
@@ -60,6 +62,7 @@ function readQuery(reader: ProtoReader): ReadQuery {
   let startMs = 0
   let endMs = 0
   const matchers: Matcher[] = []
+  let hints: UseHints | undefined
   while (reader.at < stop) {
     const tag = reader.tag()
     if (tag === 0x08) startMs = reader.int64()
@@ -67,12 +70,29 @@ function readQuery(reader: ProtoReader): ReadQuery {
     else if (tag === 0x1a) {
       if (matchers.length === matchersMax) throw reader.problem(`more than ${matchersMax} matchers`, 0)
       matchers.push(readMatcher(reader))
-    } else if (tag >>> 3 <= 3) throw reader.wrongType(tag)
-    else reader.skip(tag) // hints are optional: they only help to read less
+    } else if (tag === 0x22) hints = readHints(reader)
+    else if (tag >>> 3 <= 3) throw reader.wrongType(tag)
+    else reader.skip(tag)
   }
   reader.end = outer
   const safe = (ms: number): number => Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, ms))
-  return { startMs: safe(startMs), endMs: safe(endMs), matchers }
+  return { startMs: safe(startMs), endMs: safe(endMs), matchers, ...(hints !== undefined && { hints }) }
+}
+
+function readHints(reader: ProtoReader): UseHints {
+  const outer = reader.end
+  const stop = reader.span()
+  reader.end = stop
+  let func = ''
+  let rangeMs = 0
+  while (reader.at < stop) {
+    const tag = reader.tag()
+    if (tag === 0x12) func = reader.text()
+    else if (tag === 0x38) rangeMs = reader.int64()
+    else reader.skip(tag)
+  }
+  reader.end = outer
+  return { func, rangeMs }
 }
 
 function readMatcher(reader: ProtoReader): Matcher {

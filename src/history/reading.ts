@@ -53,6 +53,8 @@ export type ReadScope = Readonly<{
   replicaLabels?: readonly string[]
   /** Whether other servers are read only for the selectors that ask for them. */
   isRule?: boolean
+  /** Whether only this server and its partners are read. */
+  skipsOthers?: boolean
 }>
 
 /**
@@ -281,6 +283,7 @@ export class Reading {
 
   /** The matchers to apply within a source's blocks; null if the source is not read. */
   #matchersFor(source: Source, matchers: readonly CompiledMatcher[]): CompiledMatcher[] | null {
+    if (this.scope.skipsOthers === true && source.kind === 'other') return null
     const isRead = this.scope.isRule !== true || isReadByRule(source.labels, matchers, this.#view.identity)
     return isRead ? matchersFor(source, matchers) : null
   }

@@ -7,6 +7,7 @@
 // whereas leaves (the parts of a query that read samples) run next to the data and return only results. So a wrapper
 // adds its samples in one of two ways. It can send them to the shards along with the leaves, as remote read does. Or it
 // can run the leaves itself and replace some steps of the shards' results, as the bucket does.
+import type { ReadQuery } from '../../protocols/remote/read.ts'
 import type { Cancellation } from '../base/cancel.ts'
 import { PromhiveError } from '../base/errors.ts'
 import type { Span } from '../base/span.ts'
@@ -31,6 +32,8 @@ import type { CardinalityRequest, CardinalityScope, HeadCardinality } from '../t
 
 /** `skipsBucket`: the caller needs only the present series, and must not wait for blocks of many years. */
 export type ListSelection = SelectRequest & Readonly<{ bucket?: BucketOptions; skipsBucket?: boolean }>
+/** `skipsBucket`: the caller wants only the samples of the shards. */
+export type RawSelection = ReadQuery & Readonly<{ skipsBucket?: boolean }>
 export type LeafResults = Required<Omit<ProvideRequest, 'id'>>
 
 /**
@@ -40,12 +43,12 @@ export type LeafResults = Required<Omit<ProvideRequest, 'id'>>
 type HeadTotals = Readonly<Record<'series' | 'labelPairs' | 'chunks' | 'minTimeMs' | 'maxTimeMs', number>>
 
 /**
- * Reads that only the shards serve, like federation and remote read in Prometheus. Each series is in one of the
- * responses.
+ * Reads of this server's own series, without other servers in the bucket or in `remote_read`, like federation and
+ * remote read in Prometheus. Each series is in one of the responses.
  */
-type RawReads = {
-  readonly [Name in 'latest' | 'lastFloats' | 'samples' | 'chunks' | 'exemplars']: (
-    request: RequestOf<Operations[Name]>,
+type RawReads<Names extends keyof Operations, Options = unknown> = {
+  readonly [Name in Names]: (
+    request: RequestOf<Operations[Name]> & Options,
     read: Read,
   ) => Promise<ResponseOf<Operations[Name]>[]>
 }
@@ -59,7 +62,8 @@ export interface DirectReads {
   list(request: ListRequest, read: Read): Promise<ListResponse | null>
 }
 
-export interface Queryable extends RawReads {
+export interface Queryable
+  extends RawReads<'latest' | 'lastFloats' | 'exemplars'>, RawReads<'samples' | 'chunks', RawSelection> {
   /** The fast path; null unless a single storage worker has everything. */
   direct(): DirectReads | null
   /**

@@ -23,7 +23,7 @@ import { type ApiResponse, plainError } from '../edge/envelope.ts'
 import { readBody, type BodySource } from '../edge/read-body.ts'
 import type { ApiRoute } from './openapi-operation.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
-import type { SeriesBackend } from './series-routes.ts'
+import type { RawQuery, SeriesBackend } from './series-routes.ts'
 import type { StatusBackend } from './status-routes.ts'
 import { copiedBytes } from '../../base/query-memory/estimate.ts'
 import type { Reservation } from '../../base/query-memory/reservation.ts'
@@ -66,13 +66,13 @@ export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typ
     },
     ownBody: true,
     compress: false,
-    handler: async ({ raw, memory, signal }) => {
+    handler: async ({ raw, memory, header, signal }) => {
       queries.inc()
       try {
         const startMs = clock.monotonicMs()
         const leaveGate = await places.take(signal).finally(() => waits.observe((clock.monotonicMs() - startMs) / 1000))
         try {
-          return await respond(edge, { raw, memory }, signal)
+          return await respond(edge, { raw, memory }, header('user-agent'), signal)
         } catch (thrown) {
           return errorResponse(edge, thrown)
         } finally {
@@ -85,8 +85,22 @@ export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typ
   }
 }
 
+/**
+ * A Thanos sidecar serves the local samples, and leaves the bucket to the store gateway. Both would otherwise download
+ * and return the same history. Its requests do not always begin at the oldest local sample: older releases ignore that
+ * time, and newer ones learn late that it has moved.
+ */
+function isThanosSidecar(userAgent: string): boolean {
+  return userAgent.startsWith('Thanos/')
+}
+
 /** Decodes the request, and responds in the first of the client's formats that is supported. */
-async function respond(edge: Edge, { raw, memory }: BodySource, signal: AbortSignal): Promise<ApiResponse> {
+async function respond(
+  edge: Edge,
+  { raw, memory }: BodySource,
+  userAgent: string,
+  signal: AbortSignal,
+): Promise<ApiResponse> {
   const { backend } = edge
   const body = await readBody({ raw, memory }, readRequestBytesMax)
   if (body === null) return plainError(413, `request body exceeds the ${readRequestBytesMax} bytes limit`)
@@ -115,15 +129,20 @@ async function respond(edge: Edge, { raw, memory }: BodySource, signal: AbortSig
   }
 
   const external = backend.status.externalLabels()
+  const queries = request.queries.map((query) => ({
+    ...query,
+    matchers: withoutExternal(query.matchers, external),
+    skipsBucket: isThanosSidecar(userAgent),
+  }))
   // The text is the advice in the error if the response does not fit into memory
   return reservedResponse(backend.series, signal, 'select fewer series, shorten the range', async (reservation) =>
     type === chunksType
       ? {
           status: 200,
           contentType: chunkedContentType,
-          body: await chunkFrames(edge, request, external, reservation),
+          body: await chunkFrames(edge, queries, external, reservation),
         }
-      : samplesResponse(edge, request, external, reservation),
+      : samplesResponse(edge, queries, external, reservation),
   )
 }
 
@@ -150,18 +169,13 @@ const chunksType = 1
 
 async function samplesResponse(
   { backend, options }: Edge,
-  { queries }: ReadRequest,
+  queries: readonly RawQuery[],
   external: Labels,
   reservation: Reservation,
 ): Promise<ApiResponse> {
   const results: (readonly ReadSeries[])[] = []
-  for (const { startMs, endMs, matchers } of queries) {
-    const query = {
-      matchers: withoutExternal(matchers, external),
-      startMs,
-      endMs,
-      samplesMax: options.remoteReadSamplesMax,
-    }
+  for (const wanted of queries) {
+    const query = { ...wanted, samplesMax: options.remoteReadSamplesMax }
     const found = await reservation.handOver(() => backend.series.samples(query, reservation))
     // For the samples, their message, which is copied as it grows, and the compressed message
     reservation.reserve(4 * copiedBytes(found))
@@ -174,13 +188,13 @@ async function samplesResponse(
 /** Encodes series, sorted by their labels including the external ones. */
 async function chunkFrames(
   { backend, options }: Edge,
-  { queries }: ReadRequest,
+  queries: readonly RawQuery[],
   external: Labels,
   reservation: Reservation,
 ): Promise<Uint8Array[]> {
   const out: Uint8Array[] = []
-  for (const [i, { startMs, endMs, matchers }] of queries.entries()) {
-    const query = { matchers: withoutExternal(matchers, external), startMs, endMs, bytesMax: options.responseBytesMax }
+  for (const [i, wanted] of queries.entries()) {
+    const query = { ...wanted, bytesMax: options.responseBytesMax }
     const stored = await reservation.handOver(() => backend.series.chunks(query, reservation))
     // For the chunks and their frames
     reservation.reserve(2 * copiedBytes(stored))

@@ -1,6 +1,7 @@
 // /api/v1: labels and series.
 import { unescapeName } from '../../../protocols/exposition/names.ts'
 import type { ChunkedSeries } from '../../../protocols/remote/read-chunks.ts'
+import type { ReadQuery } from '../../../protocols/remote/read.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Histogram } from '../../model/histogram.ts'
@@ -81,13 +82,14 @@ export type LatestSamples = Readonly<{
   warnings: readonly string[]
 }>
 
-/** `samplesMax` is 0 for no limit. */
-export type SamplesQuery = Scoped &
-  Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number; samplesMax: number }>
+/** `skipsBucket`: only local samples are read. */
+export type RawQuery = Scoped & ReadQuery & Readonly<{ skipsBucket: boolean }>
+
+/** `samplesMax` is Infinity for no limit. */
+export type SamplesQuery = RawQuery & Readonly<{ samplesMax: number }>
 
 /** `bytesMax` is 0 for no limit. */
-export type ChunksQuery = Scoped &
-  Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number; bytesMax: number }>
+export type ChunksQuery = RawQuery & Readonly<{ bytesMax: number }>
 
 export type SeriesSamples = Readonly<{
   labels: Labels

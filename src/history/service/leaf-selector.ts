@@ -14,13 +14,13 @@ import { stepsReading } from '../../promql/leaf/windows.ts'
  */
 export type Resolution = 'auto' | 'finest' | number
 
-const aggregates: Readonly<Record<string, Aggregate>> = {
-  increase: 'counter',
-  irate: 'counter',
-  max_over_time: 'max',
-  min_over_time: 'min',
-  rate: 'counter',
-}
+const aggregates: ReadonlyMap<string, Aggregate> = new Map([
+  ['increase', 'counter'],
+  ['irate', 'counter'],
+  ['max_over_time', 'max'],
+  ['min_over_time', 'min'],
+  ['rate', 'counter'],
+])
 const weighted = new Set(['avg_over_time', 'count_over_time', 'sum_over_time'])
 /** Functions that need raw samples, which downsampled blocks do not contain. */
 const needingSamples = new Set(['changes', 'resets'])
@@ -28,7 +28,6 @@ const needingSamples = new Set(['changes', 'resets'])
 export function selectorOf(leaf: Leaf, resolution: Resolution): HistorySelector & SampleUse {
   const { matchers, startMs, endMs, work } = leaf
   const func = work.kind === 'range' ? work.call.func : ''
-  const aggregate = aggregates[func] ?? 'average'
   const lookedAt = lookedAtBy(leaf)
   return {
     matchers,
@@ -38,9 +37,19 @@ export function selectorOf(leaf: Leaf, resolution: Resolution): HistorySelector 
     resolutionLimitMs: typeof resolution === 'number' ? resolution : Infinity,
     readsAround: lookedAt !== null,
     lookedAt,
-    aggregate,
-    isCounter: aggregate === 'counter' || func === 'resets',
+    ...useBy(func),
   }
+}
+
+/** @param func a function of a range; '' if there is none. */
+export function useBy(func: string): Pick<SampleUse, 'aggregate' | 'isCounter'> {
+  const aggregate = aggregates.get(func) ?? 'average'
+  return { aggregate, isCounter: aggregate === 'counter' || func === 'resets' }
+}
+
+/** Whether a function of a range is wrong if it takes each downsampled point for a single sample. */
+export function dependsOnEachSample(func: string): boolean {
+  return needingSamples.has(func) || func === 'count_over_time' || func === 'sum_over_time'
 }
 
 function lookedAtBy({ work, grid, shiftMs, fixedMs, lookbackMs }: Leaf): LookedAt | null {

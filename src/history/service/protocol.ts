@@ -2,6 +2,7 @@
 // bucket.
 import type { HistoryOverview } from '../../../protocols/http/history-responses.ts'
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
+import type { ReadQuery } from '../../../protocols/remote/read.ts'
 import type { ErrorCode } from '../../base/errors.ts'
 import type { PoolSetup } from '../../base/query-memory/pool.ts'
 import type { HistoryOptions } from '../history.ts'
@@ -15,7 +16,7 @@ import type { Matcher } from '../../model/matcher.ts'
 import type { PackedLabels } from '../../model/packed-labels.ts'
 import type { Leaf } from '../../promql/engine.ts'
 import type { LeafOverlay, LeavesRequest } from '../../storage/shared/query-protocol.ts'
-import type { RangeRequest, SeriesColumns } from '../../storage/shared/operations.ts'
+import type { RangeRequest, SeriesChunks, SeriesColumns } from '../../storage/shared/operations.ts'
 import type { Resolution } from './leaf-selector.ts'
 import type { CheckRequest, CheckResult } from '../blocks/check.ts'
 import type { Comparison } from '../coverage.ts'
@@ -66,6 +67,15 @@ export type LeafResponse = LeafOverlay &
 export type SeriesRequest = TimeRange & Readonly<{ matchers: readonly (readonly Matcher[])[] }>
 export type SeriesResponse = Readonly<{ series: PackedLabels; missing: readonly MissingPart[] }>
 
+/** Reads the samples of this server's series, for remote read. */
+export type RawRequest = QueryScope & ReadQuery
+export type RawResponse<Series> = Readonly<{
+  series: readonly Series[]
+  missing: readonly MissingPart[]
+  /** Times whose downsampled points are of no use to the client. If there are any, nothing is read. */
+  tooCoarse: readonly TimeRange[]
+}>
+
 /**
  * What the history thread requests from the main thread while it runs leaves. A series may be in a response more than
  * once.
@@ -85,6 +95,8 @@ export type HistoryCalls = Readonly<{
   leaves: [HistoryLeavesRequest, readonly LeafResponse[]]
   series: [QueryScope & SeriesRequest, SeriesResponse]
   labelTexts: [QueryScope & LabelRequest, LabelResponse]
+  samples: [RawRequest & Readonly<{ samplesMax: number }>, RawResponse<SeriesColumns>]
+  chunks: [RawRequest & Readonly<{ bytesMax: number }>, RawResponse<SeriesChunks>]
   identify: [HistoryIdentity, null]
   /** Uploads the blocks that are queued for upload. */
   upload: [null, null]

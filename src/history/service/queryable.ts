@@ -1,19 +1,50 @@
-// Wraps the `Queryable` of the local storage, so that queries and lists of series and labels also cover the bucket.
+// Wraps the `Queryable` of the local storage, so that queries, remote read and lists of series and labels also cover
+// the bucket. Methods are listed one by one, so that a new one does not compile until it is decided what it reads.
 //
 // A query's leaves (its selectors, with their work for each series) run on the storage first. The history thread then
 // evaluates the steps that need the bucket. Its results are `overlays`, which replace local results at those steps.
 // `hidden` are the steps to omit because samples cannot be read, and `lacks` the warnings about those samples.
-import type { Queryable } from '../../query/queryable.ts'
+import type { Queryable, RawSelection, Read } from '../../query/queryable.ts'
 import { gapsOf } from '../../query/shards-queryable.ts'
+import { Gaps } from '../../storage/shared/gaps.ts'
 import type { SeriesHolders } from '../../storage/shared/operations.ts'
 import { localStorage } from './local-storage.ts'
-import type { HistoryQueries } from './querying.ts'
+import type { LocalStorage } from './protocol.ts'
+import type { HistoryQueries, OwnSeries } from './querying.ts'
 import { plainResults } from '../../storage/shared/query-protocol.ts'
 
 /** @param holders serve local samples for the steps that need both them and the bucket. */
 export function withBucket(inner: Queryable, history: HistoryQueries, holders: SeriesHolders): Queryable {
+  /** Null if the request does not need the bucket. Otherwise the history thread has added the local samples. */
+  const readOwn = async <Series>(
+    { startMs, skipsBucket }: RawSelection,
+    read: Read,
+    fromHistory: (storage: LocalStorage) => Promise<OwnSeries<Series> | null>,
+  ): Promise<(readonly Series[])[] | null> => {
+    if (skipsBucket === true) return null
+    const gaps = new Gaps({ startMs })
+    const found = await fromHistory(localStorage(holders, [], gaps, read.signal))
+    if (found === null) return null
+    read.note({ lacks: [...found.lacks, ...gaps.warnings()] })
+    return [found.series]
+  }
+
   return {
-    ...inner,
+    // Federation and the restoring of alerts read the newest samples, and must not depend on the bucket
+    latest: (request, read) => inner.latest(request, read),
+    lastFloats: (request, read) => inner.lastFloats(request, read),
+    // These describe the heads, and blocks have no exemplars
+    exemplars: (request, read) => inner.exemplars(request, read),
+    cardinality: (request, read) => inner.cardinality(request, read),
+    statistics: () => inner.statistics(),
+
+    samples: async (request, read) =>
+      (await readOwn(request, read, (storage) => history.samples(request, storage, read.signal))) ??
+      inner.samples(request, read),
+    chunks: async (request, read) =>
+      (await readOwn(request, read, (storage) => history.chunks(request, storage, read.signal))) ??
+      inner.chunks(request, read),
+
     // No query may bypass `leaves`, because it would miss the bucket
     direct: () => null,
     // Shards may evaluate more than leaves only at times for which the bucket adds nothing

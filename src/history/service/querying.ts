@@ -9,6 +9,7 @@
 //
 // The scope says at which times this server's own blocks are read (read-scope.ts). A rule reads other servers' blocks
 // only for selectors that ask for them. Rule evaluations are recognized by the result form `vector`.
+import type { ReadQuery } from '../../../protocols/remote/read.ts'
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { largest, smallest } from '../../base/extremes.ts'
@@ -23,10 +24,11 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Leaf, PackedLeafResult } from '../../promql/engine.ts'
 import { incompleteSteps } from '../../promql/leaf/windows.ts'
 import { Lexer } from '../../promql/lex/lex.ts'
+import type { ChunksRequest, SamplesRequest, SeriesChunks, SeriesColumns } from '../../storage/shared/operations.ts'
 import type { BucketOptions, LeafOverlay, QueryRequest } from '../../storage/shared/query-protocol.ts'
 import type { HistoryClient } from './client.ts'
 import { stepsWithin, type Resolution } from './leaf-selector.ts'
-import type { HistoryCalls, HistoryLeaf, LocalStorage, QueryScope, SeriesRequest } from './protocol.ts'
+import type { HistoryCalls, HistoryLeaf, LocalStorage, QueryScope, RawResponse, SeriesRequest } from './protocol.ts'
 import { scopeOfRule } from './read-scope.ts'
 import { before, difference, intersection, rangeOf, touches, union } from '../ranges.ts'
 import type { HistoryStatus } from '../status.ts'
@@ -45,7 +47,7 @@ export type HistoryQueriesDependencies = Readonly<{
   ofOtherNodes?: () => readonly SourceExtent[]
   /** --history.rules-read-other-servers */
   rulesReadOthers: boolean
-  /** --query.timeout, for requests of series and labels. */
+  /** --query.timeout, for requests of series and labels, and for remote read. */
   timeoutMs: number
   /** Whether queries with large steps use downsampled points, unless the client chooses a resolution. */
   downsampling: boolean
@@ -78,6 +80,8 @@ export type FromHistory = Readonly<{
   warnings: readonly string[]
   infos: readonly string[]
 }>
+/** All matching series, of the storage too. `lacks` are the warnings about samples that cannot be read. */
+export type OwnSeries<Series> = Readonly<{ series: readonly Series[]; lacks: readonly string[] }>
 type ListRequest = SeriesRequest & Readonly<{ bucket?: BucketOptions }>
 
 /** Nearly all targets are scraped at least this often. */
@@ -150,15 +154,21 @@ export class HistoryQueries {
    * they have the hive's samples. Returns their times as missing, where neither the storage nor own blocks have them.
    */
   #unreadByRule(leaf: Leaf, scope: ReadScope): MissingPart[] {
-    const { identity, ownBlocks } = this.#deps.client.status!
+    const { identity } = this.#deps.client.status!
     const skipped = (this.#deps.ofOtherNodes?.() ?? []).filter(
       ({ labels }) => !isReadByRule(labels, compileMatchers(leaf.matchers), identity),
     )
+    return this.#onlyIn(skipped, leaf, scope)
+  }
+
+  /** The parts of a range that only these blocks of other nodes have. */
+  #onlyIn(skipped: readonly SourceExtent[], wanted: TimeRange, scope: ReadScope): MissingPart[] {
     if (skipped.length === 0) return []
 
+    const { ownBlocks } = this.#deps.client.status!
     const notLocal = [
-      ...timesRead('own', leaf, scope),
-      ...intersection([leaf], before(scope.allShardsFromMs ?? scope.ownUntilMs)),
+      ...timesRead('own', wanted, scope),
+      ...intersection([wanted], before(scope.allShardsFromMs ?? scope.ownUntilMs)),
     ]
     const why = 'another node of the hive has uploaded them with other external labels'
     return difference(intersection(skipped, notLocal), ownBlocks.map(rangeOf)).map((range) => ({
@@ -207,6 +217,47 @@ export class HistoryQueries {
   ): Promise<Readonly<{ texts: readonly string[]; lacks: readonly string[] }>> {
     const found = await this.#list('labelTexts', request, { name }, signal)
     return { texts: found?.texts ?? [], lacks: lacksOf(found?.missing ?? []) }
+  }
+
+  /** The samples of this server's series. Null if the storage has them all. */
+  samples(
+    { samplesMax, ...query }: SamplesRequest & ReadQuery,
+    storage: LocalStorage,
+    signal: Cancellation,
+  ): Promise<OwnSeries<SeriesColumns> | null> {
+    return this.#readOwn(query, (request) => this.#call('samples', { ...request, samplesMax }, signal, storage))
+  }
+
+  /** Like `samples`, as chunks. */
+  chunks(
+    { bytesMax, ...query }: ChunksRequest & ReadQuery,
+    storage: LocalStorage,
+    signal: Cancellation,
+  ): Promise<OwnSeries<SeriesChunks> | null> {
+    return this.#readOwn(query, (request) => this.#call('chunks', { ...request, bytesMax }, signal, storage))
+  }
+
+  /** Like a rule, this does not wait for the bucket to fill gaps at times that the storage covers. */
+  async #readOwn<Series>(
+    query: ReadQuery,
+    call: (request: ReadScope & ReadQuery) => Promise<RawResponse<Series>>,
+  ): Promise<OwnSeries<Series> | null> {
+    const scope = await this.#deps.scope()
+    const status = this.#deps.client.status!
+    const isOwn = ({ labels }: SourceExtent): boolean => kindOf(labels, status.identity) !== 'other'
+    const own = { ...status, sources: status.sources.filter(isOwn), unlisted: status.unlisted.filter(isOwn) }
+    const ofOtherNodes = (this.#deps.ofOtherNodes?.() ?? []).filter((extent) => !isOwn(extent))
+    const unread = this.#onlyIn(ofOtherNodes, query, scope)
+    if (unread.length === 0 && !touches(timesOf(own, scope).always, query)) return null
+
+    const { series, missing, tooCoarse } = await call({ ...query, ...scope, skipsOthers: true })
+    if (tooCoarse.length > 0)
+      throw new PromhiveError(
+        'BAD_REQUEST',
+        `samples ${timesText(tooCoarse)} exist only as downsampled points, which are too coarse for this query: send it to this server as PromQL`,
+      )
+    // Missing samples fail a remote read. So they count only where a query would leave out steps, and not just warn
+    return { series, lacks: lacksOf([...missing, ...unread].filter(({ uncovered }) => uncovered.length > 0)) }
   }
 
   /** Runs the leaves in the history thread, and turns the missing samples into hidden steps and warnings. */
@@ -269,11 +320,22 @@ export class HistoryQueries {
     more: Omit<HistoryCalls[Name][0], keyof (QueryScope & SeriesRequest)>,
     signal?: Cancellation,
   ): Promise<HistoryCalls[Name][1] | null> {
-    const { client, clock, timeoutMs } = this.#deps
     const scope = await this.#scope(bucket)
     if (!touches(this.#times(scope).always, { startMs, endMs })) return null
+    const request = { ...scope, matchers, startMs, endMs, ...more }
+    return this.#call(name, request as Omit<HistoryCalls[Name][0], 'reservation'>, signal)
+  }
+
+  /** Calls the history thread within the memory reservation of the signal. Throws QUERY_TIMEOUT. */
+  async #call<Name extends 'series' | 'labelTexts' | 'samples' | 'chunks'>(
+    name: Name,
+    body: Omit<HistoryCalls[Name][0], 'reservation'>,
+    signal?: Cancellation,
+    storage?: LocalStorage,
+  ): Promise<HistoryCalls[Name][1]> {
+    const { client, clock, timeoutMs } = this.#deps
     const reservation = reservationOf(signal)
-    const request = { ...scope, matchers, startMs, endMs, ...more, reservation: reservation?.slot ?? 0 }
+    const request = { ...body, reservation: reservation?.slot ?? 0 }
     const release = reservation?.retain()
 
     const stop = new Cancel()
@@ -283,7 +345,7 @@ export class HistoryQueries {
     else signal?.addEventListener('abort', cancel, { once: true })
 
     try {
-      return await client.call(name, request as HistoryCalls[Name][0], stop)
+      return await client.call(name, request as HistoryCalls[Name][0], stop, storage)
     } catch (thrown) {
       throw stop.aborted && signal?.aborted !== true
         ? new PromhiveError('QUERY_TIMEOUT', 'query timed out in reading the bucket')

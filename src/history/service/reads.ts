@@ -1,6 +1,7 @@
 // Serves the calls of queries in the history thread.
 import { appendAll } from '../../base/append-all.ts'
 import type { Cancellation } from '../../base/cancel.ts'
+import { PromhiveError } from '../../base/errors.ts'
 import type { MemoryAccount, ThreadMemory } from '../../base/query-memory/account.ts'
 import type { History } from '../history.ts'
 import { labelSelector, type MissingPart, type Reading } from '../reading.ts'
@@ -10,7 +11,17 @@ import type { Clock } from '../../ports/clock.ts'
 import { Budget } from '../../promql/engine.ts'
 import { LiveMemory } from '../../promql/memory.ts'
 import { runHistoryLeaf } from './leaves.ts'
-import type { HistoryLeavesRequest, LeafResponse, LocalStorage, SeriesRequest, SeriesResponse } from './protocol.ts'
+import type {
+  HistoryLeavesRequest,
+  LeafResponse,
+  LocalStorage,
+  QueryScope,
+  SeriesRequest,
+  SeriesResponse,
+} from './protocol.ts'
+import type { RawReadDependencies } from './raw-reads.ts'
+
+type ReadDependencies = Readonly<{ storage: LocalStorage; clock: Clock; memory: ThreadMemory }>
 
 /** After this much work, a query lets responses of the bucket, cancellations and other queries in. */
 const sliceMs = 20
@@ -21,7 +32,7 @@ const listedSeriesBytes = 400
 export function readLeaves(
   history: Pick<History, 'read'>,
   request: HistoryLeavesRequest,
-  { storage, clock, memory }: Readonly<{ storage: LocalStorage; clock: Clock; memory: ThreadMemory }>,
+  { storage, clock, memory }: ReadDependencies,
   signal: Cancellation,
 ): Promise<LeafResponse[]> {
   const { limits, resolution, rawSamplesMax } = request
@@ -40,6 +51,27 @@ export function readLeaves(
     return responses
   }
   return history.read(request, signal, work).finally(() => account.close())
+}
+
+/** Runs a function of raw-reads.ts. */
+export function readRaw<Request extends QueryScope, Response>(
+  history: Pick<History, 'read'>,
+  request: Request,
+  read: (request: Request, deps: RawReadDependencies) => Promise<Response>,
+  { storage, clock, memory }: ReadDependencies,
+  signal: Cancellation,
+): Promise<Response> {
+  let resumedMs = clock.monotonicMs()
+  const pause = async (): Promise<void> => {
+    if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in remote read')
+    if (clock.monotonicMs() - resumedMs <= sliceMs) return
+    await clock.sleep(0)
+    resumedMs = clock.monotonicMs()
+  }
+  const account = memory.open(request.reservation)
+  return history
+    .read(request, signal, (reading) => read(request, { reading, storage, memory: account, pause }))
+    .finally(() => account.close())
 }
 
 export async function readSeries(

@@ -14,7 +14,8 @@ import type { WorkerPort } from '../../ports/compute.ts'
 import { columnBuffers } from '../../promql/engine.ts'
 import type { FromHistory, HistoryCall, HistoryCalls, HistorySetup, LocalStorage, ToHistory } from './protocol.ts'
 import { failureOf, PendingCalls } from './pending-calls.ts'
-import { readLeaves, readSeries } from './reads.ts'
+import { readChunks, readSamples } from './raw-reads.ts'
+import { readLeaves, readRaw, readSeries } from './reads.ts'
 
 type Handlers = Readonly<{
   [Name in HistoryCall]: (
@@ -74,6 +75,10 @@ export function startHistory(
         .finally(() => account.close())
     },
     labelTexts: (request, cancel) => history.read(request, cancel, (reading) => reading.labelTexts(request)),
+    samples: (request, cancel, storage) =>
+      readRaw(history, request, readSamples, { storage, clock: ports.clock, memory }, cancel),
+    chunks: (request, cancel, storage) =>
+      readRaw(history, request, readChunks, { storage, clock: ports.clock, memory }, cancel),
     identify: async ({ externalLabels }) => (await waitBriefly(claimant.relabel(externalLabels)), null),
     async upload() {
       if (history.hasWaitingBlocks) await claimant.require('samples')
@@ -146,7 +151,7 @@ export function startHistory(
         running.delete(id)
         // After a query, collect garbage only if there is too much. When idle, collect smaller amounts too. That needs
         // no timer, because calls for uploads come at regular intervals.
-        if (name === 'leaves') memory.limitGarbage()
+        if (['leaves', 'samples', 'chunks'].includes(name)) memory.limitGarbage()
         else if (running.size === 0) memory.trim()
       })
   })

@@ -103,8 +103,8 @@ function deploymentSource(storage: Storage, series: Series): DeploymentSource {
 }
 
 /**
- * Only local samples are read, because queries of the bucket hide staleness markers. Warns if the bucket has earlier
- * alerts.
+ * Only local samples are read, because the list of incidents must not wait for the bucket, and downsampled points do
+ * not show when an alert ended. Warns if the bucket has earlier alerts.
  */
 async function bucketWarnings(
   { settings: { flags }, queries }: IncidentDependencies,
@@ -157,6 +157,7 @@ function sampleReader(
       startMs,
       endMs,
       samplesMax: samplesLeft,
+      skipsBucket: true,
       ...(scope !== null && { scope: scope.matchers }),
     }
     const found = await series.reserving(cancellation, advice, (reservation) => series.samples(query, reservation))

@@ -2,9 +2,10 @@
 import type { Cancellation } from '../../base/cancel.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { ApiBackend } from '../../api/prometheus/backend.ts'
-import type { QueryBackend } from '../../api/prometheus/query-routes.ts'
+import type { QueryBackend, Scoped } from '../../api/prometheus/query-routes.ts'
 import type { SeriesBackend } from '../../api/prometheus/series-routes.ts'
 import type { Clock } from '../../ports/clock.ts'
+import { withoutExternalLabels } from '../../promql/external-labels.ts'
 import type { QueryService } from '../../query/query-service.ts'
 import type { Loaded } from './configuration.ts'
 import { labelledQueries, labelledLists } from './labelled-backend.ts'
@@ -35,6 +36,11 @@ export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries'
   const queryable = (): Queryable =>
     showsExternalLabels ? labelledLists(deps.queries().queryable, external) : deps.queries().queryable
   const series = (): ReturnType<typeof seriesBackend> => seriesBackend(queryable(), deps.clock)
+  // A tenant that an external label selects reads the same series by remote read as by queries
+  const withStoredScope = <Query extends Scoped>(query: Query): Query =>
+    showsExternalLabels && query.scope !== undefined
+      ? { ...query, scope: withoutExternalLabels(query.scope, external.labels()) }
+      : query
 
   const queries: QueryBackend = {
     query: (query, signal) => deps.queries().instant(query, signal),
@@ -59,8 +65,8 @@ export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries'
     labelValues: (name, query, signal) => series().labelValues(name, query, signal),
     listed: (query, signal) => series().listed(query, signal),
     latest: (query, signal) => series().latest(query, signal),
-    samples: (query, signal) => series().samples(query, signal),
-    chunks: (query, signal) => series().chunks(query, signal),
+    samples: (query, signal) => series().samples(withStoredScope(query), signal),
+    chunks: (query, signal) => series().chunks(withStoredScope(query), signal),
   }
   return { queries: showsExternalLabels ? labelledQueries(queries, external) : queries, series: lists }
 }

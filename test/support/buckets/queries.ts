@@ -2,7 +2,8 @@
 // samples.
 import { HistoryQueries } from '../../../src/history/service/querying.ts'
 import { localStorage } from '../../../src/history/service/local-storage.ts'
-import { readLeaves } from '../../../src/history/service/reads.ts'
+import { readChunks, readSamples } from '../../../src/history/service/raw-reads.ts'
+import { readLeaves, readRaw } from '../../../src/history/service/reads.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
 import { MemoryPool, newPoolSetup, priorities } from '../../../src/base/query-memory/pool.ts'
@@ -241,6 +242,27 @@ export class QueryWorld extends HistoryWorld {
       warnings.push(...(past?.lacks ?? []), ...(past?.warnings ?? []))
     }
     return { answer: answerOf(withoutSteps(evaluation.result().value, hidden)), warnings }
+  }
+
+  /** A remote read of `samples` or `chunks`. Null if it leaves the bucket alone. */
+  remoteRead(form: 'samples' | 'chunks', request, queryBytes = Infinity) {
+    const { history } = this
+    const clock = nodeClock()
+    const memory = new ThreadMemory(new MemoryPool(newPoolSetup({ queryBytes, headBytes: 0 }, 1)))
+    memory.pool.open(1, priorities.client, 0)
+    const read = form === 'samples' ? readSamples : readChunks
+    const queries = new HistoryQueries({
+      client: {
+        status: history.status(),
+        call: (_, body, signal, storage) => readRaw(history, body, read, { storage, clock, memory }, signal),
+      },
+      clock,
+      scope: async () => ({ ownUntilMs: this.localStartMs }),
+      timeoutMs: 60_000,
+    })
+    const signal = new Reservation(memory, 1, priorities.client, () => {})
+    const unlimited = { samplesMax: Infinity, bytesMax: 0 }
+    return queries[form]({ ...unlimited, ...request }, localStorage(this.#holders, [], null, signal), signal)
   }
 
   #runLocally(leaf, shard: number, budget: Budget) {

@@ -73,7 +73,14 @@ describe('remote read', () => {
     const { series, warnings } = await read()
     expect(warnings).toEqual([])
     expect(asked[0]).toEqual({
-      queries: [{ startMs: 10_000, endMs: 200_000, matchers: [equals('job', 'a'), equals('site', 'here')] }],
+      queries: [
+        {
+          startMs: 10_000,
+          endMs: 200_000,
+          matchers: [equals('job', 'a'), equals('site', 'here')],
+          hints: { func: '', rangeMs: 0 },
+        },
+      ],
       accepted: [1, 0],
     })
     const found = series[0]![0]!

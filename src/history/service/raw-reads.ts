@@ -1,0 +1,126 @@
+// Serves remote read in the history thread: the samples of this server's series, from the bucket and the storage. They
+// are joined as for a range selector, so each time has one sample, and a partner's blocks fill the gaps.
+//
+// Where the raw samples have expired, downsampled points take their place. A response cannot mark them, and the client
+// evaluates them as samples. So its hints choose the aggregate, and the read fails if they show that its function
+// cannot work on points.
+import type { UseHints } from '../../../protocols/remote/read.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import type { MemoryAccount } from '../../base/query-memory/account.ts'
+import { copiedBytes } from '../../base/query-memory/estimate.ts'
+import type { Labels } from '../../model/labels.ts'
+import { SampleColumns } from '../../model/samples.ts'
+import type { SeriesChunks, SeriesColumns } from '../../storage/shared/operations.ts'
+import { encodeChunks } from '../../tsdb/chunks/encode.ts'
+import type { HistorySelector, Reading } from '../reading.ts'
+import { SeriesSamples } from '../series-samples.ts'
+import { replicaOrder } from '../target-outages.ts'
+import { dependsOnEachSample, useBy } from './leaf-selector.ts'
+import { localBytes, localSeries } from './local-series.ts'
+import type { HistoryCalls, LocalStorage, RawRequest, RawResponse } from './protocol.ts'
+
+export type RawReadDependencies = Readonly<{
+  reading: Reading
+  storage: LocalStorage
+  memory: MemoryAccount
+  /** Lets other work of the thread run if it is time to. Throws if the read is canceled. */
+  pause: () => Promise<void>
+}>
+
+/** Prometheus' default. Hints do not have the client's lookback. */
+const lookbackMs = 300_000
+
+/** Throws TOO_LARGE beyond `samplesMax`. */
+export function readSamples(
+  request: HistoryCalls['samples'][0],
+  deps: RawReadDependencies,
+): Promise<RawResponse<SeriesColumns>> {
+  const { samplesMax } = request
+  let count = 0
+  return readEach(request, deps, (labels, { length, times, bits, histograms }) => {
+    count += length
+    if (count > samplesMax) throw new PromhiveError('TOO_LARGE', `exceeded sample limit (${samplesMax})`)
+    return {
+      labels,
+      times: times.slice(0, length),
+      // Copied as bits, two words for each value, which preserves staleness markers
+      values: new Float64Array(bits.slice(0, length * 2).buffer),
+      histograms: histograms?.slice(0, length) ?? null,
+    }
+  })
+}
+
+/** Throws TOO_LARGE beyond `bytesMax`, unless that is 0. */
+export function readChunks(
+  request: HistoryCalls['chunks'][0],
+  deps: RawReadDependencies,
+): Promise<RawResponse<SeriesChunks>> {
+  const { bytesMax } = request
+  let bytes = 0
+  return readEach(request, deps, (labels, columns) => {
+    // The protocol has no chunk encodings with start times
+    columns.startTimes = null
+    const chunks = encodeChunks(columns)
+    for (const chunk of chunks) bytes += chunk.bytes.length
+    if (bytesMax > 0 && bytes > bytesMax)
+      throw new PromhiveError('TOO_LARGE', `the answer has more than ${bytesMax} bytes`, { bytesMax })
+    return { labels, chunks }
+  })
+}
+
+/** @param convert gets each series that has samples. The columns are reused for the next one. */
+async function readEach<T>(
+  { matchers, startMs, endMs, hints }: RawRequest,
+  { reading, storage, memory, pause }: RawReadDependencies,
+  convert: (labels: Labels, columns: SampleColumns) => T,
+): Promise<RawResponse<T>> {
+  const selector = {
+    matchers,
+    startMs,
+    endMs,
+    resolutionMaxMs: 0,
+    resolutionLimitMs: Infinity,
+    readsAround: false,
+    lookedAt: null,
+    ...useBy(hints !== undefined && hints.rangeMs > 0 ? hints.func : ''),
+  }
+  const { sources } = reading
+  const expect = (bytes: number): void => memory.expect(bytes)
+  const readLocal = (one: HistorySelector) => localSeries(storage, one, reading.scope)
+
+  const [selection, local] = await Promise.all([reading.select(selector, sources, expect), readLocal(selector)])
+  const limitMs = resolutionLimitOf(hints)
+  const tooCoarse = selection.parts
+    .filter(({ block, series }) => series > 0 && block.resolutionMs > limitMs)
+    .map((part) => ({ startMs: part.startMs, endMs: part.endMs }))
+  if (tooCoarse.length > 0) return { series: [], missing: [], tooCoarse }
+
+  memory.reserve(selection.sizeBytes + localBytes(local))
+  const order = await replicaOrder(selection, selector, { reading, sources, local: readLocal, expect, pause })
+  const series: T[] = []
+  const columns = new SampleColumns()
+  for await (const batch of selection.batches(new SeriesSamples(selector, order), local)) {
+    for (let i = 0; i < batch.length; i++) {
+      await pause()
+      batch.read(i, columns)
+      if (columns.length === 0) continue
+
+      const converted = convert(batch.labels(i), columns)
+      // Twice, because the main thread gets a copy
+      memory.reserve(2 * copiedBytes(converted))
+      series.push(converted)
+    }
+  }
+  return { series, missing: [...reading.unlisted(selector), ...reading.missing(selector, selection.parts)], tooCoarse }
+}
+
+/** The coarsest resolution with which the client gets a meaningful result at each of its steps. */
+function resolutionLimitOf(hints: UseHints | undefined): number {
+  // An export evaluates nothing, and a list of series needs only labels
+  if (hints === undefined || hints.func === 'series') return Infinity
+  if (hints.rangeMs === 0) return lookbackMs
+  // A range without a function is returned as it is
+  if (hints.func === '') return Infinity
+  // A range must contain two points
+  return dependsOnEachSample(hints.func) ? 0 : hints.rangeMs / 2
+}
