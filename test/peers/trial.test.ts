@@ -3,6 +3,9 @@ import { mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { decodeFrames } from '../../protocols/remote/read-chunks.ts'
+import { encodeReadRequest } from '../../protocols/remote/read-client.ts'
+import { equals } from '../../src/model/matcher.ts'
 import { grafanaResponse, grafanaToken } from '../support/dashboards/grafana-mock.ts'
 import { Exporter } from '../support/exporter.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
@@ -200,6 +203,14 @@ describe.skipIf(skipped !== '')(`a trial ${skipped}`, { timeout: 120_000 }, () =
       '1',
       '1',
     ])
+    // Remote read has each series once, from before the trial until now
+    const startMs = Date.parse((await data(`${url}/api/v1/status/runtimeinfo`)).startTime)
+    const matchers = [equals('__name__', 'agent'), equals('job', 'shop')]
+    const body = encodeReadRequest([{ matchers, startMs: 0, endMs: Date.now(), stepMs: 0 }])
+    const frames = await (await fetch(`${url}/api/v1/read`, { method: 'POST', body })).bytes()
+    const [[{ chunks }, ...others]] = decodeFrames(frames, 1, 1 << 20)
+    expect([chunks[0].minTime < startMs, chunks.at(-1).maxTime > startMs, others]).toEqual([true, true, []])
+
     const waiting = (await data(`${url}/api/v1/alerts`)).alerts.find(({ labels }) => labels.alertname === 'Waiting')
     expect(Date.parse(waiting.activeAt)).toBeLessThan(
       Date.parse((await data(`${url}/api/v1/status/runtimeinfo`)).startTime),

@@ -16,6 +16,7 @@ import { selectorsOf } from '../../query/remote-read/queryable.ts'
 import { exactName } from '../../rules/selectors/needs.ts'
 import type { LatestResponse, SelectRequest, SeriesColumns } from '../../storage/shared/operations.ts'
 import type { FlatSeries } from '../../storage/shared/query-protocol.ts'
+import { joinChunks, joinSamples } from './joined-series.ts'
 import { PastCache } from './past-cache.ts'
 import type { ApiParameters, Prometheus } from './prometheus.ts'
 import type { PrometheusSamples } from './samples.ts'
@@ -105,7 +106,12 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
       return found.concat((await prometheus.get<string[] | null>('labels', parameters, read.signal)) ?? [])
     },
 
-    samples: async (request, read) => [await readPast(request, read.signal), ...(await own.samples(request, read))],
+    samples: async (request, read) => [
+      joinSamples(await readPast(request, read.signal), (await own.samples(request, read)).flat()),
+    ],
+    chunks: async (request, read) => [
+      joinChunks(await readPast(request, read.signal), (await own.chunks(request, read)).flat()),
+    ],
     async latest(request, read) {
       if (request.endMs > untilMs) return own.latest(request, read)
       const found = await Promise.all(

@@ -1,0 +1,42 @@
+// Joins the past of each series in Prometheus with its samples in the trial, because remote read lists a series once.
+import { labelsKey, type Labels } from '../../model/labels.ts'
+import { SampleColumns } from '../../model/samples.ts'
+import type { SeriesChunks, SeriesColumns } from '../../storage/shared/operations.ts'
+import { encodeChunks } from '../../tsdb/chunks/encode.ts'
+
+export function joinSamples(past: readonly SeriesColumns[], own: readonly SeriesColumns[]): SeriesColumns[] {
+  return bySeries([...past, ...own]).map((parts) => {
+    if (parts.length === 1) return parts[0]!
+    const { length, times, values, histograms } = columnsOf(parts)
+    return {
+      labels: parts[0]!.labels,
+      times: times.subarray(0, length),
+      values: values.subarray(0, length),
+      histograms,
+    }
+  })
+}
+
+export function joinChunks(past: readonly SeriesColumns[], own: readonly SeriesChunks[]): SeriesChunks[] {
+  const encoded = past.map((series) => ({ labels: series.labels, chunks: encodeChunks(columnsOf([series])) }))
+  return bySeries([...encoded, ...own]).map((parts) => ({
+    labels: parts[0]!.labels,
+    chunks: parts.flatMap(({ chunks }) => chunks),
+  }))
+}
+
+function bySeries<T extends Readonly<{ labels: Labels }>>(parts: readonly T[]): T[][] {
+  return [...Map.groupBy(parts, ({ labels }) => labelsKey(labels)).values()]
+}
+
+/** @param parts in the order of time. */
+function columnsOf(parts: readonly SeriesColumns[]): SampleColumns {
+  const columns = new SampleColumns()
+  for (const { times, values, histograms } of parts) {
+    const at = columns.length
+    for (let i = 0; i < times.length; i++) columns.push(times[i]!, 0, histograms?.[i] ?? null)
+    // Copied as bits, so that staleness markers survive
+    columns.bits.set(new Uint32Array(values.buffer, values.byteOffset, times.length * 2), at * 2)
+  }
+  return columns
+}
