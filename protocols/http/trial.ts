@@ -55,6 +55,8 @@ export type TrialReport = Readonly<{
   /** Without figures, `note` says why. */
   cost: Readonly<{ figures: Readonly<{ ours: Usage; theirs: Usage }> | null; note: string }>
   cannotFire: readonly Remark[]
+  /** Rules with a range that is no longer than the interval of its samples. */
+  shortRanges: readonly Remark[]
   noisiest: readonly Remark[]
   notified: readonly Remark[]
   /** Flags and settings that `serve` would apply. */
@@ -77,11 +79,13 @@ export function tallyOf({ comparisons }: TrialReport): Readonly<{ title: string;
 
 export function listsOf({
   cannotFire,
+  shortRanges,
   noisiest,
   notified,
 }: TrialReport): (readonly [title: string, remarks: readonly Remark[]])[] {
   const lists = {
     'Rules that cannot fire': cannotFire,
+    'Rules with too short a range': shortRanges,
     'Noisiest rules of the last week': noisiest,
     'Would have been notified': notified,
   }

@@ -4,7 +4,7 @@
 // In a round, the engines of Promhive and Prometheus evaluate each query on the samples of Prometheus. trial.ts repeats
 // the rounds. The verdict `version` is a difference that a change between versions of Prometheus explains. `facts` are
 // the version, flags and configuration of Prometheus.
-import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
+import type { RuleGroupStatus, RuleStatus } from '../../protocols/bus/status.ts'
 import { isDifference, type Comparison, type Outcome, type Remark, type Verdict } from '../../protocols/http/trial.ts'
 import type { DashboardsBackend } from '../api/prometheus/dashboards/read-routes.ts'
 import { appendAll } from '../base/append-all.ts'
@@ -12,9 +12,11 @@ import { messageOf } from '../base/errors.ts'
 import type { Clock } from '../ports/clock.ts'
 import { compareExpression, notCompared, type Engines } from './comparing/expressions.ts'
 import { panelQueries, type NamedQuery } from './comparing/panels.ts'
+import { compareRule } from './comparing/rules.ts'
 import { atInstant } from './engines.ts'
 import { dashboardObstacles } from './obstacles.ts'
 import type { Reloads } from './reloads.ts'
+import { readIntervals, shortRangesRemark, type ShortRange, type ShortRanges } from './short-ranges.ts'
 import { evaluationTimeOf } from './source/evaluation-time.ts'
 import type { Pace } from './source/pace.ts'
 import type { Prometheus } from './source/prometheus.ts'
@@ -26,11 +28,16 @@ export type RoundDependencies = Readonly<{
   /** Spaces out the comparisons, to limit the load on Prometheus. */
   pace: Pace
   reloads: Reloads
+  shortRanges: ShortRanges
+  /** The time between two rounds. */
+  everyMs: number
   clock: Clock
   onProgress: (text: string) => void
 }>
 
-type ComparedQuery = NamedQuery & Readonly<{ key: string; subject: 'rule' | 'panel' }>
+/** `rule` is missing for a panel. Its `intervalMs` is that of its group. */
+type Query = NamedQuery & Readonly<{ rule?: Pick<RuleStatus, 'kind' | 'name'> & Readonly<{ intervalMs: number }> }>
+export type ComparedQuery = Query & Readonly<{ key: string; subject: 'rule' | 'panel' }>
 
 const panelSteps = 60
 /** A verdict replaces an earlier one unless that weighs more. */
@@ -41,15 +48,25 @@ export class QueryRounds {
   /** The dashboards and panels that would not work in Promhive as they do in Grafana. */
   obstacles: readonly Remark[] = []
   queries: readonly ComparedQuery[] = []
+  /** Both are by the key of a query. */
   #outcomes = new Map<string, Outcome>()
+  #shortRanges = new Map<string, readonly ShortRange[]>()
 
   /** @param amend may replace the verdict on the engines, with what else is known of the query. */
-  list(amend: (query: string, outcome: Outcome) => Outcome): Comparison[] {
-    return this.queries.map(({ key, subject, name, query }) => ({
-      subject,
-      name,
-      ...amend(query, this.#outcomes.get(key)!),
+  list(amend: (query: ComparedQuery, outcome: Outcome) => Outcome): Comparison[] {
+    return this.queries.map((query) => ({
+      subject: query.subject,
+      name: query.name,
+      ...amend(query, this.#outcomes.get(query.key)!),
     }))
+  }
+
+  /** The rules with a range that is no longer than the interval of its samples. */
+  rulesWithShortRanges(): Remark[] {
+    return this.queries.flatMap(({ key, name }) => {
+      const ranges = this.#shortRanges.get(key)!
+      return ranges.length === 0 ? [] : [shortRangesRemark(name, ranges)]
+    })
   }
 
   async run(groups: readonly RuleGroupStatus[], deps: RoundDependencies): Promise<void> {
@@ -58,16 +75,24 @@ export class QueryRounds {
     // Queries end a little in the past, because scrapes and rules write their samples after their timestamps
     const timeMs = (await prometheus.nowMs()) - Math.min(60_000, scrapeIntervalMs + evaluationIntervalMs)
     const ofRules = await readRules(groups, timeMs, deps)
+    const intervals = await readIntervals(groups, deps.reloads.facts, prometheus)
     const panels = await readPanels(timeMs, Math.min(60_000, 4 * scrapeIntervalMs), deps)
 
     this.obstacles = panels.obstacles
     this.queries = [...keyed('rule', ofRules), ...keyed('panel', panels.queries)]
     this.#outcomes = new Map(this.queries.map(({ key }) => [key, this.#outcomes.get(key) ?? queued]))
+    this.#shortRanges = new Map(this.queries.map(({ key }) => [key, this.#shortRanges.get(key) ?? []]))
 
     for (const [i, query] of this.queries.entries()) {
       deps.onProgress(`Comparing query ${i + 1} of ${this.queries.length}`)
       await pace.run(async () => {
-        const outcome = await compareQuery(query, deps)
+        if (query.rule !== undefined) {
+          // After a failure, the findings of the previous round stay, and the next round tries again
+          const found = await deps.shortRanges.find(query.query, intervals).catch(() => null)
+          if (found !== null) this.#shortRanges.set(query.key, found)
+        }
+
+        const outcome = await compareQuery(query, this.#shortRanges.get(query.key)!, deps)
         if (weights[outcome.verdict] >= weights[this.#outcomes.get(query.key)!.verdict])
           this.#outcomes.set(query.key, { ...outcome, atMs: Math.floor(clock.nowMs()) })
       })
@@ -75,16 +100,18 @@ export class QueryRounds {
   }
 }
 
+const titleOf = (group: RuleGroupStatus, name: string): string => `${group.name} › ${name}`
+
 export const ruleQueries = (groups: readonly RuleGroupStatus[]): Pick<NamedQuery, 'name' | 'query'>[] =>
-  groups.flatMap((group) => group.rules.map(({ name, query }) => ({ name: `${group.name} › ${name}`, query })))
+  groups.flatMap((group) => group.rules.map(({ name, query }) => ({ name: titleOf(group, name), query })))
 
 /** Each rule is compared at a timestamp of its own group. */
 async function readRules(
   groups: readonly RuleGroupStatus[],
   untilMs: number,
   { prometheus, pace }: RoundDependencies,
-): Promise<NamedQuery[]> {
-  const queries: NamedQuery[] = []
+): Promise<Query[]> {
+  const queries: Query[] = []
   for (const group of groups) {
     let timing: Pick<NamedQuery, 'range' | 'problem'> = { range: atInstant(untilMs) }
     await pace.run(async () => {
@@ -94,32 +121,38 @@ async function readRules(
         timing = { ...timing, problem: `The timestamps of its group are unknown: ${messageOf(thrown)}` }
       }
     })
-    for (const rule of ruleQueries([group])) queries.push({ ...rule, ...timing })
+    for (const { kind, name, query } of group.rules)
+      queries.push({ name: titleOf(group, name), query, ...timing, rule: { kind, name, intervalMs: group.intervalMs } })
   }
   return queries
 }
 
 async function compareQuery(
-  { query, range, problem }: NamedQuery,
-  { engines, reloads }: RoundDependencies,
+  { query, range, problem, rule }: Query,
+  shortRanges: readonly ShortRange[],
+  { engines, reloads, everyMs }: RoundDependencies,
 ): Promise<Outcome> {
   if (problem !== undefined) return notCompared(problem)
 
+  const compare = (): Promise<Outcome> =>
+    rule === undefined
+      ? compareExpression(query, range, engines)
+      : compareRule({ ...rule, query, shortRanges }, { timeMs: range.endMs, earlierMs: everyMs }, engines)
   const { configYaml } = reloads.facts
-  const outcome = await compareExpression(query, range, engines)
+  const outcome = await compare()
   if (!isDifference(outcome)) return outcome
 
   // Remote read adds the external labels of Prometheus, and the trial removes those that it knows. So a difference may
   // be due to a new configuration, in which case the query is compared again
   await reloads.follow()
-  return reloads.facts.configYaml === configYaml ? outcome : compareExpression(query, range, engines)
+  return reloads.facts.configYaml === configYaml ? outcome : compare()
 }
 
 /**
  * Gives each query a key that identifies it across rounds; queries with the same name are numbered. A rule's key
  * includes its text, so that an edit resets its verdict. A panel's does not, because its text changes with variables.
  */
-function keyed(subject: 'rule' | 'panel', queries: readonly NamedQuery[]) {
+function keyed(subject: 'rule' | 'panel', queries: readonly Query[]) {
   const groups = Map.groupBy(queries, ({ name, query }) => `${subject} ${name} ${subject === 'rule' ? query : ''}`)
   return [...groups].flatMap(([key, alike]) => alike.map((one, i) => ({ ...one, subject, key: `${key} ${i}` })))
 }

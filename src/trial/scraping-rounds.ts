@@ -3,7 +3,7 @@
 //
 // The trial reads samples from before its start, the past, from Prometheus. A rule is "without past" if it fails
 // because that read has not succeeded. `facts` are the version, flags and configuration of Prometheus.
-import { withVerdict, type Comparison } from '../../protocols/http/trial.ts'
+import { isDifference, withVerdict, type Comparison, type Outcome } from '../../protocols/http/trial.ts'
 import type { ApiBackend } from '../api/prometheus/backend.ts'
 import type { Cancellation } from '../base/cancel.ts'
 import { metricNameLabel, printSeries } from '../model/labels.ts'
@@ -70,6 +70,14 @@ export class ScrapingRounds {
 
   list(): Comparison[] {
     return [...this.#comparisons, ...this.#alerts.list()]
+  }
+
+  /** An alerting rule differs if it keeps firing on only one server, even if its query shows no difference. */
+  amended(ruleName: string, ofQuery: Outcome): Outcome {
+    const ofAlerts = this.#alerts.outcomeOfRule(ruleName)
+    if (ofAlerts === null || isDifference(ofQuery)) return ofQuery
+    const remedy = 'Compare its definition and its targets, and check whether its value is near the threshold.'
+    return { ...ofQuery, ...ofAlerts, remedy }
   }
 
   /** A message for the report if some rules are without past. */

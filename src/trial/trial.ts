@@ -5,7 +5,7 @@
 // An obstacle is a flag, setting or panel that would not work as before. `facts` are the version, flags and
 // configuration of Prometheus.
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
-import type { Remark, TrialReport } from '../../protocols/http/trial.ts'
+import type { Outcome, Remark, TrialReport } from '../../protocols/http/trial.ts'
 import { Cancel } from '../base/cancel.ts'
 import type { Rng } from '../base/rng.ts'
 import { pause } from '../ports/pause.ts'
@@ -15,11 +15,12 @@ import { StoredSeries } from '../rules/selectors/stored-series.ts'
 import { ourEngine, theirEngine } from './engines.ts'
 import { noisiestRules, rulesThatCannotFire, type SilentRule, type UnsentNotifications } from './findings.ts'
 import { changeObstacles, flagObstacles, settingObstacles } from './obstacles.ts'
-import { QueryRounds } from './query-rounds.ts'
+import { QueryRounds, type ComparedQuery } from './query-rounds.ts'
 import { Reloads, type ReloadDependencies } from './reloads.ts'
 import { withRemedy } from './remedies.ts'
 import { ScrapingRounds, type ScrapingDependencies } from './scraping-rounds.ts'
 import { withoutSecretLinks, withoutSecrets } from './secrets.ts'
+import { ShortRanges } from './short-ranges.ts'
 import { Pace } from './source/pace.ts'
 import { readGroups } from './source/status.ts'
 import { StoredRounds } from './stored-rounds.ts'
@@ -61,6 +62,7 @@ export class Trial {
   /** Reloads the trial whenever Prometheus reloads, and has the current `facts`. */
   readonly #reloads: Reloads
   readonly #queries = new QueryRounds()
+  readonly #shortRanges: ShortRanges
   readonly #scraping: ScrapingRounds
   readonly #stored: StoredRounds
   #theirSeries: Queryable | null = null
@@ -77,6 +79,7 @@ export class Trial {
     this.#tasks = new Tasks({ ...deps, signal })
     this.#pace = new Pace(deps.samples, deps.clock, signal)
     this.#reloads = new Reloads({ ...deps, reload: () => this.#reloadFiles() })
+    this.#shortRanges = new ShortRanges(deps.prometheus, deps.clock)
     this.#scraping = new ScrapingRounds(deps, this.#reloads, signal)
     this.#stored = new StoredRounds({ ...deps, pace: this.#pace, signal })
   }
@@ -102,7 +105,8 @@ export class Trial {
       Infinity,
       async () => (this.#grafanaObstacles = await importGrafana(this.#onProgress)),
     )
-    await tasks.repeat('compare queries', Math.min(300_000, 20 * evaluationIntervalMs), () => this.#compareQueries())
+    const roundMs = Math.min(300_000, 20 * evaluationIntervalMs)
+    await tasks.repeat('compare queries', roundMs, () => this.#compareQueries(roundMs))
 
     this.#onProgress('Looking for rules that cannot fire, and for noisy ones')
     await tasks.repeat('check selectors', findingsEveryMs, () => this.#checkSelectors())
@@ -129,8 +133,7 @@ export class Trial {
     const { prometheus, samples, scrapes, notifications, switchedOff } = this.#deps
     const cleaned = <T extends Remark>(all: readonly T[]): T[] =>
       all.map((one) => ({ ...one, name: withoutSecrets(one.name), detail: withoutSecrets(one.detail) }))
-    // If the trial scrapes, the verdict on a query also depends on the stored series that its selectors find
-    const ofQueries = this.#queries.list((query, outcome) => (scrapes ? this.#stored.amended(query, outcome) : outcome))
+    const ofQueries = this.#queries.list((query, outcome) => (scrapes ? this.#amended(query, outcome) : outcome))
 
     return {
       prometheus: { url: prometheus.url, version: this.#reloads.facts.version },
@@ -147,6 +150,7 @@ export class Trial {
       cannotFire: cleaned(
         this.#cannotFire.map(({ name, emptySelectors }) => ({ name, detail: emptySelectors[0]!.message })),
       ),
+      shortRanges: cleaned(this.#queries.rulesWithShortRanges()),
       noisiest: this.#noisiest,
       notified: notifications.list(),
       switchedOff: switchedOff(),
@@ -160,6 +164,12 @@ export class Trial {
       ...group,
       rules: group.rules.map((rule) => ({ ...rule, ...marks.get(rule.query) })),
     }))
+  }
+
+  /** If the trial scrapes, the verdict on a query also depends on the series that it finds, and on its alerts. */
+  #amended({ query, rule }: ComparedQuery, ofEngines: Outcome): Outcome {
+    const outcome = this.#stored.amended(query, ofEngines)
+    return rule?.kind === 'alerting' ? this.#scraping.amended(rule.name, outcome) : outcome
   }
 
   async #reloadFiles(): Promise<void> {
@@ -187,7 +197,7 @@ export class Trial {
     if (this.#progress !== '') this.#progress = text
   }
 
-  async #compareQueries(): Promise<void> {
+  async #compareQueries(everyMs: number): Promise<void> {
     const { prometheus, backend, queries, features, clock } = this.#deps
     const signal = this.#signal
     const reloads = this.#reloads
@@ -204,6 +214,8 @@ export class Trial {
       },
       pace: this.#pace,
       reloads,
+      shortRanges: this.#shortRanges,
+      everyMs,
       clock,
       onProgress: this.#onProgress,
     })

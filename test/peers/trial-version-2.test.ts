@@ -45,6 +45,12 @@ const rules = (bound) => [
   { record: 'plain:sum', expr: 'sum(plain)' },
   // The range is the group's interval, so version 2 finds two samples, and version 3 one
   { alert: 'Edge', expr: 'delta(plain:sum[1s]) > 9' },
+  // The same, but both versions return 0 as long as the value does not change
+  { alert: 'Failover', expr: 'changes(plain:sum[1s]) > 0' },
+  { alert: 'LongEnough', expr: 'changes(plain:sum[3s]) > 0' },
+  // These have a single sample in both versions
+  { alert: 'ShortScrape', expr: 'changes(plain[1s]) > 0' },
+  { alert: 'ShortStep', expr: 'changes(plain[1s:5s]) > 0' },
   { alert: 'Name', expr: 'queue_length > 9' },
   { alert: 'Label', expr: 'sum by (http_method) (calls) > 9' },
   { alert: 'EmptyUntilOutage', expr: '(queue_length{state="stuck"} or vector(0)) > 9' },
@@ -157,6 +163,8 @@ describe.skipIf(skipped !== '')(`a trial beside Prometheus 2 ${skipped}`, { time
     await eventually(comparisons).toMatchObject({
       ...affected,
       'rule Edge': { verdict: 'version', detail: expect.stringContaining('range') },
+      'rule Failover': { verdict: 'version', detail: expect.stringContaining('recorded every 1s') },
+      'rule LongEnough': equal,
       'rule LineBreak': changed('[^\\n]'),
       'target untyped': changed('fallback_scrape_protocol'),
       'rule Plain': equal,
@@ -166,6 +174,9 @@ describe.skipIf(skipped !== '')(`a trial beside Prometheus 2 ${skipped}`, { time
       'rule Skipped': { verdict: 'unknown', detail: expect.stringContaining('--skip-job') },
     })
     await eventually(() => child.log).toContain('Remedy: To keep the old names')
+    await eventually(async () =>
+      (await data(`http://${address}/api/promhive/trial`)).shortRanges.map(({ name }) => name),
+    ).toEqual(['g › Edge', 'g › Failover', 'g › ShortScrape', 'g › ShortStep'])
 
     // Only Prometheus is reloaded, and the trial follows
     writeRules(rules('le=~"1(\\\\.0)?"'))

@@ -1,13 +1,15 @@
 // Compares when alerts fire in a trial of Promhive (`ours`, `own`) and in the Prometheus beside it (`theirs`, `other`).
 // An episode lasts while an alert fires on either server. A mismatch is a time in which it fires on only one. The
 // servers scrape and evaluate at different moments, so a mismatch becomes a difference only if it outlasts a tolerance
-// and there is no doubt: no circumstance of the trial that could explain it.
+// and there is no doubt: no circumstance of the trial that could explain it. Shorter mismatches count if they repeat
+// (one-sided-alerts.ts).
 //
 // An episode's verdict can only get worse: from equal to unknown (`notCompared`), and from either to different.
 import type { AlertStatus } from '../../../protocols/bus/status.ts'
 import type { Comparison, Outcome } from '../../../protocols/http/trial.ts'
 import { labelsKey, labelValue, printLabels, withLabel, type Labels } from '../../model/labels.ts'
 import { graphLinks, notCompared } from './expressions.ts'
+import { OneSidedAlerts, outcomeOfStreak, type Streak } from './one-sided-alerts.ts'
 
 /** `untilMs` is null while the alert still fires. */
 type Firing = Readonly<{ fromMs: number; untilMs: number | null }>
@@ -21,6 +23,10 @@ type Episode = {
   mismatchMs: number
   /** A doubt that holds for the rest of the episode; '' if there is none. */
   lastingDoubt: string
+  /** Whether any of its mismatches has had a doubt. */
+  hadDoubt: boolean
+  /** The one-sided alerts of its rule that it is among; null until it has ended. */
+  streak: Streak | null
   /** Null while nothing speaks against equality. */
   outcome: Outcome | null
   checkedMs: number
@@ -53,7 +59,8 @@ const outagesMax = 100
 
 export class AlertComparison {
   readonly #open = new Map<string, Episode>()
-  readonly #ended: Comparison[] = []
+  readonly #ended: Episode[] = []
+  readonly #oneSided = new OneSidedAlerts()
   readonly #outages: Outage[] = []
   #checkedMs: number | null = null
   #isUnreachable = false
@@ -83,6 +90,8 @@ export class AlertComparison {
           unexplainedSinceMs: null,
           mismatchMs: 0,
           lastingDoubt: '',
+          hadDoubt: false,
+          streak: null,
           outcome: null,
           checkedMs: nowMs,
         })
@@ -95,17 +104,33 @@ export class AlertComparison {
   }
 
   list(): Comparison[] {
-    return [...this.#ended, ...this.#open.values().map(comparisonOf)]
+    return [...this.#ended, ...this.#open.values()].map(comparisonOf)
+  }
+
+  /** A difference if the alerts of this rule have repeatedly fired on only one server; otherwise null. */
+  outcomeOfRule(name: string): Outcome | null {
+    return this.#oneSided.outcomeOf(name)
   }
 
   #end(key: string, episode: Episode): void {
     this.#open.delete(key)
-    this.#ended.push(comparisonOf(episode))
+    this.#noteSides(episode)
+    this.#ended.push(episode)
     if (this.#ended.length <= endedMax) return
 
     // Differences are kept longest
-    const oldestHarmless = this.#ended.findIndex(({ verdict }) => verdict !== 'different')
+    const oldestHarmless = this.#ended.findIndex((one) => outcomeOf(one).verdict !== 'different')
     this.#ended.splice(Math.max(0, oldestHarmless), 1)
+  }
+
+  #noteSides(episode: Episode): void {
+    const [own, other] = episode.sides
+    const firedOnlyIn = own === null ? 'Prometheus' : other === null ? 'Promhive' : null
+    if (firedOnlyIn !== null && episode.hadDoubt) return
+
+    const rule = labelValue(episode.labels, 'alertname')
+    const { fromMs } = (own ?? other)!
+    episode.streak = this.#oneSided.note({ rule, firedOnlyIn, fromMs, untilMs: episode.checkedMs })
   }
 }
 
@@ -178,6 +203,7 @@ function findDoubt(episode: Episode, observation: Observation, context: AlertCon
 function judgeMismatch(episode: Episode, { nowMs, toleranceMs, hasGap }: Observation, doubt: string): void {
   if (episode.mismatchMs > toleranceMs) markUnknown(episode, doubt || 'A part of the mismatch may be due to the trial.')
 
+  episode.hadDoubt ||= hasGap || doubt !== ''
   // A doubt or a gap restarts the unexplained time
   if (episode.unexplainedSinceMs === null || hasGap || doubt !== '') episode.unexplainedSinceMs = nowMs
   else if (nowMs - episode.unexplainedSinceMs > toleranceMs) episode.outcome = { verdict: 'different', detail: '' }
@@ -206,11 +232,16 @@ function firingText(side: Firing | null): string {
   return `fired ${clockOf(side.fromMs)} to ${clockOf(side.untilMs)} UTC`
 }
 
-function comparisonOf({ labels, sides, unexplainedSinceMs, outcome, checkedMs }: Episode): Comparison {
+function outcomeOf({ sides, unexplainedSinceMs, streak, outcome }: Episode): Outcome {
+  const known = outcomeOfStreak(streak) ?? outcome
+  if (known !== null) return known
   const agrees = unexplainedSinceMs === null && !sides.includes(null)
-  const { verdict, detail } =
-    outcome ??
-    (agrees ? ({ verdict: 'equal', detail: '' } as const) : notCompared('The mismatch is too short to tell.'))
+  return agrees ? { verdict: 'equal', detail: '' } : notCompared('The mismatch is too short to tell.')
+}
+
+function comparisonOf(episode: Episode): Comparison {
+  const { labels, sides, checkedMs } = episode
+  const { verdict, detail } = outcomeOf(episode)
   const [ours, theirs] = sides.map(firingText)
 
   return {

@@ -1,7 +1,7 @@
 // Lets the engines of Promhive (`ours`) and Prometheus (`theirs`) evaluate an expression on the samples of Prometheus,
 // and compares the results. A difference is reported as such only if arriving samples, rounding and known changes
 // between versions of Prometheus do not explain it.
-import { trialPath, type Outcome } from '../../../protocols/http/trial.ts'
+import { isDifference, trialPath, type Outcome } from '../../../protocols/http/trial.ts'
 import { messageOf } from '../../base/errors.ts'
 import { callsHoltWinters } from '../../config/version-changes/applicable.ts'
 import { describeChange, isBefore } from '../../config/version-changes/changes.ts'
@@ -21,16 +21,32 @@ export type Engines = Readonly<{ ours: Evaluator; theirs: Evaluator; version: st
 
 export const notCompared = (detail: string): Outcome => ({ verdict: 'unknown', detail })
 
-/** Never rejects. */
+const noData = notCompared('Neither finds any data.')
+const failed = (thrown: unknown): Outcome => notCompared(`The query failed: ${messageOf(thrown)}`)
+
+/** Two empty results prove nothing, so the values that a quiet alert filters are compared instead. Never rejects. */
 export async function compareExpression(query: string, range: QueryRange, engines: Engines): Promise<Outcome> {
-  try {
-    return await compare(query, range, engines)
-  } catch (thrown) {
-    return notCompared(`The query failed: ${messageOf(thrown)}`)
+  const ofResults = await compare(query, range, engines).catch(failed)
+  if (ofResults !== null) return ofResults
+
+  // Any operand can show a difference. Only the first shows equality, because the others may just limit its series
+  let ofFirst: Outcome | null = null
+  for (const operand of filteredOperands(readExpression(query, engines.features).expr)) {
+    const outcome = await compareExpression(printExpr(operand), range, engines)
+    if (isDifference(outcome)) return outcome
+    ofFirst ??= outcome
   }
+  if (ofFirst?.verdict !== 'equal') return ofFirst ?? noData
+  return { ...ofFirst, detail: 'Neither has a result, and the values that it filters are equal.' }
 }
 
-async function compare(query: string, range: QueryRange, engines: Engines): Promise<Outcome> {
+/** Like `compareExpression`, but two empty results count as not compared. */
+export async function compareResults(query: string, range: QueryRange, engines: Engines): Promise<Outcome> {
+  return (await compare(query, range, engines).catch(failed)) ?? noData
+}
+
+/** Null if both results are empty. */
+async function compare(query: string, range: QueryRange, engines: Engines): Promise<Outcome | null> {
   // Ours runs first, so that Prometheus does not evaluate what is beyond the bounds of a trial
   let ours: Points
   try {
@@ -48,12 +64,7 @@ async function compare(query: string, range: QueryRange, engines: Engines): Prom
   const theirs = pointsOf(await engines.theirs(query, range))
   const { expr } = readExpression(query, engines.features)
   const difference = firstDifference(ours, theirs)
-  if (difference === null) {
-    if (ours.size > 0) return { verdict: 'equal', detail: '', series: ours.size }
-    // Two empty results say little, so the values that a quiet alert filters are compared too
-    const operand = filteredOperand(expr)
-    return operand === null ? notCompared('Neither finds any data.') : compare(printExpr(operand), range, engines)
-  }
+  if (difference === null) return ours.size === 0 ? null : { verdict: 'equal', detail: '', series: ours.size }
 
   // If a second evaluation differs from the first, the samples have changed
   if (firstDifference(ours, pointsOf(await engines.ours(query, range))) !== null)
@@ -71,12 +82,11 @@ async function compare(query: string, range: QueryRange, engines: Engines): Prom
   }
 }
 
-/** For a comparison or set operation such as `errors > 5`, the first operand that reads series; otherwise null. */
-function filteredOperand(expr: Expr): Expr | null {
-  if (expr.kind === 'paren') return filteredOperand(expr.expr)
-  if (expr.kind !== 'binary' || !['==', '!=', '>', '<', '>=', '<=', 'and', 'or', 'unless'].includes(expr.op))
-    return null
-  return [expr.left, expr.right].find((side) => selectorsOf(side).length > 0) ?? null
+/** For a comparison or set operation such as `errors > 5`, the operands that read series. */
+function filteredOperands(expr: Expr): Expr[] {
+  if (expr.kind === 'paren') return filteredOperands(expr.expr)
+  if (expr.kind !== 'binary' || !['==', '!=', '>', '<', '>=', '<=', 'and', 'or', 'unless'].includes(expr.op)) return []
+  return [expr.left, expr.right].filter((side) => selectorsOf(side).length > 0)
 }
 
 /**
@@ -127,8 +137,8 @@ async function knownCause(
 async function agreeOnValues(expr: Expr, range: QueryRange, engines: Engines): Promise<boolean> {
   const ours = pointsOf(await engines.ours(printExpr(expr), range))
   if (firstDifference(ours, pointsOf(await engines.theirs(printExpr(expr), range))) !== null) return false
-  const operand = filteredOperand(expr)
-  return ours.size > 0 || (operand !== null && agreeOnValues(operand, range, engines))
+  const [operand] = filteredOperands(expr)
+  return ours.size > 0 || (operand !== undefined && agreeOnValues(operand, range, engines))
 }
 
 /**

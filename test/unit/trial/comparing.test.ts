@@ -4,6 +4,7 @@ import { promqlFeatures } from '../../../src/promql/features.ts'
 import { AlertComparison } from '../../../src/trial/comparing/alerts.ts'
 import { CostComparison } from '../../../src/trial/comparing/cost.ts'
 import { compareExpression } from '../../../src/trial/comparing/expressions.ts'
+import { compareRule } from '../../../src/trial/comparing/rules.ts'
 import { firstDifference, pointsOf } from '../../../src/trial/comparing/results.ts'
 import { seriesCountMetric, TargetComparison } from '../../../src/trial/comparing/targets.ts'
 
@@ -65,6 +66,8 @@ it.each([
   ['no data', 'a > 5', '3.1.0', () => null, () => null, 'unknown'],
   ['a quiet alert', 'a > 5', '3.1.0', unfiltered('1'), unfiltered('1'), 'equal'],
   ['a quiet alert with other values', 'a > 5', '3.1.0', unfiltered('1'), unfiltered('2'), 'different'],
+  ['a second operand', 'a > 5 and b', '3.1.0', subtraction('1', null), subtraction('2', null), 'different'],
+  ['an empty second operand', 'a > 5 unless b', '3.1.0', unfiltered('1'), unfiltered('1'), 'equal'],
   ['a failed read', 'a', '3.1.0', failing('UNAVAILABLE'), () => '1', 'unknown'],
   ['a failure of our engine', 'a', '3.1.0', failing('PROMQL_EXECUTION'), () => '1', 'different'],
   ['a failure of both', 'a', '3.1.0', failing('PROMQL_EXECUTION'), failing('PROMQL_EXECUTION'), 'unknown'],
@@ -95,7 +98,45 @@ it.each([
   expect((await compareExpression(query, { startMs: 1000, endMs: 1000, stepMs: 0 }, engines)).verdict).toBe(verdict)
 })
 
+it.each([
+  { firesIn: [], verdict: 'equal' },
+  { firesIn: ['ours', 'theirs'], verdict: 'equal' },
+  { firesIn: ['theirs'], verdict: 'different' },
+])('a rule that is quiet now, and has fired a minute ago in $firesIn, is $verdict', async ({ firesIn, verdict }) => {
+  const engine = (side) => async (query, range) => {
+    const hasFired = firesIn.includes(side) && range.startMs <= 540_000 && range.endMs >= 540_000
+    return vector(query === 'a' || hasFired ? '1' : null)
+  }
+  const engines = { ours: engine('ours'), theirs: engine('theirs'), version: '3.1.0', features: promqlFeatures([]) }
+  const rule = { kind: 'alerting', query: 'a > 5', intervalMs: 60_000, shortRanges: [] }
+  expect((await compareRule(rule, { timeMs: 600_000, earlierMs: 300_000 }, engines)).verdict).toBe(verdict)
+})
+
 describe('with a check every 10 s', () => {
+  // A digit: so many alerts of one rule fire
+  it.each([
+    { name: 'three one-sided alerts', ours: '.......', theirs: '.1.1.1.', verdicts: 'ddd' },
+    { name: 'the same in Promhive', ours: '.1.1.1.', theirs: '.......', verdicts: 'ddd' },
+    { name: 'two of them', ours: '.....', theirs: '.1.1.', verdicts: 'uu' },
+    { name: 'three at once', ours: '...', theirs: '.3.', verdicts: 'uuu' },
+    { name: 'alternating servers', ours: '...1...1...', theirs: '.1...1...1.', verdicts: 'uuuuu' },
+    { name: 'an agreement in between', ours: '.....1...', theirs: '.1.1.1.1.', verdicts: 'uueu' },
+    { name: 'an agreement afterwards', ours: '.......1.', theirs: '.1.1.1.1.', verdicts: 'ddde' },
+    { name: 'lacking samples', ours: '.......', theirs: '.1.1.1.', verdicts: 'uuu', handicap: 'The job is skipped.' },
+  ])('brief alerts: $name', ({ ours, theirs, verdicts, handicap = '' }) => {
+    const comparison = new AlertComparison()
+    const alerts = (mark) =>
+      Array.from({ length: Number(mark) || 0 }, (_, i) => ({
+        labels: ['alertname', 'A', 'i', `${i}`],
+        state: 'firing',
+      }))
+    const context = { toleranceMs: () => 25_000, handicap: () => handicap }
+    for (let i = 0; i < ours.length; i++) comparison.check(alerts(ours[i]), alerts(theirs[i]), context, i * 10_000)
+
+    expect(comparison.list().map(({ verdict }) => verdict[0])).toEqual(verdicts.split(''))
+    expect(comparison.outcomeOfRule('A')?.verdict).toBe(verdicts.includes('d') ? 'different' : undefined)
+  })
+
   // F: firing, p: pending, l: pending since later, ?: slow, !: down, O: firing, active since the second check,
   // K: kept firing, L: kept firing since later
   it.each([

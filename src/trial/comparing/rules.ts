@@ -1,0 +1,40 @@
+// Compares the results of a rule. An alerting rule is quiet at almost any instant, also if it can never fire. So its
+// earlier evaluations are compared too, and the contents of ranges in which a single sample makes the difference.
+import { isDifference, type Outcome } from '../../../protocols/http/trial.ts'
+import { atInstant } from '../engines.ts'
+import { shortRangeText, type ShortRange } from '../short-ranges.ts'
+import { compareExpression, compareResults, type Engines } from './expressions.ts'
+
+export type ComparedRule = Readonly<{
+  kind: 'alerting' | 'recording'
+  query: string
+  /** That of its group. */
+  intervalMs: number
+  shortRanges: readonly ShortRange[]
+}>
+/** `timeMs` is a timestamp of the rule's group. `earlierMs` is how far back its evaluations are of interest. */
+export type RuleTimes = Readonly<{ timeMs: number; earlierMs: number }>
+
+const earlierEvaluationsMax = 20
+
+/** Never rejects. */
+export async function compareRule(
+  { kind, query, intervalMs, shortRanges }: ComparedRule,
+  { timeMs, earlierMs }: RuleTimes,
+  engines: Engines,
+): Promise<Outcome> {
+  const outcome = await compareExpression(query, atInstant(timeMs), engines)
+  if (isDifference(outcome)) return outcome
+
+  for (const range of shortRanges) {
+    const ofCounts = await compareResults(`count_over_time(${range.text})`, atInstant(timeMs), engines)
+    if (isDifference(ofCounts))
+      return { ...ofCounts, detail: `${shortRangeText(range)} Its number of samples differs. ${ofCounts.detail}` }
+  }
+
+  const evaluations = Math.min(earlierEvaluationsMax, Math.floor(earlierMs / intervalMs))
+  if (kind === 'recording' || evaluations === 0) return outcome
+  const earlier = { startMs: timeMs - evaluations * intervalMs, endMs: timeMs - intervalMs, stepMs: intervalMs }
+  const ofEarlier = await compareResults(query, earlier, engines)
+  return isDifference(ofEarlier) ? ofEarlier : outcome
+}
