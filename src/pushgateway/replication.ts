@@ -285,10 +285,10 @@ export class PushReplication {
     node: number,
     step: Step,
     deadlineMs: number,
-  ): Promise<PushgatewayResponses[Step['step']]>
-  #request(node: number, step: PushgatewayStep, deadlineMs: number): Promise<PeerResponse<PushgatewayRequest>> {
+  ): Promise<PushgatewayResponses[Step['step']]> {
     const { peers, record } = this.#deps
-    return peers.request(node, { kind: 'pushgateway', drains: record.drains, ...step }, deadlineMs)
+    const request: PushgatewayRequest = { kind: 'pushgateway', drains: record.drains, ...step }
+    return peers.request(node, request, deadlineMs) as Promise<PushgatewayResponses[Step['step']]>
   }
 
   /**

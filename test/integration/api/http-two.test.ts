@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { connect as connectHttp2 } from 'node:http2'
 import { connect } from 'node:net'
-import { expect, it, vi } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { plain, type ApiResponse } from '../../../src/api/edge/envelope.ts'
 import type { ApiRequest } from '../../../src/api/edge/routes.ts'
 import { startEdge } from '../../../src/api/edge/server.ts'
@@ -61,7 +61,8 @@ async function start(http2WithoutTls = true) {
     }
     return { made, ask }
   }
-  return { api, clock, page, session, url, [Symbol.asyncDispose]: () => api.close(0) }
+  onTestFinished(() => api.close(0))
+  return { api, clock, page, session, url }
 }
 
 /** A client that does nothing by itself. @returns what the server has sent. */
@@ -83,7 +84,7 @@ const settings = [0, 0, 0, 4, 0, 0, 0, 0, 0]
 const get = [0, 0, 6, 1, 5, 0, 0, 0, 1, 0x82, 0x86, 0x84, 0x41, 1, 0x61]
 
 it('both versions are served on one port, however the first bytes come', async () => {
-  await using server = await start()
+  const server = await start()
   const { made, ask } = server.session()
   expect(await Promise.all([ask().ended, ask().ended, (await fetch(server.url)).text()])).toEqual(['2.0', '2.0', '1.1'])
   expect(made.remoteSettings).toMatchObject({ maxConcurrentStreams: 250, maxHeaderListSize: 1 << 20 })
@@ -104,8 +105,8 @@ it('both versions are served on one port, however the first bytes come', async (
 })
 
 it('HTTP/2 without TLS is refused where it is not wanted, and so is half of it', async () => {
-  await using refusing = await start(false)
-  await using server = await start()
+  const refusing = await start(false)
+  const server = await start()
   for (const [url, first] of [
     [refusing.url, preface],
     [server.url, 'PRI * HTTP/2.0\r\n\r\nXX\r\n\r\n'],
@@ -123,7 +124,7 @@ it('HTTP/2 without TLS is refused where it is not wanted, and so is half of it',
 })
 
 it('an idle connection is told to go; one that does not is cut', async () => {
-  await using server = await start()
+  const server = await start()
   const { made, ask } = server.session()
   await ask().ended
   const deaf = silentClient(server.url, preface, settings, get)
@@ -140,7 +141,7 @@ it('an idle connection is told to go; one that does not is cut', async () => {
 })
 
 it('a request must arrive in time; its answer may take as long as the client is there', async () => {
-  await using server = await start()
+  const server = await start()
   const answer = Promise.withResolvers<ApiResponse>()
   server.page.handler = ({ method, raw }) => (raw.resume(), method === 'GET' ? answer.promise : new Promise(() => {}))
   const { made, ask } = server.session()
@@ -170,7 +171,11 @@ it('when the server stops, requests under way are answered and others are not ta
   await untilDelivered()
   const closed = server.api.close()
   await expect.poll(() => made.closed || made.destroyed).toBe(true)
-  expect(await ask().ended).toContain('GOAWAY')
+  // The client of Node 22 throws at once, and later ones fail the stream
+  const refusal = await Promise.resolve()
+    .then(() => ask().ended)
+    .catch(({ message }) => message)
+  expect(refusal).toContain('GOAWAY')
   answer.resolve(plain(200, 'done'))
   expect(await ended).toBe('done')
   await closed
@@ -179,12 +184,13 @@ it('when the server stops, requests under way are answered and others are not ta
 it.each(['1.1', '2'])(
   'runs no handler for a client of HTTP/%s that left during the check of its password',
   async (version) => {
-    await using server = await start()
+    const server = await start()
     const arrived = Promise.withResolvers()
     const verdict = Promise.withResolvers()
-    using _ = vi
+    const check = vi
       .spyOn(WebGuard.prototype, 'check')
       .mockImplementationOnce((_request, response) => (arrived.resolve(response), verdict.promise))
+    onTestFinished(() => check.mockRestore())
     const bodies = []
     server.page.handler = async ({ raw, memory }) => {
       bodies.push('unread')
@@ -207,7 +213,7 @@ it.each(['1.1', '2'])(
 )
 
 it.each([0, 8])('takes no part of a body for the whole when its stream is reset with code %i', async (code) => {
-  await using server = await start()
+  const server = await start()
   const outcome = Promise.withResolvers()
   server.page.handler = async ({ raw, memory }) => {
     outcome.resolve(

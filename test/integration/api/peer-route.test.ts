@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { createServer, request } from 'node:http'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { peerSecretHeader } from '../../../protocols/bus/peer-message.ts'
 import { servePeer } from '../../../src/server/hive/peer-route.ts'
 
@@ -11,7 +11,8 @@ it.each([
   ['', 64 << 20, 403],
 ])('responds to the secret %j after 2 of %i bytes with %i', async (secret, bytes, status) => {
   const echo = { respond: async (_secret, body) => ({ status: 200, body }) }
-  await using server = createServer((incoming, response) => void servePeer(echo, 'right', incoming, response))
+  const server = createServer((incoming, response) => void servePeer(echo, 'right', incoming, response))
+  onTestFinished(() => server[Symbol.asyncDispose]())
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const headers = { [peerSecretHeader]: secret, 'content-length': bytes }
   const sent = request({ host: '127.0.0.1', port: server.address().port, method: 'POST', headers })

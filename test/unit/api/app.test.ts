@@ -1,6 +1,6 @@
 // Cases in which Fastify's defaults differ from what the servers need.
 import { connect } from 'node:net'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { plain, plainError } from '../../../src/api/edge/envelope.ts'
 import { readBody } from '../../../src/api/edge/read-body.ts'
 import { startEdge } from '../../../src/api/edge/server.ts'
@@ -38,7 +38,8 @@ async function start(routes, routePrefix = '/', externalUrl = '') {
     socket.write(`${line} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n${headers}\r\n${body}`)
     return Buffer.concat(await socket.toArray()).toString()
   }
-  return { url, exchange, observed, errors, [Symbol.asyncDispose]: () => api.close(0) }
+  onTestFinished(() => api.close(0))
+  return { url, exchange, observed, errors }
 }
 
 it('does not start with a route that declares no right', async () => {
@@ -48,7 +49,7 @@ it('does not start with a route that declares no right', async () => {
 })
 
 it('keeps the spelling of header names, and adds no charset', async () => {
-  await using server = await start([
+  const server = await start([
     { handler: () => ({ status: 200, contentType: 'application/json', body: '1', headers: { ETag: 'a' } }) },
   ])
   expect((await server.exchange('GET /')).split('\r\n')).toEqual(
@@ -58,21 +59,21 @@ it('keeps the spelling of header names, and adds no charset', async () => {
 
 it.each(['text', '', 'application/json'])('leaves a body with the content type %j to its route', async (type) => {
   const handler = async (request) => plain(200, String((await readBody(request, 10)).bytes))
-  await using server = await start([{ methods: ['POST'], path: '/push/*', ownBody: true, handler }])
+  const server = await start([{ methods: ['POST'], path: '/push/*', ownBody: true, handler }])
   expect(await server.exchange('POST /push/a', `Content-Type: ${type}\r\nContent-Length: 3\r\n`, 'a 1')).toMatch(
     / 200 [^]*\na 1$/,
   )
 })
 
 it('serves the last route if a flag gives two the same path', async () => {
-  await using server = await start([{ handler: () => plain(200, 'first') }, { handler: () => plain(200, 'last') }])
+  const server = await start([{ handler: () => plain(200, 'first') }, { handler: () => plain(200, 'last') }])
   expect(await server.exchange('GET /')).toMatch(/last$/)
 })
 
 it('takes neither `*` for `/`, nor a colon in the prefix for a parameter', async () => {
   const routes = [{ handler: () => plain(200, '') }]
-  await using root = await start(routes)
-  await using prefixed = await start(routes, '/a:b')
+  const root = await start(routes)
+  const prefixed = await start(routes, '/a:b')
   const responses = await Promise.all([
     root.exchange('GET *'),
     prefixed.exchange('GET /a:b/'),
@@ -84,7 +85,7 @@ it('takes neither `*` for `/`, nor a colon in the prefix for a parameter', async
 it.each([10, 256 << 10])('sends %i bytes of shared memory, counts them, and releases the page', async (bytes) => {
   const pages = new SharedPages(1)
   const page = pages.take().fill(0x61)
-  await using server = await start([
+  const server = await start([
     { handler: () => ({ status: 200, contentType: 'text/plain', body: [page.subarray(0, bytes)] }) },
   ])
   const response = await fetch(server.url)
@@ -100,7 +101,7 @@ it.each(['identity', 'gzip'])(
       yield 'a'.repeat(300_000)
       throw new Error('broken')
     }
-    await using server = await start([{ compress: true, handler: () => ({ ...plain(200, '['), rest: rest() }) }])
+    const server = await start([{ compress: true, handler: () => ({ ...plain(200, '['), rest: rest() }) }])
     const outcome = await fetch(server.url, { headers: { 'accept-encoding': encoding } })
       .then((response) => response.text())
       .catch(() => 'disconnected')
@@ -113,7 +114,7 @@ it('gives a raw response the headers of the hooks, and disconnects if its functi
   const broken = () => {
     throw new Error('broken')
   }
-  await using server = await start([
+  const server = await start([
     { api: true, handler: () => async (response) => void response.end('raw') },
     { path: '/broken', handler: () => broken },
   ])
@@ -128,7 +129,7 @@ it.each([
   ['/', '/a/./c/../b', '/outer/a/b'],
   ['/inner', '/inner/a/b/', '/outer/a/b'],
 ])('with the prefix %s, redirects %s both through a proxy and without it', async (prefix, from, to) => {
-  await using server = await start([{ path: '/a/b', handler: () => plain(200, '') }], prefix, 'http://proxy/outer')
+  const server = await start([{ path: '/a/b', handler: () => plain(200, '') }], prefix, 'http://proxy/outer')
   const location = /^Location: (.*)\r$/m.exec(await server.exchange(`GET ${from}`))[1]
   const own = prefix === '/' ? '' : prefix
   expect(new URL(location, `http://proxy/outer${from.slice(own.length)}`).href).toBe(`http://proxy${to}`)

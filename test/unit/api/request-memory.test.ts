@@ -2,7 +2,7 @@
 import { request } from 'node:http'
 import { Readable } from 'node:stream'
 import { finished } from 'node:stream/promises'
-import { expect, it, vi } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { plain, plainError } from '../../../src/api/edge/envelope.ts'
 import { readBody } from '../../../src/api/edge/read-body.ts'
 import { RequestMemory, RequestPool } from '../../../src/api/edge/request-memory.ts'
@@ -44,6 +44,7 @@ async function start() {
     { clock: new VirtualClock(), logger: silentLogger },
   )
   const url = `http://${api.addresses[0]}/`
+  onTestFinished(() => api.close(0))
   return {
     post: async (bytes, query = '') => {
       const response = await fetch(`${url}?${query}`, { method: 'POST', body: new Uint8Array(bytes) })
@@ -61,12 +62,11 @@ async function start() {
       await vi.waitUntil(() => rooms[index]?.() === 8 * mib - bytes, { timeout: 20_000 })
       return { abort: () => (sending.destroy(), vi.waitUntil(() => rooms[index]() === 8 * mib, { timeout: 20_000 })) }
     },
-    [Symbol.asyncDispose]: () => api.close(0),
   }
 }
 
 it('refuses for good what can never fit, and for now what others have left no room for', async () => {
-  await using server = await start()
+  const server = await start()
   expect(await server.post(9 * mib)).toEqual([413, null])
   const stalled = await server.begin(8 * mib - 1)
   expect(await server.post(2 * mib)).toEqual([503, '1'])
@@ -80,7 +80,7 @@ it.each([
   [2 * mib, 200],
   [2 * mib + 1, 503],
 ])('leaves room for parsing: beside bodies of %i bytes, a large one gets %i', async (otherBytes, status) => {
-  await using server = await start()
+  const server = await start()
   const stalled = await server.begin(otherBytes)
   expect([(await server.post(mib + 1))[0], (await server.post(mib))[0]]).toEqual([status, 200])
   await stalled.abort()
@@ -88,7 +88,7 @@ it.each([
 })
 
 it('gives no memory to a body that is only announced', async () => {
-  await using server = await start()
+  const server = await start()
   const stalled = await server.begin(1)
   const response = await server.post(7 * mib)
   await stalled.abort()
