@@ -7,6 +7,7 @@ import type { Origin } from '../../src/model/senders/sample-origin.ts'
 import type { ShardLimits } from '../../src/model/series-limits.ts'
 import { msgpackCodec } from '../msgpack.ts'
 import { corrupt } from './batch-columns.ts'
+import { decodeOriginRun, encodeOriginRun, type StoredOriginRun } from './older-origins.ts'
 
 export type BatchHistogram = Readonly<{ ref: number; timeMs: number; startTimeMs: number; histogram: Histogram }>
 export type BatchExemplar = Readonly<{
@@ -124,7 +125,7 @@ export function packedExemplars(
     timeMs: 0,
     hasTime: false,
     limits,
-    ...(origins.length > 0 && { origins }),
+    ...(origins.length > 0 && { origins: origins.map(encodeOriginRun) }),
   }
   return packed([...exemplars, last])
 }
@@ -133,10 +134,11 @@ export function unpackedExemplars(
   floats: number,
   histograms: number,
 ): Pick<WriteBatch, 'exemplars' | 'limits' | 'origins'> {
-  const items = unpacked<BatchExemplar & { limits?: BatchLimits | null; origins?: readonly OriginRun[] }>(bytes)
+  const items = unpacked<BatchExemplar & { limits?: BatchLimits | null; origins?: readonly StoredOriginRun[] }>(bytes)
   const last = items.at(-1)
   if (last?.ref !== noSeries) return { exemplars: items, limits: null, origins: null }
-  const origins = last.origins === undefined ? null : originColumn(last.origins, floats, histograms)
+  const origins =
+    last.origins === undefined ? null : originColumn(last.origins.map(decodeOriginRun), floats, histograms)
   return { exemplars: items.slice(0, -1), limits: last.limits ?? null, origins }
 }
 

@@ -24,6 +24,7 @@ export const recordFormats = {
   shardIsolation: 5,
   denseBlocks: 6,
   localInstances: 7,
+  pairLookups: 7,
   newest: 7,
 } as const
 

@@ -81,7 +81,7 @@ function learnStep(rows: PairRows, series: number, distanceMs: number): void {
 /** Whether the standby's next sample, or its own staleness marker, will be newer than the newest stored one. */
 function standbyContinues(rows: PairRows, series: number): boolean {
   if ((rows.words[series * rowWords + word.flags]! & standbyEnded) !== 0) return false
-  return rows.times[series * rowTimes + time.standby]! + rows.stepMs(series) > rows.newestMs(series)
+  return rows.times[series * rowTimes + time.standby]! + rows.load(series).stepMs > rows.load(series).newestMs
 }
 
 /** @param leadMs by how much the standby's sample is newer than the newest stored one. */
@@ -89,7 +89,7 @@ function takesOver(rows: PairRows, series: number, leadMs: number, isMarker: boo
   const words = rows.words
   const w = series * rowWords
   if ((words[w + word.flags]! & activeEnded) !== 0) return leadMs > 0
-  const stepMs = rows.stepMs(series)
+  const stepMs = rows.load(series).stepMs
   // with short intervals, the margin must cover the lag that the queues of healthy senders have lately caused
   const queuedMs = Math.min(2 * rows.times[series * rowTimes + time.lag]!, healthyLagMsMax)
   const marginMs = Math.max(Math.min(stepMs / 2, marginMsMax), queuedMs)
@@ -106,8 +106,10 @@ function change(rows: PairRows, series: number, hasEnded: boolean): void {
   const { times, words } = rows
   const t = series * rowTimes
   const w = series * rowWords
-  times[t + time.storesFrom] = times[t + time.newest]! + (hasEnded ? 1 : rows.stepMs(series) / 2)
+  times[t + time.storesFrom] = times[t + time.newest]! + (hasEnded ? 1 : rows.load(series).stepMs / 2)
   const ended = words[w + word.flags]!
   words[w + word.flags] = ((ended & activeEnded) << 1) | ((ended & standbyEnded) >> 1)
-  rows.swap(series)
+  const state = rows.load(series)
+  state.swap()
+  rows.save(state)
 }

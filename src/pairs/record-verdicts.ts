@@ -5,7 +5,8 @@ import { growTo } from '../base/grow-column.ts'
 import { origin } from '../model/senders/sample-origin.ts'
 import { isStale, isStaleAt } from '../model/staleness.ts'
 import { judgeWithElection } from './series-rule.ts'
-import { judgeWithoutElection } from './older-series-rule.ts'
+import { judgeOlderSample } from './older-elected-rule.ts'
+import { judgeSteadySample } from './steady-samples.ts'
 import { verdict, type PairRows } from './series-state.ts'
 import { HistogramOrder } from '../../protocols/bus/histogram-order.ts'
 
@@ -25,6 +26,18 @@ export function setReplica(publisher: PublisherRefs, ref: number, replica: numbe
   publisher.replicas![ref] = replica
 }
 
+/** The replica that has sent an entry of a record; 0 for none. */
+export function replicaOfEntry(
+  { refs, length, histograms }: WriteBatch,
+  publisher: PublisherRefs,
+  entry: number,
+): number {
+  return publisher.replicas?.[entry < length ? refs[entry]! : histograms[entry - length]!.ref] ?? 0
+}
+
+/** Reused for all samples. */
+const sample = { series: 0, replica: 0, timeMs: 0, isElected: false, isMarker: false }
+
 /**
  * The verdict on each entry of a record: its floats, then its histograms. Null if all are `store`, and none is a
  * standby's.
@@ -42,11 +55,17 @@ export function judgeRecord(
     const series = (known[ref] ?? 0) - 1
     const role = origins?.[entry] ?? origin.plain
     if (replica === 0 || series < 0 || role === origin.synthetic) return
-    const result =
-      role === origin.plain
-        ? judgeWithoutElection(choice, series, replica, timeMs, isMarker)
-        : judgeWithElection(choice, series, replica, role === origin.elected, timeMs, isMarker)
-    if (result !== verdict.store || role === origin.standby)
+
+    sample.series = series
+    sample.replica = replica
+    sample.timeMs = timeMs
+    sample.isElected = role === origin.elected || role === origin.olderElected
+    sample.isMarker = isMarker
+    const isCurrent = role === origin.elected || role === origin.standby
+    const result = isCurrent
+      ? (judgeSteadySample(choice, sample) ?? judgeWithElection(choice, sample))
+      : judgeOlderSample(choice, sample, role)
+    if (result !== verdict.store || role === origin.standby || role === origin.olderStandby)
       (verdicts ??= new Uint8Array(length + histograms.length))[entry] = result
   }
   const judgeHistogram = (index: number): void => {

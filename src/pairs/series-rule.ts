@@ -7,28 +7,23 @@
 //     would look like a counter reset.
 //   - The elected server does not send the series, or its queue is stuck. The standby's samples are then stored.
 //
-// The result depends only on the order of the samples in the log, so all replicas of a shard and all readers of its log
-// agree.
-import { failoverMs, nextStepMs } from './timing.ts'
-import { rowTime, rowTimes, rowWords, verdict, word, type PairRows, type Verdict } from './series-state.ts'
+//                 newer than all stored samples                  late
+//   elected       stored, unless just after the partner's        looked up
+//   standby       dropped, unless the elected server is overdue  looked up, unless the state proves that it is covered
+//
+// The shard does the lookups (src/storage/worker/ingest/pair-gaps.ts). A verdict depends only on the log, so all
+// replicas of a shard and all readers of its log agree.
+import { failoverMs, nextShortestMs, nextStepMs } from './timing.ts'
+import { gapSteps, storedDurationMs, verdict, type PairRows, type SeriesState, type Verdict } from './series-state.ts'
 
-/**
- * `awaited`: since when a sample of the elected server is awaited. `gapless`: from this time on, the stored samples
- * have no gap.
- */
-const time = { ...rowTime, awaited: 1, gapStart: 1, gapless: 4 } as const
-/**
- * `word.flags` has this bit if the newest stored sample is a staleness marker, and the last distance of two samples
- * above its flags.
- */
-const endedBit = 1
-/**
- * While the newest stored sample is the elected server's, `awaited` equals its time. This bit says that the field holds
- * `gapStart` instead: the time of the sample before the last gap. Rows are stored, so they cannot grow.
- */
-const gapBit = 2
-const distanceShift = 2
-const distanceMsMax = 2 ** 29
+/** A sample of one server of a pair. `isMarker`: it is a staleness marker. */
+export type PairSample = Readonly<{
+  series: number
+  replica: number
+  timeMs: number
+  isElected: boolean
+  isMarker: boolean
+}>
 
 /**
  * The least distance between samples of two servers, in steps. The election keeps half a step, by its own estimate of
@@ -38,8 +33,8 @@ export const spacingSteps = 0.45
 /** The same while the step is unknown. More would leave gaps with short intervals. */
 const unknownSpacingMs = 1_200
 /**
- * A stored sample covers a late one that precedes it by up to so many steps. With `spacingSteps`, this is a little over
- * one step.
+ * Two stored samples cover a late one between them if both are within so many steps of it. With `spacingSteps`, this
+ * is a little over one step.
  */
 export const reachSteps = 0.57
 /**
@@ -56,84 +51,122 @@ export function standbyWaitMs(stepMs: number): number {
   return failoverMs(stepMs) + Math.min(stepMs / 2, 30_000)
 }
 
-/** Must be called for every sample of a replica, in the order of the log. */
-export function judgeWithElection(
-  rows: PairRows,
-  series: number,
-  replica: number,
-  isElected: boolean,
-  timeMs: number,
-  isMarker: boolean,
-): Verdict {
-  const isActive = rows.enter(series, replica)
-  const { times, words } = rows
-  const t = series * rowTimes
-  const w = series * rowWords
-  const seen = t + (isActive ? time.active : time.standby)
-  const distanceMs = timeMs - times[seen]!
+/** Must be called in the order of the log, for every sample of a replica that steady-samples.ts has not judged. */
+export function judgeWithElection(rows: PairRows, sample: PairSample): Verdict {
+  rows.enter(sample.series, sample.replica)
+  const state = rows.load(sample.series)
+  noteShortest(state, sample)
+  noteArrival(state, sample)
+  const judged = judge(state, sample)
+  rows.save(state)
+  return judged
+}
+
+function judge(state: SeriesState, sample: PairSample): Verdict {
+  if (sample.timeMs > state.newestMs) return judgeInOrder(state, sample)
+  if (isLoneSender(state, sample)) return verdict.store
+  return !sample.isElected && isStandbyCovered(state, sample) ? verdict.duplicate : judgeLate(state, sample)
+}
+
+/** By how much a sample follows the newest one that its server has sent. */
+function distanceMsOf(state: SeriesState, { replica, timeMs }: PairSample): number {
+  return timeMs - (replica === state.active ? state.activeSentMs : state.standbySentMs)
+}
+
+function noteShortest(state: SeriesState, sample: PairSample): void {
+  if (sample.isMarker) return
+  state.shortestMs = storedDurationMs(nextShortestMs(state.shortestMs, distanceMsOf(state, sample)))
+}
+
+/** Learns from any sample, stored or not: the step, and since when the series waits for the elected server. */
+export function noteArrival(state: SeriesState, sample: PairSample): void {
+  const { replica, timeMs, isElected, isMarker } = sample
+  const distanceMs = distanceMsOf(state, sample)
   if (distanceMs > 0 && !isMarker) {
-    if (distanceMs < Infinity) learnStep(words, w, distanceMs)
-    times[seen] = timeMs
-  }
-  const stepMs = rows.stepMs(series)
-  const leadMs = timeMs - times[t + time.newest]!
-  const isAbsent = leadMs === Infinity || (words[w + word.flags]! & endedBit) !== 0
-  // The standby may be the first to see a series begin
-  const begins = isAbsent && !isMarker && distanceMs > 1.5 * stepMs && (leadMs < Infinity || distanceMs === Infinity)
-  let gapStartMs = (words[w + word.flags]! & gapBit) === 0 ? Infinity : times[t + time.gapStart]!
-  let awaitedMs = times[t + (gapStartMs === Infinity ? time.awaited : time.newest)]!
-  if ((isElected || begins) && timeMs > awaitedMs) {
-    times[t + time.awaited] = awaitedMs = timeMs
-    words[w + word.flags]! &= ~gapBit
+    if (distanceMs < Infinity) learnStep(state, storedDurationMs(distanceMs))
+    if (replica === state.active) state.activeSentMs = timeMs
+    else state.standbySentMs = timeMs
   }
 
-  if (leadMs <= 0) {
-    // Without a partner, a sender gets the same responses to repeated samples as one without a replica label
-    if (timeMs >= times[t + time.gapless]!)
-      return isElected && !rows.hasPartner(series) && !isMarker ? verdict.store : verdict.duplicate
-    // Unlike the samples around it, the row's gap outlasts cuts. A backlog fills it from its start
-    const marginMs = isElected ? stepMs * spacingSteps : standbyWaitMs(stepMs)
-    if (
-      (isElected || !isMarker) &&
-      timeMs - stepMs * spacingSteps > gapStartMs &&
-      timeMs + marginMs < times[t + time.gapless]!
-    ) {
-      times[t + time.gapStart] = timeMs
-      return verdict.inGap
-    }
-    if (isActive && isElected) return verdict.late
-    const isNear = times[t + time.gapless]! - timeMs <= rows.stepMs(series, shortStepMs) * reachSteps
-    return isElected && !isNear ? verdict.lateOfEarlierTerm : verdict.lateOfPartner
-  }
-  if (isMarker) {
-    // A marker may be the first entry of a series, whose samples are in a block, or still held by another node
-    if (isElected ? isAbsent && leadMs < Infinity : isAbsent || !isActive) return verdict.duplicate
-  } else if (isElected) {
-    if (!isActive && !isAbsent && leadMs <= (words[w + word.step]! * spacingSteps || unknownSpacingMs))
-      return verdict.duplicate
-  } else if (Math.min(timeMs - awaitedMs, isActive ? Infinity : leadMs) <= standbyWaitMs(stepMs))
-    return verdict.duplicate
+  // The standby may be the first to see a series begin, or return after a pause. The wait then starts with its sample
+  const isFirst = state.newestMs === -Infinity && distanceMs === Infinity
+  const isReturn = state.hasEnded && distanceMs > 1.5 * state.stepMs
+  if (isElected || ((isFirst || isReturn) && !isMarker)) state.awaitedMs = Math.max(state.awaitedMs, timeMs)
+}
 
-  if (!isActive) rows.swap(series)
-  if (isAbsent || leadMs > 1.6 * words[w + word.step]!) {
-    gapStartMs = isAbsent ? Infinity : times[t + time.newest]!
-    times[t + time.gapless] = timeMs
-  }
-  const keepsGap = gapStartMs < Infinity && awaitedMs === timeMs
-  if (keepsGap) times[t + time.gapStart] = gapStartMs
-  else times[t + time.awaited] = awaitedMs
-  times[t + time.newest] = timeMs
-  words[w + word.flags] =
-    (words[w + word.flags]! & ~(endedBit | gapBit)) | (isMarker ? endedBit : 0) | (keepsGap ? gapBit : 0)
+function learnStep(state: SeriesState, distanceMs: number): void {
+  state.learnedStepMs = nextStepMs(state.learnedStepMs, state.lastDistanceMs || distanceMs, distanceMs)
+  state.lastDistanceMs = distanceMs
+}
+
+/** Judges a sample that is newer than all stored ones. */
+export function judgeInOrder(state: SeriesState, sample: PairSample): Verdict {
+  if (!continuesSeries(state, sample)) return verdict.duplicate
+  if (sample.replica !== state.active) state.swap()
+
+  const leadMs = sample.timeMs - state.newestMs
+  if (state.isAbsent || leadMs > gapSteps * state.learnedStepMs) {
+    state.gapStartMs = state.isAbsent ? Infinity : state.newestMs
+    state.gaplessFromMs = sample.timeMs
+    state.longestMs = 0
+  } else if (leadMs > state.longestMs) state.longestMs = Math.ceil(leadMs)
+
+  state.newestMs = sample.timeMs
+  state.hasEnded = sample.isMarker
   return verdict.store
 }
 
-function learnStep(words: Uint32Array, w: number, exactMs: number): void {
-  const distanceMs = Math.min(Math.ceil(exactMs), distanceMsMax)
-  words[w + word.step] = nextStepMs(
-    words[w + word.step]!,
-    words[w + word.flags]! >>> distanceShift || distanceMs,
-    distanceMs,
-  )
-  words[w + word.flags] = (distanceMs << distanceShift) | (words[w + word.flags]! & (endedBit | gapBit))
+function continuesSeries(state: SeriesState, { replica, timeMs, isElected, isMarker }: PairSample): boolean {
+  const isActive = replica === state.active
+  const leadMs = timeMs - state.newestMs
+
+  if (isMarker) {
+    if (!isElected) return isActive && !state.isAbsent
+    // A marker may be the first entry of a series, whose samples are in a block, or still held by another node
+    return !state.isAbsent || state.newestMs === -Infinity
+  }
+
+  if (isElected) return isActive || state.isAbsent || leadMs > (state.coverStepMs * spacingSteps || unknownSpacingMs)
+
+  const waitMs = standbyWaitMs(state.stepMs)
+  return timeMs - state.awaitedMs > waitMs && (isActive || leadMs > waitMs)
+}
+
+/**
+ * Whether a late sample gets the same response as one without a replica label, because its sender has no partner. Only
+ * a backlog from before the last gap is treated as a pair's.
+ */
+export function isLoneSender(state: SeriesState, { timeMs, isElected, isMarker }: PairSample): boolean {
+  return isElected && !isMarker && !state.hasPartner && timeMs >= state.gaplessFromMs
+}
+
+/**
+ * Whether the lookup for a late sample of the standby would certainly find a stored one. This spares the lookups for
+ * the backlog of a healthy pair.
+ */
+function isStandbyCovered(state: SeriesState, { timeMs }: PairSample): boolean {
+  if (timeMs < state.gaplessFromMs) return false
+  return Math.min(state.newestMs - timeMs, state.longestMs) <= standbyWaitMs(state.stepMs)
+}
+
+/** Tells the shard what the state knows about a sample that is not newer than all stored ones. */
+export function judgeLate(state: SeriesState, sample: PairSample): Verdict {
+  if (isInLastGap(state, sample)) {
+    // A backlog fills the gap from its start
+    state.gapStartMs = sample.timeMs
+    return verdict.inGap
+  }
+
+  if (!sample.isElected) return verdict.lateOfPartner
+  if (sample.replica === state.active) return verdict.late
+  const isNear = state.gaplessFromMs - sample.timeMs <= (state.learnedStepMs || shortStepMs) * reachSteps
+  return isNear ? verdict.lateOfPartner : verdict.lateOfEarlierTerm
+}
+
+/** Unlike the samples around it, the state's gap outlasts cuts of the head. */
+function isInLastGap(state: SeriesState, { timeMs, isElected, isMarker }: PairSample): boolean {
+  if (isMarker && !isElected) return false
+  const spacingMs = state.stepMs * spacingSteps
+  const marginMs = isElected ? spacingMs : standbyWaitMs(state.stepMs)
+  return timeMs - spacingMs > state.gapStartMs && timeMs + marginMs < state.gaplessFromMs
 }

@@ -1,8 +1,15 @@
-// The state that a head keeps for each series of an HA pair: a row of 56 bytes, which snapshots and checkpoints store
-// as it is. The active replica is the server that sent the newest stored sample, and the standby is the last other one
-// that sent the series.
+// The state that a head keeps for each series of an HA pair: a row of 72 bytes. The active replica is the server that
+// sent the newest stored sample, and the standby is the last other one that sent the series.
+//
+//   base, 56 bytes        f64  newest │ awaited, or gap start │ active sent │ standby sent │ gapless from
+//                         u32  active │ standby │ step │ last distance × 4 + has gap × 2 + has ended
+//   extension, 16 bytes   f64  mixed until
+//                         u32  shortest │ longest
+//
+// Snapshots and checkpoints store these bytes, and releases up to 0.8 know only the base, so its layout is fixed.
+// The rule works on a `SeriesState`, which `load` unpacks and `save` packs.
 import { growTo } from '../base/grow-column.ts'
-import { unknownStepMs } from './timing.ts'
+import { coverStepMs, unknownStepMs } from './timing.ts'
 
 export const verdict = {
   /** The sample is handled like one without a replica. */
@@ -20,19 +27,86 @@ export const verdict = {
 } as const
 export type Verdict = (typeof verdict)[keyof typeof verdict]
 
-/** The rows of some series, for a snapshot. `series` has their indexes in the snapshot. */
-export type SavedPairRows = Readonly<{ series: Uint32Array; rows: Uint8Array }>
+/** The rows of some series, for a snapshot. `series` has their indexes in the snapshot, and `rows` their bases. */
+export type SavedPairRows = Readonly<{ series: Uint32Array; rows: Uint8Array; extensions?: Uint8Array }>
 
-/**
- * Indexes into a row as doubles: the times of the newest stored sample and of each replica's newest one. A rule defines
- * 1 and 4.
- */
-export const rowTime = { newest: 0, active: 2, standby: 3 } as const
+/** Indexes into a row as doubles. */
+export const rowTime = { newest: 0, awaitedOrGapStart: 1, active: 2, standby: 3, gapless: 4, mixedUntil: 7 } as const
 /** Indexes into a row as 32-bit words. */
-export const word = { active: 10, standby: 11, step: 12, flags: 13 } as const
-export const rowTimes = 7
-export const rowWords = 14
-const rowBytes = 56
+export const word = { active: 10, standby: 11, step: 12, flags: 13, shortest: 16, longest: 17 } as const
+export const rowTimes = 9
+export const rowWords = 18
+const baseBytes = 56
+const extensionBytes = 16
+const rowBytes = baseBytes + extensionBytes
+
+/** The parts of `word.flags`. */
+export const hasEndedBit = 1
+export const hasGapBit = 2
+export const distanceShift = 2
+/** Stored samples that are more steps apart have a gap between them. */
+export const gapSteps = 1.6
+
+/** A duration as a row can hold it: in whole milliseconds, and at most six days. */
+export function storedDurationMs(durationMs: number): number {
+  return Math.min(Math.ceil(durationMs), 2 ** 29)
+}
+
+/** The unpacked row of one series. */
+export class SeriesState {
+  series = 0
+  /** Replicas. `standby` is 0 until a second one has sent the series. */
+  active = 0
+  standby = 0
+  /** The time of the newest sample that each of them has sent, stored or not. */
+  activeSentMs = -Infinity
+  standbySentMs = -Infinity
+
+  /** The time of the newest stored sample; −Infinity if there is none. */
+  newestMs = -Infinity
+  /** Whether that sample is a staleness marker. */
+  hasEnded = false
+  /** The time since which the series waits for a sample of the elected server. */
+  awaitedMs = -Infinity
+  /** All stored samples after this time are the active replica's. */
+  mixedUntilMs = -Infinity
+
+  /** The time of the sample before the last gap; Infinity if no gap is remembered. */
+  gapStartMs = Infinity
+  /** The time of the sample after the last gap. Gaps are noticed by the estimated step, so some are missed. */
+  gaplessFromMs = -Infinity
+  /** No two neighbouring stored samples since `gaplessFromMs` are further apart. */
+  longestMs = 0
+
+  /** The estimate of the interval, and the distances that timing.ts needs for it. All are 0 at first. */
+  learnedStepMs = 0
+  lastDistanceMs = 0
+  shortestMs = 0
+
+  /** The estimated interval, or the default one. */
+  get stepMs(): number {
+    return this.learnedStepMs || unknownStepMs
+  }
+
+  get coverStepMs(): number {
+    return coverStepMs(this.learnedStepMs, this.shortestMs)
+  }
+
+  get hasPartner(): boolean {
+    return this.standby !== 0
+  }
+
+  get isAbsent(): boolean {
+    return this.hasEnded || this.newestMs === -Infinity
+  }
+
+  /** Makes the standby the active replica. */
+  swap(): void {
+    ;[this.active, this.standby] = [this.standby, this.active]
+    ;[this.activeSentMs, this.standbySentMs] = [this.standbySentMs, this.activeSentMs]
+    this.mixedUntilMs = this.newestMs
+  }
+}
 
 export class PairRows {
   /** How often the standby of a series has become active. */
@@ -40,29 +114,77 @@ export class PairRows {
   /** The rows, by series. There are none until a series has a replica. */
   times = new Float64Array(0)
   words = new Uint32Array(0)
+  readonly #state = new SeriesState()
 
   get byteLength(): number {
     return this.times.byteLength
   }
 
+  /** The state of a series that has a replica. The object is reused by the next call. */
+  load(series: number): SeriesState {
+    const { times, words } = this
+    const t = series * rowTimes
+    const w = series * rowWords
+    const flags = words[w + word.flags]!
+    const hasGap = (flags & hasGapBit) !== 0
+
+    const state = this.#state
+    state.series = series
+    state.active = words[w + word.active]!
+    state.standby = words[w + word.standby]!
+    state.activeSentMs = times[t + rowTime.active]!
+    state.standbySentMs = times[t + rowTime.standby]!
+    state.newestMs = times[t + rowTime.newest]!
+    state.hasEnded = (flags & hasEndedBit) !== 0
+    state.awaitedMs = times[t + (hasGap ? rowTime.newest : rowTime.awaitedOrGapStart)]!
+    state.mixedUntilMs = times[t + rowTime.mixedUntil]!
+    state.gapStartMs = hasGap ? times[t + rowTime.awaitedOrGapStart]! : Infinity
+    state.gaplessFromMs = times[t + rowTime.gapless]!
+    state.longestMs = words[w + word.longest]!
+    state.learnedStepMs = words[w + word.step]!
+    state.lastDistanceMs = flags >>> distanceShift
+    state.shortestMs = words[w + word.shortest]!
+    return state
+  }
+
+  /** The gap shares its field with `awaitedMs`, so it is forgotten unless that time equals `newestMs`. */
+  save(state: SeriesState): void {
+    const { times, words } = this
+    const t = state.series * rowTimes
+    const w = state.series * rowWords
+    const hasGap = state.gapStartMs < Infinity && state.awaitedMs === state.newestMs
+    if (state.active !== words[w + word.active] && times[t + rowTime.newest]! > -Infinity) this.changes++
+
+    words[w + word.active] = state.active
+    words[w + word.standby] = state.standby
+    times[t + rowTime.active] = state.activeSentMs
+    times[t + rowTime.standby] = state.standbySentMs
+    times[t + rowTime.newest] = state.newestMs
+    times[t + rowTime.awaitedOrGapStart] = hasGap ? state.gapStartMs : state.awaitedMs
+    times[t + rowTime.mixedUntil] = state.mixedUntilMs
+    times[t + rowTime.gapless] = state.gaplessFromMs
+    words[w + word.longest] = state.longestMs
+    words[w + word.step] = state.learnedStepMs
+    words[w + word.shortest] = state.shortestMs
+    words[w + word.flags] =
+      (state.lastDistanceMs << distanceShift) | (hasGap ? hasGapBit : 0) | (state.hasEnded ? hasEndedBit : 0)
+  }
+
+  /**
+   * Derives the extension from the base, for a row or a record of an older release. So a replica that has loaded such a
+   * row equals one that has applied the records.
+   */
+  resetExtension(series: number): void {
+    const state = this.load(series)
+    state.mixedUntilMs = state.hasPartner ? state.newestMs : -Infinity
+    state.shortestMs = state.learnedStepMs
+    state.longestMs = storedDurationMs(gapSteps * state.learnedStepMs)
+    this.save(state)
+  }
+
   /** The replica whose samples are stored; 0 if no replica has sent the series. */
   active(series: number): number {
     return this.words[series * rowWords + word.active] ?? 0
-  }
-
-  /** Whether a second replica has sent the series. */
-  hasPartner(series: number): boolean {
-    return this.words[series * rowWords + word.standby] !== 0
-  }
-
-  /** The estimated interval of a series that has a replica. */
-  stepMs(series: number, unknownMs = unknownStepMs): number {
-    return this.words[series * rowWords + word.step] || unknownMs
-  }
-
-  /** The time of the newest sample that had the verdict `store`. */
-  newestMs(series: number): number {
-    return this.times[series * rowTimes + rowTime.newest]!
   }
 
   /** Makes a replica the active or the standby one of a series, unless it is. Returns whether it is the active one. */
@@ -72,6 +194,7 @@ export class PairRows {
     if (this.active(series) === 0) {
       this.#reserve(series)
       this.times.fill(-Infinity, t, t + rowTime.standby + 1)
+      this.times[t + rowTime.mixedUntil] = -Infinity
       this.words[w + word.active] = replica
     }
     if (replica === this.words[w + word.active]) return true
@@ -80,16 +203,6 @@ export class PairRows {
       this.times[t + rowTime.standby] = -Infinity
     }
     return false
-  }
-
-  /** Makes the standby the active replica. */
-  swap(series: number): void {
-    const { times, words } = this
-    const t = series * rowTimes
-    const w = series * rowWords
-    ;[times[t + rowTime.active], times[t + rowTime.standby]] = [times[t + rowTime.standby]!, times[t + rowTime.active]!]
-    ;[words[w + word.active], words[w + word.standby]] = [words[w + word.standby]!, words[w + word.active]!]
-    if (times[t + rowTime.newest]! > -Infinity) this.changes++
   }
 
   #reserve(series: number): void {
@@ -103,31 +216,48 @@ export class PairRows {
     if (this.active(series) !== 0) this.words.fill(0, series * rowWords, (series + 1) * rowWords)
   }
 
-  /** The state of a series, as a view; empty if no replica has sent it. */
+  /** The row of a series, as a view; empty if no replica has sent it. */
   row(series: number): Uint8Array {
     return this.active(series) === 0
       ? new Uint8Array(0)
       : new Uint8Array(this.words.buffer, series * rowBytes, rowBytes)
   }
 
-  /** Gives a series a state that `row` has returned, unless it has one already. */
+  /** The part of `row` that all releases read. */
+  base(series: number): Uint8Array {
+    return this.row(series).subarray(0, baseBytes)
+  }
+
+  /** Gives a series a state that `row` or `base` has returned, unless it has one already. */
   adopt(series: number, row: Uint8Array): void {
-    if (row.length !== rowBytes || this.active(series) !== 0) return
+    if ((row.length !== rowBytes && row.length !== baseBytes) || this.active(series) !== 0) return
     this.#reserve(series)
     new Uint8Array(this.words.buffer).set(row, series * rowBytes)
+    if (row.length === baseBytes) this.resetExtension(series)
   }
 
   /** A copy of the rows of these series; undefined if none has a replica. */
   state(members: Uint32Array): SavedPairRows | undefined {
     if (this.words.length === 0) return undefined
     const series = Uint32Array.from(members.keys()).filter((i) => this.active(members[i]!) !== 0)
-    const rows = new Uint8Array(series.length * rowBytes)
-    series.forEach((i, k) => rows.set(this.row(members[i]!), k * rowBytes))
-    return series.length === 0 ? undefined : { series, rows }
+    const rows = new Uint8Array(series.length * baseBytes)
+    const extensions = new Uint8Array(series.length * extensionBytes)
+    series.forEach((i, k) => {
+      const row = this.row(members[i]!)
+      rows.set(row.subarray(0, baseBytes), k * baseBytes)
+      extensions.set(row.subarray(baseBytes), k * extensionBytes)
+    })
+    return series.length === 0 ? undefined : { series, rows, extensions }
   }
 
   /** @param first the number in the head of the snapshot's first series. */
-  restore(first: number, { series, rows }: SavedPairRows): void {
-    series.forEach((i, k) => this.adopt(first + i, rows.subarray(k * rowBytes, (k + 1) * rowBytes)))
+  restore(first: number, { series, rows, extensions }: SavedPairRows): void {
+    const row = new Uint8Array(extensions === undefined ? baseBytes : rowBytes)
+    series.forEach((i, k) => {
+      row.set(rows.subarray(k * baseBytes, (k + 1) * baseBytes))
+      if (extensions !== undefined)
+        row.set(extensions.subarray(k * extensionBytes, (k + 1) * extensionBytes), baseBytes)
+      this.adopt(first + i, row)
+    })
   }
 }

@@ -22,3 +22,24 @@ export function nextStepMs(stepMs: number, previousMs: number, distanceMs: numbe
   const medianMs = Math.max(Math.min(distanceMs, previousMs), Math.min(Math.max(distanceMs, previousMs), stepMs))
   return Math.min(medianMs, 2 * stepMs)
 }
+
+/**
+ * Updates the shortest recent distance between two samples of one server, which is 0 at first. It grows slowly, so that
+ * a longer interval is learned after some dozens of scrapes.
+ * @param distanceMs from the server's newest sample: negative for a late sample, and infinite for its first.
+ */
+export function nextShortestMs(shortestMs: number, distanceMs: number): number {
+  const lengthMs = Math.abs(distanceMs)
+  if (lengthMs === 0 || lengthMs === Infinity) return shortestMs
+  if (shortestMs === 0) return lengthMs
+  return Math.min(lengthMs, distanceMs > 0 ? shortestMs * (1 + 1 / 32) : shortestMs)
+}
+
+/**
+ * The step by which a sample counts as covered by one of the other server; 0 while it is unknown. Scrapes that overtake
+ * others make the estimated step a multiple of the interval. That only delays a failover, but here it would drop
+ * samples. So the shortest distance bounds it, with a tenth for jitter.
+ */
+export function coverStepMs(stepMs: number, shortestMs: number): number {
+  return shortestMs === 0 ? stepMs : Math.min(stepMs, 1.1 * shortestMs)
+}

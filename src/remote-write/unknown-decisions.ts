@@ -19,7 +19,8 @@ export function assumedDecisions(
     if (judged === verdict.store) return decision.stored
     // While NATS is down, nodes elect on their own, so a spooled record may have a second elected server.
     const isBacklog = judged === verdict.late || (judged === verdict.lateOfEarlierTerm && !isSpooled)
-    const mayBeLate = batch.outOfOrderWindowMs > 0 || batch.origins?.[entry] === origin.elected
+    const role = batch.origins?.[entry]
+    const mayBeLate = batch.outOfOrderWindowMs > 0 || role === origin.elected || role === origin.olderElected
     return judged === verdict.inGap || (isBacklog && mayBeLate) ? decision.late : decision.dropped
   }
   return judgeRecord(batch, publisher, replicas)?.map(assume) ?? null

@@ -1,6 +1,7 @@
 // A small case for each rule of docs/internals/pairs.md that the random fleets of ha-pair-model.test.ts rarely need.
 // Times are in seconds.
 import { describe, expect, it } from 'vitest'
+import { flawsOf } from '../support/storage/ha-pair.ts'
 import { stored } from '../support/storage/pair-receivers.ts'
 
 /**
@@ -190,4 +191,32 @@ describe('a backlog', () => {
 
 it('a server without a partner is notified of a conflicting sample', async () => {
   expect(await play([a(0, 60), a(60, 60, { value: 2, outcome: { status: 400 } })])).toBe('a0-60')
+})
+
+describe('scrapes out of order', () => {
+  const asOneRequest = (requests) => ({ ...requests[0], samples: requests.flatMap(({ samples }) => samples) })
+  const inTurn = (send, times: number[], at: number) =>
+    times.flatMap((time, i) => send(time, time, { at: at + i / 10 }))
+
+  it('are stored once, if they are sent twice', async () => {
+    expect(await play([a(0, 60), b(7, 52), inTurn(a, [90, 120, 150, 75, 105, 135, 105], 151)])).toBe('a0-150')
+  })
+
+  it('of the standby fill what the elected server has lost, although its step seemed longer', async () => {
+    const first = [a(0, 420, up), a(0, 60), a(120, 420, { step: 60 })]
+    const samples = await stored([...first, b(7, 52, up), b(7, 52), b(67, 412, { at: 421 })].flat())
+    expect(flawsOf(samples.filter(({ series }) => series === 'x p0')).gapMs).toBeLessThanOrEqual(45_000)
+  })
+
+  it('are not stored beside the blocks of a partner that has supplied the series', async () => {
+    const before = [a(0, 60, up), a(0, 60), b(7, 52, up), b(7, 52)]
+    const stuck = [a(75, 14_400, { ...up, at: 14_400 }), b(67, 14_392, { at: 14_401 })]
+    const events = [
+      ...before,
+      ...stuck.map(asOneRequest),
+      restart('stop', 14_500),
+      asOneRequest(a(75, 14_400, { at: 14_600 })),
+    ]
+    expect(await play(events)).toBe('a0-90 b97-14392 a14400')
+  })
 })

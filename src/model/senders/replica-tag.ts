@@ -4,7 +4,7 @@
 //   ┌ 0 <u8> │ length <u8> │ replica <u32> │ state, optional ┐ canonical label bytes
 //
 // So code that only stores or repeats announcements handles tagged series like all others. The replica is a hash of the
-// removed labels, and never 0. Only checkpoints for remote write have the state, which is a row of
+// removed labels, and never 0. Only checkpoints for remote write have the state, which is the base of a row of
 // src/pairs/series-state.ts.
 import type { ByteWriter } from '../../base/bytes.ts'
 import { hashBytes, labelBytes, labelEnd } from '../label-bytes.ts'

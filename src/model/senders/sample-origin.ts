@@ -17,5 +17,8 @@ export const origin = {
    * is never stored before a newer sample of its series, where it would be a false counter reset or gap.
    */
   synthetic: 4,
+  /** Like `elected` and `standby`, but for the rule of releases 0.3 to 0.8 (protocols/bus/older-origins.ts). */
+  olderElected: 5,
+  olderStandby: 6,
 } as const
 export type Origin = (typeof origin)[keyof typeof origin]

@@ -7,7 +7,7 @@
 //     server.
 // A time between two terms goes to the first backlog that has it.
 import { limits } from '../../base/limits.ts'
-import { failoverMs, nextStepMs, unknownStepMs } from '../timing.ts'
+import { coverStepMs, failoverMs, nextShortestMs, nextStepMs, unknownStepMs } from '../timing.ts'
 import { endOf, mergeTerm, termAt, termsMax } from './terms.ts'
 import type { Claim, Probe, Term, Timeline } from '../../../protocols/bus/pair-claims.ts'
 
@@ -72,6 +72,7 @@ export class TargetElection {
   #resumedMs: number | null = -Infinity
   #learnedStepMs = 0
   #distanceMs = 0
+  #shortestMs = 0
 
   /** @param leader need not have sent the target yet. */
   constructor(leader: string) {
@@ -141,6 +142,7 @@ export class TargetElection {
     }
     for (const [i, timeMs] of times.entries()) {
       const distanceMs = timeMs - candidate.probeMs
+      this.#shortestMs = nextShortestMs(this.#shortestMs, distanceMs)
       if (distanceMs <= 0) continue
       if (distanceMs < Infinity) {
         this.#learnedStepMs = nextStepMs(this.#learnedStepMs, this.#distanceMs, distanceMs)
@@ -205,8 +207,9 @@ export class TargetElection {
     const index = termAt(terms, timeMs)
     const previous = terms[index]
     const next = terms[index + 1]
-    const sinceSteps = (timeMs - (previous?.toMs ?? -Infinity)) / this.#stepMs
-    const untilSteps = ((next?.fromMs ?? Infinity) - timeMs) / this.#stepMs
+    const stepMs = coverStepMs(this.#stepMs, this.#shortestMs)
+    const sinceSteps = (timeMs - (previous?.toMs ?? -Infinity)) / stepMs
+    const untilSteps = ((next?.fromMs ?? Infinity) - timeMs) / stepMs
     if (sinceSteps <= (previous?.replica === replica ? 0 : afterSteps)) return
     // One scrape before the first term is no backlog: this server has only reached a new target first
     if (next?.replica !== replica && untilSteps < (previous === undefined ? 1.1 : beforeSteps)) return

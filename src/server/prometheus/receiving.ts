@@ -2,9 +2,10 @@
 // hive they must write only what all nodes understand.
 import { pairElections } from '../../replication/writing/pair-elections.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
+import { olderOrigin } from '../../../protocols/bus/older-origins.ts'
 import { WrittenMetadata } from '../../../protocols/remote/written-metadata.ts'
 import type { ApiBackend } from '../../api/prometheus/backend.ts'
-import type { Appender } from '../../model/appender.ts'
+import type { Appender, SampleBatch } from '../../model/appender.ts'
 import { origin } from '../../model/senders/sample-origin.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Hive } from '../hive/join.ts'
@@ -38,9 +39,15 @@ export class Receiving {
       ...storage,
       append: (batch) => {
         this.onSamples()
-        // An older node ignores origins, so its replica would differ from the others
-        return storage.append(this.#allRead(recordFormats.origins) ? batch : { ...batch, origin: origin.plain })
+        return storage.append(this.#forAllMembers(batch))
       },
     })
+  }
+
+  /** An older node ignores origins, or judges the samples of HA pairs by its own rule. Its replica must not differ. */
+  #forAllMembers(batch: SampleBatch): SampleBatch {
+    if (this.#allRead(recordFormats.pairLookups)) return batch
+    const hasOrigin = batch.origin !== undefined && this.#allRead(recordFormats.origins)
+    return { ...batch, origin: hasOrigin ? olderOrigin(batch.origin) : origin.plain }
   }
 }

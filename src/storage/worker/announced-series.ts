@@ -19,7 +19,7 @@ export function announcedSeries({ publishers, head, applied, modulus }: Shard): 
     refs.forEach((entry, ref) => {
       if (entry === 0) return
       labels.length = 0
-      if (replicas?.[ref]) writeReplicaTag(replicas[ref], labels, head.replicas.row(entry - 1))
+      if (replicas?.[ref]) writeReplicaTag(replicas[ref], labels, head.replicas.base(entry - 1))
       head.writeLabels(entry - 1, labels)
       builder.announce(ref, labels.written())
       const newestMs = head.xor.times[entry - 1]!

@@ -7,6 +7,8 @@ import { silentLogger as logger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { taggedReplica, untagged } from '../../../src/model/senders/replica-tag.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { origin } from '../../../src/model/senders/sample-origin.ts'
+import { Receiving } from '../../../src/server/prometheus/receiving.ts'
 import { compressed, encodeV1, RecordingAppender } from '../../support/remote-write.ts'
 
 function receiverOf(labels: string[]) {
@@ -92,4 +94,18 @@ it.each([
     encodeTable({ format: 1, revision: 1, hive: '', secret: '', copies: 1, nodes, rows: [], work: [] }),
   )
   expect(allRead(table, recordFormats.replicaTags)).toBe(takesTags)
+})
+
+it.each([
+  [2, [origin.plain, origin.plain, origin.plain]],
+  [6, [origin.olderElected, origin.olderStandby, origin.tenant]],
+  [recordFormats.newest, [origin.elected, origin.standby, origin.tenant]],
+])('beside a member that reads format %i, samples get origins that it judges alike', async (reads, expected) => {
+  const nodes = [reads, recordFormats.newest].map((one) => ({ state: 'member', reads: one }))
+  const hive = { bus: { subscribe() {}, serve() {} }, membership: { table: { nodes } } }
+  const receiving = new Receiving(simulatedClock(0), hive)
+  const written = []
+  receiving.start({ append: async (batch) => written.push(batch.origin) })
+  for (const role of [origin.elected, origin.standby, origin.tenant]) await receiving.appender.append({ origin: role })
+  expect(written).toEqual(expected)
 })

@@ -1,0 +1,26 @@
+// How a record tells which rule judges the samples of HA pairs. Releases 0.3 to 0.8 have written the origins `elected`
+// and `standby` for their rule (src/pairs/older-elected-rule.ts). A run for today's rule has a fourth element, which
+// those releases ignore, so they can still replay the log.
+import { origin, type Origin } from '../../src/model/senders/sample-origin.ts'
+import type { OriginRun } from './batch-parts.ts'
+
+export type StoredOriginRun = readonly [floatFrom: number, histogramFrom: number, origin: Origin, pairRule?: number]
+
+const pairRule = 2
+
+/** The origin that a sample gets while a hive has nodes of releases 0.3 to 0.8. */
+export function olderOrigin(current: Origin): Origin {
+  if (current === origin.elected) return origin.olderElected
+  return current === origin.standby ? origin.olderStandby : current
+}
+
+export function encodeOriginRun(run: OriginRun): StoredOriginRun {
+  const [floatFrom, histogramFrom, role] = run
+  if (role === origin.olderElected) return [floatFrom, histogramFrom, origin.elected]
+  if (role === origin.olderStandby) return [floatFrom, histogramFrom, origin.standby]
+  return role === origin.elected || role === origin.standby ? [floatFrom, histogramFrom, role, pairRule] : run
+}
+
+export function decodeOriginRun([floatFrom, histogramFrom, role, rule]: StoredOriginRun): OriginRun {
+  return [floatFrom, histogramFrom, rule === undefined ? olderOrigin(role) : role]
+}

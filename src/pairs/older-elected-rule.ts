@@ -1,0 +1,35 @@
+// The rule of releases 0.3 to 0.8 for the samples of an HA pair. It applies to their records in the log at an upgrade,
+// and to those of a hive that still has such nodes, whose replicas must stay equal. Unlike series-rule.ts, it trusts
+// the estimated step, and drops all late samples after the last gap that it has noticed.
+import { origin } from '../model/senders/sample-origin.ts'
+import { judgeWithoutElection } from './older-series-rule.ts'
+import { isLoneSender, judgeInOrder, judgeLate, noteArrival, type PairSample } from './series-rule.ts'
+import { verdict, type PairRows, type SeriesState, type Verdict } from './series-state.ts'
+
+/** Judges a sample by the rule of the release that its origin names. Must be called in the order of the log. */
+export function judgeOlderSample(rows: PairRows, sample: PairSample, role: number): Verdict {
+  const { series, replica, timeMs, isMarker } = sample
+  const judged =
+    role === origin.plain
+      ? judgeWithoutElection(rows, series, replica, timeMs, isMarker)
+      : judgeByEstimatedStep(rows, sample)
+  rows.resetExtension(series)
+  return judged
+}
+
+function judgeByEstimatedStep(rows: PairRows, sample: PairSample): Verdict {
+  rows.enter(sample.series, sample.replica)
+  const state = rows.load(sample.series)
+  // Without a shortest distance, the estimated step alone decides what is covered
+  state.shortestMs = 0
+  noteArrival(state, sample)
+  const judged = judge(state, sample)
+  rows.save(state)
+  return judged
+}
+
+function judge(state: SeriesState, sample: PairSample): Verdict {
+  if (sample.timeMs > state.newestMs) return judgeInOrder(state, sample)
+  if (isLoneSender(state, sample)) return verdict.store
+  return sample.timeMs >= state.gaplessFromMs ? verdict.duplicate : judgeLate(state, sample)
+}

@@ -1,0 +1,38 @@
+// Whether a late sample of an HA pair is stored, for the records of older releases. They must replay to the samples
+// that those releases have stored.
+import { reachSteps, shortStepMs, spacingSteps } from '../../../pairs/series-rule.ts'
+import { verdict } from '../../../pairs/series-state.ts'
+import { unknownStepMs } from '../../../pairs/timing.ts'
+import type { Bounds } from '../../shared/record-bounds.ts'
+import { isInHead, type StoredShard } from './nearby-samples.ts'
+
+/** Release 0.2: see src/pairs/older-series-rule.ts. */
+export function fillsGapWithoutElection(
+  { head, minTime }: StoredShard,
+  bounds: Bounds,
+  judged: number,
+  series: number,
+  timeMs: number,
+  isMarker: boolean,
+): boolean {
+  const { stepMs, newestMs } = head.replicas.load(series)
+  if (timeMs < bounds.oldestMs || (isMarker && judged !== verdict.late)) return false
+  if (timeMs + stepMs / 2 >= newestMs) return false
+  if (timeMs - stepMs / 2 < Math.max(bounds.minValidMs, minTime)) return judged === verdict.late
+  return !isInHead(head, series, timeMs - stepMs / 2, timeMs + stepMs / 2)
+}
+
+/** Releases 0.3 to 0.8, for a sample of the elected server: see src/pairs/older-elected-rule.ts. */
+export function fillsGapByEstimatedStep(
+  { head }: StoredShard,
+  judged: number,
+  series: number,
+  timeMs: number,
+  isMarker: boolean,
+): boolean {
+  const { learnedStepMs, hasPartner } = head.replicas.load(series)
+  const stepMs = learnedStepMs || (isMarker ? unknownStepMs : shortStepMs)
+  const startMs = timeMs - stepMs * spacingSteps
+  if (judged === verdict.inGap) return !isInHead(head, series, startMs, timeMs + stepMs * spacingSteps)
+  return !hasPartner || !isInHead(head, series, startMs, timeMs + stepMs * reachSteps)
+}
