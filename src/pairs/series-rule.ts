@@ -65,6 +65,8 @@ export function judgeWithElection(rows: PairRows, sample: PairSample): Verdict {
 function judge(state: SeriesState, sample: PairSample): Verdict {
   if (sample.timeMs > state.newestMs) return judgeInOrder(state, sample)
   if (isLoneSender(state, sample)) return verdict.store
+  // After a crash, the receiver writes held samples again. They must not undo a deletion
+  if (sample.timeMs >= state.gaplessFromMs && sample.timeMs <= state.deletedUntilMs) return verdict.duplicate
   return !sample.isElected && isStandbyCovered(state, sample) ? verdict.duplicate : judgeLate(state, sample)
 }
 

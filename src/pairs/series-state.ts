@@ -1,9 +1,9 @@
-// The state that a head keeps for each series of an HA pair: a row of 72 bytes. The active replica is the server that
+// The state that a head keeps for each series of an HA pair: a row of 80 bytes. The active replica is the server that
 // sent the newest stored sample, and the standby is the last other one that sent the series.
 //
 //   base, 56 bytes        f64  newest │ awaited, or gap start │ active sent │ standby sent │ gapless from
 //                         u32  active │ standby │ step │ last distance × 4 + has gap × 2 + has ended
-//   extension, 16 bytes   f64  mixed until
+//   extension, 24 bytes   f64  mixed until │ deleted until
 //                         u32  shortest │ longest
 //
 // Snapshots and checkpoints store these bytes, and releases up to 0.8 know only the base, so its layout is fixed.
@@ -31,13 +31,21 @@ export type Verdict = (typeof verdict)[keyof typeof verdict]
 export type SavedPairRows = Readonly<{ series: Uint32Array; rows: Uint8Array; extensions?: Uint8Array }>
 
 /** Indexes into a row as doubles. */
-export const rowTime = { newest: 0, awaitedOrGapStart: 1, active: 2, standby: 3, gapless: 4, mixedUntil: 7 } as const
+export const rowTime = {
+  newest: 0,
+  awaitedOrGapStart: 1,
+  active: 2,
+  standby: 3,
+  gapless: 4,
+  mixedUntil: 7,
+  deletedUntil: 8,
+} as const
 /** Indexes into a row as 32-bit words. */
-export const word = { active: 10, standby: 11, step: 12, flags: 13, shortest: 16, longest: 17 } as const
-export const rowTimes = 9
-export const rowWords = 18
+export const word = { active: 10, standby: 11, step: 12, flags: 13, shortest: 18, longest: 19 } as const
+export const rowTimes = 10
+export const rowWords = 20
 const baseBytes = 56
-const extensionBytes = 16
+const extensionBytes = 24
 const rowBytes = baseBytes + extensionBytes
 
 /** The parts of `word.flags`. */
@@ -70,6 +78,8 @@ export class SeriesState {
   awaitedMs = -Infinity
   /** All stored samples after this time are the active replica's. */
   mixedUntilMs = -Infinity
+  /** Stored samples up to this time may have been deleted, so a lookup would not recognize their repetitions. */
+  deletedUntilMs = -Infinity
 
   /** The time of the sample before the last gap; Infinity if no gap is remembered. */
   gapStartMs = Infinity
@@ -138,6 +148,7 @@ export class PairRows {
     state.hasEnded = (flags & hasEndedBit) !== 0
     state.awaitedMs = times[t + (hasGap ? rowTime.newest : rowTime.awaitedOrGapStart)]!
     state.mixedUntilMs = times[t + rowTime.mixedUntil]!
+    state.deletedUntilMs = times[t + rowTime.deletedUntil]!
     state.gapStartMs = hasGap ? times[t + rowTime.awaitedOrGapStart]! : Infinity
     state.gaplessFromMs = times[t + rowTime.gapless]!
     state.longestMs = words[w + word.longest]!
@@ -162,6 +173,7 @@ export class PairRows {
     times[t + rowTime.newest] = state.newestMs
     times[t + rowTime.awaitedOrGapStart] = hasGap ? state.gapStartMs : state.awaitedMs
     times[t + rowTime.mixedUntil] = state.mixedUntilMs
+    times[t + rowTime.deletedUntil] = state.deletedUntilMs
     times[t + rowTime.gapless] = state.gaplessFromMs
     words[w + word.longest] = state.longestMs
     words[w + word.step] = state.learnedStepMs
@@ -177,8 +189,17 @@ export class PairRows {
   resetExtension(series: number): void {
     const state = this.load(series)
     state.mixedUntilMs = state.hasPartner ? state.newestMs : -Infinity
+    state.deletedUntilMs = state.newestMs
     state.shortestMs = state.learnedStepMs
     state.longestMs = storedDurationMs(gapSteps * state.learnedStepMs)
+    this.save(state)
+  }
+
+  /** Must be called when samples of a series are deleted, up to `endMs`. */
+  noteDeletion(series: number, endMs: number): void {
+    if (this.active(series) === 0) return
+    const state = this.load(series)
+    state.deletedUntilMs = Math.max(state.deletedUntilMs, Math.min(endMs, state.newestMs))
     this.save(state)
   }
 
@@ -195,6 +216,7 @@ export class PairRows {
       this.#reserve(series)
       this.times.fill(-Infinity, t, t + rowTime.standby + 1)
       this.times[t + rowTime.mixedUntil] = -Infinity
+      this.times[t + rowTime.deletedUntil] = -Infinity
       this.words[w + word.active] = replica
     }
     if (replica === this.words[w + word.active]) return true

@@ -326,6 +326,14 @@ it.each([161, 175, 900])(
   },
 )
 
+it('nor does it if the held samples of another target keep them in the journal', async () => {
+  const other = { series: 'depth p1' }
+  const act = (world, { appender }) => world.run(appender.deleteSeries([equals('instance', 'p0')], 0, 2e12))
+  const sent = [...scrapes(1, 0, 90), ...scrapes(2, 10, 115), ...scrapes(1, 3, 93, other), ...scrapes(2, 9, 114, other)]
+  const samples = await stored([...sent, { atMs: 119_000, act }, { atMs: 119_100, restart: 'crash' }])
+  expect(of(samples, 'depth p0')).toEqual([])
+})
+
 it.each([0, 0.3, 0.6, 0.97])('a journal whose files are damaged at %f of their size works again', async (share) => {
   const act = (world) => {
     for (const path of world.files('/node0'))

@@ -16,6 +16,7 @@ export function deleteSamples(head: Head, shard: number, deletion: Deletion): nu
   const kept = new SampleColumns()
   let changed = 0
   for (const series of selectSeries(head, compileMatchers(deletion.matchers), mine).slice()) {
+    head.replicas.noteDeletion(series, deletion.endMs)
     head.outOfOrder.delete(series, deletion.startMs, deletion.endMs)
     kept.clear()
     readInOrder(head, series, -Infinity, Infinity, kept)
