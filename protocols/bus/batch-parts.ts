@@ -3,11 +3,10 @@
 import { messageOf } from '../../src/base/errors.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
 import type { Matcher } from '../../src/model/matcher.ts'
-import type { Origin } from '../../src/model/senders/sample-origin.ts'
 import type { ShardLimits } from '../../src/model/series-limits.ts'
 import { msgpackCodec } from '../msgpack.ts'
 import { corrupt } from './batch-columns.ts'
-import { decodeOriginRun, encodeOriginRun, type StoredOriginRun } from './older-origins.ts'
+import { decodeOriginRun, encodeOriginRun, type OriginRun, type StoredOriginRun } from './older-origins.ts'
 
 export type BatchHistogram = Readonly<{ ref: number; timeMs: number; startTimeMs: number; histogram: Histogram }>
 export type BatchExemplar = Readonly<{
@@ -53,8 +52,6 @@ export type DeletionRequest = Readonly<{
  * never refused.
  */
 export type BatchLimits = ShardLimits & Readonly<{ exempt: Uint8Array }>
-/** The floats and histograms from these indexes on have this origin, up to the next run. */
-export type OriginRun = readonly [floatFrom: number, histogramFrom: number, origin: Origin]
 
 /**
  * A decoded batch. The columns and the buckets of histograms are views: of the record, or of the BatchColumns it was

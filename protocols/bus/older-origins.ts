@@ -2,8 +2,9 @@
 // and `standby` for their rule (src/pairs/older-elected-rule.ts). A run for today's rule has a fourth element, which
 // those releases ignore, so they can still replay the log.
 import { origin, type Origin } from '../../src/model/senders/sample-origin.ts'
-import type { OriginRun } from './batch-parts.ts'
 
+/** The floats and histograms from these indexes on have this origin, up to the next run. */
+export type OriginRun = readonly [floatFrom: number, histogramFrom: number, origin: Origin]
 export type StoredOriginRun = readonly [floatFrom: number, histogramFrom: number, origin: Origin, pairRule?: number]
 
 const pairRule = 2

@@ -35,8 +35,9 @@ import { corrupt, packRuns, packValues, unpackRuns, unpackValues } from './batch
 import { HistogramListWriter, unpackedHistograms } from './batch-histograms.ts'
 import { packStarts, unpackStarts } from './batch-starts.ts'
 import { packed, packedExemplars, unpacked, unpackedExemplars } from './batch-parts.ts'
-import type { BatchDeletion, BatchExemplar, BatchHistogram, BatchLimits, OriginRun, WriteBatch } from './batch-parts.ts'
+import type { BatchDeletion, BatchExemplar, BatchHistogram, BatchLimits, WriteBatch } from './batch-parts.ts'
 import { decodePlainBatch, fromUndatedAnnouncements, isPlainBatch } from './older-batches.ts'
+import type { OriginRun } from './older-origins.ts'
 
 const magic = 0x32425750
 const headerBytes = 64
