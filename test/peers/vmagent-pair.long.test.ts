@@ -51,8 +51,9 @@ async function startLink(stores) {
   const pass = async (body: Uint8Array) => {
     const scrapes = await scrapesIn(body)
     const post = async ({ server, accepted }) => {
-      const { status } = await fetch(`${server.url}/api/v1/write`, { method: 'POST', body })
-      if (status === 204) accepted.push(...scrapes)
+      // Delayed requests are still under way when the stores are stopped
+      const response = await fetch(`${server.url}/api/v1/write`, { method: 'POST', body }).catch(() => null)
+      if (response?.status === 204) accepted.push(...scrapes)
     }
     await Promise.all(stores.map(post))
   }
