@@ -1,6 +1,6 @@
 // The peer of an Alertmanager inside a server. It decides when the alerts in memory can be trusted:
 //
-//   notifications wait   after a start or a stall, until the other nodes of a hive have sent their state
+//   notifications wait   after a start, a stall or a partition, until the other nodes of a hive have sent their state
 //   alerts are renewed   until the server's rules run, and while a node that may be evaluating rules cannot be reached
 //
 // The peer is "settling" while notifications wait. Renewing postpones the expiry of alerts, so that their senders have
@@ -10,6 +10,7 @@
 // and the members of both form one order.
 import { manualTopics } from '../../protocols/http/manual-topics.ts'
 import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.ts'
+import { holdMsMax, type NotificationHold } from '../../cluster/shared-state/rejoin.ts'
 import { gossipGauges } from '../../cluster/gossip/metrics.ts'
 import { newName } from '../../cluster/gossip/peer.ts'
 import type { DurableAlerts } from '../../src/alerting/alerts/durable-alerts.ts'
@@ -80,6 +81,10 @@ export class EmbeddedPeer implements Peer {
   #notBeforeMs: number
   /** Notifications wait for this promise. Null once the peer has settled. */
   #settling: PromiseWithResolvers<void> | null = Promise.withResolvers()
+  /** The latest hold after a partition (cluster/shared-state/rejoin.ts) that has ended. */
+  #endedHold: NotificationHold | null = null
+  /** The hold for which settling has last restarted. */
+  #seenHold: NotificationHold | null = null
   /** The wall time at which settling last restarted. */
   #reconnectedMs = -Infinity
   /**
@@ -135,13 +140,25 @@ export class EmbeddedPeer implements Peer {
 
   get settled(): Promise<void> {
     // After a stall, a group may be due before the next poll
-    if (this.#hasStalled() || this.#hive?.isMember === false) this.#poll()
+    if (this.#hasStalled() || this.#hive?.isMember === false || this.#lastHold !== this.#seenHold) this.#poll()
     return Promise.all([this.#settling?.promise, this.#deps.gossip.settled]).then(() => {})
   }
 
   /** The time of the last start or freeze, while rules may still confirm the stored alerts; then undefined. */
   get resumedMs(): number | undefined {
     return this.#deps.clock.monotonicMs() < this.#confirmingUntilMs ? this.#resumedMs : undefined
+  }
+
+  get #lastHold(): NotificationHold | null {
+    return this.#deps.hive?.rejoin?.lastHold ?? null
+  }
+
+  get rejoinedMs(): number | undefined {
+    return this.#lastHold?.startMs
+  }
+
+  get isRejoining(): boolean {
+    return this.#lastHold !== this.#endedHold
   }
 
   #hasStalled(forMs = stallMs): boolean {
@@ -173,6 +190,7 @@ export class EmbeddedPeer implements Peer {
     if (hasStalled || !this.#areRulesRunning || hive?.mayMissAlerts === true) alerts.renew()
 
     this.#restartSettlingIfNeeded(nowMs, hasStalled, wasFrozen)
+    this.#restartSettlingAfterPartition()
     hive?.poll()
     this.#reportAbsent(hive?.addresses('absent') ?? [])
     this.#endSettlingIfReady(nowMs)
@@ -193,12 +211,31 @@ export class EmbeddedPeer implements Peer {
     if (hive?.isMember === false) this.#settlingSinceMs = nowMs
   }
 
+  #restartSettlingAfterPartition(): void {
+    if (this.#lastHold === this.#seenHold) return
+    this.#seenHold = this.#lastHold
+    this.#settling ??= Promise.withResolvers()
+    // The hold has a deadline of its own, and does not wait for all nodes
+    this.#settlingSinceMs = -Infinity
+    this.#hive?.reconnect()
+  }
+
+  /** Whether the check after a partition is running, or no node has sent its state since. */
+  #awaitsHive(nowMs: number): boolean {
+    const hold = this.#lastHold
+    if (hold === null || !this.isRejoining || nowMs - hold.startMs >= holdMsMax) return false
+    const hive = this.#hive!
+    const hasState = hive.addresses('up').length > 0 || hive.addresses('down').length === 0
+    return this.#deps.hive!.rejoin!.isHolding || !hasState
+  }
+
   /** Settling ends when all awaited nodes have sent their state, or after `settleMsMax`. */
   #endSettlingIfReady(nowMs: number): void {
     const hive = this.#hive
     const isAwaiting = hive?.addresses('down').some((address) => !this.#unawaited.includes(address)) === true
     const hasState = hive === null || (hive.isMember && (!isAwaiting || nowMs - this.#settlingSinceMs >= settleMsMax))
-    if (!hasState || nowMs < this.#notBeforeMs) return
+    if (!hasState || nowMs < this.#notBeforeMs || this.#awaitsHive(nowMs)) return
+    this.#endedHold = this.#lastHold
     this.#settling?.resolve()
     this.#settling = null
   }
@@ -225,7 +262,7 @@ export class EmbeddedPeer implements Peer {
   status(): ReturnType<Peer['status']> {
     const status = this.#deps.gossip.status()
     if (this.#hive === null) return status
-    return this.#settling !== null || status === 'settling' ? 'settling' : 'ready'
+    return this.#settling !== null || this.isRejoining || status === 'settling' ? 'settling' : 'ready'
   }
 
   members(): readonly Member[] {

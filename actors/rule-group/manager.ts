@@ -21,6 +21,7 @@ import { GroupState, groupKey } from '../../src/rules/group.ts'
 import { ruleSettings, type RuleEnvironment, type RuleStore, type StoredAlerts } from '../../src/rules/environment.ts'
 import type { RuleFlags, RuleGroup, RuleManagerOptions } from '../../src/rules/options.ts'
 import type { BatchFunction, QueryFunction, SelectLastFunction } from '../../src/rules/querying.ts'
+import { Recheck } from '../../src/rules/recheck.ts'
 import { addressSteps } from '../../src/rules/records.ts'
 import { openRules } from '../../src/rules/rule-state.ts'
 import { RuleMetrics } from '../../src/rules/rule-metrics.ts'
@@ -239,6 +240,13 @@ export class RuleManager {
     return this.#changes.run(async () => {
       await Promise.all([...Array.from(this.#groups.values(), (group) => this.#stopGroup(group)), ...this.#released])
     })
+  }
+
+  /** Prepares a check of the alerts of all groups, after this node has been cut off since this wall time. */
+  recheck(sinceMs: number): Recheck {
+    const { query, store, clock } = this.#deps
+    const { groups = [], intervalMs = 0 } = this.#options ?? {}
+    return new Recheck({ environment: { ...this.#environment, query }, store, clock, groups, intervalMs }, sinceMs)
   }
 
   /** The groups for the API, sorted by file and name. */

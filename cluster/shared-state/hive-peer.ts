@@ -20,6 +20,7 @@ import type { NodeId } from '../../src/model/ids.ts'
 import { compareText } from '../../src/model/labels.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { HiveLink } from './hive-link.ts'
+import type { Rejoin } from './rejoin.ts'
 import type { SharedState } from './state.ts'
 
 /** What a peer needs from its node. */
@@ -37,6 +38,8 @@ export type GossipHive = Readonly<{
     isTakenOver(node: NodeId): boolean
     sinceHeartbeatMs(node: NodeId): number
   }>
+  /** Interrupts `request` and `serve` while this node is cut off. Default: the exchange resumes at once. */
+  rejoin?: Rejoin
   request: (node: NodeId, request: GossipRequest, timeoutMs: number) => Promise<GossipResponse>
   /** Sets the handler for the requests of other nodes. */
   serve: (handler: (request: GossipRequest) => GossipResponse) => void

@@ -107,6 +107,13 @@ export interface Peer {
   readonly sharesAlerts?: boolean
   /** While the server's rules may still confirm the stored alerts: when it started, or resumed after a freeze. */
   readonly resumedMs?: number | undefined
+  /**
+   * Changes whenever this node returns to its hive after a partition. What was due before must then be decided again,
+   * once the peer has settled.
+   */
+  readonly rejoinedMs?: number | undefined
+  /** Whether the peer is settling after such a return. */
+  readonly isRejoining?: boolean
   /** Announces to the other peers that this one leaves, and closes. */
   close(): Promise<void>
 }

@@ -51,6 +51,11 @@ export type HttpRequest = Readonly<{
    * A BodyStream gets the bytes as they arrive; do not request compression with it.
    */
   into?: BodyBuffer
+  /**
+   * If given, the request gets a new connection, and this is awaited once that is established. If it rejects, nothing
+   * is sent, and the request fails.
+   */
+  beforeSend?: (() => Promise<void>) | undefined
   /** The span of which the request is a part; null: the request is not traced. Default: may begin a trace. */
   within?: Span | null | undefined
   /** Connects to this Unix socket instead of the host in the URL. */

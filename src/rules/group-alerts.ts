@@ -21,6 +21,11 @@ import { OlderAlertSearch } from './older-alert-search.ts'
 /** A result that leaves all alerts unknown. */
 export const noResult: QueryVector = { labels: [], values: new Float64Array(0), warnings: [], lacks: [] }
 
+/** Names a rule for the embedded Alertmanager, as release 0.4 does. */
+export function originOf(groupName: string, { options, labels, namesakes }: Rule): string {
+  return `${groupName};${JSON.stringify([options.name, labels, namesakes])}`
+}
+
 /** The parts of a running group (group.ts) that its alerts need. */
 type AlertingGroup = Readonly<{
   options: RuleGroup
@@ -153,10 +158,8 @@ export class GroupAlerts {
     if (this.olderSearch.isOverFor(rule) || rule.alerting?.active.size !== 0) this.#group.records.save(rule, slotMs)
   }
 
-  /** Names a rule for the embedded Alertmanager, as release 0.4 does. */
-  #nameOf({ options, labels, namesakes }: Rule): string {
-    const groupName = this.#environment.nameOf?.(this.#group.options) ?? this.#group.key
-    return `${groupName};${JSON.stringify([options.name, labels, namesakes])}`
+  #nameOf(rule: Rule): string {
+    return originOf(this.#environment.nameOf?.(this.#group.options) ?? this.#group.key, rule)
   }
 
   /** Passes alerts to the notifier, after the records written so far have reached the disk. */

@@ -86,6 +86,19 @@ export function httpConformance(
       expect(text(answer)).toBe('/a')
     })
 
+    it('sends a request only after `beforeSend`, and not at all if that rejects', async () => {
+      const events: string[] = []
+      const handler = (): Reply => (events.push('received'), {})
+      const post = { method: 'POST', body: Buffer.from('alerts') } as const
+
+      await ask(handler, { ...post, beforeSend: async () => void events.push('allowed') })
+      const refused = ask(handler, { ...post, beforeSend: () => Promise.reject(new Error('not now')) })
+      await expect(refused).rejects.toThrow('not now')
+      const undecided = ask(handler, { ...post, timeoutMs: 100, beforeSend: () => new Promise(() => {}) })
+      await expect(undecided).rejects.toMatchObject({ code: 'QUERY_TIMEOUT' })
+      expect(events).toEqual(['allowed', 'received'])
+    })
+
     it('sends headers and body', async () => {
       const answer = await ask((seen) => ({ body: `${seen.method} ${seen.headers['x-a']} ${seen.body}` }), {
         method: 'POST',

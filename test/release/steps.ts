@@ -69,7 +69,7 @@ const onKubelet = (name: string, ...files: string[]): Step => ({
 })
 
 /** Patterns for ROWS. They divide the events of machines, so that a step has at most seven for each hive. */
-const rowsInTurn = { lost: '(dies|is cut off)$', full: 'fills$', slow: 'slows$' }
+const rowsInTurn = { lost: '(dies|is cut off|cable of m1 returns)$', full: 'fills$', slow: 'slows$' }
 const otherRows = `^(?!.*(${Object.values(rowsInTurn).join('|')}))`
 
 function machineSteps(prefix: string, file: string, rows: Readonly<Record<string, string>>): Step[] {

@@ -9,7 +9,7 @@ export type DecisionKind =
   | 'sent'
   /** The receiver was already notified, by this peer or another. */
   | 'deduplicated'
-  /** A repeat is due, but no sender confirms that the alerts still fire. */
+  /** It is unknown whether the alerts still fire: no sender confirms them, or this node was cut off. */
   | 'held'
   | 'silenced'
   | 'inhibited'

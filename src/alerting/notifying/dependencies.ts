@@ -39,7 +39,10 @@ export type PipelineDependencies = Readonly<{
   logger: Logger
   metrics: NotificationMetrics
   log: NotificationLog
-  peer: Pick<Peer, 'position' | 'turns' | 'sharesAlerts' | 'settled' | 'members' | 'resumedMs'>
+  peer: Pick<
+    Peer,
+    'position' | 'turns' | 'sharesAlerts' | 'settled' | 'members' | 'resumedMs' | 'rejoinedMs' | 'isRejoining'
+  >
   /** How long this peer waits for each peer before it. */
   peerTimeoutMs: number
   /** The notifications that peers are still sending. Absent without peers. */
@@ -55,6 +58,9 @@ export type PipelineDependencies = Readonly<{
   /** Without a slash at the end. */
   externalUrl: string
 }>
+
+/** The reason of the decision `held` while `peer.isRejoining`. */
+export const rejoiningReason = 'this node was cut off, and first checks its alerts against the hive'
 
 /** How long this peer leaves a notification to the peers before it. */
 export function turnMs({ peer, peerTimeoutMs }: PipelineDependencies): number {

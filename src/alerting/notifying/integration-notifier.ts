@@ -39,7 +39,7 @@ import { afterFallback, type DecisionKind } from './decisions.ts'
 import type { Ending } from './ending.ts'
 import { Gate } from './gate.ts'
 import { forReceiver, mutedHashes, type GroupSnapshot } from './group-snapshot.ts'
-import { turnMs, type PipelineDependencies } from './dependencies.ts'
+import { rejoiningReason, turnMs, type PipelineDependencies } from './dependencies.ts'
 import { logKeepMs, nextFlushMsMax, repeatMs } from './reason.ts'
 import { sendMsMax } from './running-sends.ts'
 
@@ -87,6 +87,8 @@ type Round = {
   /** The group's alerts for this receiver, as of the latest decision. */
   snapshot: GroupSnapshot
   attempts: number
+  /** The value of `peer.rejoinedMs` for which `snapshot` was taken. */
+  rejoinedMs: number | undefined
   /** Average wait before the next attempt. */
   retryMs: number
   /** What is reported if the round fails: the last attempt's error, or `tooLate` if there was no attempt. */
@@ -137,24 +139,36 @@ export class IntegrationNotifier {
       startedMs: null,
       waitsUntilMs: new Map<string, number>(),
       attempts: 0,
+      rejoinedMs: this.#deps.peer.rejoinedMs,
       retryMs: firstRetryMs,
       problem: tooLate,
     }
     const round: Round = { group, receiver, name, gate, endMs, snapshot: second, ...progress }
 
     let latest = second
+    let hasWaitedForTurn = first !== second
     let isCountedInMetrics = false
     // Whether this round has entered the gate. `refused`: the gate did not admit it in time.
     let admission: 'outside' | 'inside' | 'refused' = 'outside'
     try {
       for (;;) {
+        if (this.#hasRejoined(round)) {
+          if (admission === 'inside') gate.leave(false)
+          admission = 'outside'
+          await this.#waitForHive(round)
+          if (this.#ending.isLeaving) return 'failed'
+          // The round begins anew, because the other peers have notified without this one's alerts
+          first = latest = snapshotAgain()
+          hasWaitedForTurn = false
+        }
+
         if (admission === 'outside' && this.#untilPeersEndMs(round, 0) > 0) {
           await this.#waitForPeers(round)
           if (this.#ending.isLeaving) return 'failed'
           latest = snapshotAgain()
         }
 
-        const { decision, entry } = this.#decide(round, first, latest, first !== second)
+        const { decision, entry } = this.#decide(round, first, latest, hasWaitedForTurn)
         // `hold`: only a repeat of held alerts is due. `end`: nothing is due, or it is left to the next flush.
         if (decision.kind === 'hold' || decision.kind === 'end') {
           const outcome = this.#endWithoutSending(round, decision)
@@ -193,6 +207,8 @@ export class IntegrationNotifier {
 
         const result = await this.#attempt(round, this.#notification(round, reason, data, entry))
         admission = 'outside' // `#attempt` has left the gate
+        if (result.kind === 'failed' && result.unsure !== true && this.#hasRejoined(round)) continue
+
         const outcome =
           result.kind === 'sent'
             ? await this.#afterSuccess(round, reason, result.data ?? data, result.fallback)
@@ -285,6 +301,21 @@ export class IntegrationNotifier {
       await this.#ending.sleep(Math.ceil(waitMs))
     await this.#ending.orLeaving(peer.settled)
     round.endMs += clock.monotonicMs() - sinceMs
+  }
+
+  /** Whether the round's snapshot may be from a time in which this node was cut off from its hive. */
+  #hasRejoined(round: Round): boolean {
+    const { peer } = this.#deps
+    return peer.isRejoining === true || peer.rejoinedMs !== round.rejoinedMs
+  }
+
+  /** Waits until this node has the hive's alerts and silences, and leaves time for another attempt. */
+  async #waitForHive(round: Round): Promise<void> {
+    const { clock, peer } = this.#deps
+    round.rejoinedMs = peer.rejoinedMs
+    if (peer.isRejoining === true) this.#noteDecision(round.group, round.name, round.snapshot, 'held', rejoiningReason)
+    await this.#ending.orLeaving(peer.settled)
+    round.endMs = Math.max(round.endMs, clock.monotonicMs() + flushMsMin)
   }
 
   /** Sends a notification through the gate of its receiver, and closes the gate if the receiver asks for a pause. */

@@ -21,7 +21,7 @@ import { muteEnds, type MuteEnds } from '../muting/mute-ends.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import { Ending } from './ending.ts'
 import { snapshotOf, mutedHashes, timeMute, type GroupSnapshot, type Muting } from './group-snapshot.ts'
-import { turnMs, type PipelineDependencies } from './dependencies.ts'
+import { rejoiningReason, turnMs, type PipelineDependencies } from './dependencies.ts'
 import { logKeepMs, openHashes } from './reason.ts'
 import { awaitedAlerts } from './unconfirmed.ts'
 import { nameOf, IntegrationNotifier, type RouteLabels } from './integration-notifier.ts'
@@ -117,6 +117,10 @@ export class Pipeline {
   async #flush(group: AlertGroup): Promise<void> {
     const { peer, decisions, events } = this.#deps
     group.flushes++
+    if (peer.isRejoining === true) {
+      const identities = Array.from(group.alerts(), ({ identity }) => identity)
+      decisions.note(group.key, 'held', this.#deps.clock.nowMs(), identities, rejoiningReason)
+    }
     await this.#ending.orLeaving(peer.settled)
     if (this.#ending.isLeaving) return
     this.chooseKey(group)

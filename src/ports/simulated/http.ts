@@ -49,6 +49,13 @@ export interface SimulatedNetwork {
   partition(from: string, to: string, cut: boolean): void
 }
 
+/** @param over rejects when the caller gives up. */
+type Deliver = (
+  served: ServedRequest,
+  over: Promise<never>,
+  beforeSend: HttpRequest['beforeSend'],
+) => Promise<ServedResponse>
+
 /** Time after which TCP sends lost data again. */
 const resendMs = 250
 
@@ -70,8 +77,13 @@ export function simulatedNetwork(clock: Clock, rng: Rng): SimulatedNetwork {
       await clock.sleep(resendMs)
     }
   }
-  const deliver = async (served: ServedRequest, over: Promise<never>): Promise<ServedResponse> => {
+  const deliver: Deliver = async (served, over, beforeSend) => {
     const to = served.url.host
+    if (beforeSend !== undefined && hosts.has(to)) {
+      await passes(`${served.from} ${to}`, over)
+      await passes(`${to} ${served.from}`, over)
+      await Promise.race([beforeSend(), over])
+    }
     await clock.sleep(latencyMs())
     await passes(`${served.from} ${to}`, over)
     const handler = hosts.get(to)
@@ -113,12 +125,7 @@ const noFiles: Secrets = {
   },
 }
 
-function simulatedClient(
-  options: HttpClientOptions,
-  clock: Clock,
-  from: string,
-  deliver: (served: ServedRequest, over: Promise<never>) => Promise<ServedResponse>,
-): HttpClient {
+function simulatedClient(options: HttpClientOptions, clock: Clock, from: string, deliver: Deliver): HttpClient {
   let closed = false
   const hop = async (
     request: HttpRequest,
@@ -134,7 +141,10 @@ function simulatedClient(
         const name = list[i]!.toLowerCase()
         headers[name] = headers[name] === undefined ? list[i + 1]! : `${headers[name]}, ${list[i + 1]}`
       }
-      const response = await Promise.race([deliver({ method, url, headers, body, from }, over), over])
+      const response = await Promise.race([
+        deliver({ method, url, headers, body, from }, over, request.beforeSend),
+        over,
+      ])
       const plain: Record<string, string> = {}
       for (const name in response.headers) plain[name.toLowerCase()] = [response.headers[name]!].flat()[0]!
       const received =

@@ -147,12 +147,12 @@ export class Peers {
 
   #link(node: NodeId): PeerLink {
     let link = this.#links.get(node)
-    if (link === undefined) this.#links.set(node, (link = new PeerLink(this.#clock, () => this.#requestUptime(node))))
+    if (link === undefined) this.#links.set(node, (link = new PeerLink(this.#clock, () => this.requestUptime(node))))
     return link
   }
 
   /** 0 if the node responds with an error, as it does while it starts. */
-  async #requestUptime(node: NodeId): Promise<number> {
+  async requestUptime(node: NodeId): Promise<number> {
     const peer = nodeOf(this.#membership.table, node)
     if (peer === undefined) throw new PromhiveError('UNAVAILABLE', 'the hive does not know it')
     const { status, body } = await this.#send(peer, ping, pingEveryMs)

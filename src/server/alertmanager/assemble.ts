@@ -5,6 +5,7 @@
 // (nflog) with other Alertmanagers, and gives each a turn to notify, so that only one does.
 import { ActorRuntime } from '../../../actors/runtime/runtime.ts'
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
+import { SendGuard } from '../../../cluster/shared-state/guarded-sends.ts'
 import type { GossipOptions } from '../../../cluster/gossip/options.ts'
 import { openPeer } from '../../../cluster/gossip/peer.ts'
 import { DurableAlerts, resolvedKeptMs } from '../../alerting/alerts/durable-alerts.ts'
@@ -148,6 +149,8 @@ export async function openAlertmanager(
     logger.warn({}, 'event_recorder of the configuration has no effect without --enable-feature=event-recorder')
   }
 
+  const rejoin = embedded?.hive?.rejoin
+  const guard = rejoin && new SendGuard(rejoin, clock)
   const runtime = new ActorRuntime({ clock, random, logger, metrics })
   // Resolved alerts are not swept while a node is down, because it could bring back their older, firing versions
   const sweepUntilMs = (): number => (embeddedPeer!.hasAllNodes ? clock.nowMs() - resolvedKeptMs : -Infinity)
@@ -174,6 +177,7 @@ export async function openAlertmanager(
     }),
     openReceivers: receiverOpener({
       ...ports.receivers,
+      ...(guard && { http: guard.http(ports.receivers.http), mail: guard.mail(ports.receivers.mail) }),
       clock,
       logger: logger.child({ component: 'notify' }),
       externalUrl: options.externalUrl,

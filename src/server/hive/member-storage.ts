@@ -41,8 +41,10 @@ import { operations, type SeriesHolders } from '../../storage/shared/operations.
 import { publisherEpochs } from '../../storage/shared/publishers.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import type { HivePart, RemoteWriteOfHive } from '../storage/hive-part.ts'
+import type { GossipRequest, GossipResponse } from '../../../protocols/bus/peer-message.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
+import { Rejoin } from '../../../cluster/shared-state/rejoin.ts'
 import { respondToPeer, servePeer } from './peer-route.ts'
 import { BlockOrigins } from '../../replication/repair/block-origins.ts'
 import { placeSealed } from '../../replication/replicas/sealed-blocks.ts'
@@ -75,6 +77,7 @@ export class MemberStorage implements HivePart {
   /** Sends and receives acks, which tell a writer that its record was applied. */
   readonly #acks: RecordAcks
   readonly #peers: Peers
+  readonly #rejoin: Rejoin
   /** Tells this hive's blocks from those of another storage. */
   readonly #origins: BlockOrigins
   /** Null until the storage is open. */
@@ -83,7 +86,7 @@ export class MemberStorage implements HivePart {
   #lastRunEndedCleanly = true
   /** The log with its spool, and the received records. Null until `openLog` has resolved. */
   #localRecords: LocalRecords | null = null
-  readonly #gossipHandlers: Partial<Record<GossipKind, Parameters<GossipHive['serve']>[0]>> = {}
+  readonly #gossipHandlers: Partial<Record<GossipKind, (request: GossipRequest) => Promise<GossipResponse>>> = {}
   #remoteWrite: HiveRemoteWrite | null = null
   readonly #splitRequested = Promise.withResolvers<void>()
   /** Resolves once a split has been requested. */
@@ -107,6 +110,11 @@ export class MemberStorage implements HivePart {
     )
     this.#acks = new RecordAcks(deps.bus, membership, deps.clock, this.#logStatus)
     this.#peers = new Peers(deps.http, membership, deps.clock)
+    this.#rejoin = new Rejoin({
+      ...deps,
+      requestUptime: (node) => this.#peers.requestUptime(node),
+      hasLogs: () => !membership.isPartitioned && !this.#logStatus.isUnresponsive,
+    })
     this.held = shardsToOpen(deps)
     this.recovery = new ReplicaRecovery({
       ...deps,
@@ -403,8 +411,17 @@ export class MemberStorage implements HivePart {
   #gossipOf(kind: GossipKind): GossipHive {
     return {
       membership: this.#deps.membership,
-      request: (node, request, timeoutMs) => this.requestPeer(node, { ...request, kind }, timeoutMs),
-      serve: (handler) => void (this.#gossipHandlers[kind] = handler),
+      rejoin: this.#rejoin,
+      request: async (node, request, timeoutMs) => {
+        this.#rejoin.requireSharing()
+        return this.requestPeer(node, { ...request, kind }, timeoutMs)
+      },
+      serve: (handler) =>
+        void (this.#gossipHandlers[kind] = async (request) => {
+          await this.#rejoin.hear(request.from)
+          this.#rejoin.requireSharing()
+          return handler(request)
+        }),
     }
   }
 
@@ -473,6 +490,7 @@ export class MemberStorage implements HivePart {
     this.#acks.stop()
     this.#slowServers.stop()
     this.horizon.stop()
+    this.#rejoin.stop()
     void this.#peers.close()
   }
 }

@@ -33,6 +33,7 @@ import type { QueryLog } from '../../query/query-log.ts'
 import { QueryService } from '../../query/query-service.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
+import { SendGuard } from '../../../cluster/shared-state/guarded-sends.ts'
 import { warmUpAt, type ScrapeIntervals } from '../../rules/warm-up.ts'
 import type { RuleStore } from '../../rules/environment.ts'
 import { RuleManager } from '../../../actors/rule-group/manager.ts'
@@ -175,6 +176,8 @@ export function createQueries(
 
 export function createNotifier({ settings: { flags }, ports, runtime }: RoleContext): Notifier<RelabelRule> {
   const { clock, http, metrics, logger } = ports
+  const rejoin = ports.hive?.gossip.rejoin
+  const guard = rejoin && new SendGuard(rejoin, clock)
   return new Notifier<RelabelRule>({
     clock,
     metrics,
@@ -193,6 +196,7 @@ export function createNotifier({ settings: { flags }, ports, runtime }: RoleCont
     },
     userAgent,
     signed: (client, sigv4) => awsClient(client, sigv4, http, ports, userAgent),
+    guarded: guard && ((client) => guard.client(client)),
     own: ports.ownAlertmanager,
   })
 }

@@ -52,7 +52,7 @@ export async function compareDuring(site: Site, event: MachineEvent): Promise<Ro
     repairMs = Date.now()
     await repair()
   }
-  problems.push(...(await recover(site, startMs)))
+  problems.push(...(await recover(site, startMs)), ...(event.checkAfter?.(site, { startMs, repairMs }) ?? []))
 
   const endMs = Date.now()
   const heartbeatGap = {

@@ -5,7 +5,7 @@ import { until } from '../processes.ts'
 import { ports, untilReady } from './deployment.ts'
 import { repairAll, type Machine, type Repair } from './machine.ts'
 import type { Site } from './site.ts'
-import { recordedSeries } from './workload.ts'
+import { heartbeat, localInstance, recordedSeries } from './workload.ts'
 
 export type MachineEvent = Readonly<{
   name: string
@@ -16,6 +16,8 @@ export type MachineEvent = Readonly<{
   lastsMs?: number
   /** Returns further problems, before each repair. */
   check?: (site: Site) => Promise<string[]>
+  /** Returns further problems, after the recovery. */
+  checkAfter?: (site: Site, times: Readonly<{ startMs: number; repairMs: number }>) => string[]
   /** How much later than the pair the hive may notify; by default 30 s. */
   laterMsMax?: number
   /** The time until the fault has its full effect. Outages are repeated until one begins after it. */
@@ -88,6 +90,39 @@ export const isUnplugged = (number: number): MachineEvent => ({
     return repairAll([restoreSender, await site.machines[number - 1].unplug()])
   },
 })
+
+/**
+ * For sites with `hasLocalTarget`. The first machine brings back false alerts for all targets and false resolutions,
+ * and one real alert that only it can see. Unlike the pair, the hive must page only for that one.
+ */
+export const cableReturns: MachineEvent = {
+  name: 'the cable of m1 returns',
+  blindsAServer: true,
+  lastsMs: 45_000,
+  async begin({ machines, targets }) {
+    const plugIn = await machines[0].unplug()
+    targets.outages.add('continuing')
+    return plugIn
+  },
+  checkAfter(site, { startMs, repairMs }) {
+    const { hive } = site.pagers
+    const real = site.realAlerts()
+    const local = `Continuing ${localInstance}`
+    // The other machines report the exporter of one that is unreachable for a minute as down
+    const expected = [heartbeat, `Down ${localInstance}`]
+
+    const problems: string[] = []
+    for (const { atMs, alert, status } of hive.pages) {
+      if (atMs < startMs || expected.includes(alert)) continue
+      const isFalse = real.has(alert) ? status === 'resolved' : status === 'firing' && atMs >= repairMs
+      if (isFalse) problems.push(`${alert} was falsely ${status}`)
+    }
+    // The hold of 15 s adds to the pause between two attempts
+    const delayMs = hive.delayMs(local, 'firing', repairMs)
+    if (delayMs > 20_000) problems.push(`${local} has paged ${Math.round(delayMs / 1000)} s after the return`)
+    return problems
+  },
+}
 
 export const returnsAlone = (number: number): MachineEvent => ({
   name: `only m${number} returns after a power cut`,

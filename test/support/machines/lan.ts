@@ -64,6 +64,13 @@ export class Lan {
     return address
   }
 
+  /** Serves HTTP on a machine's loopback. */
+  async serveLocally(machine: Machine, port: number, listener: RequestListener): Promise<void> {
+    const server = createServer({ keepAliveTimeout: 0 }, listener)
+    this.#servers.push(server)
+    await machine.listen(server, port)
+  }
+
   /** Partitions a machine from the others. Both sides still reach the servers of the test. */
   async cutOff(machine: Machine): Promise<Repair> {
     const others = this.machines.filter((other) => other !== machine)

@@ -1,6 +1,7 @@
 // A machine with its own address, host name and disk. Its faults hit every process on it, also the children of its
 // services.
 import { appendFileSync, mkdirSync, rmSync } from 'node:fs'
+import type { Server } from 'node:http'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { slowDisk } from '../../../src/cli/chaos/slow-disk.ts'
@@ -69,6 +70,11 @@ export class Machine {
   async url(port: number): Promise<string> {
     if (!this.#forwarded.has(port)) this.#forwarded.set(port, this.#namespace.forward(port))
     return `http://127.0.0.1:${await this.#forwarded.get(port)}`
+  }
+
+  /** Lets a server of the test listen on the machine's loopback. */
+  listen(server: Server, port: number): Promise<void> {
+    return this.#namespace.listen(server, '127.0.0.1', port)
   }
 
   /** Runs a command once. */

@@ -8,9 +8,23 @@ import { Lan } from './lan.ts'
 import type { Machine } from './machine.ts'
 import { Pager } from './pager.ts'
 import { Sender } from './sender.ts'
-import { alertmanagerFile, alertsOf, heartbeat, prometheusFile, ruleFile, Targets, type Outage } from './workload.ts'
+import {
+  alertmanagerFile,
+  alertsOf,
+  heartbeat,
+  localPort,
+  prometheusFile,
+  ruleFile,
+  Targets,
+  type Outage,
+} from './workload.ts'
 
-export type SiteOptions = Readonly<{ machines: number; deployment: Deployment; hasSender?: boolean }>
+export type SiteOptions = Readonly<{
+  machines: number
+  deployment: Deployment
+  hasSender?: boolean
+  hasLocalTarget?: boolean
+}>
 
 const launcher = process.env['TWIN_LAUNCHER'] ?? join(root, 'src/cli/promhive.js')
 
@@ -80,14 +94,17 @@ export class Site {
     await this.lan.close({ keepsLogs })
   }
 
-  async #install({ machines, hasSender = false }: SiteOptions): Promise<void> {
+  async #install({ machines, hasSender = false, hasLocalTarget = false }: SiteOptions): Promise<void> {
     const { lan, pagers, targets } = this
     for (let i = 0; i < machines; i++) await lan.addMachine()
     this.targetsAddress = await lan.serve(targets.listener)
     if (hasSender) this.sender = new Sender(targets, this.machines)
 
-    const common = prometheusFile(this.targetsAddress)
+    const common = prometheusFile(this.targetsAddress, { hasLocalTarget })
     this.#write('rules.yml', ruleFile(hasSender))
+
+    for (const [i, machine] of hasLocalTarget ? this.machines.entries() : [])
+      await lan.serveLocally(machine, localPort, targets.localListener({ isFirst: i === 0 }))
 
     const pair = this.machines.slice(0, 2)
     const alertmanagers = [

@@ -3,7 +3,14 @@ import type { RequestListener } from 'node:http'
 
 /** `lasting` never ends, `earlier` begins before an event and ends during it, and `new` begins and ends during it. */
 export const outages = ['lasting', 'earlier', 'new'] as const
-export type Outage = (typeof outages)[number]
+/**
+ * `continuing` begins during an event and outlasts it. It affects one application and the exporter on the loopback of
+ * the first machine, and needs a site with `hasLocalTarget`.
+ */
+export type Outage = (typeof outages)[number] | 'continuing'
+
+export const localPort = 9100
+export const localInstance = `localhost:${localPort}`
 
 export const heartbeat = 'Heartbeat'
 /** Its value differs between the sides of a partition, because each scrape raises it. */
@@ -24,7 +31,20 @@ export class Targets {
 
     const errors = outages.map((outage) => `errors{outage="${outage}"} ${Number(this.outages.has(outage))}\n`)
     response.setHeader('Content-Type', 'text/plain; version=0.0.4')
+    if (name === applications[0]) errors.push(this.#continuingErrors)
     response.end(`requests_total ${++this.#requests}\n${applications.includes(name) ? errors.join('') : ''}`)
+  }
+
+  /** The exporter on the loopback of a machine. Only that of the first machine has outages. */
+  localListener({ isFirst }: Readonly<{ isFirst: boolean }>): RequestListener {
+    return (_, response) => {
+      response.setHeader('Content-Type', 'text/plain; version=0.0.4')
+      response.end(isFirst ? this.#continuingErrors : '')
+    }
+  }
+
+  get #continuingErrors(): string {
+    return this.outages.has('continuing') ? 'continuing_errors 1\n' : ''
   }
 }
 
@@ -32,6 +52,7 @@ export const alertName = ({ alertname, outage, instance }: Readonly<Record<strin
   [alertname, outage, instance].filter(Boolean).join(' ')
 
 export function alertsOf(outage: Outage, hasSender: boolean): string[] {
+  if (outage === 'continuing') return [applications[0], localInstance].map((instance) => `Continuing ${instance}`)
   return [
     ...applications.map((instance) => `Plain ${outage} ${instance}`),
     `Summed ${outage}`,
@@ -50,7 +71,10 @@ export function ruleFile(hasSender: boolean): object {
       { alert: 'Recorded', expr: 'outage:errors:sum > 0' },
     ],
     requests: [{ record: recordedSeries, expr: 'sum by (job) (requests_total)' }],
-    down: [{ alert: 'Down', expr: 'up == 0' }],
+    down: [
+      { alert: 'Down', expr: 'up == 0' },
+      { alert: 'Continuing', expr: 'continuing_errors > 0' },
+    ],
     heartbeat: [{ alert: heartbeat, expr: 'vector(1)' }],
     // With these short ranges, a side that the sender does not reach soon ends a real alert and begins a false one
     ...(hasSender && {
@@ -63,7 +87,7 @@ export function ruleFile(hasSender: boolean): object {
   return { groups: Object.entries(groups).map(([name, rules]) => ({ name, rules })) }
 }
 
-export function prometheusFile(targetsAddress: string): object {
+export function prometheusFile(targetsAddress: string, { hasLocalTarget = false } = {}): object {
   const targets = [...applications, ...hosts].map((instance) => ({
     targets: [`${targetsAddress}:80`],
     labels: { instance, __metrics_path__: `/${instance}` },
@@ -71,7 +95,10 @@ export function prometheusFile(targetsAddress: string): object {
   return {
     global: { scrape_interval: '5s', evaluation_interval: '5s' },
     rule_files: ['rules.yml'],
-    scrape_configs: [{ job_name: 'site', static_configs: targets }],
+    scrape_configs: [
+      { job_name: 'site', static_configs: targets },
+      ...(hasLocalTarget ? [{ job_name: 'local', static_configs: [{ targets: [localInstance] }] }] : []),
+    ],
   }
 }
 

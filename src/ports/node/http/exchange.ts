@@ -136,6 +136,8 @@ export type Exchange = {
    * server has read it.
    */
   readonly repeatable: boolean
+  /** See HttpRequest. */
+  readonly beforeSend: (() => Promise<void>) | undefined
   readonly resolve: (response: RawResponse) => void
   readonly reject: (thrown: Error) => void
   /** The connection that is working on it, which is notified of a timeout. */

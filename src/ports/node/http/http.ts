@@ -237,14 +237,10 @@ class NodeHttpClient implements HttpClient {
   }
 
   #send(request: HttpRequest, { route, wire }: Prepared, deadline: Deadline): Promise<RawResponse> {
-    return this.#pool.exchange(
-      route,
-      wire,
-      bodyBytesMax(request),
-      request.into,
-      deadline,
-      wire.method === 'GET' || request.repeatable === true,
-    )
+    return this.#pool.exchange(route, wire, bodyBytesMax(request), request.into, deadline, {
+      repeatable: wire.method === 'GET' || request.repeatable === true,
+      beforeSend: request.beforeSend,
+    })
   }
 
   async #finish(request: HttpRequest, response: RawResponse, deadline: Deadline): Promise<HttpResponse> {

@@ -74,10 +74,25 @@ export class Connection {
       { dueMs, handshakeMs: pool.limits.handshakeTimeoutMs },
       (failed, socket) => {
         this.#cancelConnecting = null
-        if (failed === null) this.#connected(socket!)
-        else this.fail(failed)
+        if (failed !== null) this.fail(failed)
+        else if (exchange.beforeSend === undefined) this.#connected(socket!)
+        else void this.#connectedAfter(exchange.beforeSend, socket!)
       },
     )
+  }
+
+  /** Until `beforeSend` has resolved, the connection counts as connecting. */
+  async #connectedAfter(beforeSend: () => Promise<void>, socket: net.Socket): Promise<void> {
+    const fail = (error: Error): void => this.fail(error)
+    this.#cancelConnecting = () => socket.destroy()
+    socket.on('error', fail)
+    await beforeSend().catch(fail)
+    if (this.#exchange === null) return
+    if (socket.destroyed) return this.fail(eof)
+
+    socket.off('error', fail)
+    this.#cancelConnecting = null
+    this.#connected(socket)
   }
 
   start(exchange: Exchange): void {

@@ -43,7 +43,6 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
    * Sends a request and returns its response.
    * @param into memory for the body; undefined: new memory. A compressed body is returned compressed, in memory that
    *   the caller frees with `response.packed`.
-   * @param repeatable the server may get the request twice.
    * @throws PromhiveError TOO_LARGE or that of the deadline, an error of the socket, or ExchangeError with one of them.
    */
   exchange(
@@ -52,7 +51,7 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
     bytesMax: number,
     into: BodyBuffer | undefined,
     deadline: Deadline,
-    repeatable: boolean,
+    { repeatable, beforeSend }: Pick<Exchange, 'repeatable' | 'beforeSend'>,
   ): Promise<RawResponse> {
     return new Promise((resolve, reject) => {
       if (this.#closed !== null) return reject(new PromhiveError('UNAVAILABLE', 'http: client closed'))
@@ -65,13 +64,15 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
         into,
         deadline,
         repeatable,
+        beforeSend,
         resolve,
         reject,
         connection: null,
         repeated: false,
       }
       deadline.onOver = (why) => exchange.connection?.fail(why)
-      this.#start(exchange, true)
+      if (beforeSend === undefined) this.#start(exchange, true)
+      else this.#startOn(new Connection(this, exchange), exchange)
     })
   }
 
@@ -155,6 +156,10 @@ export class ConnectionPool implements ConnectionOwner, SharedOwner {
     const shared = exchange.route.layers?.http2 === true ? this.#sharedFor(exchange.route) : null
     if (shared !== null) return shared.start(exchange)
     const connection = (mayUseIdle ? this.#takeIdle(exchange.route) : null) ?? new Connection(this, exchange)
+    this.#startOn(connection, exchange)
+  }
+
+  #startOn(connection: Connection, exchange: Exchange): void {
     this.#busy.add(connection)
     connection.start(exchange)
   }

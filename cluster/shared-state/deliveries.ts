@@ -1,0 +1,41 @@
+// Remembers which receivers and separate Alertmanagers a node has reached since it was cut off from the hive. That
+// tells a pulled cable, which may be back at any moment, from dead machines, which are no reason to delay a page.
+
+/** `refused`: the destination took the connection, but not the notification. */
+export type Delivery = 'delivered' | 'refused' | 'unreached'
+
+/** Enough for a response from a peer in the same network. */
+const briefWaitMs = 250
+/** When a link returns, addresses are resolved only once a second, so a receiver may be back before the peers. */
+const patientWaitMs = 2_000
+/** A connection that takes longer has probably waited for the network. */
+const slowConnectMs = 1_000
+
+export class Deliveries {
+  /** The running requests that have sent nothing yet. */
+  readonly unsent = new Set<object>()
+  /** The latest result for each destination. */
+  readonly #results = new Map<string, Delivery>()
+
+  note(destination: string, result: Delivery): void {
+    this.#results.set(destination, result)
+  }
+
+  /** False before the first notification. */
+  get haveAllSucceeded(): boolean {
+    const results = [...this.#results.values()]
+    return this.unsent.size === 0 && results.length > 0 && results.every((result) => result === 'delivered')
+  }
+
+  get hasUnreached(): boolean {
+    return this.unsent.size > 0 || this.#results.values().some((result) => result === 'unreached')
+  }
+
+  /** How long a request waits for a response from the other nodes, once it has its connection. */
+  peerWaitMs(destination: string, connectMs: number): number {
+    const last = this.#results.get(destination)
+    const isSlow = connectMs > slowConnectMs
+    if (last === 'delivered') return isSlow ? briefWaitMs : 0
+    return last === 'unreached' || isSlow ? patientWaitMs : briefWaitMs
+  }
+}

@@ -1,0 +1,95 @@
+// Keeps a node that was cut off (rejoin.ts) from sending outdated alerts at the moment when its network returns.
+//
+//   connect to the receiver ─▶ try the other nodes ─▶ none responds: send
+//                                                 └─▶ one responds: fail, so that the sender waits for the check
+//
+// Trying them before connecting is not enough. An attempt is nearly always waiting for its connection when a cable is
+// plugged in again, and would be the first thing to get through.
+import { PromhiveError } from '../../src/base/errors.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import type { Http, HttpClient } from '../../src/ports/http.ts'
+import { asUnsent } from '../../src/ports/http-request.ts'
+import type { Mail } from '../../src/ports/mail.ts'
+import type { Rejoin } from './rejoin.ts'
+
+type GuardedSend<T> = Readonly<{
+  destination: string
+  /** @param beforeSend must be awaited before anything is sent, if it is given. */
+  send: (beforeSend?: () => Promise<void>) => Promise<T>
+  isDelivered: (result: T) => boolean
+}>
+
+const heldError = (): PromhiveError =>
+  asUnsent(new PromhiveError('UNAVAILABLE', 'this node was cut off from the hive, and first checks its alerts'))
+
+export class SendGuard {
+  readonly #rejoin: Rejoin
+  readonly #clock: Clock
+
+  constructor(rejoin: Rejoin, clock: Clock) {
+    this.#rejoin = rejoin
+    this.#clock = clock
+  }
+
+  http(http: Http): Http {
+    return { client: (options, name) => this.client(http.client(options, name)) }
+  }
+
+  client(client: HttpClient): HttpClient {
+    return {
+      request: (request) =>
+        this.#send({
+          destination: URL.parse(request.url)?.origin ?? '',
+          send: (beforeSend) => client.request(beforeSend === undefined ? request : { ...request, beforeSend }),
+          isDelivered: ({ status }) => status < 500,
+        }),
+      close: () => client.close(),
+    }
+  }
+
+  /** The port has no step between connecting and sending, so the other nodes are tried first. */
+  mail(mail: Mail): Mail {
+    return {
+      send: (message, server, signal) =>
+        this.#send({
+          destination: `smtp://${server.host}:${server.port}`,
+          send: async (beforeSend) => {
+            await beforeSend?.()
+            return mail.send(message, server, signal)
+          },
+          isDelivered: () => true,
+        }),
+    }
+  }
+
+  async #send<T>({ destination, send, isDelivered }: GuardedSend<T>): Promise<T> {
+    const rejoin = this.#rejoin
+    const { deliveries, lastHold } = rejoin
+    if (rejoin.isHolding) throw heldError()
+    if (deliveries === null) return send()
+
+    const startMs = this.#clock.monotonicMs()
+    let isSent = false
+    const beforeSend = async (): Promise<void> => {
+      // The request is being repeated or redirected
+      if (isSent) return
+      await rejoin.tryPeers(deliveries.peerWaitMs(destination, this.#clock.monotonicMs() - startMs))
+      if (rejoin.lastHold !== lastHold) throw heldError()
+      isSent = true
+      deliveries.unsent.delete(beforeSend)
+    }
+
+    deliveries.unsent.add(beforeSend)
+    try {
+      const result = await send(beforeSend)
+      deliveries.note(destination, isDelivered(result) ? 'delivered' : 'refused')
+      return result
+    } catch (thrown) {
+      deliveries.note(destination, 'unreached')
+      // Otherwise a timeout would leave open whether the receiver has the alerts, and it would get their resolution
+      throw !isSent && thrown instanceof PromhiveError ? asUnsent(thrown) : thrown
+    } finally {
+      deliveries.unsent.delete(beforeSend)
+    }
+  }
+}

@@ -1,0 +1,178 @@
+// The cable of a machine is pulled, and plugged in again. The machine `a` has the target on loopback. Flags have their
+// defaults, and intervals are 15 s.
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { equals } from '../../src/model/matcher.ts'
+import { QueryService } from '../../src/query/query-service.ts'
+import { notifiedWithin, started } from '../support/paging/cases.ts'
+import { separateAlertmanager, type Site, type SiteOptions } from '../support/paging/site.ts'
+
+vi.setConfig({ testTimeout: 120_000 })
+
+const remoteHosts = ['h0', 'h1', 'h2', 'h3']
+const groups = [
+  { name: 'down', rules: [{ alert: 'Down', expr: 'up{instance!="localhost:80"} == 0', for: '10s' }] },
+  { name: 'errors', rules: [{ alert: 'Errors', expr: 'errors > 0', for: '10s' }] },
+  { name: 'absent', rules: [{ alert: 'Gone', expr: 'absent(errors{instance="h3:80"})' }] },
+  {
+    name: 'recorded',
+    rules: [
+      { record: 'job:up:sum', expr: 'sum(up)' },
+      { alert: 'Few', expr: 'job:up:sum < 2' },
+    ],
+  },
+]
+
+/** A hive in which `Errors h0` has paged. The other hosts report errors or are down as the test says. */
+async function hive(options: Partial<SiteOptions> = {}) {
+  const states: Record<string, 'errors' | 'down'> = { h0: 'errors' }
+  const expose = (host) => () => (states[host] === 'down' ? null : `errors ${Number(states[host] === 'errors')}`)
+  const site = started({
+    isHive: true,
+    hosts: Object.fromEntries([...remoteHosts, 'localhost'].map((host) => [host, expose(host)])),
+    rules: { '/rules.yml': groups },
+    ...options,
+    world: { replicas: options.names?.length ?? 3, ...options.world },
+  })
+  expect(await site.pagesWithin(90)).toEqual(['Errors h0 firing'])
+  return { site, states }
+}
+
+function setCut({ world }: Site, others: readonly string[], isCut: boolean, name = 'a') {
+  for (const other of others) {
+    world.network.partition(name, other, isCut)
+    world.network.partition(other, name, isCut)
+  }
+}
+
+const outside = [...remoteHosts, 'pager', `${separateAlertmanager}:9093`]
+
+/** @returns a function that plugs the cable in. NATS reconnects later than HTTP. */
+function unplug(site: Site, reached: readonly string[] = []) {
+  const { world } = site
+  const others = [...site.names.slice(1), ...outside].filter((host) => !reached.includes(host))
+  setCut(site, others, true)
+  world.nats.cut('a', true)
+  return (natsDelayMs = 3_000) => {
+    setCut(site, others, false)
+    world.clock.after(natsDelayMs, () => world.nats.cut('a', false))
+  }
+}
+
+const alertmanagerOf = ({ world }: Site, name: string) => world.node(name).alertmanager.alertmanager
+const unique = (pages: readonly string[]) => [...new Set(pages)]
+
+it.each([
+  { name: 'after 45 s', seconds: 45 },
+  { name: 'after 52 s', seconds: 52, natsDelayMs: 0 },
+  { name: 'after 200 s, long before NATS', seconds: 200, natsDelayMs: 40_000 },
+  { name: 'while an attempt has waited for minutes', seconds: 120, options: { groupIntervalMs: 300_000 } },
+  { name: 'with a separate Alertmanager', seconds: 100, options: { isSeparate: true } },
+  { name: 'in a hive of two machines', seconds: 60, options: { names: ['a', 'b'] } },
+])('pages only the real outages when a cable returns $name', async ({ seconds, natsDelayMs, options }) => {
+  const { site, states } = await hive(options)
+  const plugIn = unplug(site)
+  Object.assign(states, { h1: 'errors', h2: 'down', localhost: 'errors' })
+  const pages = await site.pagesWithin(seconds)
+
+  plugIn(natsDelayMs)
+  pages.push(...(await site.pagesWithin(15)))
+  expect(pages).toContain('Errors localhost firing')
+  pages.push(...(await site.pagesWithin(320)))
+  expect(unique(pages).sort()).toEqual(['Down h2 firing', 'Errors h1 firing', 'Errors localhost firing'])
+
+  // No incident of a false alert stays open
+  for (const name of site.names)
+    expect(
+      site.world
+        .node(name)
+        .incidents.store.index.active.values()
+        .reduce((sum, { size }) => sum + size, 0),
+    ).toBe(4)
+})
+
+it('does not page again for an outage that has ended during the partition', async () => {
+  const { site, states } = await hive()
+  states['h1'] = 'down'
+  expect(await site.pagesWithin(60)).toEqual(['Down h1 firing'])
+
+  const plugIn = unplug(site)
+  delete states['h1']
+  expect(await site.pagesWithin(100)).toEqual(['Down h1 resolved'])
+  plugIn()
+  expect(await site.pagesWithin(120)).toEqual([])
+})
+
+it('holds a first attempt that is due just after the return, and obeys a silence from the other side', async () => {
+  const { site, states } = await hive()
+  const plugIn = unplug(site)
+  states['localhost'] = 'errors'
+  await site.world.run(
+    alertmanagerOf(site, 'b').silences.set({
+      id: '',
+      matcherSets: [[equals('instance', 'localhost:80')]],
+      startsAtMs: null,
+      endsAtMs: site.world.clock.nowMs() + 3_600_000,
+      createdBy: 'test',
+      comment: 'maintenance',
+      annotations: [],
+    }),
+  )
+
+  const { decisions } = alertmanagerOf(site, 'a')
+  const groupOf = (alert: string) =>
+    alertmanagerOf(site, 'a')
+      .groups()
+      .find(({ key }) => key.includes(alert))
+  while (groupOf('localhost') === undefined) expect(await site.pagesWithin(0.5)).toEqual([])
+  const group = groupOf('localhost')
+  await site.pagesWithin((alertmanagerOf(site, 'a').untilDueMs(group) - 10) / 1000)
+  plugIn()
+  expect(await site.pagesWithin(120)).toEqual([])
+  expect(decisions.ofGroup(group.key).map(({ kind }) => kind)).toContain('silenced')
+})
+
+it('pages within 15 s if the check gets no result, and shows the hold', async () => {
+  const { site, states } = await hive()
+  const plugIn = unplug(site)
+  states['localhost'] = 'errors'
+  expect(await site.pagesWithin(60)).toEqual([])
+
+  const hanging = vi.spyOn(QueryService.prototype, 'ruleQuery').mockReturnValue(new Promise(() => {}))
+  onTestFinished(() => hanging.mockRestore())
+  plugIn()
+  expect(await site.pagesWithin(8)).toEqual([])
+  const { peer, decisions } = alertmanagerOf(site, 'a')
+  expect(peer.status()).toBe('settling')
+  const reasons = [...decisions.groups()].flatMap(([, all]) => all.filter(({ kind }) => kind === 'held'))
+  expect(reasons.at(0)?.why).toContain('was cut off')
+
+  expect(await site.pagesWithin(7)).toContain('Errors localhost firing')
+  expect(peer.status()).toBe('ready')
+})
+
+it('pages at once while it reaches the pager but no node, and that page is not resolved at its return', async () => {
+  const { site, states } = await hive()
+  const plugIn = unplug(site, outside)
+  await site.pagesWithin(20)
+  states['localhost'] = 'errors'
+  expect(await site.pagesWithin(notifiedWithin + 15)).toEqual(['Errors localhost firing'])
+  const { wallMs, startsAtMs } = site.pages.at(-1)
+  // `group_wait` is 2 s
+  expect(wallMs - startsAtMs).toBeLessThan(2_500)
+
+  plugIn(20_000)
+  expect(await site.pagesWithin(120)).toEqual([])
+})
+
+it('pages for no healthy target if the one of two machines that has NATS is unplugged', async () => {
+  const { site, states } = await hive({ names: ['a', 'b'], intervalMs: 5_000 })
+  setCut(site, ['b', ...outside], true)
+  site.world.nats.cut('b', true)
+  states['localhost'] = 'errors'
+  expect(await site.pagesWithin(50)).toEqual([])
+
+  setCut(site, ['b', ...outside], false)
+  site.world.nats.cut('b', false)
+  expect(unique(await site.pagesWithin(15))).toEqual(['Errors localhost firing'])
+  expect(await site.pagesWithin(120)).toEqual([])
+})
