@@ -77,7 +77,7 @@ it.each([
   plugIn(natsDelayMs)
   pages.push(...(await site.pagesWithin(15)))
   expect(pages).toContain('Errors localhost firing')
-  pages.push(...(await site.pagesWithin(320)))
+  pages.push(...(await site.pagesWithin(100)))
   expect(unique(pages).sort()).toEqual(['Down h2 firing', 'Errors h1 firing', 'Errors localhost firing'])
 
   // No incident of a false alert stays open
@@ -129,6 +129,21 @@ it('holds a first attempt that is due just after the return, and obeys a silence
   plugIn()
   expect(await site.pagesWithin(120)).toEqual([])
   expect(decisions.ofGroup(group.key).map(({ kind }) => kind)).toContain('silenced')
+})
+
+it('pages for its own outage behind a recorded sum after the next evaluation, without waiting for `for` again', async () => {
+  const rules = [
+    { record: 'some:errors:sum', expr: 'sum(errors{instance!="h0:80"})' },
+    { alert: 'Summed', expr: 'some:errors:sum > 0', for: '1m' },
+  ]
+  const { site, states } = await hive({ rules: { '/rules.yml': [...groups, { name: 'summed', rules }] } })
+  const plugIn = unplug(site)
+  states['localhost'] = 'errors'
+  expect(await site.pagesWithin(130)).toEqual([])
+
+  plugIn()
+  expect(unique(await site.pagesWithin(35))).toEqual(['Errors localhost firing', 'Summed firing'])
+  expect(await site.pagesWithin(60)).toEqual([])
 })
 
 it('pages within 15 s if the check gets no result, and shows the hold', async () => {
