@@ -246,7 +246,8 @@ export class RuleManager {
   recheck(sinceMs: number): Recheck {
     const { query, store, clock } = this.#deps
     const { groups = [], intervalMs = 0 } = this.#options ?? {}
-    return new Recheck({ environment: { ...this.#environment, query }, store, clock, groups, intervalMs }, sinceMs)
+    const sleep = (delayMs: number): Promise<void> => clock.sleep(delayMs)
+    return new Recheck({ environment: { ...this.#environment, query }, store, sleep, groups, intervalMs }, sinceMs)
   }
 
   /** The groups for the API, sorted by file and name. */

@@ -16,7 +16,6 @@ import { PromhiveError } from '../base/errors.ts'
 import { finishSteps } from '../base/steps.ts'
 import { pathOf } from '../base/url-path.ts'
 import { labelsKey } from '../model/labels.ts'
-import type { Clock } from '../ports/clock.ts'
 import type { RuleEnvironment, RuleStore } from './environment.ts'
 import { originOf } from './group-alerts.ts'
 import { isOutdated } from './group-records.ts'
@@ -30,7 +29,7 @@ export type RecheckDependencies = Readonly<{
   /** Its `query` makes a single attempt. */
   environment: RuleEnvironment
   store: RuleStore
-  clock: Clock
+  sleep: (delayMs: number) => Promise<void>
   /** The groups of all nodes. */
   groups: readonly RuleGroup[]
   /** The default interval of evaluations. */
@@ -81,13 +80,13 @@ export class Recheck {
   }
 
   #rulesWithAlerts(group: RuleGroup): CheckedRule[] {
-    const { environment, store, clock } = this.#deps
+    const { environment, store } = this.#deps
     const groupName = environment.nameOf?.(group) ?? group.name
     const addresses = addressesOf(group, groupName)
     const hasAlerts = addresses.map((address, i) => {
       const entry = group.rules[i]!.kind === 'alert' ? store.records.find(address, null) : undefined
       const record = entry && unpackRecord(entry.body)
-      if (record === undefined || isOutdated(record, store, clock.nowMs())) return false
+      if (record === undefined || isOutdated(record, store, environment.nowMs())) return false
       return record.alerts.some(({ resolvedAtMs }) => (resolvedAtMs ?? Infinity) >= this.#sinceMs)
     })
     if (!hasAlerts.includes(true)) return []
@@ -98,10 +97,10 @@ export class Recheck {
   }
 
   async #queryAll(signal: AbortSignal): Promise<void> {
-    const { environment, store, clock } = this.#deps
+    const { environment, store, sleep } = this.#deps
     for (const checked of this.#rules) {
       const isPaused = (environment.pausedUntilMs?.(checked.group) ?? 0) > 0
-      if (isPaused || store.clockProblem(clock.nowMs()) !== null) continue
+      if (isPaused || store.clockProblem(environment.nowMs()) !== null) continue
 
       while (!signal.aborted) {
         try {
@@ -110,7 +109,7 @@ export class Recheck {
         } catch (thrown) {
           // The evaluations of a broken rule report its error
           if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') break
-          await clock.sleep(retryMs)
+          await sleep(retryMs)
         }
       }
     }
@@ -119,7 +118,7 @@ export class Recheck {
   /** Throws UNAVAILABLE if the result is incomplete. */
   async #query({ group, rule }: CheckedRule, signal: AbortSignal): Promise<Verdict> {
     const { query, flags, settings, monotonicMs, slices } = restrictedTo(group.owner, this.#deps.environment)
-    const atMs = this.#deps.clock.nowMs()
+    const atMs = this.#deps.environment.nowMs()
     const queryOffsetMs = group.queryOffsetMs ?? settings.queryOffsetMs
 
     // The query names no rule group, because rules accept a result without the samples of unreachable nodes
@@ -144,7 +143,7 @@ export class Recheck {
   }
 
   #correctRule(checked: CheckedRule): Readonly<{ before: readonly Alert[]; after: readonly Alert[] }> {
-    const { environment, store, clock, groups, intervalMs } = this.#deps
+    const { environment, store, groups, intervalMs } = this.#deps
     const { group, groupName, rule, address } = checked
     // The rule may have been evaluated or removed during the check
     const entry = store.records.find(address, null)
@@ -155,8 +154,9 @@ export class Recheck {
     const hasRecordedInput = readsRecorded(rule, groups, environment.features)
     // As in an evaluation, an absence is not always an end
     const mayEndEarlierAlerts =
-      !hasRecordedInput && rule.alerting!.options.keepFiringForMs === 0 && !environment.warmUpAt?.(clock.nowMs())
-    const validUntilMs = clock.nowMs() + 4 * Math.max(environment.flags.resendDelayMs, group.intervalMs ?? intervalMs)
+      !hasRecordedInput && rule.alerting!.options.keepFiringForMs === 0 && !environment.warmUpAt?.(environment.nowMs())
+    const validUntilMs =
+      environment.nowMs() + 4 * Math.max(environment.flags.resendDelayMs, group.intervalMs ?? intervalMs)
     const options = { sinceMs: this.#sinceMs, mayEndEarlierAlerts, validUntilMs }
     const alerts = record.alerts.map((alert) => (verdict === undefined ? alert : corrected(alert, verdict, options)))
 
@@ -168,7 +168,7 @@ export class Recheck {
     if (verdict !== undefined) store.records.write(address, entry.id, { ...record, alerts: recorded })
 
     const isCurrent = ({ state, resolvedAtMs, validUntilMs }: Alert): boolean =>
-      state === 'firing' ? (validUntilMs ?? 0) > clock.nowMs() : (resolvedAtMs ?? -Infinity) >= this.#sinceMs
+      state === 'firing' ? (validUntilMs ?? 0) > environment.nowMs() : (resolvedAtMs ?? -Infinity) >= this.#sinceMs
     environment.notify(rule.query, alerts.filter(isCurrent), originOf(groupName, rule))
     return { before: record.alerts, after: alerts }
   }
