@@ -5,6 +5,7 @@
 // of work is a target or a rule group.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { DiskReport, ScrapeTrouble, SlowPart, WorkCosts } from '../../protocols/bus/heartbeat.ts'
+import type { SpooledId } from '../../protocols/bus/peer-message.ts'
 import { DiskSpace, listsShard } from '../../cluster/placement/disk-space.ts'
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import { planShards } from '../../cluster/placement/plan-shards.ts'
@@ -40,6 +41,11 @@ export interface WorkShare {
    * the log first are kept.
    */
   isMoving?(item: WorkItem): boolean
+  /**
+   * Whether another node may be scraping a target of this node, or may just have done so: because the target is moving,
+   * or because this node has stalled or was cut off, and may not have learned of a takeover yet.
+   */
+  mayRunElsewhere?(item: WorkItem): boolean
   /**
    * Whether the next owner of a target may continue none of its series. It may know the target with other labels while
    * an edit is rolled out, and the node on the machine of a local target may not have that target at all.
@@ -239,6 +245,13 @@ export interface Membership {
   attachStorage(facts: Partial<StorageFacts>): void
   /** A node's disk space at its last heartbeat; undefined if it is starting, or runs an older release. */
   diskOf(node: NodeId): DiskReport | undefined
+  /**
+   * The newest records that a node has acknowledged to clients, and that replicas may lack. Those of another node are
+   * from its last heartbeat; empty if its heartbeats do not arrive.
+   */
+  unappliedOf(node: NodeId): readonly SpooledId[]
+  /** Records in the table that this node receives remote write or OTLP. */
+  noteReceivedWrite(): void
   /** Reads the table from NATS. Throws UNAVAILABLE. */
   refresh(): Promise<void>
   /** While NATS lacks the hive's table, the members whose heartbeats still arrive through NATS; otherwise undefined. */

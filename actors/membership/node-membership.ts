@@ -19,6 +19,7 @@ import {
   type TableRow,
 } from '../../protocols/bus/cluster-table.ts'
 import type { DiskReport, Heartbeat, ScrapeTrouble, SentHeartbeat, SlowPart } from '../../protocols/bus/heartbeat.ts'
+import type { SpooledId } from '../../protocols/bus/peer-message.ts'
 import { subjects } from '../../protocols/bus/subjects.ts'
 import { publish, serve, subscribe } from '../../cluster/messaging.ts'
 import { LifeCycle } from '../runtime/life-cycle.ts'
@@ -404,6 +405,16 @@ export class NodeMembership implements Membership {
     return node === this.number ? this.#storage.diskReport() : this.#liveness.latestOf(node)?.disk
   }
 
+  unappliedOf(node: NodeId): readonly SpooledId[] {
+    if (node === this.number) return this.#storage.unapplied()
+    const isHeard = this.isAlive(node) && !this.isPartitioned
+    return isHeard ? (this.#liveness.latestOf(node)?.unapplied ?? []) : []
+  }
+
+  noteReceivedWrite(): void {
+    this.#entry.noteReceivedWrite()
+  }
+
   async refresh(): Promise<void> {
     await this.#localTable.refresh()
   }
@@ -508,6 +519,7 @@ export class NodeMembership implements Membership {
     if (this.fence !== null) return
     const disk = this.#storage.diskReport()
     const scrapes = this.scrapeTroubleOf(this.number)
+    const unapplied = this.#storage.unapplied()
     if (disk !== undefined) this.fullNodes.checkOwnDisk(disk.freeBytes, this.#storage.isNatsRefusing())
 
     const heartbeat: Heartbeat & SentHeartbeat = {
@@ -517,6 +529,7 @@ export class NodeMembership implements Membership {
       ...(this.#incarnation.current !== null && { epoch: this.epoch }),
       ...(disk !== undefined && { disk }),
       ...(scrapes !== undefined && { scrapes }),
+      ...(unapplied.length > 0 && { unapplied }),
       latency: this.#slowNodes.report(),
       ...(this.fullNodes.has(this.number) && { isFull: true }),
       firsts: this.#ledShards,

@@ -1,5 +1,5 @@
-// Keeps this node's entry in the table up to date: its incarnation, its memory, the formats that it reads, and the
-// address and certificate by which others reach it.
+// Keeps this node's entry in the table up to date: its incarnation, its memory, the formats that it reads, whether it
+// receives writes, and the address and certificate by which others reach it.
 import { nodeOf, type ClusterTable, type Incarnation } from '../../protocols/bus/cluster-table.ts'
 import { recordFormats } from '../../protocols/bus/older-members.ts'
 import { headBytesOf, reachedBy, type MembershipOptions, type ReachedBy } from './joining.ts'
@@ -19,11 +19,19 @@ export class OwnEntry {
   readonly #deps: OwnEntryDependencies
   readonly #headBytes: number
   #isPublishing = false
+  #hasReceivedWrite = false
 
   constructor(options: MembershipOptions, deps: OwnEntryDependencies) {
     this.#options = options
     this.#deps = deps
     this.#headBytes = headBytesOf(options)
+  }
+
+  /** The first call starts to publish at once, because the other nodes cannot learn this behind a partition. */
+  noteReceivedWrite(): void {
+    if (this.#hasReceivedWrite) return
+    this.#hasReceivedWrite = true
+    void this.publish()
   }
 
   /** Writes the entry if it is outdated. If NATS is unavailable, the next call tries again. */
@@ -44,19 +52,21 @@ export class OwnEntry {
     const entry = nodeOf(table, number)
     if (entry === undefined || fence !== null) return null
 
-    // These three must be checked again and again, because an older release drops them when it changes the table.
+    // These four must be checked again and again, because an older release drops them when it changes the table.
     const reads = recordFormats.newest
     const headBytes = this.#headBytes
     const incarnation = this.#deps.incarnation() ?? entry.incarnation
+    const receivesWrites = this.#hasReceivedWrite || entry.receivesWrites
     const isCurrent =
       entry.address === address &&
       entry.certificate === certificate &&
       entry.reads === reads &&
       entry.headBytes === headBytes &&
+      entry.receivesWrites === receivesWrites &&
       entry.incarnation?.id === incarnation?.id
     if (isCurrent) return null
 
-    const updated = { ...entry, address, certificate, reads, headBytes, incarnation }
+    const updated = { ...entry, address, certificate, reads, headBytes, receivesWrites, incarnation }
     return { nodes: table.nodes.map((node) => (node === entry ? updated : node)) }
   }
 }

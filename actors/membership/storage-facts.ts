@@ -1,6 +1,7 @@
 // What the membership needs from its node's storage. A node joins its hive before it opens its storage, which can take
 // minutes, so these cannot be dependencies of the constructor. `Membership.attachStorage` supplies them later.
 import type { DiskReport } from '../../protocols/bus/heartbeat.ts'
+import type { SpooledId } from '../../protocols/bus/peer-message.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import type { FindOthers } from './lost-table.ts'
 
@@ -15,6 +16,8 @@ export type StorageFacts = Readonly<{
   diskReport: () => DiskReport | undefined
   /** How long this node's recent disk syncs took, which reveals a slow disk. */
   syncMs: () => number | undefined
+  /** The newest records that this node has acknowledged to clients, and that replicas may lack. */
+  unapplied: () => readonly SpooledId[]
   /** Whether a draining node must stay a member although it has no replicas and no work. */
   holdsDrain: (node: NodeId) => boolean
   /** Queries the other members by HTTP. Null until this node can send requests to them. */
@@ -28,6 +31,7 @@ export function beforeStorageOpens(isAlive: (node: NodeId) => boolean): StorageF
     isNatsRefusing: () => false,
     diskReport: () => undefined,
     syncMs: () => undefined,
+    unapplied: () => [],
     // Any live node may have foreign blocks that the hive has yet to import.
     holdsDrain: isAlive,
     findOthers: null,

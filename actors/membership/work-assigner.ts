@@ -34,10 +34,11 @@ import type { Liveness } from './liveness.ts'
 import type { LocalTable } from './local-table.ts'
 import type { KnownWork } from './membership.ts'
 import { compareEveryMs, TargetComparison } from './target-comparison.ts'
+import { otherNodes } from '../../protocols/http/node-states.ts'
 import { heartbeatEveryMs, lostMs } from './timers.ts'
 import { OfferedJobs } from './offered-jobs.ts'
 import { unwrittenMs, WorkingNodes, type LocalNode, type WorkingNodesDependencies } from './working-nodes.ts'
-import { OwnWork, type Restart } from './work-share.ts'
+import { movingMs, OwnWork, type Restart } from './work-share.ts'
 import {
   allWorkOn,
   assumesEqualTargets,
@@ -76,7 +77,7 @@ export class WorkAssigner {
     this.#node = node
     this.#deps = deps
     this.#liveness = deps.liveness
-    this.work = new OwnWork(node.number, deps.clock)
+    this.work = new OwnWork(node.number, deps.clock, () => this.#mayHaveMissedMove)
     this.nodes = new WorkingNodes(node, deps)
     this.#offeredJobs = new OfferedJobs({
       ...deps,
@@ -92,6 +93,13 @@ export class WorkAssigner {
 
   stop(): void {
     this.#inventories.stop()
+  }
+
+  /** Whether this node's heartbeats have just been interrupted, while another node was there to take its work. */
+  get #mayHaveMissedMove(): boolean {
+    const { table, number } = this.#node
+    const isOtherUp = otherNodes(table, number).some((other) => this.nodes.isUp(other.number))
+    return isOtherUp && this.#liveness.connectedForMs < movingMs
   }
 
   /** Sets the checksum of the configuration that this node has applied, and announces it. */

@@ -22,7 +22,7 @@ import { ownMetricsJob } from '../../src/scrape/own-metrics.ts'
  */
 const handoverMs = heartbeatEveryMs + 2_000
 /** For this long after a move, the previous owner's samples may still arrive, or missed evaluations may be repeated. */
-const movingMs = 10_000
+export const movingMs = 10_000
 /**
  * How long past assignments are kept. An item that starts here within this time after its move makes up for missed
  * scrapes or evaluations. It is long because discovery may take a while to find a target.
@@ -57,12 +57,15 @@ type PastAssignment = {
 export class OwnWork implements WorkShare {
   readonly #node: NodeId
   readonly #clock: Clock
+  readonly #mayHaveMissedMove: () => boolean
   readonly #handlers = new Set<() => void>()
   #current: Assignment = { slots: [], nodes: [] }
   /** Oldest first. */
   #past: PastAssignment[] = []
 
-  constructor(node: NodeId, clock: Clock) {
+  /** @param mayHaveMissedMove whether other nodes may have taken this node's work without its knowledge. */
+  constructor(node: NodeId, clock: Clock, mayHaveMissedMove: () => boolean = () => false) {
+    this.#mayHaveMissedMove = mayHaveMissedMove
     this.#node = node
     this.#clock = clock
   }
@@ -98,6 +101,11 @@ export class OwnWork implements WorkShare {
   /** For an item that this node runs: whether it is being handed over to another node, or has just come from one. */
   isMoving(item: WorkItem): boolean {
     return this.#ownerOf(this.#current, item) !== this.#node || this.#lastElsewhere(item, movingMs) !== undefined
+  }
+
+  mayRunElsewhere(item: WorkItem): boolean {
+    if (item.job === ownMetricsJob || isPinned(this.#current, item)) return false
+    return this.isMoving(item) || this.#mayHaveMissedMove()
   }
 
   mayEndOnHandover(item: WorkItem): boolean {

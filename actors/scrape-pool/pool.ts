@@ -480,7 +480,10 @@ export class ScrapePool {
       end: (timeMs: number) => running.scrape.end(timeMs),
     }
     const { timers, share } = this.#slotting
-    if (share !== null) scrape.isMoving = () => share.isMoving?.(this.#itemOf(running)) === true
+    if (share !== null) {
+      scrape.isMoving = () => share.isMoving?.(this.#itemOf(running)) === true
+      scrape.mayRunElsewhere = () => share.mayRunElsewhere?.(this.#itemOf(running)) === true
+    }
 
     const actor = this.#runtime.start({
       id: target.url,
@@ -550,6 +553,7 @@ export class ScrapePool {
     scrape.lastError = `BUG: ${messageOf(thrown).replace(/^BUG: /, '')}; scraping starts again`
     const before = running.scrape
     scrape.isMoving = before.isMoving
+    scrape.mayRunElsewhere = before.mayRunElsewhere
     scrape.isHandedOver = before.isHandedOver
     running.scrape = scrape
     // If the target was leaving, it must not be scraped again

@@ -3,6 +3,7 @@
 //
 // An append, such as one scrape, is divided into a record for each shard, and is unfinished until all shards have
 // applied their parts. A publisher is one run of a writing node, and a sequence is its number for a record.
+import type { SpooledId } from './peer-message.ts'
 
 /** The entries [from, to) of a record. Its histograms are numbered after its floats. */
 export type EntryRange = [shard: number, sequence: number, from: number, to: number]
@@ -20,6 +21,11 @@ export type HiddenAppends = Readonly<{
    * Whether the publisher has so many spooled records that replicas may lack them for long. Releases up to 0.6 omit it.
    */
   hasBacklog?: boolean
+  /**
+   * The node's newest records that it has acknowledged to clients, and that replicas may lack. Missing if there are
+   * none, and in releases up to 0.8.
+   */
+  unapplied?: readonly SpooledId[]
 }>
 
 /**

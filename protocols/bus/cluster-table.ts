@@ -39,6 +39,8 @@ export type ClusterNode = Readonly<{
   reads?: number | undefined
   /** The node's memory for series, 0 for no limit; missing if its release has no series limits. */
   headBytes?: number | undefined
+  /** Set once the node has received remote write or OTLP. Releases up to 0.8 drop this field. */
+  receivesWrites?: boolean | undefined
   state: NodeState
   /**
    * The newest incarnation of the node. All older ones are fenced. Missing if an older version wrote the table last.
@@ -155,6 +157,7 @@ const node = object({
   certificate: withDefault<string | undefined>(text, undefined),
   reads: withDefault<number | undefined>(count, undefined),
   headBytes: withDefault<number | undefined>(count, undefined),
+  receivesWrites: withDefault<boolean | undefined>(flag, undefined),
   state,
   incarnation: withDefault<Incarnation | undefined>(object({ epoch: count, id: text }), undefined),
 })

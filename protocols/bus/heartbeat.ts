@@ -1,5 +1,6 @@
 // The message that each node publishes once per second (actors/membership/node-membership.ts).
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
+import type { SpooledId } from './peer-message.ts'
 
 export type ClockReading = Readonly<{
   number: NodeId
@@ -87,6 +88,8 @@ export type Heartbeat = ClockReading &
     isFull?: true
     /** The sender's new samples wait behind older ones on its disk (actors/membership/backlogged-nodes.ts). */
     isBacklogged?: true
+    /** As in append-report.ts, for the queries that get no report from the sender. */
+    unapplied?: readonly SpooledId[]
     /** Releases up to 0.5 omit it. */
     latency?: LatencyReport
   }>

@@ -44,6 +44,8 @@ export type ReadOptions = Readonly<{
   isStale?: boolean
   /** The replicas may respond in spite of these losses, because the caller warns of them. */
   accepted?: readonly Loss[]
+  /** The replicas must have these records, from the log or as hints. Releases up to 0.8 ignore this. */
+  required?: readonly SpooledId[]
 }>
 
 /**
@@ -297,6 +299,8 @@ export type PeerFailure = Readonly<{
   message: string
   isWaitingForMemory?: boolean
   losses?: unknown
+  /** The shards whose replica lacks a record that `ReadOptions` requires. */
+  lackingShards?: unknown
   queryFailure?: QueryFailure
 }>
 
@@ -304,10 +308,12 @@ export function encodeFailure(thrown: unknown): Uint8Array {
   const code = thrown instanceof PromhiveError ? thrown.code : 'INTERNAL'
   const isWaitingForMemory = thrown instanceof PromhiveError && thrown.detail['isWaitingForMemory'] === true
   const losses = thrown instanceof PromhiveError ? thrown.detail['losses'] : undefined
+  const lackingShards = thrown instanceof PromhiveError ? thrown.detail['lackingShards'] : undefined
   return encodePeerMessage({
     code,
     message: messageOf(thrown),
     ...(losses !== undefined && { losses }),
+    ...(lackingShards !== undefined && { lackingShards }),
     ...(isWaitingForMemory && { isWaitingForMemory }),
     ...queryFailureDetail(thrown),
   } satisfies PeerFailure)

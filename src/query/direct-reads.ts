@@ -26,7 +26,7 @@ export function loneReads(workers: StorageWorkers): DirectReads {
  */
 export function replicaReads(workers: StorageWorkers, holders: SeriesHolders): DirectReads {
   return {
-    async query(query, { signal, index }) {
+    async query(query, { signal, acknowledged: { index } }) {
       // Wait until the local replicas have caught up. `verify` later checks that none has moved or split meanwhile
       const read = await holders.prepareLocal!({ isolation: query.isolation ?? [], index })
       if (read === null) return null

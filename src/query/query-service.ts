@@ -559,7 +559,7 @@ export class QueryService {
     if (direct === null) return this.#inStages<T>(queryable, request, signal, read, isolate)
 
     const visibility = await isolate()
-    read.index = visibility.index
+    read.acknowledged = visibility
     // Null if the response would need a warning about missing samples, which only a query in stages can add
     const response = await direct.query({ ...request, isolation: visibility.isolation }, read)
     return response
@@ -600,8 +600,8 @@ export class QueryService {
       while (stage.kind === 'leaves') {
         id = stage.id
         const { samplesMax, seriesMax, samplesReadMax, timeoutMs } = request
-        const { isolation, index } = await isolating
-        read.index = index
+        const { isolation, ...acknowledged } = await isolating
+        read.acknowledged = acknowledged
         const limits = { samplesMax, seriesMax, samplesReadMax, timeoutMs }
         const leaves = {
           leaves: stage.leaves,

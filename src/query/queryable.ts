@@ -27,7 +27,7 @@ import type {
   ProvideRequest,
   QueryRequest,
 } from '../storage/shared/query-protocol.ts'
-import type { ReadIndex } from '../storage/shared/isolation.ts'
+import type { AcknowledgedWrites } from '../storage/shared/isolation.ts'
 import type { CardinalityRequest, CardinalityScope, HeadCardinality } from '../tsdb/head/cardinality.ts'
 
 /** `skipsBucket`: the caller needs only the present series, and must not wait for blocks of many years. */
@@ -93,8 +93,8 @@ export interface Queryable
 export class Read {
   readonly signal: Cancellation
   readonly span: Span | null
-  /** In a hive: the log offsets that replicas must have applied before they serve this request. */
-  index: ReadIndex | undefined
+  /** In a hive: what replicas must have before they serve this request. */
+  acknowledged: AcknowledgedWrites = {}
   /** Whether a rule group reads. This affects which missing samples are reported (see GapsOptions). */
   isOfRule = false
   readonly #lacks = new Set<string>()

@@ -18,8 +18,8 @@ export function shardsQueryable({
   holders,
 }: Readonly<{ workers: StorageWorkers; holders: SeriesHolders }>): Queryable {
   const requestAll = async <Q, A>(operation: Operation<Q, A>, request: Q, gaps: Gaps, read: Read): Promise<A[]> => {
-    const responses = await holders.requestAll(operation, request, read.signal, gaps, read.index)
-    if (!gaps.isEmpty) read.note({ lacks: gaps.warnings() })
+    const responses = await holders.requestAll(operation, request, read.signal, gaps, read.acknowledged)
+    read.note({ lacks: gaps.warnings(), infos: gaps.infos() })
     return responses
   }
   const readRange = <Q extends Readonly<{ startMs: number }>, A>(

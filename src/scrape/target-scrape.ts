@@ -43,6 +43,9 @@ type Fetched = Readonly<{
 export type TargetHealth = 'up' | 'down' | 'unknown'
 export type ScrapeOutcome = Readonly<{ ok: boolean; durationMs: number; error: string }>
 
+const overtakenError = 'the response came after the next scrape was due, and another node may have done that one'
+const overtakenScrapesMax = 2
+
 export class TargetScrape {
   readonly #deps: ScrapeDependencies
   #job: JobDependencies
@@ -70,6 +73,8 @@ export class TargetScrape {
    * Samples that the other node has stored earlier are then refused here, which is not logged.
    */
   isMoving: () => boolean = () => false
+  /** Whether another node may be scraping the target too, even without this node's knowledge. */
+  mayRunElsewhere: () => boolean = () => false
   /**
    * Whether another node stores the samples now. A scrape then writes only the staleness markers of series that have
    * vanished.
@@ -82,6 +87,8 @@ export class TargetScrape {
   lastDurationMs = 0
   lastSamples = 0
   #lastStartMs = -1
+  /** How many scrapes in a row were dropped, because another node may have overtaken them. */
+  #overtakenScrapes = 0
   /** Counts of the scrape under way. */
   readonly #counts: ScrapeCounts = { scraped: 0, kept: 0, added: 0, duplicates: 0, outOfBounds: 0 }
 
@@ -138,6 +145,12 @@ export class TargetScrape {
    */
   async scrape(slotMs: number, signal?: Cancellation): Promise<ScrapeOutcome> {
     const { clock, metrics, bodies, buffers } = this.#deps
+    // A target that takes nearly its whole interval stays late once it is late. Leaving out a slot ends that
+    if (this.#overtakenScrapes === overtakenScrapesMax) {
+      this.#overtakenScrapes = 0
+      return { ok: false, durationMs: 0, error: overtakenError }
+    }
+
     const startMs = clock.monotonicMs()
     const sampleMs = this.#sampleTime(slotMs)
     this.#observeInterval(startMs)
@@ -175,6 +188,15 @@ export class TargetScrape {
         })
       }
     }
+    if (response !== null && this.#mayBeOvertaken(slotMs)) {
+      into.free()
+      watch.end()
+      this.#overtakenScrapes++
+      this.#job.logger.warn({ target: this.#target.url }, `Dropped a scrape: ${overtakenError}`)
+      return { ok: false, durationMs: clock.monotonicMs() - startMs, error: overtakenError }
+    }
+    this.#overtakenScrapes = 0
+
     const taken = buffers.take()
     try {
       if (!this.#released) {
@@ -195,6 +217,16 @@ export class TargetScrape {
     const durationMs = clock.monotonicMs() - startMs
     if (this.#job.options.extraScrapeMetrics) metrics.scrapeDuration.observe(durationMs / 1000)
     return { ok: error === '', durationMs, error }
+  }
+
+  /**
+   * Whether a response that has just arrived may be newer than another node's scrape of the next slot. With the time of
+   * its own slot, it would make counters go backwards, which `rate` takes for a reset. A later time would be wrong too,
+   * because the response may as well be old, and have waited for this process.
+   */
+  #mayBeOvertaken(slotMs: number): boolean {
+    const hasNextSlotBegun = this.#deps.clock.nowMs() >= slotMs + this.#target.intervalMs
+    return hasNextSlotBegun && !this.isHandedOver && this.mayRunElsewhere()
   }
 
   /** Not while a batch is being filled or appended, because it has their handles. */

@@ -159,7 +159,7 @@ export type SeriesExemplars = Readonly<{
  * The result of a lookup, such as of series, labels or exemplars. If the request has a `limit`, the backend should
  * return at least one value more where there is one: the route then drops the excess, and warns of the truncation.
  */
-export type Found<T> = Readonly<{ values: readonly T[]; warnings: readonly string[] }>
+export type Found<T> = Readonly<{ values: readonly T[]; warnings: readonly string[]; infos?: readonly string[] }>
 
 const queryParameter = (what: string): Parameter =>
   parameter('query', what, text, 'sum by (job) (rate(http_requests_total[5m]))', true)

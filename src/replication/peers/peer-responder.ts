@@ -28,6 +28,7 @@ import type { StorageWorkers } from '../../storage/main/workers.ts'
 import type { Availability } from '../maintenance/availability.ts'
 import { addHints } from '../spooling/hint-sender.ts'
 import { transferredFiles } from '../replicas/replica-fetcher.ts'
+import { unappliedPartOf } from '../reading/unapplied-records.ts'
 import type { OwnReplicas } from '../reading/replica-responder.ts'
 import { questionOf } from '../reading/shard-isolation.ts'
 import type { ShardReplicas } from '../replicas/shard-replicas.ts'
@@ -183,7 +184,11 @@ export class PeerResponder {
       case 'reach':
         return this.#deps.availability.reach(request.node)
       case 'appends':
-        return { ...this.#deps.appender.hidden(), ...(this.#deps.own.hasBacklog && { hasBacklog: true }) }
+        return {
+          ...this.#deps.appender.hidden(),
+          ...(this.#deps.own.hasBacklog && { hasBacklog: true }),
+          ...unappliedPartOf(this.#deps.membership),
+        }
       case 'look':
         return this.#deps.own.view(request.shards, request.revision)
     }

@@ -20,6 +20,7 @@
 // - `ready`, in a row of the table: the nodes with in-sync replicas of the shard.
 // - Follower: an in-sync replica other than the leader's.
 // - Spooled record: one that waits on its writer's disk for NATS. Replicas may get a backlog of these late.
+// - Unapplied record: one that its writer has acknowledged to a client, and no replica has acked (unapplied-records.ts).
 // - Owed samples: those of a lost log that some node has yet to append to the new log.
 import { appendAll } from '../../base/append-all.ts'
 import type { Cancellation } from '../../base/cancel.ts'
@@ -36,8 +37,9 @@ import { absentPeerMs, longDeadlineMs, partitionedMs } from '../../../actors/mem
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { HiddenAppends, ShardProgress } from '../../../protocols/bus/append-report.ts'
+import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
 import { operationRequest } from '../peers/operation-request.ts'
-import type { ReadIndex, Visibility } from '../../storage/shared/isolation.ts'
+import type { AcknowledgedWrites, ReadIndex, Visibility } from '../../storage/shared/isolation.ts'
 import { priorities } from '../../base/query-memory/pool.ts'
 import { reservationOf } from '../../base/query-memory/reservation.ts'
 import type { HiveView } from './hive-view.ts'
@@ -70,6 +72,8 @@ type Assignment = {
   acceptedLosses?: Loss[]
   /** If set, the node catches up to this read index, and need not ask NATS. */
   index?: ReadIndex | undefined
+  /** Unapplied records. A replica refuses the request if it lacks one. */
+  required?: readonly SpooledId[]
 }
 
 type Choice = Readonly<{ node: NodeId; isSafest: boolean }>
@@ -197,10 +201,10 @@ export class HiveHolders implements SeriesHolders {
     request: Q,
     signal?: Cancellation,
     gaps?: Gaps,
-    index?: ReadIndex,
+    { index, unapplied }: AcknowledgedWrites = {},
   ): Promise<A[]> {
     const responses: A[] = []
-    const query = new QueryProgress(this.#membership, gaps)
+    const query = new QueryProgress(this.#membership, gaps, unapplied)
     let unreadableError: PromhiveError | null = null
 
     // Do not wait again for shards that earlier queries have found unavailable.
@@ -262,6 +266,9 @@ export class HiveHolders implements SeriesHolders {
     if (gaps !== undefined && query.unreadable.length > 0)
       appendAll(responses, await this.#requestPartial(query.unreadable, operation, request, gaps, signal))
 
+    const hasResponded = (node: NodeId): boolean => query.view?.hasResponded(node) === true
+    for (const name of query.unapplied?.unreachableReceivers(hasResponded) ?? []) gaps?.mayLackWritesOf(name)
+
     this.#throwIfFenced()
     if (responses.length === 0)
       throw (
@@ -298,6 +305,7 @@ export class HiveHolders implements SeriesHolders {
       query.markRead(shard)
       if (gaps === undefined) continue
       if (node === this.#membership.number && lackingUnsent.includes(shard)) gaps.lacksSpooled(shard)
+      if (query.unapplied?.lacks(shard, node) === true) gaps.lacksUnapplied(shard)
       query.view?.noteGaps(gaps, shard, node)
     }
     return true
@@ -307,12 +315,12 @@ export class HiveHolders implements SeriesHolders {
   #noteFailure(
     { node, bypassesLeader = false }: Assignment,
     reason: unknown,
-    { failures, losses }: QueryProgress,
+    { failures, losses, unapplied }: QueryProgress,
     signal: Cancellation | undefined,
   ): void {
-    // A replica that reports a loss has not failed: it may be read again, with a gap, if no other is better.
+    // A replica that says what it lacks has not failed: it may be read again, with a gap, if no other is better.
     const isLoss = losses.note(node, reason)
-    if (isLoss) return
+    if (isLoss || unapplied?.noteRefusal(node, reason) === true) return
 
     if (signal?.aborted === true || !(reason instanceof PromhiveError)) throw reason
     // Older releases fail with STORAGE_CORRUPT instead of reporting a loss.
@@ -406,7 +414,7 @@ export class HiveHolders implements SeriesHolders {
   }
 
   #requestFromNode<Q, A>(
-    { node, shards, fetchesLogEnd, acceptedLosses, index }: Assignment,
+    { node, shards, fetchesLogEnd, acceptedLosses, index, required = [] }: Assignment,
     operation: Operation<Q, A>,
     request: Q,
     { view, signal, partial }: Attempt,
@@ -427,6 +435,7 @@ export class HiveHolders implements SeriesHolders {
       isPartial: partial !== undefined,
       ...(partial?.kind === 'stale' && { isStale: true }),
       ...(acceptedLosses !== undefined && { accepted: acceptedLosses }),
+      ...(required.length > 0 && { required }),
     }
 
     if (node === this.#membership.number) return this.#own.request(operation, request, options, signal)
@@ -478,7 +487,7 @@ export class HiveHolders implements SeriesHolders {
     index: ReadIndex | undefined,
     signal: Cancellation | undefined,
   ): Readonly<{ assignments: Assignment[]; withoutReplica: ShardId[] }> {
-    const { pending, failures, losses, view } = query
+    const { pending, failures, losses, view, unapplied } = query
     // Only an undisturbed first attempt may prefer a quicker follower to the leader.
     const mayBypassLeader = view === null && failures.size === 0 && this.#mayReadFollowers
     const isIndexed = mayBypassLeader && this.#leaders.isValidIndex(index, pending)
@@ -504,6 +513,13 @@ export class HiveHolders implements SeriesHolders {
       if (this.#leaders.isLeader(shard, node) || view?.acceptsGaps === true) continue
       if (isIndexed) assignment.index = index
       else assignment.fetchesLogEnd = true
+    }
+
+    for (const assignment of assignments.values()) {
+      const { node, shards } = assignment
+      // If the poll has shown that a replica lacks spooled records, the response has a warning already
+      const unchecked = shards.filter((shard) => view?.replica(shard, node).lacksSpooled !== true)
+      assignment.required = unapplied?.requiredOf(node, unchecked) ?? []
     }
     return { assignments: [...assignments.values()], withoutReplica: pending.filter((shard) => !choices.has(shard)) }
   }
@@ -542,7 +558,7 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /** Ranks the in-sync replicas of a shard that have not failed in this query; null if there is none. */
-  #rank(shard: ShardId, { failures, losses, view }: QueryProgress): Ranking | null {
+  #rank(shard: ShardId, { failures, losses, unapplied, view }: QueryProgress): Ranking | null {
     const membership = this.#membership
     const { table, number } = membership
     const zone = nodeOf(table, number)?.zone ?? ''
@@ -550,6 +566,7 @@ export class HiveHolders implements SeriesHolders {
       node,
       isLocal: node === number,
       hasLoss: losses.has(shard, node),
+      lacksUnapplied: unapplied?.lacks(shard, node) === true,
       isAlive: membership.isAlive(node),
       isReachable: this.#poller.isReachable(node),
       isSlow: membership.slowPartOf(node) !== undefined || this.#responseTimes.isSlow(node),

@@ -67,6 +67,10 @@ export class HiveView {
     return views.keys().some((node) => lacksSpooled.get(node)!.length > 0)
   }
 
+  hasResponded(node: NodeId): boolean {
+    return this.#poll.views.has(node)
+  }
+
   /** The highest end of the log that any node has reported. An earlier query may have seen the records up to there. */
   endOf(shard: ShardId): Offset {
     const at = this.#indexOfShard.get(shard)!
@@ -91,7 +95,7 @@ export class HiveView {
   replica(shard: ShardId, node: NodeId): PolledReplica {
     const { views } = this.#poll
     return {
-      hasResponded: views.has(node),
+      hasResponded: this.hasResponded(node),
       isFarBehind: this.#isFarBehind(shard, node),
       lacksSpooled: this.#lacksSpooled(shard, node),
       isStuck: this.stuckAt(shard, node) !== undefined,

@@ -5,6 +5,7 @@
 //
 // An append, such as a scrape, is unfinished until all shards have applied their parts. Hiding it keeps a query from
 // seeing half a scrape. A report's `hasBacklog` means that the node has many spooled records, which replicas may lack.
+// Its `unapplied` are records that a client's query must see (unapplied-records.ts).
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
@@ -13,10 +14,11 @@ import { subjects } from '../../../protocols/bus/subjects.ts'
 import { serve } from '../../../cluster/messaging.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import type { ReadIndex, Visibility } from '../../storage/shared/isolation.ts'
+import type { ReadIndex, UnappliedByNode, Visibility } from '../../storage/shared/isolation.ts'
 import type { SeriesHolders } from '../../storage/shared/operations.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
 import { AppendReports } from './append-reports.ts'
+import { unappliedPartOf } from './unapplied-records.ts'
 
 /** `holders` reads the hive's replicas (hive-holders.ts). Only a lone node lacks its optional methods. */
 type Hive = Readonly<{ bus: Bus; membership: Membership; holders: SeriesHolders; metrics: MetricsRegistry }>
@@ -39,6 +41,7 @@ export function isolationSource(
     ...own(),
     progress: holders.progress?.(),
     ...(holders.hasBacklog?.() && { hasBacklog: true }),
+    ...unappliedPartOf(membership),
   })
   serve(bus, subjects.appends(membership.number), report)
 
@@ -81,14 +84,18 @@ export function isolationSource(
     }
 
     const isolation = [...reports.values()].filter((one) => one !== null).map((one) => hiddenAppendsOf(one, isRule))
-    return { isolation, index: readIndex(table, reports) }
+    return { isolation, index: readIndex(table, reports), unapplied: unappliedByNode(reports) }
   }
 }
 
 /** The part of a report that replicas need. Only rules wait for the records in `unacked` (unacked-wait.ts). */
 function hiddenAppendsOf(report: AppendReport, isRule: boolean): HiddenAppends {
-  const { progress: _progress, hasBacklog: _hasBacklog, unacked, ...hidden } = report
+  const { progress: _progress, hasBacklog: _hasBacklog, unapplied: _unapplied, unacked, ...hidden } = report
   return isRule && unacked ? { ...hidden, unacked } : hidden
+}
+
+function unappliedByNode(reports: ReadonlyMap<number, AppendReport | null>): UnappliedByNode {
+  return new Map([...reports].flatMap(([node, report]) => (report === null ? [] : [[node, report.unapplied ?? []]])))
 }
 
 /**

@@ -30,7 +30,8 @@ export async function ownView(
 ): Promise<PeerView> {
   const { membership, workers, hiveLog, clock, hasCrashed } = deps
   const { table, isPartitioned } = membership
-  const spooled = await hiveLog.newestSpooled(shards)
+  await hiveLog.spool.whenLoaded()
+  const spooled = hiveLog.newestSpooled(shards)
   const pendingEnds = shards.map((shard) => endOfLog(deps, shard, table, isPartitioned))
 
   const { here } = membership

@@ -10,8 +10,10 @@ import { appendAll } from '../../base/append-all.ts'
 import { assert } from '../../base/assert.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import type { Gaps } from '../../storage/shared/gaps.ts'
+import type { UnappliedByNode } from '../../storage/shared/isolation.ts'
 import { QueryLosses } from '../repair/query-losses.ts'
 import type { HiveView } from './hive-view.ts'
+import { UnappliedRecords } from './unapplied-records.ts'
 
 export class QueryProgress {
   /** The shards to request in the next attempt. */
@@ -20,6 +22,8 @@ export class QueryProgress {
   /** The nodes that are not tried again, with their error messages. */
   readonly failures = new Map<NodeId, string>()
   readonly losses: QueryLosses
+  /** Null unless the query is a client's. */
+  readonly unapplied: UnappliedRecords | null
   /** The result of the latest poll of the nodes; null if the query has needed none. */
   view: HiveView | null = null
   /** When a shard is out of replicas, the query polls the nodes and tries them all once more: its last attempt. */
@@ -30,10 +34,11 @@ export class QueryProgress {
   readonly #read = new Set<ShardId>()
   #shardCount: number
 
-  constructor(membership: Membership, gaps: Gaps | undefined) {
+  constructor(membership: Membership, gaps: Gaps | undefined, reported?: UnappliedByNode) {
     this.#membership = membership
     this.#gaps = gaps
     this.losses = new QueryLosses(gaps)
+    this.unapplied = gaps?.isOfRule === false ? new UnappliedRecords(membership, reported) : null
     this.pending = [...membership.table.rows.keys()]
     this.#shardCount = this.pending.length
     if (gaps !== undefined) gaps.shards = this.#shardCount

@@ -27,6 +27,8 @@ export type ReplicaFacts = Readonly<{
   isLocal: boolean
   /** It has refused this query, because it may lack samples in the query's range. */
   hasLoss: boolean
+  /** It has refused this query, because acknowledged records have not reached it (unapplied-records.ts). */
+  lacksUnapplied: boolean
   /** Its node's heartbeats arrive. */
   isAlive: boolean
   /** No request to its node has failed recently. Another one might take seconds to fail. */
@@ -68,6 +70,9 @@ const healthWhilePartitioned: readonly Preference[] = [
   ({ isLocal }) => isLocal,
 ]
 
+/** Ranks below health: such records are few, and no reason to wait for a node that is probably down. */
+const hasUnapplied: Preference = ({ lacksUnapplied }) => !lacksUnapplied
+
 const speed: readonly Preference[] = [({ isSlow }) => !isSlow, ({ isInSameZone }) => isInSameZone]
 
 /**
@@ -77,10 +82,10 @@ const speed: readonly Preference[] = [({ isSlow }) => !isSlow, ({ isInSameZone }
  */
 export function rankReplicas(replicas: readonly ReplicaFacts[], isPartitioned: boolean): Ranking | null {
   const complete = narrow(replicas, completeness)
-  const [safest] = narrow(complete, isPartitioned ? healthWhilePartitioned : health)
+  const [safest] = narrow(complete, [...(isPartitioned ? healthWhilePartitioned : health), hasUnapplied])
   if (safest === undefined) return null
 
-  const quickest = narrow(complete.filter(isHealthy), speed)
+  const quickest = narrow(complete.filter(isHealthy), [hasUnapplied, ...speed])
   return { safest: safest.node, quickest: quickest.map(({ node }) => node) }
 }
 

@@ -22,6 +22,7 @@ import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { ShardProgress } from '../../../protocols/bus/append-report.ts'
 import type { Isolation } from '../../storage/shared/isolation.ts'
 import { isolationOf } from './shard-isolation.ts'
+import { lacksUnapplied } from './unapplied-records.ts'
 import { UnackedWait } from './unacked-wait.ts'
 import { missingRecordsRequest } from '../peers/questions.ts'
 import { ownView, type OwnViewDependencies } from './own-view.ts'
@@ -67,6 +68,8 @@ const lastAttemptWaitMs = 5 * appliedWaitMs
  */
 const behindRecordsMax = 20
 const appliedPollMs = 5
+/** How long a read waits for required records. The wait is short, because another replica may already have them. */
+const requiredWaitMs = 250
 
 export class ReplicaResponder implements OwnReplicas {
   readonly #deps: ReplicaResponderDependencies
@@ -192,6 +195,7 @@ export class ReplicaResponder implements OwnReplicas {
     const needed = await this.#neededOffsets(options, received, isPartitioned)
     await this.#untilApplied(shards, needed, waitMs)
     await this.#unacked.wait(isolation, shards)
+    if (options.required !== undefined) await this.#untilReceived(options.required)
 
     const verify = async (): Promise<void> => {
       this.#checkNotMoved(shards, moves)
@@ -327,6 +331,19 @@ export class ReplicaResponder implements OwnReplicas {
     } catch (thrown) {
       if (!isLastAttempt) throw thrown
       return 0
+    }
+  }
+
+  /** Rejects unless the replicas soon have these records, from the log or as hints. */
+  async #untilReceived(records: readonly SpooledId[]): Promise<void> {
+    const { workers, clock } = this.#deps
+    const endMs = clock.monotonicMs() + requiredWaitMs
+    for (;;) {
+      workers.sendDeferred(records.map(({ shard }) => shard))
+      const lacking = await this.lacks(records)
+      if (lacking.length === 0) return
+      if (clock.monotonicMs() > endMs) throw lacksUnapplied(lacking)
+      await clock.sleep(busyPollMs)
     }
   }
 

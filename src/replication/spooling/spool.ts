@@ -69,23 +69,27 @@ type ShardPosition = {
   ackedSharedOffset: Offset
   /** Incremented by `resend`, so that sends and timers that began earlier can tell that sending has started over. */
   generation: number
-  /**
-   * The id of the last record for which `append` or `appendCopy` has succeeded. After a start, the id of the last
-   * record on disk.
-   */
-  newest: Promise<RecordId | null>
+  /** The last record for which `append` or `appendCopy` has succeeded. After a start, the last record on disk. */
+  newest: Readonly<{ id: RecordId; offset: Offset }> | null
+  /** Resolves when `newest` includes the records of earlier runs. */
+  readonly isLoaded: Promise<void>
   readonly pace: SpoolPace
 }
 
-/** The id of a shard's last spooled record. Never rejects: an unreadable record is reported when it is sent. */
-async function lastRecordId(log: Log, shard: ShardId): Promise<RecordId | null> {
+/** A shard's last spooled record. Never rejects: an unreadable record is reported when it is sent. */
+async function lastRecord(log: Log, shard: ShardId): Promise<ShardPosition['newest']> {
   try {
-    for await (const { publisher, sequence } of log.read(shard, Math.max(log.first(shard), log.end(shard))))
-      return { publisher, sequence }
+    for await (const { publisher, sequence, offset } of log.read(shard, Math.max(log.first(shard), log.end(shard))))
+      return { id: { publisher, sequence }, offset }
   } catch {
     return null
   }
   return null
+}
+
+/** Appends may end out of order: one waits for a slow replica in `show`, and the next one no longer does. */
+function noteNewest(position: ShardPosition, { publisher, sequence }: RecordId, offset: Offset): void {
+  if (offset > (position.newest?.offset ?? -Infinity)) position.newest = { id: { publisher, sequence }, offset }
 }
 
 /**
@@ -119,7 +123,9 @@ export class Spool {
     const { log } = this.#deps
     for (let next = this.#positions.length; next <= shard; next++) {
       const before = log.first(next) - 1
-      const newest = lastRecordId(log, next)
+      const isLoaded = lastRecord(log, next).then((last) => {
+        if (last !== null) noteNewest(this.#positionOf(next), last.id, last.offset)
+      })
       this.#positions.push({
         sent: before,
         applied: before,
@@ -129,7 +135,8 @@ export class Spool {
         ackedSharedOffset: 0,
         pace: this.#newPace(next),
         generation: 0,
-        newest,
+        newest: null,
+        isLoaded,
       })
       if (this.#hasUnsent(next)) this.#startSending(next)
     }
@@ -209,7 +216,7 @@ export class Spool {
     }
 
     await this.#deps.show(shard)
-    position.newest = Promise.resolve({ publisher: id.publisher, sequence: id.sequence })
+    noteNewest(position, id, outcome.offset)
     return outcome
   }
 
@@ -223,7 +230,7 @@ export class Spool {
     markSpooled(record, lateWindowMs)
     const outcome = await this.#deps.log.append(shard, record, { publisher, sequence })
     if (outcome.kind !== 'ok') return outcome
-    position.newest = Promise.resolve({ publisher, sequence })
+    noteNewest(position, { publisher, sequence }, outcome.offset)
     this.#startSending(shard)
     return outcome
   }
@@ -235,10 +242,14 @@ export class Spool {
 
   /**
    * The id of the newest spooled record, by which a query checks that it sees all spooled records; null if replicas
-   * have applied all.
+   * have applied all. Includes the records of earlier runs once `whenLoaded` has resolved.
    */
-  async newest(shard: ShardId): Promise<RecordId | null> {
-    return this.isApplied(shard) ? null : this.#positionOf(shard).newest
+  newest(shard: ShardId): RecordId | null {
+    return this.isApplied(shard) ? null : (this.#positionOf(shard).newest?.id ?? null)
+  }
+
+  async whenLoaded(): Promise<void> {
+    await Promise.all(this.#positions.map(({ isLoaded }) => isLoaded))
   }
 
   /** The spooled records that no replica has applied, limited to those after the spool offset `after`. */

@@ -5,6 +5,7 @@
 // All writers share the spool, where records wait on this node's disk while NATS is down. When a shard (the parent)
 // splits, `SpoolSplit` copies its spooled records to the new shard (the child).
 import type { Log, LogReadFailure, LogRecord, SharedLog } from '../../../cluster/ports.ts'
+import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
 import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
 import { parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -129,14 +130,27 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   }
 
   /** The id of the newest spooled record in each of these shards that has unapplied records. */
-  async newestSpooled(shards: readonly ShardId[]): Promise<SpooledId[]> {
+  newestSpooled(shards: readonly ShardId[]): SpooledId[] {
     // Until this node has followed a split, the records of the child are in the spool of its parent.
     const isStillInParent = (shard: ShardId): boolean =>
       this.writer(shard).logStart === null || this.#writerDeps.spoolSplit.isPending(shard)
     const sourceOf = (shard: ShardId): ShardId => (isStillInParent(shard) ? sourceOf(parentOf(shard)) : shard)
 
-    const ids = await Promise.all(shards.map((shard) => this.spool.newest(sourceOf(shard))))
+    const ids = shards.map((shard) => this.spool.newest(sourceOf(shard)))
     return ids.flatMap((id, i) => (id === null ? [] : [{ shard: shards[i]!, ...id }]))
+  }
+
+  /**
+   * The newest records whose appends have succeeded although no replica has acked them: in the spool, and in memory.
+   * @param overdue by shard, the appender's newest record whose appends have stopped waiting for its ack.
+   */
+  newestUnapplied(overdue: HiddenAppends['unacked'] = []): SpooledId[] {
+    const inMemory = overdue.flatMap(([shard, sequence]) => {
+      const id = this.writer(shard).unackedId(sequence)
+      return id === null ? [] : [{ shard, ...id }]
+    })
+    const shards = this.#shards.flatMap(({ writer }, shard) => (writer.logStart === null ? [] : [shard]))
+    return [...this.newestSpooled(shards), ...inMemory]
   }
 
   /**

@@ -126,6 +126,13 @@ export class ShardWriter {
     return this.#isSpoolingOrCopying || !this.#deps.spool.isApplied(this.#shard)
   }
 
+  /** The id in the log of the appender's record with this sequence; null if it has been acked or spooled. */
+  unackedId(appenderSequence: number): RecordId | null {
+    const sequence = logSequenceOf(appenderSequence)
+    const unacked = this.#unacked.all.findLast(({ record }) => record.sequence === sequence)
+    return unacked === undefined ? null : { publisher: unacked.record.publisher, sequence }
+  }
+
   /** Whether the spool has records to send, or is about to get copies of the parent shard's records. */
   get #isSpoolingOrCopying(): boolean {
     return this.#deps.spool.isSpooling(this.#shard) || this.#deps.spoolSplit.isPending(this.#shard)

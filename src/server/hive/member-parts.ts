@@ -131,6 +131,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     // Records are written with O_DSYNC. Snapshots need fsync, which may be slow on its own, so `syncTimer` probes it
     syncMs: () => Math.max(deps.writeTimer.durationMs, syncTimer.durationMs),
     isNatsRefusing: () => hiveLog.status.isDown || hiveLog.status.isFull,
+    unapplied: () => hiveLog.newestUnapplied(deps.appender.hidden().unacked),
     // A draining node must stay until its foreign blocks are imported
     holdsDrain: (node) => imports.mayHaveBlocks(node),
     findOthers: () => findOthers(membership, peers),

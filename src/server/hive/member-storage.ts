@@ -221,6 +221,10 @@ export class MemberStorage implements HivePart {
     if (nextToSplit(this.#deps.membership.table) === shard) await this.#hiveLog.writer(shard).spoolUnacked()
   }
 
+  noteReceivedWrite(): void {
+    this.#deps.membership.noteReceivedWrite()
+  }
+
   /** Starts replication, once the local replicas are open. Returns the access to the series of all nodes. */
   opened(
     workers: StorageWorkers,

@@ -35,11 +35,11 @@ export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<Ser
         reservation?.reserve(pageBytes)
         return new Uint8Array(pageBytes)
       })
-      const response = ({ values, warnings }: Found<unknown>) => ({
+      const response = ({ values, warnings, infos = [] }: Found<unknown>) => ({
         data: out.parts(),
         truncated: limit > 0 && values.length > limit,
         warnings,
-        infos: [],
+        infos,
       })
       if (kind === 'series') {
         const sets = await found(query, signal, async (read) =>
@@ -79,7 +79,7 @@ async function found<T>(
   const read = new Read(signal)
   const values = await work(read)
   read.check(query)
-  return { values, warnings: read.warnings }
+  return { values, warnings: read.warnings, infos: read.infos }
 }
 
 export async function selectExemplars(

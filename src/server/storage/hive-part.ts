@@ -57,6 +57,8 @@ export interface HivePart extends RetentionInHive {
    * their records, because they may have to be sent to the new shard too.
    */
   beforeUnacked(shard: ShardId): Promise<void>
+  /** Called for each append of remote write or OTLP. */
+  noteReceivedWrite(): void
   /** Why scrapes, or other writes, are refused at present; null if they are taken. */
   refusal(isScrape: boolean): string | null
   /** The memory for the series of one shard; null while a member runs a release without series limits. */

@@ -527,6 +527,7 @@ function newAppender(
       resendsFrom: (shard: number) => hive.resendsFrom(shard),
       announceAgain: (shard: number) => hive.announceAgain(shard),
       beforeUnacked: (shard: number) => hive.beforeUnacked(shard),
+      onReceived: () => hive.noteReceivedWrite(),
     }),
   })
   appender.outOfOrderWindowMs = options.outOfOrderTimeWindowMs

@@ -40,6 +40,8 @@ export type AppenderOptions = Readonly<{
   announceAgain?: (shard: number) => void
   /** Called for a record of an unresponsive shard, before its callers stop waiting for an ack. */
   beforeUnacked?: (shard: number) => Promise<void>
+  /** Called for each append of remote write or OTLP. */
+  onReceived?: () => void
   /** Why scrapes, or other writes, are currently rejected; null if they are accepted. */
   refusal?: (isScrape: boolean) => string | null
   /**

@@ -194,6 +194,7 @@ export class LogAppender implements Appender {
       isRefused: (handle) => this.isRefused(handle),
       release: (handle) => this.release(handle),
       append: (batch) => {
+        this.#options.onReceived?.()
         const why = this.#options.whyNotDurable?.() ?? null
         if (why !== null) return this.#refuse(batch, why)
         // A transaction is a large request, which fills its records alone

@@ -35,7 +35,9 @@ export class Gaps {
   readonly #forgotten = new Set<number>()
   readonly #spooled = new Set<number>()
   readonly #stale = new Set<number>()
+  readonly #unapplied = new Set<number>()
   readonly #losses: Loss[] = []
+  readonly #unreachableReceivers = new Set<string>()
 
   constructor({ startMs, needsWholeRange = false, isOfRule = false }: GapsOptions) {
     this.startMs = startMs
@@ -84,6 +86,16 @@ export class Gaps {
     this.#spooled.add(shard)
   }
 
+  /** The replica has not yet received records that their writers have acknowledged, whether spooled or not. */
+  lacksUnapplied(shard: number): void {
+    this.#unapplied.add(shard)
+  }
+
+  /** This member does not respond, and may have acknowledged writes. No sample is known to be missing. */
+  mayLackWritesOf(member: string): void {
+    this.#unreachableReceivers.add(member)
+  }
+
   /** The shard was read from a replica that has missed a part of the log. */
   lacksMissed(shard: number): void {
     this.#stale.add(shard)
@@ -104,6 +116,7 @@ export class Gaps {
         this.#logMoving.size +
         this.#forgotten.size +
         this.#stale.size +
+        this.#unapplied.size +
         this.#spooled.size ===
       0
     )
@@ -150,6 +163,10 @@ export class Gaps {
       texts.push(
         `partial response: in ${share(this.#spooled.size)}, samples are missing that wait on the disk of a node for the NATS servers`,
       )
+    if (this.#unapplied.size > 0)
+      texts.push(
+        `partial response: in ${share(this.#unapplied.size)}, the newest samples are missing, because they have not reached a replica yet`,
+      )
     if (this.#stale.size > 0)
       texts.push(
         `partial response: in ${share(this.#stale.size)}, samples may be missing, because the only node that answers has not caught up since it was down`,
@@ -162,6 +179,15 @@ export class Gaps {
       texts.push(`partial response: samples ${printSpan(span)} may be missing, because ${why}`)
     }
     return texts
+  }
+
+  /** Describes what may be missing, although the response does not count as partial. */
+  infos(): string[] {
+    return Array.from(
+      this.#unreachableReceivers,
+      (member) =>
+        `node ${member} receives writes and does not respond: if it is still running, samples that it has acknowledged meanwhile may be missing`,
+    )
   }
 }
 

@@ -10,6 +10,8 @@
 // unfinished appends instead would make each query as slow as the slowest disk, and would not keep out those that begin
 // between two stages.
 import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
+import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
+import type { NodeId } from '../../model/ids.ts'
 
 /** What a query must not see, for each publisher (a node's appender). Nothing is hidden of unlisted publishers. */
 export type Isolation = readonly HiddenAppends[]
@@ -36,5 +38,11 @@ export type ReadIndex = Readonly<{
   leaders: readonly (number | undefined)[]
 }>
 
-/** What a query must not see, and in a healthy hive what it must see. */
-export type Visibility = Readonly<{ isolation: Isolation; index?: ReadIndex | undefined }>
+/** For each node that has responded: its newest records that it has acknowledged, and that replicas may lack. */
+export type UnappliedByNode = ReadonlyMap<NodeId, readonly SpooledId[]>
+
+/** What a query of a hive must see. Only a healthy hive has an `index`. */
+export type AcknowledgedWrites = Readonly<{ index?: ReadIndex | undefined; unapplied?: UnappliedByNode | undefined }>
+
+/** What a query must not see, and in a hive what it must see. */
+export type Visibility = AcknowledgedWrites & Readonly<{ isolation: Isolation }>

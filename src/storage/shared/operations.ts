@@ -29,7 +29,7 @@ import type { DecisionRange } from './decisions.ts'
 import type { InheritedState } from './inherited-state.ts'
 import type { Gaps } from './gaps.ts'
 import type { BlockOptions, MaintainResponse, WorkerStatus } from './worker-protocol.ts'
-import type { ReadIndex, Visibility } from './isolation.ts'
+import type { AcknowledgedWrites, Visibility } from './isolation.ts'
 
 /** Selects the series in a time range that match at least one of the selectors in `matchers`. */
 export type SelectRequest = Readonly<{
@@ -130,7 +130,7 @@ export interface SeriesHolders {
     request: Q,
     signal?: Cancellation,
     gaps?: Gaps,
-    index?: ReadIndex,
+    acknowledged?: AcknowledgedWrites,
   ): Promise<A[]>
   /** In a hive: whether this node has an in-sync replica of every shard. */
   holdsAll?(): boolean

@@ -78,6 +78,7 @@ function hive({
     slowPartOf: () => undefined,
     sinceHeartbeatMs: () => 0,
     diskOf: () => undefined,
+    unappliedOf: () => [],
     isAlive: (node) => !world.dead.has(node),
     isTakenOver: (node) => world.dead.has(node),
     onChange: () => () => {},

@@ -120,8 +120,7 @@ describe('a split', () => {
 
   it("shows queries the parent's spooled records until the child has them", async () => {
     const node = await numberedWriter()
-    const newest = async () =>
-      (await node.hiveLog.newestSpooled([0, 1])).map(({ shard, sequence }) => [shard, sequence])
+    const newest = async () => node.hiveLog.newestSpooled([0, 1]).map(({ shard, sequence }) => [shard, sequence])
     expect(await newest()).toEqual([])
     node.nats.isDown = true
     await node.write()

@@ -69,6 +69,20 @@ it.each([
   }
 })
 
+it.each([
+  { name: 'a healthy follower', follower: {}, chosen: 2 },
+  { name: 'a slow follower', follower: { isSlow: true }, chosen: 2 },
+  { name: 'a dead follower', follower: { isAlive: false }, chosen: 1 },
+  { name: 'a follower that lacks them too', follower: { lacksUnapplied: true }, chosen: 1 },
+])('a leader that lacks unapplied records, beside $name', ({ follower, chosen }) => {
+  const replicas = [
+    { ...healthy, node: 1, polled: null, lacksUnapplied: true },
+    { ...healthy, node: 2, polled: null, lacksUnapplied: false, ...follower },
+  ]
+  const { safest, quickest } = rankReplicas(replicas, false)
+  expect([safest, quickest[0]]).toEqual([chosen, chosen])
+})
+
 it('a shard without replicas has no ranking', () => {
   expect(rankReplicas([], false)).toBeNull()
 })

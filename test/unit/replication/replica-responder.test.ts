@@ -25,7 +25,8 @@ it.each([
         confirmed: { firstEnd: () => undefined, completeMs: () => -Infinity },
       },
       writer: () => ({ written, discardedTo: 0, ackedTo: 0 }),
-      newestSpooled: async () => [],
+      spool: { whenLoaded: async () => {} },
+      newestSpooled: () => [],
     },
     clock: simulatedClock(),
   })

@@ -62,7 +62,7 @@ describe('an append', () => {
     nats.isDown = true
     void hiveLog.append(0, bytes, { publisher: 1, sequence: 1 })
     await clock.advance(1_000)
-    expect(await hiveLog.newestSpooled([0])).toEqual([{ shard: 0, publisher: 1, sequence }])
+    expect(hiveLog.newestSpooled([0])).toEqual([{ shard: 0, publisher: 1, sequence }])
   })
 
   it('is spooled after the unacked records, whose series it may use', async () => {

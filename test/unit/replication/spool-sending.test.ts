@@ -16,14 +16,14 @@ async function spooler(isDown = false) {
   const clock = simulatedClock(1.7e12, afterPromises)
   const logger = recordingLogger()
   const log = await slowLog(clock)
-  const world = { isDown, attempts: 0, accepted: [], bytes: 0, shown: 0 }
+  const world = { isDown, attempts: 0, accepted: [], bytes: 0, shown: 0, showMs: 10 }
   const send = async (_, bytes, { sequence }) => {
     world.attempts++
     await clock.sleep(100)
     if (world.isDown) return { kind: 'unavailable', why: 'no quorum' }
     return { kind: 'ok', offset: 100 + world.accepted.push(wasSpooled(bytes) ? sequence : 'unmarked') }
   }
-  const show = () => clock.sleep(10).then(() => world.shown++)
+  const show = () => clock.sleep(world.showMs).then(() => world.shown++)
   const open = () => new Spool({ log, bytes: () => world.bytes, bytesMax: 1_000, shards: 2, send, show, clock, logger })
   const spool = open()
   const finish = async (work) => (await Promise.all([work, clock.advance(20)]))[0]
@@ -35,16 +35,27 @@ async function spooler(isDown = false) {
 
 it('holds a record from the start of its write until NATS has it, and resolves when queries see it', async () => {
   const { clock, world, spool } = await spooler()
-  const state = async () => [spool.isSpooling(0), spool.unsentCount, spool.isAllSent, await spool.newest(0)]
-  expect(await state()).toEqual([false, 0, true, null])
+  const state = () => [spool.isSpooling(0), spool.unsentCount, spool.isAllSent, spool.newest(0)]
+  expect(state()).toEqual([false, 0, true, null])
   const kept = spool.append(0, record.slice(), idOf(1)).then(({ kind }) => [kind, world.shown])
-  expect(await state()).toEqual([true, 0, true, null])
+  expect(state()).toEqual([true, 0, true, null])
   await clock.advance(20)
-  expect([await kept, await state(), spool.isSpooling(1)]).toEqual([['ok', 1], [true, 1, false, idOf(1)], false])
+  expect([await kept, state(), spool.isSpooling(1)]).toEqual([['ok', 1], [true, 1, false, idOf(1)], false])
   await clock.advance(100)
-  expect(await state()).toEqual([false, 0, true, idOf(1)])
+  expect(state()).toEqual([false, 0, true, idOf(1)])
   spool.ack(0, 101)
-  expect(await state()).toEqual([false, 0, true, null])
+  expect(state()).toEqual([false, 0, true, null])
+})
+
+it('names its last record as the newest, even if an earlier one waits longer for a replica', async () => {
+  const { clock, world, spool, keep } = await spooler(true)
+  world.showMs = 1_000
+  void spool.append(0, record.slice(), idOf(1))
+  await clock.advance(20)
+  world.showMs = 10
+  await keep(2)
+  await clock.advance(1_000)
+  expect(spool.newest(0)).toEqual(idOf(2))
 })
 
 it('retries twice a second while NATS is down, and then sends each record once, in order', async () => {
@@ -65,7 +76,7 @@ it('refuses records above its size limit, except the copies for a child', async 
   expect((await keep(2)).kind).toBe('full')
   expect((await finish(spool.appendCopy(2, { bytes: record, ...idOf(3) }))).kind).toBe('ok')
   await clock.advance(200)
-  expect([world.accepted, await spool.newest(2), wasSpooled(record)]).toEqual([[1, 3], idOf(3), false])
+  expect([world.accepted, spool.newest(2), wasSpooled(record)]).toEqual([[1, 3], idOf(3), false])
 })
 
 it('passes on a failure of its disk, and does not count the record', async () => {
@@ -76,7 +87,7 @@ it('passes on a failure of its disk, and does not count the record', async () =>
     log.refusal,
     log.refusal,
   ])
-  expect([spool.isSpooling(0), await spool.newest(0)]).toEqual([false, idOf(1)])
+  expect([spool.isSpooling(0), spool.newest(0)]).toEqual([false, idOf(1)])
 })
 
 it('removes a record ten seconds after its ack, and keeps the record after the acked offset', async () => {
@@ -167,7 +178,7 @@ it('removes applied records before it closes, and leaves the others to the next 
   expect(world.accepted).toEqual([])
   const next = open()
   await clock.advance(1_000)
-  expect([world.accepted, await next.newest(0)]).toEqual([[2, 3], idOf(3)])
+  expect([world.accepted, next.newest(0)]).toEqual([[2, 3], idOf(3)])
 })
 
 it('warns once for each outage that lasts ten seconds, and reports its end when all shards are sent', async () => {
