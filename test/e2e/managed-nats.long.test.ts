@@ -115,7 +115,7 @@ describe.skipIf(natsMissing !== '')(`managed NATS ${natsMissing}`, { timeout: 90
 
     expect(await hive.tool('c', 'drain', '--dead', 'a', 'b')).toEqual({
       code: 0,
-      log: expect.stringContaining('NATS runs on c\n'),
+      log: expect.stringMatching(/make sure that a, b are switched off.*NATS runs on c\n/s),
     })
     expect(await hive.write('c')).toBe(true)
     await hive.expectAllWrites('c')

@@ -16,17 +16,19 @@ import { backUp, bytesOf } from './backup.ts'
 import { exitCodes, type ExitCode } from './check/io.ts'
 import { assignmentReport } from './cluster/assignment-report.ts'
 import { readClusterStatus } from './cluster/cluster-status.ts'
-import { drainWarnings, needsAssignment } from './cluster/drain-warnings.ts'
+import { aliveWarning, drainWarnings, needsAssignment } from './cluster/drain-warnings.ts'
 import { isDrainComplete } from './drain-progress.ts'
 import { okToStop } from './cluster/ok-to-stop.ts'
 import { giveToOwner, restoreBackup } from './restore-backup.ts'
-import { progressBar, sleep, toolPorts, type ToolIo } from './tool-io.ts'
+import { isInteractive, progressBar, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 import { printVerification, verify } from './verify.ts'
 import { addServiceVerbs } from '../join/commands.ts'
 import { defaultUrl } from '../init/local-service.ts'
 import { readableDefaults } from './readable-defaults.ts'
 
 const pollEveryMs = 1_000
+/** The time that an operator has to cancel `drain --dead`. A question instead would block scripts with a terminal. */
+const cancelMs = 10_000
 
 type Options = Readonly<{
   url: string
@@ -229,6 +231,12 @@ class Hive {
 
   async drainDead(names: readonly string[], wait: boolean): Promise<ExitCode> {
     await this.#warnOfLosses(names)
+    this.#io.printError(`Warning: ${aliveWarning(names)}.`)
+    if (isInteractive()) {
+      this.#io.printError(`Continuing in ${cancelMs / 1000} seconds. Press Ctrl-C to cancel.`)
+      await sleep(cancelMs)
+    }
+
     const parameters = names.map((name): [string, string] => ['node', name])
     const status = await this.#sendOrder('drain-dead', parameters)
 

@@ -41,6 +41,9 @@ const unreadBytesMax = 4 << 20
 /** Waits. Keeps the process alive meanwhile, unlike timers of the clock. */
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => void setTimeout(resolve, ms))
 
+/** Whether a person can probably read messages, and press keys. */
+export const isInteractive = (): boolean => process.stdin.isTTY === true && process.stderr.isTTY === true
+
 /**
  * Output is buffered, so that a dump of millions of lines does not need millions of writes. `flush` has to be called at
  * the end.

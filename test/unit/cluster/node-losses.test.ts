@@ -1,6 +1,6 @@
 // The status, `ok-to-stop` and `drain` must agree on what is lost without a node.
 import { expect, it } from 'vitest'
-import { drainWarnings, needsAssignment } from '../../../src/cli/tool/cluster/drain-warnings.ts'
+import { aliveWarning, drainWarnings, needsAssignment } from '../../../src/cli/tool/cluster/drain-warnings.ts'
 import { stopCheck } from '../../../src/replication/maintenance/stop-obstacles.ts'
 import { machineLoss } from '../../../src/replication/status/machine-loss.ts'
 
@@ -138,4 +138,11 @@ it.each([
   ]
   const status = { nodes, shards: [] }
   expect([drainWarnings(status, ['a']).length, needsAssignment(status, ['a'])]).toEqual([warnings, isRefused])
+})
+
+it.each([
+  [['a'], 'make sure that a is switched off.'],
+  [['a', 'b'], 'make sure that a, b are switched off.'],
+])('drain --dead of %j says what it costs if they are alive', (names, start) => {
+  expect(aliveWarning(names)).toMatch(new RegExp(`^${start} .*responses will lack them.* six hours`))
 })

@@ -27,3 +27,13 @@ function drainedNodes(status: ClusterStatus, names: readonly string[]): ClusterN
   const leavesMember = status.nodes.some((node) => node.state === 'member' && !nodes.includes(node))
   return named.includes(undefined) || !leavesMember ? [] : nodes
 }
+
+/** Describes the cost of `--dead` if the nodes are only partitioned, which the hive cannot tell from their death. */
+export function aliveWarning(names: readonly string[]): string {
+  return [
+    `make sure that ${names.join(', ')} ${names.length === 1 ? 'is' : 'are'} switched off.`,
+    'A node that is only unreachable keeps acknowledging writes, and responses will lack them without any notice.',
+    'They are lost unless it returns within six hours.',
+    'It may also keep paging, and `drain --dead` on its side too would split the hive',
+  ].join(' ')
+}
