@@ -88,6 +88,8 @@ it.each([
   ['a node is slow for a moment', 'abc', 'c', { distanceMs: 400 }, 4],
 ])('nothing moves if %s', async (_, names, slow, delays, seconds) => {
   const { world, serve, status } = await hiveOf(Array.from(names))
+  // A node's first write changes its entry in the table
+  await serve(2)
   const { revision } = status()
   for (const name of slow) Object.assign(world.machine(name), delays)
   await serve(seconds)
