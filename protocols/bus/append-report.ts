@@ -3,7 +3,10 @@
 //
 // An append, such as one scrape, is divided into a record for each shard, and is unfinished until all shards have
 // applied their parts. A publisher is one run of a writing node, and a sequence is its number for a record.
-import type { SpooledId } from './peer-message.ts'
+import type { ShardId } from '../../src/model/ids.ts'
+
+/** Identifies a record that its writer still keeps, usually in its spool while the log is unavailable. */
+export type SpooledId = Readonly<{ shard: ShardId; publisher: number; sequence: number }>
 
 /** The entries [from, to) of a record. Its histograms are numbered after its floats. */
 export type EntryRange = [shard: number, sequence: number, from: number, to: number]

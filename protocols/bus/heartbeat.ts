@@ -1,6 +1,6 @@
 // The message that each node publishes once per second (actors/membership/node-membership.ts).
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
-import type { SpooledId } from './peer-message.ts'
+import type { SpooledId } from './append-report.ts'
 
 export type ClockReading = Readonly<{
   number: NodeId

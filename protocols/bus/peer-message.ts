@@ -14,7 +14,7 @@ import type { StatePart } from '../alertmanager/cluster.ts'
 import { msgpackCodec } from '../msgpack.ts'
 import type { Loss, RepairRequest, TimeSpan } from './repair-messages.ts'
 import type { VerificationAction } from '../http/verification-responses.ts'
-import type { HiddenAppends } from './append-report.ts'
+import type { HiddenAppends, SpooledId } from './append-report.ts'
 import type { BatchDeletion, DeletionRequest } from './batch-parts.ts'
 import { olderFailureDetail } from './older-failures.ts'
 
@@ -163,8 +163,7 @@ export type GossipRequest = Readonly<{
  */
 export type GossipResponse = Readonly<{ name: string; parts: readonly StatePart[]; leftInRevision?: number }>
 
-/** Identifies a record that its writer has spooled to disk while the log is unavailable. */
-export type SpooledId = Readonly<{ shard: ShardId; publisher: number; sequence: number }>
+export type { SpooledId }
 
 /**
  * Passes spooled records to replicas as hints, so that queries see them before they reach the log. A replica rejects

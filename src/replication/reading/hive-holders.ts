@@ -20,7 +20,7 @@
 // - `ready`, in a row of the table: the nodes with in-sync replicas of the shard.
 // - Follower: an in-sync replica other than the leader's.
 // - Spooled record: one that waits on its writer's disk for NATS. Replicas may get a backlog of these late.
-// - Unapplied record: one that its writer has acknowledged to a client, and no replica has acked (unapplied-records.ts).
+// - Unapplied record: one that is acknowledged to a client, and that no replica has acked (unapplied-records.ts).
 // - Owed samples: those of a lost log that some node has yet to append to the new log.
 import { appendAll } from '../../base/append-all.ts'
 import type { Cancellation } from '../../base/cancel.ts'
