@@ -66,6 +66,12 @@ it.skipIf(missing !== '')(
       return data.result.map(({ metric }) => `${metric.job} ${metric.name}`).sort()
     }
     const expectNow = (...pairs) => expect.poll(() => scrapedIn('6s'), patience).toEqual(pairs)
+    /** A node records itself up to ten seconds after its first scrape. */
+    const expectRecordsOfSecond = (count) => {
+      const file = second.fileOnDisk('node/promhive/table.json')
+      const records = () => JSON.parse(JSON.parse(readFileSync(file, 'utf8')).table).localInstances
+      return expect.poll(() => records().filter((record) => record.node === 2), patience).toHaveLength(count)
+    }
 
     const [common, own, added] = [jobOf('common', 'a'), jobOf('own', 'b'), jobOf('added', 'c')]
     configure(first, common)
@@ -74,12 +80,11 @@ it.skipIf(missing !== '')(
     await startJoined(first, serve(first), null)
     await startJoined(second, serve(second), first)
     await expectNow('common m1', 'own m2')
-    // The release records its choice up to ten seconds after the first scrape
-    const savedTable = () =>
-      JSON.parse(JSON.parse(readFileSync(second.fileOnDisk('node/promhive/table.json'), 'utf8')).table)
-    await expect.poll(() => savedTable().localInstances.map((record) => record.node), patience).toContain(2)
+    await expectRecordsOfSecond(1)
 
     await upgrade(second)
+    // The record of the instance joins that of the labels
+    await expectRecordsOfSecond(2)
     reload(second, common, own, added)
     await expectNow('common m1', 'own m2')
     reload(first, common, added)
